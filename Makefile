@@ -7,7 +7,7 @@ ACTIONLINT_VERSION := v1.7.12
 
 # Empty: Go tells the version from git.
 VERSION :=
-STAMP = $(if $(VERSION),-X github.com/payonce/payonce/internal/process/version.stamp=$(VERSION))
+STAMP = $(if $(VERSION),-X github.com/payonce/payonce/internal/version.stamp=$(VERSION))
 
 .PHONY: help
 help: ## Show this help

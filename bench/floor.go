@@ -22,8 +22,8 @@ import (
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/unguarded"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/providers/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 

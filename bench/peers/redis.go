@@ -16,8 +16,8 @@ import (
 
 	"github.com/payonce/payonce/bench/internal/guardops"
 	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/process/freeport"
 )
 
 // entry is what stands under a key: of whom, and the response once there is one.

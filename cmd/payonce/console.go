@@ -10,9 +10,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/pflag"
 
+	"github.com/payonce/payonce/internal/config/secret"
 	"github.com/payonce/payonce/internal/console"
 	"github.com/payonce/payonce/internal/database/postgres"
-	"github.com/payonce/payonce/internal/process/secret"
 )
 
 // devConsolePassword is that of the console of `payonce dev`, which has a

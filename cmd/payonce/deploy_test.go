@@ -20,9 +20,9 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	strictyaml "sigs.k8s.io/yaml"
 
+	"github.com/payonce/payonce/internal/config/secret"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
-	"github.com/payonce/payonce/internal/process/secret"
 	"github.com/payonce/payonce/internal/providers"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/process/version"
+	"github.com/payonce/payonce/internal/version"
 )
 
 func main() {

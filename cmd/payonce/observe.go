@@ -14,7 +14,7 @@ import (
 
 	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/database/postgres"
-	"github.com/payonce/payonce/internal/process/tracing"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 // newLog is the log of a server: JSON lines on standard error, each with the

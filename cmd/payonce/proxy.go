@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/process/version"
 	"github.com/payonce/payonce/internal/proxy"
+	"github.com/payonce/payonce/internal/version"
 )
 
 // proxySettings are what only the proxy needs to know.

@@ -17,7 +17,7 @@ import (
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/payments/reconcile"
+	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
 )
 
@@ -41,7 +41,7 @@ they are its simulated ones.`,
 				return err
 			}
 			defer done()
-			found, err := reconcile.New(service, api.Stored, warnings()).Once(cmd.Context())
+			found, err := reconciler.New(service, api.Stored, warnings()).Once(cmd.Context())
 			return errors.Join(printInquiries(cmd.OutOrStdout(), found, asJSON), err)
 		},
 	}

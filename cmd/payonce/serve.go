@@ -16,12 +16,12 @@ import (
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/console"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/outbox"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/payments/outbox"
-	"github.com/payonce/payonce/internal/payments/reconcile"
-	"github.com/payonce/payonce/internal/process/version"
+	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/version"
 )
 
 func newServe() *cobra.Command {
@@ -90,7 +90,7 @@ func (s *settings) serve(
 	}
 	served := api.New(service, payments.NewAPIKeys(pool), log)
 	service.Trace(s.tracing.Tracer())
-	reconciler := reconcile.New(service, api.Stored, log)
+	reconciler := reconciler.New(service, api.Stored, log)
 	traced := s.tracing.Handler(served, "/healthz", "/readyz", "/metrics")
 	handler, closeConsole, err := s.withConsole(ctx, traced, url, console.Options{
 		Reconciler: reconciler, Refund: service.RefundOrder, Figures: served.Figures, Metrics: service.Metrics(), Log: log,

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/payonce/payonce/internal/config/secret"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/process/listener"
-	"github.com/payonce/payonce/internal/process/secret"
-	"github.com/payonce/payonce/internal/process/tracing"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 // settings are what the commands share; each command takes the flags it needs.

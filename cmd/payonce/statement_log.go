@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/process/sheet"
-	"github.com/payonce/payonce/internal/providers/money"
 	"github.com/payonce/payonce/internal/statements"
 	"github.com/payonce/payonce/internal/statements/books"
 )

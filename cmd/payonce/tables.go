@@ -10,10 +10,10 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/telling"
 	"github.com/payonce/payonce/internal/operator/telling/story"
-	"github.com/payonce/payonce/internal/providers/money"
 )
 
 // stateColours are those of keys, charges, refunds and orders.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/payonce/payonce/internal/process/version"
+	"github.com/payonce/payonce/internal/version"
 	"github.com/payonce/payonce/migrations"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/process/version"
+	"github.com/payonce/payonce/internal/version"
 )
 
 // TestInstall installs the programs as a user does, with a release's name
@@ -20,7 +20,7 @@ func TestInstall(t *testing.T) {
 	t.Parallel()
 	bin := t.TempDir()
 	install := exec.CommandContext(t.Context(), "go", "install",
-		"-ldflags", "-X github.com/payonce/payonce/internal/process/version.stamp=v9.8.7", "./cmd/...")
+		"-ldflags", "-X github.com/payonce/payonce/internal/version.stamp=v9.8.7", "./cmd/...")
 	install.Dir = "../.."
 	install.Env = append(os.Environ(), "GOBIN="+bin)
 	output, err := install.CombinedOutput()

@@ -28,12 +28,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/process/freeport"
-	"github.com/payonce/payonce/internal/process/metrics"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }

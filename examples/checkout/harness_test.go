@@ -19,7 +19,7 @@ import (
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/payments/reconcile"
+	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
 )
 
@@ -37,7 +37,7 @@ type street struct {
 	shop      string
 	simulator *pspsim.Simulator
 	db        *pgx.Conn
-	reconcile *reconcile.Reconciler
+	reconcile *reconciler.Reconciler
 
 	mu   sync.Mutex
 	keys []string // of the attempts to pay that reached the shop
@@ -66,7 +66,7 @@ func open(t *testing.T) *street {
 	log := slog.New(slog.DiscardHandler)
 	service, err := payments.New(pool, all, payments.DefaultLimits(), log)
 	require.NoError(t, err)
-	s.reconcile = reconcile.New(service, api.Stored, log)
+	s.reconcile = reconciler.New(service, api.Stored, log)
 	server.Config.Handler = api.New(service, payments.NewAPIKeys(pool), log)
 	server.Start()
 	t.Cleanup(server.Close)

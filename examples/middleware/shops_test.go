@@ -19,8 +19,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/process/freeport"
 )
 
 // lease is how long a shop's claim outlives its process, in seconds.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/api/answers"
-	"github.com/payonce/payonce/internal/process/textfile"
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/config/textfile"
+	"github.com/payonce/payonce/internal/money"
 )
 
 const (

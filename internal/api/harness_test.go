@@ -23,12 +23,12 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/payments/reconcile"
-	"github.com/payonce/payonce/internal/process/tracing"
+	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
-	"github.com/payonce/payonce/internal/providers/money"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -52,7 +52,7 @@ type harness struct {
 	simulator  *pspsim.Simulator
 	handler    *api.API
 	service    *payments.Service
-	reconciler *reconcile.Reconciler
+	reconciler *reconciler.Reconciler
 }
 
 // shortLease is for tests that wait for it: as short as a service takes, and long enough
@@ -171,7 +171,7 @@ func setupOn(t *testing.T, ownerURL, appURL string, options ...option) *harness 
 	require.NoError(t, err)
 	service.Trace(o.tracing.Tracer())
 	h.service, h.pool = service, pool
-	h.reconciler = reconcile.New(service, api.Stored, o.log)
+	h.reconciler = reconciler.New(service, api.Stored, o.log)
 	h.handler = api.New(service, payments.NewAPIKeys(pool), o.log)
 	server.Config.Handler = h.handler
 	if !o.undescribed {

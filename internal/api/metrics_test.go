@@ -10,7 +10,7 @@ import (
 
 	"github.com/payonce/payonce/internal/lab/metricstest"
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/process/version"
+	"github.com/payonce/payonce/internal/version"
 )
 
 func (h *harness) scrape() metricstest.Scraped {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/payments/reconcile"
+	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -396,7 +396,7 @@ func TestRefundAtAProviderThatWasRemoved(t *testing.T) {
 	require.Equal(t, http.StatusGatewayTimeout, h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 300)).status)
 	server.Close() // nobody writes into the log any more
 
-	_, err = reconcile.New(service, api.Stored, logger).Once(t.Context())
+	_, err = reconciler.New(service, api.Stored, logger).Once(t.Context())
 	require.NoError(t, err)
 	require.Contains(t, log.String(), `"msg":"refund not possible: its provider is no longer configured","provider":"alipay"`)
 	require.Contains(t, log.String(), `their provider is not configured here, so nobody asks it","provider":"alipay","number":1}`)

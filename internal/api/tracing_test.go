@@ -17,7 +17,7 @@ import (
 
 	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/process/tracing"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 // observer is where logs, spans and the headers at the simulator end up.

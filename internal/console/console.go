@@ -20,8 +20,8 @@ import (
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/payments/reconcile"
-	"github.com/payonce/payonce/internal/process/metrics"
+	"github.com/payonce/payonce/internal/payments/reconciler"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
 // Root is the path of the console; all else is below it.
@@ -42,7 +42,7 @@ type Options struct {
 	// Pool connects as the owner of the schemas.
 	Pool *pgxpool.Pool
 	// Reconciler asks the providers.
-	Reconciler *reconcile.Reconciler
+	Reconciler *reconciler.Reconciler
 	// Refund gives money back; nil: the console has no refunds.
 	Refund Refunder
 	// Figures are what this server has counted.

@@ -12,7 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/console"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/process/metrics"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
 func TestOverviewCounts(t *testing.T) {

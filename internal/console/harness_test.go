@@ -26,7 +26,7 @@ import (
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/payments/reconcile"
+	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
 )
 
@@ -85,7 +85,7 @@ func setupWith(t *testing.T, access console.Access, db *pgtest.DB) *harness {
 	served := api.New(service, payments.NewAPIKeys(pool), log)
 	pages, err := console.New(ctx, console.Options{
 		Access: access, Pool: db.Pool(t), Figures: served.Figures, Metrics: service.Metrics(), Log: log,
-		Reconciler: reconcile.New(service, api.Stored, log), Refund: service.RefundOrder,
+		Reconciler: reconciler.New(service, api.Stored, log), Refund: service.RefundOrder,
 	})
 	require.NoError(t, err)
 	serving := http.NewServeMux()

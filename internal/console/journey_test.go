@@ -18,11 +18,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/process/freeport"
 )
 
 // Journeys through the console of the program itself, in a real browser.

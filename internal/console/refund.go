@@ -16,10 +16,10 @@ import (
 
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/telling/story"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/providers/money"
 )
 
 // Refunder makes a refund: payments.Service.RefundOrder, as for POST /v1/refunds.

@@ -18,9 +18,9 @@ import (
 
 	"github.com/gorilla/mux"
 
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/telling"
-	"github.com/payonce/payonce/internal/providers/money"
 	"github.com/payonce/payonce/internal/statements"
 	"github.com/payonce/payonce/internal/statements/books"
 )

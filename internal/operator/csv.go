@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/process/sheet"
-	"github.com/payonce/payonce/internal/providers/money"
 )
 
 // List is one of the lists that can be written as CSV.

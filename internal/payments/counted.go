@@ -7,9 +7,9 @@ import (
 	"go.opentelemetry.io/otel/codes"
 
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/process/metrics"
-	"github.com/payonce/payonce/internal/process/tracing"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 // counted is a provider whose calls are counted and traced.

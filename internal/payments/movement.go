@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 

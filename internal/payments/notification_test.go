@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/providers/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/process/metrics"
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
 // OrderRequest is a client's request to store an order, validated.

@@ -18,9 +18,9 @@ import (
 
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/process/metrics"
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
 // The outcomes of schema payments, beside those of package guard.

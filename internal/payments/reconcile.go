@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/process/metrics"
-	"github.com/payonce/payonce/internal/process/tracing"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 // Inquiry is what a reconciler found out about one charge or refund.

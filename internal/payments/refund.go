@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/process/metrics"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
 // RefundRequest is a client's request to give money back, validated.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/payonce/payonce/internal/process/secret"
+	"github.com/payonce/payonce/internal/config/secret"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 

@@ -21,8 +21,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers"
-	"github.com/payonce/payonce/internal/providers/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/payonce/payonce/internal/api/answers"
-	"github.com/payonce/payonce/internal/process/textfile"
+	"github.com/payonce/payonce/internal/config/textfile"
 )
 
 // Mode says whether a route asks for a key.

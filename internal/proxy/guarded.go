@@ -10,7 +10,7 @@ import (
 
 	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/process/metrics"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
 // guarded claims the key of a request and does what the claim says.

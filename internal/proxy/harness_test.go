@@ -24,8 +24,8 @@ import (
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/process/tracing"
 	"github.com/payonce/payonce/internal/proxy"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }

@@ -21,8 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/process/metrics"
-	"github.com/payonce/payonce/internal/process/tracing"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 // The headers that the upstream gets besides the client's.

@@ -24,13 +24,13 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
 	"github.com/payonce/payonce/internal/api/answers"
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/metricstest"
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/process/freeport"
-	"github.com/payonce/payonce/internal/process/tracing"
 	"github.com/payonce/payonce/internal/proxy"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 func TestConnectionRefusedReleases(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/text/width"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 // Amount counts hundred-thousandths of a currency's major unit, since fees have up

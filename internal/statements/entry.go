@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 // entry reads what all reports have. currency is that of a report without such a

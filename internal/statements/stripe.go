@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 // stripeActivity is balance_change_from_activity.itemized: all but payouts.

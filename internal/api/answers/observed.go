@@ -14,8 +14,8 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/payonce/payonce/internal/process/metrics"
-	"github.com/payonce/payonce/internal/process/tracing"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 // RequestInfo is what the handlers tell the access log. It holds no secret:

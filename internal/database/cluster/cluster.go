@@ -27,8 +27,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/payonce/payonce/internal/process/childproc"
-	"github.com/payonce/payonce/internal/process/freeport"
+	"github.com/payonce/payonce/internal/database/cluster/childproc"
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers"
-	"github.com/payonce/payonce/internal/providers/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/statements"
 	"github.com/payonce/payonce/internal/statements/books"

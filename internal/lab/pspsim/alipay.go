@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 const alipayName = "alipay"

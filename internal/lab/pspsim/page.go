@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 // The payment pages stand in for what a buyer sees: the wallet after a code was

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 // booking is one line of a provider's statement.

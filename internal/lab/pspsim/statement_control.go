@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 // Difference makes a provider's statements say of a payment what is not in the

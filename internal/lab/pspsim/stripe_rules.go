@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 // The largest amounts, in Stripe's units: docs.stripe.com/currencies#minimum-and-maximum-charge-amounts.

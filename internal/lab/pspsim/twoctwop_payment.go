@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 // twoctwopInvoice is what 2C2P has of an order beside the trade.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/process/freeport"
 )
 
 // Stripe's library for Node.js runs its usual flows, by the address alone.

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/payonce/payonce/internal/process/childproc"
-	"github.com/payonce/payonce/internal/process/freeport"
+	"github.com/payonce/payonce/internal/database/cluster/childproc"
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 )
 
 const (

@@ -17,9 +17,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/process/freeport"
 	"github.com/payonce/payonce/migrations"
 )
 

@@ -19,8 +19,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/providers/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 

@@ -16,10 +16,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
-	"github.com/payonce/payonce/internal/process/freeport"
 )
 
 var record = flag.Bool("record", false, "make testdata/ anew with the released version, instead of testing")

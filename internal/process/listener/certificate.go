@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/payonce/payonce/internal/process/textfile"
+	"github.com/payonce/payonce/internal/config/textfile"
 )
 
 // lookEvery bounds how often the files are looked at.

@@ -11,7 +11,7 @@ import (
 
 	sdk "github.com/smartwalle/alipay/v3"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 

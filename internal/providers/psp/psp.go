@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 // Verdict is what a provider's answer means for the money.

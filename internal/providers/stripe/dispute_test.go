@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/stripe"
 )

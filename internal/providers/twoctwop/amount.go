@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 // decimal is an amount as 2C2P writes it, a JSON number or a string, to the

@@ -13,7 +13,7 @@ import (
 
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/psptest"
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/twoctwop"
 )

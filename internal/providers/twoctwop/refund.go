@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 

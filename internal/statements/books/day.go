@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator/telling"
-	"github.com/payonce/payonce/internal/providers/money"
 	"github.com/payonce/payonce/internal/statements"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/statements"
 )
 

@@ -21,11 +21,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/database/cluster"
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/process/freeport"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }

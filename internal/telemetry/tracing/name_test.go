@@ -7,7 +7,7 @@ import (
 
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/process/tracing"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 func TestStatementsAreNamedByTheirFunction(t *testing.T) {

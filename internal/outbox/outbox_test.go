@@ -21,7 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/payments/outbox"
+	"github.com/payonce/payonce/internal/outbox"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }

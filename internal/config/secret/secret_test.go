@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/process/secret"
+	"github.com/payonce/payonce/internal/config/secret"
 )
 
 func TestSecretFromVariableOrFile(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 // stamp names a release that Go cannot tell, in a build without git:
 //
-//	go build -ldflags "-X github.com/payonce/payonce/internal/process/version.stamp=v1.2.3"
+//	go build -ldflags "-X github.com/payonce/payonce/internal/version.stamp=v1.2.3"
 var stamp string
 
 // Info says what the running program was built from.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/process/freeport"
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 )
 
 // Nobody answers there, even when servers are started on any port meanwhile.

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/payments/outbox"
+	"github.com/payonce/payonce/internal/outbox"
 )
 
 // told is a message about a case as the merchant's program reads it.

@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/payonce/payonce/internal/process/textfile"
+	"github.com/payonce/payonce/internal/config/textfile"
 )
 
 // FileSuffix is what a variable's name ends with that names a file.

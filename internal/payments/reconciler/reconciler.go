@@ -1,8 +1,8 @@
-// Package reconcile ends what nobody has ended: charges and refunds whose
+// Package reconciler ends what nobody has ended: charges and refunds whose
 // holder died, whose provider did not answer, or whose notification was lost.
 // It asks their providers by our number, closes what nobody shall pay any more, and
 // gives back what an order could not take.
-package reconcile
+package reconciler
 
 import (
 	"cmp"

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 	"pgregory.net/rapid"
 
-	"github.com/payonce/payonce/internal/process/textfile"
+	"github.com/payonce/payonce/internal/config/textfile"
 )
 
 // Whatever the text, and however an editor saves it, it is read as it was.

@@ -31,7 +31,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
 
-	"github.com/payonce/payonce/internal/process/version"
+	"github.com/payonce/payonce/internal/version"
 )
 
 // scope names the spans of this module's own.

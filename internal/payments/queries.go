@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/providers/money"
+	"github.com/payonce/payonce/internal/money"
 )
 
 const (

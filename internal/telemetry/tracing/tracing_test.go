@@ -21,7 +21,7 @@ import (
 	collector "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/payonce/payonce/internal/process/tracing"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
 // variables are all that FromEnvironment looks at.
