@@ -102,9 +102,9 @@ func TestFunctionsOfTheVersionBefore(t *testing.T) {
 		return "CREATE OR REPLACE FUNCTION payments." + head + " RETURNS text LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS 'BEGIN RETURN 1; END';"
 	}
 	tables, functions := next(t, "SELECT", map[string]string{
-		"payments/backlog.sql":             "",
-		"payments/unasked.sql":             function("unasked(p_providers text[], p_more int DEFAULT 0)"),
-		"payments/released/get_charge.sql": function("get_charge(p_charge_id text)"),
+		"payments/reconciler/backlog.sql":   "",
+		"payments/reconciler/unasked.sql":   function("unasked(p_providers text[], p_more int DEFAULT 0)"),
+		"payments/compat_v3/get_charge.sql": function("get_charge(p_charge_id text)"),
 	})
 	_, err := db.Conn(t).Exec(t.Context(), `
 		CREATE FUNCTION payments.of_the_operator() RETURNS int LANGUAGE sql AS 'SELECT 1';

@@ -53,7 +53,7 @@ func TestEveryEventHasAText(t *testing.T) {
 	t.Parallel()
 	written := regexp.MustCompile(`(?s)INSERT INTO payments\.journal.*?;`)
 	literal := regexp.MustCompile(`'([a-z]+_[a-z_]*[a-z]|notified)'`)
-	names, err := filepath.Glob("../../sql/payments/*.sql")
+	names, err := filepath.Glob("../../sql/payments/*/*.sql")
 	require.NoError(t, err)
 	found := map[string]bool{}
 	for _, name := range names {

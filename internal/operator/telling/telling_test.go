@@ -37,7 +37,7 @@ func TestSay(t *testing.T) {
 // and without its facts, and leaves no gap.
 func TestCases(t *testing.T) {
 	t.Parallel()
-	source, err := os.ReadFile("../../../sql/payments/case_kinds.sql")
+	source, err := os.ReadFile("../../../sql/payments/cases/case_kinds.sql")
 	require.NoError(t, err)
 	var kinds []string
 	for _, kind := range regexp.MustCompile(`(?m)^ {8}'([a-z_]+)'`).FindAllStringSubmatch(string(source), -1) {

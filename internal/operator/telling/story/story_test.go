@@ -135,7 +135,7 @@ func TestTheShopWasTold(t *testing.T) {
 func TestEveryEventIsTold(t *testing.T) {
 	t.Parallel()
 	technical := map[string]bool{"notified": true, "charge_taken_over": true, "refund_taken_over": true}
-	names, err := filepath.Glob("../../../../sql/payments/*.sql")
+	names, err := filepath.Glob("../../../../sql/payments/*/*.sql")
 	require.NoError(t, err)
 	found := map[string]bool{"charge_pending": true, "refund_pending": true, "charge_failed": true, "refund_failed": true, "charge_released": true}
 	for _, name := range names {
