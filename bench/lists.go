@@ -37,11 +37,11 @@ func measureLists(ctx context.Context, s *suite.Suite) error {
 	defer pool.Close()
 	desk, err := operator.New(ctx, pool)
 	if err != nil {
-		return err //nolint:wrapcheck // says what it did
+		return err
 	}
 	sample, err := desk.Payments(ctx, operator.Query{Provider: "stripe", Limit: 1})
 	if err != nil {
-		return err //nolint:wrapcheck // says what it did
+		return err
 	}
 	for _, question := range questions(*sample.Rows[0].TradeNo) {
 		var took []float64

@@ -56,7 +56,7 @@ func prepare(ctx context.Context, conn *pgx.Conn) error {
 	}
 	columns, err := fs.ReadFile(Files, "ahead/columns.sql")
 	if err != nil {
-		return err //nolint:wrapcheck // it is in the program
+		return err
 	}
 	if err := insist(ctx, func() error { return execAll(ctx, conn, "SET lock_timeout = '1s'", string(columns)) }); err != nil {
 		return err
@@ -71,15 +71,15 @@ func prepare(ctx context.Context, conn *pgx.Conn) error {
 		  FROM pg_catalog.pg_index AS i JOIN pg_catalog.pg_class AS c ON c.oid = i.indexrelid
 		 WHERE c.relnamespace = 'payments'::pg_catalog.regnamespace AND NOT i.indisvalid`)
 	if err != nil {
-		return err //nolint:wrapcheck // wrapped above
+		return err
 	}
 	statements, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
-		return err //nolint:wrapcheck // wrapped above
+		return err
 	}
 	indexes, err := fs.ReadFile(Files, "ahead/indexes.sql")
 	if err != nil {
-		return err //nolint:wrapcheck // it is in the program
+		return err
 	}
 	for statement := range strings.Lines(string(indexes)) {
 		statements = append(statements, strings.Replace(statement, " INDEX ", " INDEX CONCURRENTLY ", 1))
@@ -88,7 +88,7 @@ func prepare(ctx context.Context, conn *pgx.Conn) error {
 	for _, name := range []string{"ahead/refunds.sql", "ahead/refunded.sql"} {
 		rows, err := fs.ReadFile(Files, name)
 		if err != nil {
-			return err //nolint:wrapcheck // it is in the program
+			return err
 		}
 		statements = append(statements, string(rows))
 	}
@@ -98,7 +98,7 @@ func prepare(ctx context.Context, conn *pgx.Conn) error {
 func execAll(ctx context.Context, conn *pgx.Conn, statements ...string) error {
 	for _, statement := range statements {
 		if _, err := conn.Exec(ctx, statement); err != nil {
-			return err //nolint:wrapcheck // the caller says what it did
+			return err
 		}
 	}
 	return nil
@@ -123,6 +123,6 @@ func pause(ctx context.Context, d time.Duration) error {
 	case <-time.After(d):
 		return nil
 	case <-ctx.Done():
-		return ctx.Err() //nolint:wrapcheck // the caller says what it did
+		return ctx.Err()
 	}
 }

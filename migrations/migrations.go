@@ -56,9 +56,9 @@ func makeIndexes(ctx context.Context, conn *pgx.Conn) error {
 	missing := func() ([]string, error) {
 		rows, err := conn.Query(ctx, "SELECT guard.missing_indexes()")
 		if err != nil {
-			return nil, err //nolint:wrapcheck // wrapped below
+			return nil, err
 		}
-		return pgx.CollectRows(rows, pgx.RowTo[string]) //nolint:wrapcheck // wrapped below
+		return pgx.CollectRows(rows, pgx.RowTo[string])
 	}
 	statements, err := missing()
 	if err != nil || len(statements) == 0 {
@@ -91,7 +91,7 @@ func apply(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS) error {
 	}
 	install, err := sql.Install(functions, count(tables), "guard", "payments")
 	if err != nil {
-		return err //nolint:wrapcheck // says what it did
+		return err
 	}
 	return insist(ctx, func() error { return upgrade(ctx, conn, migrator.Migrations, install) })
 }
@@ -129,11 +129,11 @@ func upgrade(ctx context.Context, conn *pgx.Conn, steps []*migrate.Migration, in
 	options := pgx.TxOptions{IsoLevel: pgx.ReadCommitted, AccessMode: pgx.ReadWrite}
 	err := pgx.BeginTxFunc(ctx, conn, options, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, begin+sql.Before("guard", "payments")); err != nil {
-			return err //nolint:wrapcheck // wrapped below
+			return err
 		}
 		var have int32
 		if err := tx.QueryRow(ctx, "SELECT version FROM "+VersionTable).Scan(&have); err != nil {
-			return err //nolint:wrapcheck // wrapped below
+			return err
 		}
 		if err := Known(have, int32(len(steps))); err != nil { //nolint:gosec // a handful
 			return err
@@ -144,7 +144,7 @@ func upgrade(ctx context.Context, conn *pgx.Conn, steps []*migrate.Migration, in
 			}
 		}
 		if _, err := tx.Exec(ctx, "UPDATE "+VersionTable+" SET version = $1", len(steps)); err != nil {
-			return err //nolint:wrapcheck // wrapped below
+			return err
 		}
 		if _, err := tx.Exec(ctx, install); err != nil {
 			return fmt.Errorf("install the functions: %w", err)

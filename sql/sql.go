@@ -43,7 +43,7 @@ func Install(files fs.FS, version int32, schemas ...string) (string, error) {
 			} else {
 				parts = append(parts, string(body))
 			}
-			return err //nolint:wrapcheck // wrapped below
+			return err
 		})
 		if err != nil {
 			return "", fmt.Errorf("read the functions of schema %s: %w", schema, err)

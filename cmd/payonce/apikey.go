@@ -92,7 +92,7 @@ func printAPIKeys(out io.Writer, keys []payments.APIKey, asJSON bool) error {
 	}
 	if len(keys) == 0 {
 		_, err := fmt.Fprintln(out, "no such api keys")
-		return err //nolint:wrapcheck // printing
+		return err
 	}
 	rows := make([][]string, 0, len(keys))
 	for _, key := range keys {

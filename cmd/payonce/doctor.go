@@ -97,7 +97,7 @@ func printReport(out io.Writer, report doctor.Report, asJSON bool) error {
 		fmt.Fprintf(&text, "\n%s\n", p.paint(green, "nothing has to be done"))
 	}
 	_, err := io.WriteString(out, text.String())
-	return err //nolint:wrapcheck // printing
+	return err
 }
 
 // printJSON prints one value, indented.

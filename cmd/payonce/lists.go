@@ -87,12 +87,12 @@ func (l *listing[T]) bounds() (*time.Location, error) {
 	}
 	if l.from != "" {
 		if l.query.From, _, err = operator.Day(l.from, zone); err != nil {
-			return nil, err //nolint:wrapcheck // says what is wrong
+			return nil, err
 		}
 	}
 	if l.to != "" {
 		if _, l.query.Until, err = operator.Day(l.to, zone); err != nil {
-			return nil, err //nolint:wrapcheck // says what is wrong
+			return nil, err
 		}
 	}
 	if l.from != "" && l.to != "" && !l.query.From.Before(l.query.Until) {

@@ -26,7 +26,7 @@ func main() {
 			fmt.Fprintln(os.Stderr, "payonce:", err)
 		}
 		stop()
-		os.Exit(code) //nolint:gocritic // stop has run
+		os.Exit(code)
 	}
 }
 

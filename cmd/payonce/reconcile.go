@@ -123,7 +123,7 @@ func printInquiries(out io.Writer, found []payments.Inquiry, asJSON bool) error 
 	}
 	if len(found) == 0 {
 		_, err := fmt.Fprintln(out, "nothing is due")
-		return err //nolint:wrapcheck // printing
+		return err
 	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(table, "ORDER\tCHARGE OR REFUND\tPROVIDER\tSTATUS\tKEY")
@@ -131,5 +131,5 @@ func printInquiries(out io.Writer, found []payments.Inquiry, asJSON bool) error 
 		l := lineOf(inquiry)
 		_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", l.OrderID, l.ID, l.Provider, l.Status, l.Key)
 	}
-	return table.Flush() //nolint:wrapcheck // printing
+	return table.Flush()
 }

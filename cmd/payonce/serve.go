@@ -183,5 +183,5 @@ func shutdown(ctx context.Context, server *http.Server, within time.Duration, ha
 	halt()
 	settling, cancelSettling := context.WithTimeout(ctx, settleTime)
 	defer cancelSettling()
-	return server.Shutdown(settling) //nolint:wrapcheck // the caller says what did not stop
+	return server.Shutdown(settling)
 }

@@ -68,7 +68,7 @@ func (s *settings) fetchStatements(cmd *cobra.Command, day time.Time) error {
 		}
 		if len(rows) == 0 && err == nil {
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "All statements that are out were read before.")
-			return err //nolint:wrapcheck // printing
+			return err
 		}
 		return errors.Join(table(cmd.OutOrStdout(), painterFor(cmd.OutOrStdout()), "PROVIDER\tREPORT\tDAY\tSTATEMENT", rows), err)
 	})
@@ -116,18 +116,18 @@ func importStatement(cmd *cobra.Command, b *books.Books, name string, whole time
 	defer func() { _ = file.Close() }()
 	statement, err := b.Import(cmd.Context(), file, size, whole)
 	if err != nil {
-		return err //nolint:wrapcheck // the caller names the file
+		return err
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s %s, %d lines compared. `payonce statement show DAY` tells what differs.\n",
 		shown(name), statement.Provider, statement.Report, statement.Entries)
-	return err //nolint:wrapcheck // printing
+	return err
 }
 
 // openStatement opens a file that can be read twice.
 func openStatement(name string) (*os.File, int64, error) {
 	file, err := os.Open(name) //nolint:gosec // the person names it
 	if err != nil {
-		return nil, 0, err //nolint:wrapcheck // names the file
+		return nil, 0, err
 	}
 	info, err := file.Stat()
 	if err == nil && !info.Mode().IsRegular() {

@@ -59,7 +59,7 @@ Works as the owner of the schemas.`,
 					return out.movement(m)
 				})
 				if err != nil {
-					return err //nolint:wrapcheck // says what failed
+					return err
 				}
 				return out.end(totals)
 			})
@@ -101,7 +101,7 @@ func (t logTotals) add(m books.Movement) error {
 	total.Amount += m.Amount
 	t.of(m.Provider, m.FeeIn, m.Kind).Fees += m.Fee
 	_, err := money.Exponent(m.Currency)
-	return err //nolint:wrapcheck // says what is wrong
+	return err
 }
 
 func (t logTotals) sorted() [][3]string {
@@ -165,7 +165,7 @@ type logLine struct {
 }
 
 func (l logLines) movement(m books.Movement) error {
-	return l.Encode(logLine{ //nolint:wrapcheck // printing
+	return l.Encode(logLine{
 		Row: "movement", Day: m.Day.Format(time.DateOnly), At: at(m.At), Provider: m.Provider, Kind: m.Kind, OrderID: m.OrderID,
 		MovementID: text(m.MovementID), Number: m.Number, TradeNo: m.TradeNo, RefundNo: m.RefundNo, Booked: &m.Booked,
 		Difference: text(m.Difference), Lines: 1, Currency: m.Currency, Amount: decimal(m.Amount, m.Currency),
@@ -181,7 +181,7 @@ func (l logLines) end(totals logTotals) error {
 			FeeCurrency: key[1], Fee: total.Fees.Text(key[1]),
 		})
 		if err != nil {
-			return err //nolint:wrapcheck // printing
+			return err
 		}
 	}
 	return nil

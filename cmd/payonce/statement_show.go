@@ -90,7 +90,7 @@ func printDays(out io.Writer, days []books.Day, differences []books.Difference) 
 	}
 	if len(differences) == 0 {
 		_, err := fmt.Fprintln(out, "\nThe statements agree with payonce to the last unit.")
-		return err //nolint:wrapcheck // printing
+		return err
 	}
 	_, _ = fmt.Fprintf(out, "\nLines that differ: %d\n\n", len(differences))
 	rows = rows[:0]
@@ -150,7 +150,7 @@ func printDaysJSON(out io.Writer, days []books.Day, differences []books.Differen
 			Others: sum(d.Others), Difference: decimal(d.Difference, d.Currency),
 		})
 		if err != nil {
-			return err //nolint:wrapcheck // printing
+			return err
 		}
 	}
 	for _, d := range differences {
@@ -160,7 +160,7 @@ func printDaysJSON(out io.Writer, days []books.Day, differences []books.Differen
 			Payonce: decimal(d.Known, d.Currency), ToDo: d.ToDo(telling.Voice{}),
 		})
 		if err != nil {
-			return err //nolint:wrapcheck // printing
+			return err
 		}
 	}
 	return nil

@@ -62,7 +62,7 @@ func table(out io.Writer, p painter, head string, rows [][]string) error {
 			return p.paint(plain, shown(cell))
 		}, row)
 	}
-	return w.Flush() //nolint:wrapcheck // printing
+	return w.Flush()
 }
 
 // list is how things of one kind are listed.
@@ -87,7 +87,7 @@ func (l list[T]) print(out io.Writer, items []T, limit int, asJSON bool) error {
 	}
 	if len(items) == 0 {
 		_, err := fmt.Fprintf(out, "no such %s\n", l.what)
-		return err //nolint:wrapcheck // printing
+		return err
 	}
 	rows := make([][]string, 0, len(items))
 	for _, item := range items {
@@ -98,7 +98,7 @@ func (l list[T]) print(out io.Writer, items []T, limit int, asJSON bool) error {
 	}
 	if len(items) == limit {
 		_, err := fmt.Fprintf(out, "\nthe %s %d; there may be more: narrow it down or raise --limit\n", l.order, limit)
-		return err //nolint:wrapcheck // printing
+		return err
 	}
 	return nil
 }
@@ -147,7 +147,7 @@ func printKeyStory(out io.Writer, story operator.KeyStory) error {
 		text += "order " + shown(strings.Join(story.Orders, ", ")) + "\n"
 	}
 	if _, err := io.WriteString(out, text); err != nil {
-		return err //nolint:wrapcheck // printing
+		return err
 	}
 	return printStory(out, p, story.Story)
 }
@@ -168,7 +168,7 @@ func printOrder(out io.Writer, v telling.Voice, order operator.Order) error {
 		}
 	}
 	if _, err := io.WriteString(out, text); err != nil {
-		return err //nolint:wrapcheck // printing
+		return err
 	}
 	if err := printMovements(out, p, append(order.Charges, order.Refunds...)); err != nil {
 		return err
@@ -178,7 +178,7 @@ func printOrder(out io.Writer, v telling.Voice, order operator.Order) error {
 		rows = append(rows, []string{clock(v, line.At), line.Text})
 	}
 	if _, err := fmt.Fprintln(out); err != nil {
-		return err //nolint:wrapcheck // printing
+		return err
 	}
 	return table(out, p, "TIME ("+v.Zone.String()+")\tWHAT HAPPENED", rows)
 }
@@ -203,7 +203,7 @@ func printMovements(out io.Writer, p painter, movements []operator.Movement) err
 		})
 	}
 	if _, err := fmt.Fprintln(out); err != nil {
-		return err //nolint:wrapcheck // printing
+		return err
 	}
 	return table(out, p, "KIND\tID\tSTATE\tAMOUNT\tPROVIDER\tTRADE NO\tCODE\tNEXT INQUIRY\tKEY", rows)
 }
@@ -219,7 +219,7 @@ func printStory(out io.Writer, p painter, story []operator.Event) error {
 		})
 	}
 	if _, err := fmt.Fprintln(out); err != nil {
-		return err //nolint:wrapcheck // printing
+		return err
 	}
 	return table(out, p, "TIME (UTC)\tFROM\tWHAT\tOF\tFACTS", rows)
 }

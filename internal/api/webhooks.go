@@ -90,7 +90,7 @@ func (api *API) notify(ctx context.Context, provider string, n psp.Notification)
 		}
 		return struct{}{}, nil
 	}, backoff.WithBackOff(backoff.NewConstantBackOff(clearEvery)), backoff.WithMaxElapsedTime(clearWithin))
-	return effect, err //nolint:wrapcheck // says which notification it was
+	return effect, err
 }
 
 func acknowledge(w http.ResponseWriter, provider psp.Provider) {

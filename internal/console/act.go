@@ -20,7 +20,7 @@ func (c *Console) ask(v *visit) error {
 	}
 	asked, err := c.desk.MakeDue(ctx, chargeID, refundID, v.person)
 	if err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	c.Log.InfoContext(ctx, "asking the provider by hand", "operator", v.person, "order_id", orderID,
 		"charge_id", chargeID, "refund_id", refundID, "outcome", asked)
@@ -33,7 +33,7 @@ func (c *Console) ask(v *visit) error {
 	}
 	inquiry, due, err := c.Reconciler.Ask(ctx, chargeID+refundID)
 	if err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	return v.say("asked_"+answered(inquiry, due), back)
 }
@@ -89,7 +89,7 @@ func (v *visit) keyPage(status int, scope, name string, form endForm, problems [
 		return v.fail(http.StatusNotFound, "key_missing", name, scope)
 	}
 	if err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	body := keyBody{KeyStory: story, Scope: scope, Name: name, End: form, Problems: problems}
 	if story.Key != nil {
@@ -136,7 +136,7 @@ func (c *Console) endKey(v *visit) error {
 	}
 	story, err := c.desk.Key(ctx, scope, name)
 	if err != nil && !errors.Is(err, operator.ErrNotFound) {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	if problems := form.problems(v.language, len(story.Orders) > 0); len(problems) > 0 {
 		return v.keyPage(http.StatusUnprocessableEntity, scope, name, form, problems)
@@ -161,13 +161,13 @@ func (c *Console) endKey(v *visit) error {
 
 func (c *Console) end(v *visit, operation guard.Operation, form endForm) (operator.Ended, error) {
 	if form.What == "release" {
-		return c.desk.Release(v.r.Context(), operation) //nolint:wrapcheck // says what failed already
+		return c.desk.Release(v.r.Context(), operation)
 	}
 	resolution := operator.Resolution{Verdict: operator.Verdict(form.What), TradeNo: form.TradeNo, Code: form.Code}
 	if resolution.Code == "" {
 		resolution.Code = "operator"
 	}
-	return c.desk.Resolve(v.r.Context(), operation, resolution) //nolint:wrapcheck // says what failed already
+	return c.desk.Resolve(v.r.Context(), operation, resolution)
 }
 
 // valid tells a text that a column can hold.

@@ -66,7 +66,7 @@ type startBody struct {
 func (c *Console) start(v *visit) error {
 	page, err := c.desk.CaseList(v.r.Context(), operator.Query{State: "open", Limit: startCases})
 	if err != nil && !errors.Is(err, operator.ErrNoPayments) {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	return v.render(http.StatusOK, "start", v.text("start"), startBody{v.cards(page.Rows), page.Next != ""})
 }
@@ -83,7 +83,7 @@ func (c *Console) resolveCase(v *visit) error {
 	}
 	outcome, err := c.desk.ResolveCase(v.r.Context(), id, v.person, reason)
 	if err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	c.Log.InfoContext(v.r.Context(), "resolved a case by hand", "operator", v.person, "case_id", id, "outcome", outcome)
 	if orderID == "" { // not one of ours

@@ -176,11 +176,11 @@ func (c *Console) snapshot(ctx context.Context) (snapshot, error) {
 		started := time.Now()
 		counts, err := c.desk.Count(ctx)
 		if err != nil {
-			return snapshot{}, err //nolint:wrapcheck // says what failed already
+			return snapshot{}, err
 		}
 		held, err := c.desk.Keys(ctx, operator.Filter{State: "held", Limit: listed})
 		if err != nil {
-			return snapshot{}, err //nolint:wrapcheck // says what failed already
+			return snapshot{}, err
 		}
 		c.recent = snapshot{Counts: counts, Held: held, read: time.Now(), cost: time.Since(started)}
 	}

@@ -118,19 +118,19 @@ func readOrders(v *visit, query operator.Query, body *listBody) (string, error) 
 			OrderID: o.ID, State: o.Status, Provider: known(o.Provider), Amount: o.Amount, Refunded: o.Refunded, Currency: o.Currency, At: o.CreatedAt,
 		})
 	}
-	return page.Next, err //nolint:wrapcheck // says what failed already
+	return page.Next, err
 }
 
 func readPayments(v *visit, query operator.Query, body *listBody) (string, error) {
 	page, err := v.desk.Payments(v.r.Context(), query)
 	body.add(page.Rows, v.voice().Declined)
-	return page.Next, err //nolint:wrapcheck // says what failed already
+	return page.Next, err
 }
 
 func readRefunds(v *visit, query operator.Query, body *listBody) (string, error) {
 	page, err := v.desk.Refunds(v.r.Context(), query)
 	body.add(page.Rows, v.voice().RefundFailed)
-	return page.Next, err //nolint:wrapcheck // says what failed already
+	return page.Next, err
 }
 
 func (b *listBody) add(lines []operator.PaymentLine, why func(code, message string) string) {
@@ -151,7 +151,7 @@ func readCases(v *visit, query operator.Query, body *listBody) (string, error) {
 	}
 	page, err := v.desk.CaseList(v.r.Context(), query)
 	body.Cases = v.cards(page.Rows)
-	return page.Next, err //nolint:wrapcheck // says what failed already
+	return page.Next, err
 }
 
 // known is a text that may be missing.

@@ -42,11 +42,11 @@ func (c *Console) inDoubt(v *visit) error {
 	body := inDoubtBody{Now: time.Now(), Listed: listed}
 	var err error
 	if body.Doubts, err = c.desk.InDoubt(ctx, listed); err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	keys, err := c.desk.Keys(ctx, operator.Filter{State: "in_doubt", Limit: listed})
 	if err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	for _, key := range keys {
 		ofADoubt := func(d operator.Doubt) bool { return d.Scope == key.Scope && d.Key == key.Key }
@@ -76,7 +76,7 @@ func (c *Console) upkeep(v *visit) error {
 	}
 	body := upkeepBody{snapshot: now}
 	if body.Job, err = c.desk.PurgeJob(ctx); err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	if body.Report, err = c.examine(ctx); err != nil {
 		return err
@@ -90,5 +90,5 @@ func (c *Console) examine(ctx context.Context) (doctor.Report, error) {
 		return doctor.Report{}, fmt.Errorf("look at the database's health: %w", err)
 	}
 	defer conn.Release()
-	return doctor.Examine(ctx, conn.Conn()) //nolint:wrapcheck // says what failed already
+	return doctor.Examine(ctx, conn.Conn())
 }

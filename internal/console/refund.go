@@ -149,10 +149,10 @@ func (c *Console) refund(v *visit) error {
 	}
 	body, err := json.Marshal(map[string]any{"order_id": order.ID, "refund_id": form.ID, "amount": amount.Amount, "reason": form.Reason})
 	if err != nil {
-		return err //nolint:wrapcheck // cannot happen
+		return err
 	}
 	if err := c.desk.NoteRefund(ctx, order.ID, form.ID, v.person, form.Reason); err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	hash := sha256.Sum256(body)
 	result, err := c.Refund(ctx, payments.RefundRequest{

@@ -34,7 +34,7 @@ func (c *Console) search(v *visit) error {
 	}
 	found, keys, err := c.desk.Find(v.r.Context(), body.Text, listed)
 	if err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	for _, one := range found {
 		if !slices.ContainsFunc(body.Orders, func(o operator.Found) bool { return o.OrderID == one.OrderID }) {

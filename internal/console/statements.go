@@ -25,11 +25,11 @@ func (c *Console) statements(v *visit) error {
 	read := books.Books{DB: c.Pool}
 	days, err := read.Days(v.r.Context(), day, day)
 	if err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	differences, err := read.Differences(v.r.Context(), day, day)
 	if err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	return v.render(http.StatusOK, "statements", v.text("statements"), statementsBody{day.Format(time.DateOnly), days, differences})
 }

@@ -23,7 +23,7 @@ func request(ctx context.Context, p *patient) ([]Finding, error) {
 	case err == nil:
 		return nil, nil
 	case !errors.As(err, &refused):
-		return nil, err //nolint:wrapcheck // says what it did
+		return nil, err
 	case refused.Code == "42501" || refused.Code == "25006":
 		return nil, nil // a role without rights and a read-only session have findings of their own
 	default:

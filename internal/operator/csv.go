@@ -74,7 +74,7 @@ func writeCSV[T any](
 ) error {
 	s, err := sheet.New(out, head...)
 	if err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	for left := q.Limit; ; {
 		q.Limit = csvPage
@@ -88,11 +88,11 @@ func writeCSV[T any](
 		for _, row := range page.Rows {
 			texts, numbers := cells(row)
 			if err := s.Row(texts, numbers...); err != nil {
-				return err //nolint:wrapcheck // says what failed already
+				return err
 			}
 		}
 		if q.After = page.Next; q.After == "" || left > 0 && left == len(page.Rows) {
-			return s.End() //nolint:wrapcheck // says what failed already
+			return s.End()
 		}
 		left -= min(left, len(page.Rows))
 	}

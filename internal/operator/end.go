@@ -70,7 +70,7 @@ func (d *Desk) Release(ctx context.Context, o guard.Operation) (Ended, error) {
 		if err == nil && !held {
 			err = ErrOvertaken
 		}
-		return Ended{Outcome: taken.Outcome}, err //nolint:wrapcheck // says what failed already
+		return Ended{Outcome: taken.Outcome}, err
 	}
 	return d.end(ctx, service, taken, psp.Result{Verdict: psp.NotFound, Code: "operator"})
 }

@@ -144,7 +144,7 @@ func ask[T any](ctx context.Context, d *Desk, sql string, q Query, more ...any) 
 	args := append([]any{q.Merchant, q.State, q.Provider, bound(q.From), bound(q.Until), after, q.Limit}, more...)
 	var document []byte
 	if err := d.pool.QueryRow(ctx, sql, args...).Scan(&document); err != nil {
-		return nil, "", err //nolint:wrapcheck // the caller says what it did
+		return nil, "", err
 	}
 	var found struct {
 		Rows []T             `json:"rows"`

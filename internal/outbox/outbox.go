@@ -104,7 +104,7 @@ func deliverBatch(
 		})
 	}
 	err = posts.Wait()
-	return int(delivered.Load()), err //nolint:wrapcheck // says what failed already
+	return int(delivered.Load()), err
 }
 
 func post(ctx context.Context, client *http.Client, receiver Receiver, e effect) error {

@@ -183,7 +183,7 @@ func (a *attempt) store(ctx context.Context, response guard.Response, into *answ
 	m := a.movement
 	headers, err := guard.EncodeHeaders(response.Headers)
 	if err != nil {
-		return err //nolint:wrapcheck // says what failed already
+		return err
 	}
 	next, err := nextAction(m)
 	if err != nil {

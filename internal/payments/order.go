@@ -73,7 +73,7 @@ func orderOf(row interface{ Scan(into ...any) error }) (Order, error) {
 	if cancelledAt != nil {
 		o.CancelledAt = *cancelledAt
 	}
-	return o, err //nolint:wrapcheck // the caller says what it did
+	return o, err
 }
 
 // Order returns an order of the merchant in its present state.

@@ -159,7 +159,7 @@ type Service struct {
 	limits       Limits
 	orders       crowds
 	log          *slog.Logger
-	halted       context.Context //nolint:containedctx // the life of the service, not of a call
+	halted       context.Context
 	halt         context.CancelFunc
 }
 
@@ -207,7 +207,7 @@ func (s *Service) Provider(name string) (psp.Provider, bool) {
 func (s *Service) Ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
-	return guard.Ready(ctx, s.db) //nolint:wrapcheck // says what failed already
+	return guard.Ready(ctx, s.db)
 }
 
 // newID makes a number that grows with time, which keeps new rows together in

@@ -46,7 +46,7 @@ func (env Environment) secret(name string) (string, error) {
 // optional is secret for what may be left out.
 func (env Environment) optional(name string) (string, error) {
 	value, _, err := secret.Read(env, name)
-	return value, err //nolint:wrapcheck // it names the variable
+	return value, err
 }
 
 // flag is false where the variable is not set.

@@ -54,7 +54,7 @@ func unpack(codings string, body []byte) (io.Reader, error) {
 func inflate(packed *bufio.Reader) (io.Reader, error) {
 	const method, window = 0x0f, 8 // of the first byte, in a zlib header
 	if head, err := packed.Peek(2); err == nil && head[0]&method == window && (int(head[0])<<8|int(head[1]))%31 == 0 {
-		return zlib.NewReader(packed) //nolint:wrapcheck // the caller names the coding
+		return zlib.NewReader(packed)
 	}
 	return flate.NewReader(packed), nil
 }

@@ -248,7 +248,7 @@ func pathPattern(path string) (pattern string, err error) {
 			err = fmt.Errorf("%v", wrong)
 		}
 	}()
-	return mux.NewRouter().Path(path).GetPathRegexp() //nolint:wrapcheck // the caller names the route
+	return mux.NewRouter().Path(path).GetPathRegexp()
 }
 
 const (

@@ -251,7 +251,7 @@ func (s *setup) rawRequest(ctx context.Context, text, method string, done bool) 
 		return answer{}, err
 	}
 	if done {
-		if err := conn.(*net.TCPConn).CloseWrite(); err != nil { //nolint:forcetypeassert // dialled so
+		if err := conn.(*net.TCPConn).CloseWrite(); err != nil {
 			return answer{}, err
 		}
 	}

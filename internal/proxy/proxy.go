@@ -79,7 +79,7 @@ type Proxy struct {
 	draining     atomic.Bool
 	// unsettled is what the database did not answer to, and is told again.
 	unsettled sync.WaitGroup
-	halted    context.Context //nolint:containedctx // the life of the proxy, not of a call
+	halted    context.Context
 	halt      context.CancelFunc
 }
 

@@ -262,7 +262,7 @@ func streams(t *testing.T, s *setup) {
 	require.Equal(t, http.StatusSwitchingProtocols, switched.StatusCode)
 	_, err = io.WriteString(conn, "hello")
 	require.NoError(t, err)
-	require.NoError(t, conn.(*net.TCPConn).CloseWrite()) //nolint:forcetypeassert // dialled so
+	require.NoError(t, conn.(*net.TCPConn).CloseWrite())
 	text, err := io.ReadAll(reader)
 	require.NoError(t, err)
 	require.Equal(t, "you said hello", string(text))
@@ -321,7 +321,7 @@ type logBook struct {
 func (l *logBook) Write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.text.Write(line) //nolint:wrapcheck // never fails
+	return l.text.Write(line)
 }
 
 // lines are those with one message, as soon as there are so many.
@@ -487,7 +487,7 @@ func (f *forgetful) Read(into []byte) (int, error) {
 		_ = f.Close()
 		return 0, io.ErrUnexpectedEOF
 	}
-	return n, err //nolint:wrapcheck // the driver looks at it
+	return n, err
 }
 
 // newForgetful is newSetup with a database of which so many answers are lost.
@@ -502,7 +502,7 @@ func newForgetful(t *testing.T) (*setup, *atomic.Int64) {
 			return &forgetful{Conn: conn, lose: &lose}, err
 		}
 		config.AfterConnect = func(_ context.Context, conn *pgx.Conn) error {
-			conn.PgConn().Conn().(*forgetful).made.Store(true) //nolint:forcetypeassert // dialled so
+			conn.PgConn().Conn().(*forgetful).made.Store(true)
 			return nil
 		}
 	}

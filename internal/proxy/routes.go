@@ -26,7 +26,7 @@ func matcher(route *Route) (mux.MatcherFunc, error) {
 	}
 	compiled, err := regexp.Compile(pattern)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // the caller names the route
+		return nil, err
 	}
 	return func(r *http.Request, _ *mux.RouteMatch) bool { return compiled.MatchString(r.URL.Path) }, nil
 }

@@ -75,7 +75,7 @@ func (s *Scope) UnmarshalYAML(node *yaml.Node) error {
 		err = node.Decode(&sources[0])
 	}
 	if err != nil {
-		return err //nolint:wrapcheck // it is our own
+		return err
 	}
 	if !slices.ContainsFunc(sources, func(source Source) bool { return source.From != FromOptionalHeader }) {
 		return fmt.Errorf("line %d: scope needs at least one source that is not optional-header", node.Line)

@@ -58,7 +58,7 @@ func (a Amount) Minor(currency string) (int64, error) {
 func FromMinor(m money.Money) (Amount, error) {
 	scale, err := money.Exponent(m.Currency)
 	if err != nil {
-		return 0, err //nolint:wrapcheck // says what is wrong
+		return 0, err
 	}
 	a := Amount(m.Amount)
 	for ; scale < decimals; scale++ {

@@ -54,7 +54,7 @@ func stripeEntry(r row, _ *tally) (Entry, error) {
 		return e, nil
 	}
 	if _, err := money.Exponent(currency); err != nil {
-		return e, err //nolint:wrapcheck // says what is wrong
+		return e, err
 	}
 	e.Currency = currency
 	e.Amount, err = r.amount(paidField)

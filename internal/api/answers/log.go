@@ -28,7 +28,7 @@ func (h logHandler) Handle(ctx context.Context, record slog.Record) error {
 			record.AddAttrs(slog.String(known.name, known.value))
 		}
 	}
-	return h.Handler.Handle(ctx, record) //nolint:wrapcheck // it is the handler's own
+	return h.Handler.Handle(ctx, record)
 }
 
 func tells(record slog.Record, name string) (told bool) {

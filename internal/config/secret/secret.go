@@ -40,7 +40,7 @@ func Read(env func(name string) string, name string) (value string, given bool, 
 func readFile(path string) (string, error) {
 	file, err := os.Open(path) //nolint:gosec // the operator names the file
 	if err != nil {
-		return "", err //nolint:wrapcheck // names the file and what is wrong with it
+		return "", err
 	}
 	defer func() { _ = file.Close() }()
 	content, err := io.ReadAll(io.LimitReader(file, maxFile+1))

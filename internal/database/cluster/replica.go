@@ -83,7 +83,7 @@ func (c *Cluster) Await(ctx context.Context, name string) error {
 		err := conn.QueryRow(ctx, "SELECT $1 = '' OR EXISTS (SELECT FROM pg_catalog.pg_stat_replication"+
 			" WHERE application_name = $1 AND sync_state = 'sync')", name).Scan(&sync)
 		if err != nil || sync {
-			return err //nolint:wrapcheck // the connection's own
+			return err
 		}
 		if err := pause(ctx, 20*time.Millisecond); err != nil {
 			return err

@@ -82,7 +82,7 @@ type releasing struct {
 func (r *releasing) Scan(into ...any) error {
 	defer r.conn.Release()
 	defer r.done()
-	return r.row.Scan(into...) //nolint:wrapcheck // the caller says what it did
+	return r.row.Scan(into...)
 }
 
 // Unsent tells that a failed call never reached the database: nothing happened.

@@ -44,13 +44,13 @@ func (m *messages) Read(p []byte) (int, error) {
 	if m.left == 0 {
 		header, err := m.from.Peek(headerSize)
 		if err != nil {
-			return 0, err //nolint:wrapcheck // the connection's own
+			return 0, err
 		}
 		m.left = 1 + int(binary.BigEndian.Uint32(header[1:]))
 		if header[0] == 'N' && m.left <= m.from.Size() {
 			notice, err := m.from.Peek(m.left)
 			if err != nil {
-				return 0, err //nolint:wrapcheck // the connection's own
+				return 0, err
 			}
 			if isCancelledWait(notice[headerSize:]) {
 				notice[0] = 'E'
@@ -59,7 +59,7 @@ func (m *messages) Read(p []byte) (int, error) {
 	}
 	n, err := m.from.Read(p[:min(len(p), m.left)])
 	m.left -= n
-	return n, err //nolint:wrapcheck // the connection's own
+	return n, err
 }
 
 func isCancelledWait(body []byte) bool {

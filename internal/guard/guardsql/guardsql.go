@@ -87,7 +87,7 @@ func write(w io.Writer, migrations, functions fs.FS, version int, options Option
 	}
 	install, err := sql.Install(functions, int32(version), "guard") //nolint:gosec // a handful of migrations
 	if err != nil {
-		return err //nolint:wrapcheck // says what it did
+		return err
 	}
 	frame := transaction
 	if options.NoTransaction {

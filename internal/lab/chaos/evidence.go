@@ -127,10 +127,10 @@ func (e *evidence) read(ctx context.Context, conn *pgx.Conn) error {
 func each(ctx context.Context, conn *pgx.Conn, sql string, into []any, do func()) error {
 	rows, err := conn.Query(ctx, sql)
 	if err != nil {
-		return err //nolint:wrapcheck // judge says what it did
+		return err
 	}
 	_, err = pgx.ForEachRow(rows, into, func() error { do(); return nil })
-	return err //nolint:wrapcheck // judge says what it did
+	return err
 }
 
 // panics are the lines in which a server says that it panicked.

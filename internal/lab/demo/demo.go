@@ -168,7 +168,7 @@ func execute(ctx context.Context, databaseURL, sql string) error {
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
 	_, err = conn.Exec(ctx, sql)
-	return err //nolint:wrapcheck // the caller says what it did
+	return err
 }
 
 // Table prints both sides beside each other.

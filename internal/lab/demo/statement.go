@@ -89,11 +89,11 @@ func (p *performance) compare(ctx context.Context, read *books.Books, provider p
 func sums(ctx context.Context, read *books.Books, first, last time.Time) ([]Statement, error) {
 	found, err := read.Days(ctx, first, last)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // says what failed
+		return nil, err
 	}
 	differences, err := read.Differences(ctx, first, last)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // says what failed
+		return nil, err
 	}
 	var all []Statement
 	for _, day := range found {

@@ -228,7 +228,7 @@ func (v *verdict) Log(...any)          {}
 func (v *verdict) FailNow()            { runtime.Goexit() }
 
 func (v *verdict) Errorf(format string, arguments ...any) {
-	v.err = fmt.Errorf(format, arguments...) //nolint:err113 // the checker's own words
+	v.err = fmt.Errorf(format, arguments...)
 }
 
 func (v *verdict) Fatalf(format string, arguments ...any) {

@@ -151,7 +151,7 @@ func (h *handler) prepare(c charge, orderID string) (psp.Provider, psp.ChargeReq
 	if c.PaymentMethod != "" {
 		request.Fields = map[string]string{"payment_method": c.PaymentMethod}
 	}
-	return provider, request, provider.Validate(request) //nolint:wrapcheck // names the field and its fault
+	return provider, request, provider.Validate(request)
 }
 
 // charge moves the money; a client that hangs up does not stop it.

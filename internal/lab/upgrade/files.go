@@ -17,7 +17,7 @@ func Copy(from fs.FS) fstest.MapFS {
 		}
 		body, err := fs.ReadFile(from, path)
 		files[path] = &fstest.MapFile{Data: body}
-		return err //nolint:wrapcheck // see below
+		return err
 	})
 	if err != nil {
 		panic(fmt.Sprintf("read files that are in the program: %v", err))

@@ -141,7 +141,7 @@ func (r *rolling) start(i int, program string) error {
 	r.running[i], err = stage.NewServer(r.t.Context(), r.options[i])
 	require.NoError(r.t, err)
 	r.t.Cleanup(r.running[i].Kill)
-	return r.running[i].Start(r.t.Context()) //nolint:wrapcheck // the test looks at it
+	return r.running[i].Start(r.t.Context())
 }
 
 // shop charges one order after the other, looks at each, and pays some back.

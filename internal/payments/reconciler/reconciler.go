@@ -116,7 +116,7 @@ func (r *Reconciler) drain(ctx context.Context, providers ...string) ([]payments
 		}
 		found = append(found, inquiry)
 	}
-	return found, ctx.Err() //nolint:wrapcheck // the caller's own context
+	return found, ctx.Err()
 }
 
 // Ask asks about one charge or refund, for a person; false: it is not due, because
@@ -132,5 +132,5 @@ func (r *Reconciler) inquire(ctx context.Context, providers []string, id string)
 		r.log.InfoContext(ctx, string(m.Kind)+" reconciled", "order_id", m.OrderID, string(m.Kind)+"_id", m.ID,
 			"provider", m.Provider, "outcome", cmp.Or(inquiry.Outcome, "recorded"), "status", m.Status)
 	}
-	return inquiry, due, err //nolint:wrapcheck // says what failed already
+	return inquiry, due, err
 }

@@ -49,7 +49,7 @@ func (c *certificate) state() (state [2]fileState, err error) {
 	for i, path := range []string{c.certFile, c.keyFile} {
 		info, err := os.Stat(path)
 		if err != nil {
-			return state, err //nolint:wrapcheck // names the file
+			return state, err
 		}
 		state[i] = fileState{info.ModTime(), info.Size()}
 	}
@@ -61,7 +61,7 @@ func (c *certificate) read() error {
 	for i, path := range []string{c.certFile, c.keyFile} {
 		content, err := os.ReadFile(path) //nolint:gosec // the operator names the files
 		if err != nil {
-			return err //nolint:wrapcheck // names the file
+			return err
 		}
 		if pem[i], err = textfile.Decode(content); err != nil {
 			return fmt.Errorf("%s: %w", path, err)
@@ -69,7 +69,7 @@ func (c *certificate) read() error {
 	}
 	loaded, err := tls.X509KeyPair(pem[0], pem[1])
 	if err != nil {
-		return err //nolint:wrapcheck // says that it is no PEM, or that the two do not match
+		return err
 	}
 	c.loaded = &loaded
 	return nil

@@ -135,7 +135,7 @@ func privateKey(text string) (*rsa.PrivateKey, error) {
 	if err != nil {
 		key, err = ncrypto.DecodePrivateKey([]byte(text)).PKCS8().RSAPrivateKey()
 	}
-	return key, err //nolint:wrapcheck // the callers say it in their own words
+	return key, err
 }
 
 // isPair tells whether two keys, which the SDK has taken, belong together. The

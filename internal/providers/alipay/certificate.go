@@ -195,7 +195,7 @@ type prepared struct {
 func (p *prepared) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := p.next.RoundTrip(request)
 	if err != nil || request.Context().Value(downloading{}) != nil {
-		return response, err //nolint:wrapcheck // a transport hands the error on as it is
+		return response, err
 	}
 	body, err := io.ReadAll(response.Body)
 	_ = response.Body.Close()

@@ -37,7 +37,7 @@ func (p *Provider) link(trade sdk.Trade, request psp.ChargeRequest) psp.Result {
 func (p *Provider) address(param sdk.Param) (string, error) {
 	address, err := p.client.BuildURL(given{param})
 	if err != nil {
-		return "", err //nolint:wrapcheck // link says what it was for
+		return "", err
 	}
 	return address.String(), nil
 }

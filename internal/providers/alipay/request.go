@@ -12,7 +12,7 @@ import (
 func send[A any](ctx context.Context, p *Provider, param sdk.Param) (*A, error) {
 	var answer *A
 	err := p.client.Request(ctx, given{param}, &answer)
-	return answer, err //nolint:wrapcheck // failure looks for the SDK's own errors
+	return answer, err
 }
 
 // given leaves out of a request what has no value: the SDK writes some empty fields,
@@ -34,5 +34,5 @@ func (g given) MarshalJSON() ([]byte, error) {
 			delete(fields, name)
 		}
 	}
-	return json.Marshal(fields) //nolint:wrapcheck // cannot fail: each value is JSON
+	return json.Marshal(fields)
 }

@@ -74,7 +74,7 @@ func (b bounded) RoundTrip(request *http.Request) (*http.Response, error) {
 	if err == nil {
 		response.Body = &boundedBody{response.Body, maxAnswer}
 	}
-	return response, err //nolint:wrapcheck // a transport hands the error on as it is
+	return response, err
 }
 
 type boundedBody struct {

@@ -40,7 +40,7 @@ func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Res
 			intent, err = p.retrieve(ctx, intent.ID)
 		}
 		if err != nil {
-			return psp.Result{}, err //nolint:wrapcheck // judged by failed
+			return psp.Result{}, err
 		}
 		return judged(intent), nil
 	})

@@ -120,7 +120,7 @@ func (p *Provider) retrieve(ctx context.Context, id string) (*sdk.PaymentIntent,
 	if id == "" {
 		return nil, errors.New("stripe: the answer names no payment intent")
 	}
-	return p.client.V1PaymentIntents.Retrieve(ctx, id, nil) //nolint:wrapcheck // judged by failed
+	return p.client.V1PaymentIntents.Retrieve(ctx, id, nil)
 }
 
 // attempted tells whether a charge was ever tried on the intent.

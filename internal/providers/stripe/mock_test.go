@@ -33,7 +33,7 @@ type seen struct {
 func (s *seen) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := s.next.RoundTrip(request)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // a transport hands the error on as it is
+		return nil, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -30,7 +30,7 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 		page, err := p.client.V1CheckoutSessions.Create(ctx, params)
 		switch {
 		case err != nil:
-			return psp.Result{}, err //nolint:wrapcheck // judged by failed
+			return psp.Result{}, err
 		case replayed(page.LastResponse):
 			return p.readPage(ctx, page.ID), nil
 		}

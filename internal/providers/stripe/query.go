@@ -129,7 +129,7 @@ func (p *Provider) listed(ctx context.Context, trade psp.Trade) ([]*sdk.PaymentI
 	var intents []*sdk.PaymentIntent
 	for intent, err := range p.client.V1PaymentIntents.List(ctx, params) {
 		if err != nil {
-			return nil, err //nolint:wrapcheck // judged by failed
+			return nil, err
 		}
 		if number, _, ours := joined(intent.Metadata); ours && number == trade.Number {
 			intents = append(intents, intent)

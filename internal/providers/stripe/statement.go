@@ -68,10 +68,10 @@ func (p *Provider) transactions(
 	}
 	for transaction, err := range p.client.V1BalanceTransactions.List(ctx, params) {
 		if err != nil {
-			return last, err //nolint:wrapcheck // Statement says what was tried
+			return last, err
 		}
 		if err := file.Write(statementRow(transaction)); err != nil {
-			return last, err //nolint:wrapcheck // as above
+			return last, err
 		}
 		last = transaction.ID
 	}

@@ -118,5 +118,5 @@ func (w wire) RoundTrip(request *http.Request) (*http.Response, error) {
 		delete(request.Header, idempotencyKey)
 		request.Header[strings.ToLower(idempotencyKey)] = key
 	}
-	return w.next.RoundTrip(request) //nolint:wrapcheck // a transport hands the error on as it is
+	return w.next.RoundTrip(request)
 }

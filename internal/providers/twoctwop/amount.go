@@ -36,7 +36,7 @@ func orderAmount(m money.Money) (string, error) {
 	if m.Currency == noDecimals {
 		text = strings.TrimSuffix(text, ".00")
 	}
-	return text, err //nolint:wrapcheck // names the amount
+	return text, err
 }
 
 const noDecimals = "IDR"
@@ -50,7 +50,7 @@ func actionAmount(m money.Money) (string, error) {
 	if len(decimals) > actionDecimals {
 		decimals = decimals[:actionDecimals] + strings.TrimRight(decimals[actionDecimals:], "0")
 	}
-	return whole + "." + (decimals + "00")[:max(actionDecimals, len(decimals))], err //nolint:wrapcheck // names the amount
+	return whole + "." + (decimals + "00")[:max(actionDecimals, len(decimals))], err
 }
 
 const actionDecimals = 2

@@ -29,7 +29,7 @@ func (e *ending) ReadAt(into []byte, at int64) (int, error) {
 	if e.left -= len(into); e.left < 0 {
 		e.end()
 	}
-	return e.ReaderAt.ReadAt(into, at) //nolint:wrapcheck // a reader hands the error on as it is
+	return e.ReaderAt.ReadAt(into, at)
 }
 
 // pausing keeps its reader waiting, once.
@@ -40,7 +40,7 @@ type pausing struct {
 
 func (p *pausing) ReadAt(into []byte, at int64) (int, error) {
 	p.once.Do(func() { time.Sleep(1500 * time.Millisecond) })
-	return p.ReaderAt.ReadAt(into, at) //nolint:wrapcheck // a reader hands the error on as it is
+	return p.ReaderAt.ReadAt(into, at)
 }
 
 // An import that ends in the middle has stored nothing, and one that follows it all.

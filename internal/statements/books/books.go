@@ -55,7 +55,7 @@ func (b *Books) Import(ctx context.Context, file io.ReaderAt, size int64, day ti
 		case batches <- batch:
 			return nil
 		case <-storing.Done():
-			return context.Cause(storing) //nolint:wrapcheck // says what failed
+			return context.Cause(storing)
 		}
 	}
 	statement, err := statements.Read(file, size, func(e statements.Entry) error {

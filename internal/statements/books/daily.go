@@ -52,7 +52,7 @@ func (b *Books) Fetch(ctx context.Context, all []psp.Provider, day time.Time) ([
 			}
 		}
 	}
-	return done, ctx.Err() //nolint:wrapcheck // the caller's own
+	return done, ctx.Err()
 }
 
 func (b *Books) due(ctx context.Context, provider string, funds bool, now time.Time) ([]time.Time, error) {
@@ -78,7 +78,7 @@ func (b *Books) fetch(
 		return 0, b.empty(ctx, provider, funds, day)
 	}
 	if err != nil {
-		return 0, err //nolint:wrapcheck // says what failed
+		return 0, err
 	}
 	content, err := file.content()
 	if err != nil {

@@ -80,7 +80,7 @@ func (d *Day) add(kind statements.Kind, ours bool, sum Sum, fee statements.Amoun
 	case statements.Fee:
 		cost, err := statements.FromMinor(money.Money{Amount: sum.Amount, Currency: d.Currency})
 		d.Fees += fee - cost
-		return err //nolint:wrapcheck // says what is wrong
+		return err
 	case statements.Other:
 	}
 	if !ours {

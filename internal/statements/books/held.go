@@ -33,7 +33,7 @@ func (h *held) Write(part []byte) (int, error) {
 		}
 	}
 	if h.pack != nil {
-		return h.pack.Write(part) //nolint:wrapcheck // a writer hands the error on as it is
+		return h.pack.Write(part)
 	}
 	return h.file.Write(part)
 }

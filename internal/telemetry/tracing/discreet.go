@@ -60,7 +60,7 @@ func (d discreet) ExportSpans(ctx context.Context, spans []trace.ReadOnlySpan) e
 	for i, span := range spans {
 		cleaned[i] = clean{span}
 	}
-	return d.SpanExporter.ExportSpans(ctx, cleaned) //nolint:wrapcheck // the processor reports it
+	return d.SpanExporter.ExportSpans(ctx, cleaned)
 }
 
 // clean is a span without what is kept back.

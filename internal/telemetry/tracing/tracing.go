@@ -54,7 +54,7 @@ func FromEnvironment(ctx context.Context, log *slog.Logger) (*Tracing, error) {
 	address := os.Getenv(endpoint)
 	if address == "" || strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") ||
 		os.Getenv("OTEL_TRACES_EXPORTER") == "none" {
-		return nil, nil //nolint:nilnil // nil is tracing that is off
+		return nil, nil
 	}
 	if to, err := url.Parse(address); err != nil || (to.Scheme != "http" && to.Scheme != "https") || to.Host == "" {
 		return nil, fmt.Errorf("%s: it must be the URL of an OTLP collector, such as http://127.0.0.1:4318", endpoint)
