@@ -36,6 +36,11 @@ chaos: ## Break everything for minutes and judge whether anybody paid twice (CHA
 	@scripts/install-test-needs.sh
 	go run ./internal/lab/chaos/run $(CHAOS)
 
+.PHONY: generate docs
+generate: ## Rewrite all generated files: sql/schema.sql and docs/reference
+	PAYONCE_GENERATE=1 go test -vet=off -count=1 -run '^TestGenerated' $$(find . -name '.?*' -prune -o -name generated_test.go -exec dirname {} \;)
+docs: generate
+
 .PHONY: fmt
 fmt: ## Format the Go code
 	gofmt -w .
