@@ -7,10 +7,15 @@ import (
 	"time"
 )
 
-var offset atomic.Int64
+var stopped atomic.Pointer[time.Time]
 
-// Now returns the simulated time.
-func Now() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
+// Now returns the simulated time, or the real time before the first Set.
+func Now() time.Time {
+	if now := stopped.Load(); now != nil {
+		return *now
+	}
+	return time.Now()
+}
 
-// Advance moves the simulated time of the whole process.
-func Advance(d time.Duration) { offset.Add(int64(d)) }
+// Set stops the clock of the whole process at the given time.
+func Set(now time.Time) { stopped.Store(&now) }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // Buyer is how the simulated buyer behaves.
@@ -109,14 +111,21 @@ func (s *Simulator) after(d time.Duration, do func()) {
 	if s.stopped.Err() != nil {
 		return
 	}
-	s.pending.Go(func() {
-		s.wait(d)
+	run := func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.stopped.Err() == nil {
 			s.lapse()
 			do()
 		}
+	}
+	if s.options.Driver != nil {
+		s.options.Driver.Schedule(d, run)
+		return
+	}
+	s.pending.Go(func() {
+		s.wait(d)
+		run()
 	})
 }
 
@@ -134,7 +143,7 @@ var errTooLate = errors.New("the code or link does not work any more; the shop c
 
 // tooLate tells whether the code or link has stopped to work. The caller holds mu.
 func (s *Simulator) tooLate(t *trade) bool {
-	return !t.payUntil.IsZero() && time.Now().Add(s.ahead).After(t.payUntil)
+	return !t.payUntil.IsZero() && clock.Now().Add(s.ahead).After(t.payUntil)
 }
 
 // buyerPays has the buyer scan, if there is a code, and pay. The caller holds mu.
@@ -191,7 +200,7 @@ func (s *Simulator) paidOtherwise(t *trade) bool {
 
 // lapse ends the trades whose time is over. The caller holds mu.
 func (s *Simulator) lapse() {
-	now := time.Now().Add(s.ahead)
+	now := clock.Now().Add(s.ahead)
 	s.lapsing = slices.DeleteFunc(s.lapsing, func(t *trade) bool {
 		if t.payable() && now.After(t.expiresAt) {
 			scanned := t.status == waiting
@@ -235,7 +244,7 @@ func (s *Simulator) Pass(d time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ahead += d
-	s.passes = append(s.passes, pass{time.Now(), d})
+	s.passes = append(s.passes, pass{clock.Now(), d})
 	s.lapse()
 	return s.ahead
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // The operations that faults are armed for. Requests are counted by them, and
@@ -26,8 +28,12 @@ type Fault struct {
 	// Fault is error_before, error_after, drop_after, delay or decline; of a refund
 	// also low_balance and undelivered, whose money is taken and does not reach the buyer;
 	// of a charge rolled_back, which is answered as paid although the buyer's money stays
-	// with him.
+	// with him. Also rate_limit; error_then_apply, which responds with a system error and
+	// applies the request DelayMS later; drop_then_apply, the same without a response;
+	// stale, a query that misses the last DelayMS; and pending, a refund that is only accepted.
 	Fault string `json:"fault"`
+	// Code is the provider's code for a decline; empty: the usual one.
+	Code string `json:"code,omitempty"`
 	// Times is how many calls it is for; 0 is 1.
 	Times int `json:"times"`
 	// DelayMS is how long a delay takes, in milliseconds.
@@ -44,9 +50,17 @@ const (
 	lowBalance  = "low_balance"
 	rolledBack  = "rolled_back"
 	undelivered = "undelivered"
+
+	errorThenApply = "error_then_apply"
+	dropThenApply  = "drop_then_apply"
+	rateLimit      = "rate_limit"
+	staleQuery     = "stale"
+	pendingRefund  = "pending"
 )
 
 const maxDelayMS = 600_000
+
+func (f Fault) duration() time.Duration { return time.Duration(f.DelayMS) * time.Millisecond }
 
 func (s *Simulator) checkFault(f Fault) error {
 	if err := s.checkProvider(f.Provider); err != nil {
@@ -58,10 +72,14 @@ func (s *Simulator) checkFault(f Fault) error {
 		return fmt.Errorf("op is %q; it may be charge, query, refund or close", f.Op)
 	}
 	switch f.Fault {
-	case errorBefore, errorAfter, dropAfter, delay, decline:
-	case lowBalance:
+	case errorBefore, errorAfter, dropAfter, delay, decline, errorThenApply, dropThenApply, rateLimit:
+	case staleQuery:
+		if f.Op != opQuery || f.Provider == stripeName {
+			return errors.New("fault stale is only for op query, and not for stripe")
+		}
+	case lowBalance, pendingRefund:
 		if f.Op != opRefund {
-			return errors.New("fault low_balance is only for op refund")
+			return fmt.Errorf("fault %s is only for op refund", f.Fault)
 		}
 	case rolledBack:
 		if f.Op != opCharge || f.Provider != alipayName {
@@ -72,7 +90,8 @@ func (s *Simulator) checkFault(f Fault) error {
 			return errors.New("fault undelivered is only for op refund of wechat")
 		}
 	default:
-		return fmt.Errorf("fault is %q; it may be error_before, error_after, drop_after, delay, decline, low_balance, undelivered or rolled_back", f.Fault)
+		return fmt.Errorf("fault is %q; it may be error_before, error_after, drop_after, delay, decline, low_balance, undelivered, "+
+			"rolled_back, error_then_apply, drop_then_apply, rate_limit, stale or pending", f.Fault)
 	}
 	switch {
 	case (f.Op == opQuery || f.Op == opClose) && f.Fault == decline:
@@ -156,6 +175,12 @@ type call struct {
 	rolledBack func() answer
 	// undelivered does the work of a refund that does not reach the buyer.
 	undelivered func() answer
+	// rejected declines with the given code; nil: as refused does.
+	rejected func(code string) answer
+	// rateLimited rejects the request before processing; nil: as systemError does.
+	rateLimited func() answer
+	// pending accepts a refund without completing it, under the lock; nil: as do does.
+	pending func() answer
 	// do does the work and moves the money, under the simulator's lock.
 	do func() answer
 }
@@ -174,12 +199,15 @@ func (s *Simulator) respond(w http.ResponseWriter, c call) {
 // connection is to be cut instead of answering.
 func (s *Simulator) perform(c call) (a answer, cut bool) {
 	fault := s.takeFault(c.provider, c.op)
+	if s.options.Driver != nil {
+		s.options.Driver.Observe(c.provider, c.op, fault.Fault)
+	}
 	switch fault.Fault {
 	case delay:
 		s.slow.Add(1)
 		defer s.slow.Add(-1)
 		select {
-		case <-time.After(time.Duration(fault.DelayMS) * time.Millisecond):
+		case <-time.After(fault.duration()):
 		case <-s.hurried.Done():
 		}
 	case errorBefore:
@@ -190,9 +218,26 @@ func (s *Simulator) perform(c call) (a answer, cut bool) {
 		}
 		return c.refused(), false
 	case decline:
+		if fault.Code != "" && c.rejected != nil {
+			return c.rejected(fault.Code), false
+		}
 		return c.refused(), false
-	}
-	switch fault.Fault {
+	case rateLimit:
+		if c.rateLimited != nil {
+			return c.rateLimited(), false
+		}
+		return c.systemError(), false
+	case errorThenApply, dropThenApply:
+		s.mu.Lock()
+		s.after(fault.duration(), func() { c.do() })
+		s.mu.Unlock()
+		return c.systemError(), fault.Fault == dropThenApply
+	case staleQuery:
+		return s.locked(func() answer { return s.readStale(c, fault.duration()) }), false
+	case pendingRefund:
+		if c.pending != nil {
+			return s.locked(c.pending), false
+		}
 	case rolledBack:
 		return s.locked(c.rolledBack), false
 	case undelivered:
@@ -206,6 +251,29 @@ func (s *Simulator) perform(c call) (a answer, cut bool) {
 		return a, true
 	}
 	return a, false
+}
+
+// readStale runs a query as a lagging replica would: without the trades, payments
+// and refunds of the last moments. The caller holds mu.
+func (s *Simulator) readStale(c call, lag time.Duration) answer {
+	since := clock.Now().Add(-lag)
+	index, saved := maps.Clone(s.byNumber), map[*trade]trade{}
+	for key, t := range index {
+		saved[t] = *t
+		if t.createdAt.After(since) {
+			delete(s.byNumber, key)
+		}
+		if t.status == paid && t.paidAt.After(since) {
+			t.status, t.paidAt = waiting, time.Time{}
+		}
+		t.refunds = slices.DeleteFunc(slices.Clone(t.refunds), func(r refund) bool { return r.at.After(since) })
+	}
+	stale := c.do()
+	s.byNumber = index
+	for t, current := range saved {
+		*t = current
+	}
+	return stale
 }
 
 func (s *Simulator) locked(do func() answer) answer {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // Entry is one movement of money.
@@ -58,6 +60,7 @@ type trade struct {
 	page       string    // names the payment page, once there is one
 	declined   bool      // the buyer has seen it and did not want to pay
 	refunds    []refund  // in the order in which they were made
+	entries    []Entry   // its part of the ledger
 	differs    string    // what statements say otherwise, see Difference
 }
 
@@ -101,7 +104,7 @@ func (s *Simulator) Ledger() []Entry {
 
 // open records a new trade. The caller holds mu.
 func (s *Simulator) open(t *trade) {
-	t.createdAt = time.Now()
+	t.createdAt = clock.Now()
 	s.trades = append(s.trades, t)
 	s.byNumber[t.tradeKey] = t
 }
@@ -115,7 +118,7 @@ func (s *Simulator) scan(t *trade) error {
 	if _, exists := s.byNumber[t.tradeKey]; exists {
 		return errScannedBefore
 	}
-	t.status, t.createdAt = waiting, time.Now()
+	t.status, t.createdAt = waiting, clock.Now()
 	s.byNumber[t.tradeKey] = t
 	return nil
 }
@@ -123,10 +126,14 @@ func (s *Simulator) scan(t *trade) error {
 var errScannedBefore = errors.New("another code of the order was scanned before")
 
 // find is the newest trade of a merchant's number; the one whose money moved
-// goes first, then one that can still be paid. The caller holds mu.
+// goes first, then one that can still be paid. The provider's transaction ID
+// finds exactly its trade. The caller holds mu.
 func (s *Simulator) find(provider, outTradeNo string) *trade {
 	var found *trade
 	for _, t := range slices.Backward(s.trades) {
+		if t.provider == provider && t.tradeNo == outTradeNo {
+			return t
+		}
 		if t.provider != provider || t.outTradeNo != outTradeNo {
 			continue
 		}
@@ -143,31 +150,32 @@ func (s *Simulator) find(provider, outTradeNo string) *trade {
 // nextNumber makes numbers of trades and refunds. The caller holds mu.
 func (s *Simulator) nextNumber() string {
 	s.number++
-	return fmt.Sprintf("%s%014d", time.Now().UTC().Format("20060102150405"), s.number)
+	return fmt.Sprintf("%s%014d", clock.Now().UTC().Format("20060102150405"), s.number)
 }
 
 // pay moves the buyer's money. The caller holds mu.
 func (s *Simulator) pay(t *trade) {
-	t.status, t.paidAt = paid, time.Now()
+	t.status, t.paidAt = paid, clock.Now()
 	s.record(t, "charge", t.amount, t.paidAt)
 }
 
 // turnAway ends a trade that was never paid. The caller holds mu.
 func (s *Simulator) turnAway(t *trade) {
-	t.status, t.closedAt = closed, time.Now()
+	t.status, t.closedAt = closed, clock.Now()
 }
 
 // giveBack moves money back to the buyer. The caller holds mu and has checked
 // the amount.
 func (s *Simulator) giveBack(t *trade, r refund) refund {
-	r.at, r.total = time.Now(), t.refunded()+r.amount
+	r.at, r.total = clock.Now(), t.refunded()+r.amount
 	t.refunds = append(t.refunds, r)
 	s.record(t, "refund", r.amount, r.at)
 	return r
 }
 
 func (s *Simulator) record(t *trade, kind string, amount int64, at time.Time) {
-	s.ledger = append(s.ledger, Entry{
+	entry := Entry{
 		Provider: t.provider, OutTradeNo: t.outTradeNo, Kind: kind, Amount: amount, Currency: t.currency, At: at.UTC(),
-	})
+	}
+	s.ledger, t.entries = append(s.ledger, entry), append(t.entries, entry)
 }

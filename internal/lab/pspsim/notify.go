@@ -33,6 +33,7 @@ type event struct {
 // message is one notification, ready to be sent any number of times.
 type message struct {
 	url  string
+	also []string // further endpoints that get it
 	body string
 	// header is called for each delivery: some providers sign the time of it.
 	header func() (http.Header, error)
@@ -211,8 +212,21 @@ func (s *Simulator) announce(t *trade, e event) {
 	case errors.Is(err, errNoEvent):
 	case err != nil:
 		log.Error("the notification could not be written", "error", err)
-	case m.url != "" && s.stopped.Err() == nil:
-		s.pending.Go(func() { s.deliverUntilAccepted(m, log) })
+	case s.stopped.Err() == nil:
+		for _, url := range append([]string{m.url}, m.also...) {
+			m.url = url
+			s.send(Webhook{Provider: t.provider, TradeNo: t.tradeNo, Event: e.kind, URL: url, message: m}, log)
+		}
+	}
+}
+
+func (s *Simulator) send(w Webhook, log *slog.Logger) {
+	switch {
+	case w.URL == "":
+	case s.options.Driver != nil:
+		s.options.Driver.Enqueue(w)
+	default:
+		s.pending.Go(func() { s.deliverUntilAccepted(w.message, log) })
 	}
 }
 
@@ -243,6 +257,10 @@ func (s *Simulator) target(provider, requested string) string {
 }
 
 func (s *Simulator) deliver(ctx context.Context, m message) acknowledgement {
+	return m.post(ctx, s.client)
+}
+
+func (m message) post(ctx context.Context, client *http.Client) acknowledgement {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, m.url, strings.NewReader(m.body))
 	if err != nil {
 		return acknowledgement{Error: err.Error()}
@@ -251,7 +269,7 @@ func (s *Simulator) deliver(ctx context.Context, m message) acknowledgement {
 	if err != nil {
 		return acknowledgement{Error: err.Error()}
 	}
-	response, err := s.client.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return acknowledgement{Error: err.Error()}
 	}

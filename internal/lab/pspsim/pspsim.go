@@ -44,6 +44,10 @@ type Options struct {
 	// Unsettled leaves 2C2P's payments as they are before the acquirer's cut-off:
 	// they can be voided and not yet refunded.
 	Unsettled bool
+	// StripeEndpoints are further webhook URLs of the Stripe account. Each gets every event.
+	StripeEndpoints []string
+	// Driver takes over timers and webhook delivery; nil: both run in the background.
+	Driver Driver
 	// Logger gets the notifications that nobody acknowledged; nil: no log.
 	Logger *slog.Logger
 }

@@ -1,0 +1,73 @@
+package pspsim
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// Driver decides when things happen, which makes a run repeatable. Its methods may
+// be called under the simulator's lock and must not call the simulator.
+type Driver interface {
+	// Schedule takes work that the provider does after a delay.
+	Schedule(after time.Duration, run func())
+	// Enqueue takes a webhook, which the driver may delay, repeat or lose.
+	Enqueue(webhook Webhook)
+	// Observe reports a request that is about to run, and its fault if it has one.
+	Observe(provider, op, fault string)
+}
+
+// Webhook is an event for one endpoint. Its body is fixed when the event occurs.
+type Webhook struct {
+	Provider, TradeNo, Event, URL string
+
+	message message
+}
+
+// Deliver posts the webhook once. It returns the HTTP status and whether the
+// provider counts the response as an acknowledgement.
+func (w Webhook) Deliver(ctx context.Context, client *http.Client) (status int, acknowledged bool) {
+	response := w.message.post(ctx, client)
+	return response.Status, response.Error == "" && w.message.accepted(response)
+}
+
+// Trade is a payment as its provider has it.
+type Trade struct {
+	Provider, OutTradeNo, TradeNo, Subject string
+	// Page is the last part of the payment page's URL, if there is one.
+	Page string
+	// Payable is false once the trade is paid or closed.
+	Payable bool
+	// Entries are its part of the ledger.
+	Entries []Entry
+}
+
+// Trades lists all trades, oldest first.
+func (s *Simulator) Trades() []Trade {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lapse()
+	all := make([]Trade, len(s.trades))
+	for i, t := range s.trades {
+		all[i] = Trade{
+			Provider: t.provider, OutTradeNo: t.outTradeNo, TradeNo: t.tradeNo, Subject: t.subject, Page: t.page,
+			Payable: t.payable(), Entries: slices.Clone(t.entries),
+		}
+	}
+	return all
+}
+
+// Act does what POST /buyer does. id is the provider's transaction ID or the
+// merchant reference.
+func (s *Simulator) Act(provider, id, action string) error {
+	_, err := s.act(buyerRequest{Provider: provider, OutTradeNo: id, Action: action})
+	return err
+}
+
+// SetBuyer changes how buyers respond to the payments offered from now on.
+func (s *Simulator) SetBuyer(buyer Buyer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.buyers[""] = buyer
+}
