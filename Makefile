@@ -1,9 +1,12 @@
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
+.NOTPARALLEL:
 
 GOLANGCI_LINT_VERSION := v2.12.0
 GOVULNCHECK_VERSION := v1.9.0
 ACTIONLINT_VERSION := v1.7.12
+
+TEST_TAGS := slow,manual
 
 # Empty: Go tells the version from git.
 VERSION :=
@@ -22,23 +25,37 @@ demo: ## Show in a minute what happens without the guard, and with it
 	@scripts/run.sh demo
 
 .PHONY: test
-test: ## Run all tests, with the race detector, on whatever PostgreSQL there is
-	@scripts/install-test-needs.sh
-	go test -race -timeout 20m ./...
+test: ## Run the fast tests; they need only Go and PostgreSQL
+	@scripts/check-go.sh
+	@scripts/test.sh fast
+
+.PHONY: test-all
+test-all: test test-slow test-race ## Run all tests, and install what they need
+
+.PHONY: test-slow
+test-slow: tools ## Run the slow tests: browsers, other languages, chaos, failover, upgrades
+	@scripts/test.sh slow
+
+.PHONY: test-race
+test-race: ## Run the fast tests of the concurrent packages with the race detector
+	@scripts/test.sh race
 
 .PHONY: test-docker
-test-docker: ## Check that the tests also run against PostgreSQL in Docker, on a few packages
+test-docker: ## Check that the tests also run against PostgreSQL in Docker
+	@PAYONCE_TEST_DATABASE_URL= PAYONCE_TEST_SOURCE=docker scripts/test.sh fast ./internal/database/postgres ./internal/payments
+
+.PHONY: tools
+tools: ## Install what the slow tests, the linters and the benchmark need
 	@scripts/install-test-needs.sh
-	PAYONCE_TEST_SOURCE=docker go test -timeout 5m -count=1 ./internal/database/postgres ./examples/sql
 
 .PHONY: chaos
 chaos: ## Break everything for minutes and judge whether anybody paid twice (CHAOS="--seed 7 --failover synchronous")
-	@scripts/install-test-needs.sh
+	@scripts/install-postgres.sh
 	go run ./internal/lab/chaos/run $(CHAOS)
 
 .PHONY: generate docs
 generate: ## Rewrite all generated files: sql/schema.sql and docs/reference
-	PAYONCE_GENERATE=1 go test -vet=off -count=1 -run '^TestGenerated' $$(find . -name '.?*' -prune -o -name generated_test.go -exec dirname {} \;)
+	@PAYONCE_GENERATE=1 scripts/test.sh fast -run '^TestGenerated' $$(scripts/find-folders.sh generated_test.go)
 docs: generate
 
 .PHONY: fmt
@@ -46,14 +63,17 @@ fmt: ## Format the Go code
 	gofmt -w .
 
 .PHONY: lint
-lint: ## Check the sources of every language and the GitHub workflow
-	@scripts/install-test-needs.sh
+lint: tools ## Check the sources of every language and the GitHub workflow
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-ed:"; echo "$$unformatted"; exit 1; fi
-	go vet ./...
-	@scripts/golangci-lint.sh $(GOLANGCI_LINT_VERSION) run ./...
+	@scripts/golangci-lint.sh $(GOLANGCI_LINT_VERSION) run --build-tags $(TEST_TAGS) ./...
 	@cd examples/middleware/nethttp && ../../../scripts/golangci-lint.sh $(GOLANGCI_LINT_VERSION) run ./...
 	@scripts/lint.sh
 	go run github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION) .github/workflows/*.yml
+
+.PHONY: vet-cross
+vet-cross: ## Run go vet for macOS and Linux on arm64
+	GOOS=darwin GOARCH=arm64 go vet -tags $(TEST_TAGS) ./...
+	GOOS=linux GOARCH=arm64 go vet -tags $(TEST_TAGS) ./...
 
 .PHONY: vuln
 vuln: ## Look for known vulnerabilities in what the programs call
@@ -82,12 +102,10 @@ quickstart: ## Run the README's quick start from a clean clone and compare
 	scripts/quickstart-check.sh
 
 .PHONY: bench
-bench: ## Measure what the guard costs, in a quarter of an hour, and write docs/benchmarks.md
-	@scripts/install-test-needs.sh
+bench: tools ## Measure what the guard costs, in a quarter of an hour, and write docs/benchmarks.md
 	go run ./bench run --scale 0.5 --out bench/results
 	go run ./bench render
 
 .PHONY: bench-quick
-bench-quick: ## Run the whole benchmark in a minute; fails on wrong answers and absurd ratios
-	@scripts/install-test-needs.sh
+bench-quick: tools ## Run the whole benchmark in a minute; fails on wrong answers and absurd ratios
 	go run ./bench quick

@@ -2,30 +2,29 @@ package pgtest
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
-// Programs is where scripts/fetch-postgres.sh puts a major version of PostgreSQL,
-// or Debian its own, for WithBinDir.
+// Programs returns the folder of a major version of PostgreSQL, for WithBinDir:
+// the system's package if it is installed, else the build from conda-forge.
 func Programs(t testing.TB, major int) string {
 	t.Helper()
-	debian := filepath.Join("/usr/lib/postgresql", strconv.Itoa(major), "bin")
-	if _, err := os.Stat(debian); err == nil || major == 15 {
-		return debian
+	system := filepath.Join("/usr/lib/postgresql", strconv.Itoa(major), "bin")
+	if _, err := os.Stat(filepath.Join(system, "initdb")); err == nil {
+		return system
 	}
-	fetched := os.Getenv("PAYONCE_POSTGRES_DIR")
-	switch {
-	case fetched != "":
-	case os.Geteuid() == 0:
-		fetched = "/var/cache/payonce/postgres"
-	default:
-		cache, err := os.UserCacheDir()
-		if err != nil {
-			t.Fatalf("find PostgreSQL %d: %v", major, err)
-		}
-		fetched = filepath.Join(cache, "payonce/postgres")
-	}
-	return filepath.Join(fetched, strconv.Itoa(major), "bin")
+	root, err := moduleRoot()
+	require.NoError(t, err)
+	prefix, err := exec.CommandContext(t.Context(), filepath.Join(root, "scripts/conda-packages.sh"), //nolint:gosec // our own script
+		filepath.Join(root, "internal/lab/pgtest/versions", strconv.Itoa(major)), "path").Output()
+	require.NoError(t, err)
+	dir := filepath.Join(strings.TrimSpace(string(prefix)), "bin")
+	require.DirExists(t, dir, "PostgreSQL %d is missing: run `make tools`", major)
+	return dir
 }

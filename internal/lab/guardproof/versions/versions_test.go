@@ -3,7 +3,6 @@
 package versions
 
 import (
-	"path/filepath"
 	"strconv"
 	"testing"
 
@@ -20,16 +19,10 @@ func TestMain(m *testing.M) { pgtest.Main(m) }
 // that none of them can stand in for another.
 func TestVersions(t *testing.T) {
 	t.Parallel()
-	for major, install := range map[int]string{
-		15: "apt-get install postgresql-15",
-		16: "scripts/fetch-postgres.sh",
-		17: "scripts/fetch-postgres.sh",
-		18: "scripts/fetch-postgres.sh",
-	} {
+	for major := 15; major <= 18; major++ {
 		t.Run(strconv.Itoa(major), func(t *testing.T) {
 			t.Parallel()
 			programs := pgtest.Programs(t, major)
-			require.FileExists(t, filepath.Join(programs, "postgres"), "PostgreSQL %d is missing; run: %s", major, install)
 			server := pgtest.Server(t, pgtest.WithBinDir(programs))
 			// Run first: it makes copies of a database that nobody uses.
 			t.Run("interleavings", func(t *testing.T) { guardproof.Interleave(t, targetOf(t, server.New(t))) })

@@ -1,0 +1,29 @@
+#!/bin/sh
+# Installs those of the named Debian packages that are missing, as root or with
+# sudo. It names them first, and on a terminal waits for consent.
+set -eu
+if ! command -v dpkg-query >/dev/null 2>&1; then
+    echo "This is not Debian or Ubuntu. Install your system's equivalents of: $*" >&2
+    exit 0
+fi
+missing=
+for package in $(printf '%s\n' "$@" | sort -u); do
+    dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing="$missing $package"
+done
+[ -n "$missing" ] || exit 0
+
+echo "These system packages will be installed:$missing"
+if [ -t 0 ] && [ -z "${CI:-}" ]; then
+    printf 'Continue? [Y/n] '
+    read -r reply
+    case $reply in '' | [Yy]*) ;; *) exit 1 ;; esac
+fi
+as_root=
+if [ "$(id -u)" != 0 ]; then as_root=sudo; fi
+$as_root apt-get update -qq
+# shellcheck disable=SC2086 # a list of packages
+$as_root env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 apt-get install -y -qq --no-install-recommends $missing >/dev/null
+# Prometheus's service would take the simulator's port, 9090, at the next boot.
+case $missing in
+    *prometheus*) $as_root systemctl disable prometheus >/dev/null 2>&1 || true ;;
+esac

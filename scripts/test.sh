@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# Runs one tier of the Go tests: fast, slow or race. Further arguments are
+# packages, to run a part of the tier. docs/contributing.md describes the tiers.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+tier=${1:-}
+[ $# = 0 ] || shift
+
+# Packages whose own code shares state between goroutines.
+concurrent=(./internal/{api,database/postgres,httpserver,outbox,payments/...,proxy,providers/{alipay,wechat}})
+
+# Prefer the server that `make run` uses to one in Docker.
+export PAYONCE_TEST_SOURCE=${PAYONCE_TEST_SOURCE:-local}
+if [ "$PAYONCE_TEST_SOURCE" = local ]; then
+    PAYONCE_DATABASE_URL=${PAYONCE_TEST_DATABASE_URL:-} scripts/install-postgres.sh
+fi
+
+# Results are never cached: they depend on PostgreSQL, which Go's cache cannot see.
+# `make lint` runs vet. The fixed -parallel keeps a package within its server's connections.
+run_tests() { go test -count=1 -vet=off -parallel 4 -timeout 30m "$@"; }
+
+list_test_files() {
+    go list -f '{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}' "$@" | sort
+}
+
+case $tier in
+fast)
+    run_tests "${@:-./...}"
+    ;;
+slow)
+    # The tag adds files to a package. Run only their tests, not the fast ones again.
+    fast=$(list_test_files -e "${@:-./...}")
+    added=$(list_test_files -tags slow "${@:-./...}" | comm -23 - <(echo "$fast"))
+    [ -n "$added" ] || { echo "no slow tests in $*" >&2 && exit 1; }
+    files=() packages=()
+    while read -r file; do files+=("$file") packages+=("${file%/*}"); done <<<"$added"
+    names=$(sed -nE 's/^func ((Test|Fuzz|Example)[^(]*)\(.*/\1/p' "${files[@]}" | paste -s -d '|' -)
+    run_tests -tags slow -run "^($names)\$" "${packages[@]}"
+    ;;
+race)
+    run_tests -race "${@:-${concurrent[@]}}"
+    ;;
+*)
+    echo "usage: $0 fast|slow|race [PACKAGE...]" >&2
+    exit 2
+    ;;
+esac
