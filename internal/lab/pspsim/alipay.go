@@ -29,6 +29,7 @@ type alipayGateway struct {
 	// rollsBack: the call under way is answered as paid, and its deduction is rolled
 	// back; guarded by the simulator's lock.
 	rollsBack bool
+	rules     WalletRules // guarded by the same lock
 }
 
 func (g *alipayGateway) routes(mux *http.ServeMux) {
@@ -72,7 +73,7 @@ var alipayMethods = map[string]alipayMethod{
 	"alipay.trade.precreate":            {opCharge, (*alipayGateway).precreate},
 	"alipay.trade.query":                {opQuery, (*alipayGateway).query},
 	"alipay.trade.close":                {opClose, (*alipayGateway).close},
-	"alipay.trade.cancel":               {"cancel", (*alipayGateway).cancel},
+	"alipay.trade.cancel":               {opClose, (*alipayGateway).cancel},
 	"alipay.trade.refund":               {opRefund, (*alipayGateway).refund},
 	"alipay.trade.fastpay.refund.query": {opQuery, (*alipayGateway).queryRefund},
 	alipayBillMethod:                    {"statement", (*alipayGateway).bill},
@@ -110,6 +111,10 @@ func (g *alipayGateway) serve(w http.ResponseWriter, r *http.Request) {
 		systemError: func() answer { return g.signed(r.Form, alipaySystemError()) },
 		refused:     func() answer { return g.signed(r.Form, alipayDecline(method.op)) },
 		do:          func() answer { return g.signed(r.Form, method.do(g, content, r.Form)) },
+		rejected:    func(code string) answer { return g.signed(r.Form, alipayRefusal(code, "业务处理失败")) },
+		rateLimited: func() answer {
+			return g.signed(r.Form, alipayNode{"code": "40005", "msg": "Call Limited", "sub_code": "isv.app-call-limited", "sub_msg": "应用调用次数超限"})
+		},
 		rolledBack: func() answer {
 			g.rollsBack = true
 			defer func() { g.rollsBack = false }()

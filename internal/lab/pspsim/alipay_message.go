@@ -5,12 +5,14 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // subscribed: unless an application chooses otherwise it hears of TRADE_SUCCESS alone,
 // which is a payment or a refund of a part (opendocs.alipay.com/open/270/105902).
 func (g *alipayGateway) subscribed(kind string) bool {
-	return kind == eventPaid || kind == eventRefundPartial
+	return g.rules.AllAlipayWebhooks || kind == eventPaid || kind == eventRefundPartial
 }
 
 // message is the form that Alipay posts: opendocs.alipay.com/open/270/105902.
@@ -24,7 +26,7 @@ func (g *alipayGateway) message(t *trade, e event) (message, error) {
 	set("sign_type", "RSA2")
 	set("notify_type", "trade_status_sync")
 	set("notify_id", fingerprint(t.tradeNo, e.kind, e.refund.number)[:34])
-	set("notify_time", alipayTime(time.Now()))
+	set("notify_time", alipayTime(clock.Now()))
 	set("trade_no", t.tradeNo)
 	set("out_trade_no", t.outTradeNo)
 	set("seller_id", g.options.Keys.AlipaySellerID)

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // alipayPage is a payment that the buyer's browser or the shop's app takes to Alipay by a
@@ -65,7 +67,7 @@ func (g *alipayGateway) pageOf(c alipayContent, form url.Values, page alipayPage
 	// The link was signed some time ago, and names its end.
 	signedAt, _ := time.ParseInLocation(time.DateTime, form.Get("timestamp"), alipayZone)
 	ends, passed := c.ends(alipayLongest), g.passedSince(signedAt)
-	if time.Now().Add(passed).After(ends) {
+	if clock.Now().Add(passed).After(ends) {
 		return "", alipayRefusal("ACQ.NOW_TIME_AFTER_EXPIRE_TIME_ERROR", "当前时间已大于指定的订单超时时间")
 	}
 	if g.byNumber[t.tradeKey] != t {
@@ -89,7 +91,7 @@ func (g *alipayGateway) pageOf(c alipayContent, form url.Values, page alipayPage
 func (g *alipayGateway) returnTo(t *trade, address, method string) string {
 	added := url.Values{
 		"charset": {"utf-8"}, "method": {method + ".return"}, "app_id": {g.options.Keys.AlipayAppID}, "version": {"1.0"},
-		"sign_type": {"RSA2"}, "seller_id": {g.options.Keys.AlipaySellerID}, "timestamp": {alipayTime(time.Now())},
+		"sign_type": {"RSA2"}, "seller_id": {g.options.Keys.AlipaySellerID}, "timestamp": {alipayTime(clock.Now())},
 		"out_trade_no": {t.outTradeNo}, "trade_no": {t.tradeNo}, "total_amount": {yuan(t.amount)},
 	}
 	_, key := g.platform()

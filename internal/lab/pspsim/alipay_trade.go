@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 )
 
@@ -38,6 +39,7 @@ type alipayContent struct {
 	AuthCode             string     `json:"auth_code"`
 	BuyerID              string     `json:"buyer_id"`
 	BuyerOpenID          string     `json:"buyer_open_id"`
+	OpAppID              string     `json:"op_app_id"`
 	RefundAmount         yuanAmount `json:"refund_amount"`
 	RefundReason         string     `json:"refund_reason"`
 	OutRequestNo         string     `json:"out_request_no"`
@@ -89,9 +91,9 @@ func (c alipayContent) checkOffer() alipayNode {
 	}
 	ends, err := time.ParseInLocation(time.DateTime, c.TimeExpire, alipayZone)
 	switch {
-	case err != nil || time.Until(ends) > alipayLongest:
+	case err != nil || ends.Sub(clock.Now()) > alipayLongest:
 		return alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效")
-	case time.Until(ends) <= 0:
+	case ends.Sub(clock.Now()) <= 0:
 		return alipayRefusal("ACQ.NOW_TIME_AFTER_EXPIRE_TIME_ERROR", "当前时间已大于指定的订单超时时间")
 	}
 	return nil
@@ -104,7 +106,7 @@ func alipaySpan(text string) time.Duration {
 		return 0
 	}
 	if text == "1c" {
-		now := time.Now().In(alipayZone)
+		now := clock.Now().In(alipayZone)
 		return time.Date(now.Year(), now.Month(), now.Day()+1, 0, 0, 0, 0, alipayZone).Sub(now)
 	}
 	count, _ := strconv.Atoi(parts[1])
@@ -122,9 +124,9 @@ func (c alipayContent) ends(otherwise time.Duration) time.Time {
 		return ends
 	}
 	if span := alipaySpan(c.TimeoutExpress); span > 0 {
-		return time.Now().Add(span)
+		return clock.Now().Add(span)
 	}
-	return time.Now().Add(otherwise)
+	return clock.Now().Add(otherwise)
 }
 
 // create makes a trade for a buyer who is known; one of the two fields that name
@@ -132,6 +134,10 @@ func (c alipayContent) ends(otherwise time.Duration) time.Time {
 func (g *alipayGateway) create(c alipayContent, form url.Values) alipayNode {
 	if c.BuyerID == "" && c.BuyerOpenID == "" {
 		return alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效：买家不能为空")
+	}
+	// The default product does not cover mini programs (opendocs.alipay.com/open/00f7nr).
+	if c.OpAppID != "" && c.ProductCode != "JSAPI_PAY" {
+		return alipayRefusal("ACQ.PRODUCT_NOT_SUPPORT_IN_TINY_APP", "小程序内不支持该产品")
 	}
 	t, refused := g.charge(c, form, alipayLongest)
 	if refused != nil {
@@ -149,6 +155,9 @@ func (g *alipayGateway) precreate(c alipayContent, form url.Values) alipayNode {
 	if refused != nil {
 		return refused
 	}
+	if g.rules.OneQRCode && g.find(alipayName, c.OutTradeNo) != nil {
+		return alipayRefusal("ACQ.APPLY_PC_MERCHANT_CODE_ERROR", "申请二维码失败")
+	}
 	if g.byNumber[t.tradeKey] != t {
 		t.status = unscanned
 		g.trades = append(g.trades, t)
@@ -156,7 +165,7 @@ func (g *alipayGateway) precreate(c alipayContent, form url.Values) alipayNode {
 		if span := alipaySpan(c.QRCodeTimeoutExpress); span > 0 {
 			life = min(life, span)
 		}
-		ends := time.Now().Add(life)
+		ends := clock.Now().Add(life)
 		if trade := c.ends(alipayFaceToFace); trade.Before(ends) {
 			ends = trade
 		}
@@ -165,6 +174,10 @@ func (g *alipayGateway) precreate(c alipayContent, form url.Values) alipayNode {
 	g.offerToBuyer(t)
 	return alipayOK(alipayNode{"out_trade_no": t.outTradeNo, "qr_code": g.payPage(t)})
 }
+
+// AlipayCodeNoPassword begins the payment codes that are debited without any action
+// of the buyer.
+const AlipayCodeNoPassword = "29"
 
 // payCode charges by the code that the buyer shows. A buyer who has yet to enter a
 // password is 10003. 10000 is not the end either: the deduction can still be rolled
@@ -180,7 +193,11 @@ func (g *alipayGateway) payCode(c alipayContent, form url.Values) alipayNode {
 	if refused != nil {
 		return refused
 	}
-	if !g.rollsBack {
+	switch {
+	case g.rollsBack:
+	case strings.HasPrefix(c.AuthCode, AlipayCodeNoPassword):
+		_ = g.buyerPays(t) // the response reports the trade's state
+	default:
 		g.offerToBuyer(t)
 	}
 	node := alipayOK(alipayNode{"out_trade_no": t.outTradeNo, "trade_no": t.tradeNo, "total_amount": yuan(t.amount)})
@@ -232,12 +249,12 @@ func (g *alipayGateway) offer(c alipayContent, form url.Values) (*trade, alipayN
 	case !exists:
 		return &trade{
 			tradeKey: key, outTradeNo: c.OutTradeNo, tradeNo: g.nextNumber(), amount: total.Amount, currency: "CNY",
-			terms: terms, subject: c.Subject, notifyURL: form.Get("notify_url"), createdAt: time.Now(),
+			terms: terms, subject: c.Subject, notifyURL: form.Get("notify_url"), createdAt: clock.Now(),
 			payer: cmp.Or(c.BuyerID, c.BuyerOpenID), attach: c.PassbackParams,
 		}, nil
 	case alipayStatus(t) == alipayClosed:
 		return nil, alipayRefusal("ACQ.TRADE_HAS_CLOSE", "交易已经关闭")
-	case t.terms != terms:
+	case t.amount != total.Amount, t.terms != "" && t.terms != terms: // Simulator.Pay records no terms
 		return nil, alipayRefusal("ACQ.CONTEXT_INCONSISTENT", "交易信息被篡改")
 	case t.status == paid:
 		return nil, alipayRefusal("ACQ.TRADE_HAS_SUCCESS", "交易已被支付")
@@ -277,6 +294,12 @@ func (g *alipayGateway) query(c alipayContent, _ url.Values) alipayNode {
 	if t.status == paid {
 		node["send_pay_date"] = alipayTime(t.paidAt)
 	}
+	if g.finished(t) {
+		node["trade_status"] = "TRADE_FINISHED"
+	}
+	if t.attach != "" && !g.rules.OmitPassback {
+		node["passback_params"] = t.attach
+	}
 	return node
 }
 
@@ -309,8 +332,9 @@ func (g *alipayGateway) cancel(c alipayContent, _ url.Values) alipayNode {
 		return node
 	}
 	node["trade_no"], node["out_trade_no"] = t.tradeNo, t.outTradeNo
+	g.givenUp(t)
 	switch {
-	case time.Since(t.createdAt)+g.ahead > alipayCancelTime:
+	case g.age(t.createdAt) > alipayCancelTime:
 		return alipayRefusal("ACQ.TRADE_CANCEL_TIME_OUT", "超过撤销时间范围")
 	case t.status == waiting:
 		g.turnAway(t)
@@ -326,67 +350,6 @@ func (g *alipayGateway) cancel(c alipayContent, _ url.Values) alipayNode {
 		return alipayRefusal("ACQ.REASON_TRADE_REFUND_FEE_ERR", "退款金额无效")
 	}
 	return node
-}
-
-// refund gives money back. Without an out_request_no it is for the whole
-// amount; an out_request_no that was used is the same refund, and moves
-// nothing: docs.open.alipay.com/api_1/alipay.trade.refund.
-func (g *alipayGateway) refund(c alipayContent, _ url.Values) alipayNode {
-	t, refused := g.lookUp(c)
-	if refused != nil {
-		return refused
-	}
-	amount, err := money.ParseDecimal(string(c.RefundAmount), "CNY")
-	number := c.OutRequestNo
-	if number == "" {
-		number = t.outTradeNo
-	}
-	before, again := t.findRefund(number)
-	fundChange := "N"
-	switch {
-	case err != nil || amount.Amount < 1 || len(c.OutRequestNo) > 64 || utf8.RuneCountInString(c.RefundReason) > 256:
-		return alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效")
-	case again && before.amount != amount.Amount:
-		return alipayRefusal("ACQ.DISCORDANT_REPEAT_REQUEST", "请求信息不一致")
-	case again:
-	case t.status == waiting:
-		return alipayRefusal("ACQ.TRADE_STATUS_ERROR", "交易状态不合法")
-	case t.status == closed || t.refunded() == t.amount:
-		return alipayRefusal("ACQ.TRADE_HAS_CLOSE", "交易已经关闭")
-	case c.OutRequestNo == "" && amount.Amount != t.amount:
-		return alipayRefusal("ACQ.REFUND_AMT_NOT_EQUAL_TOTAL", "撤销或退款金额与订单金额不一致")
-	case t.refunded()+amount.Amount > t.amount:
-		return alipayRefusal("ACQ.REASON_TRADE_REFUND_FEE_ERR", "退款金额无效")
-	default:
-		made := g.giveBack(t, refund{number: number, amount: amount.Amount})
-		g.announce(t, refundEvent(t, made))
-		fundChange = "Y"
-	}
-	node := alipayOK(alipayNode{
-		"trade_no": t.tradeNo, "out_trade_no": t.outTradeNo, "fund_change": fundChange, "refund_fee": yuan(t.refunded()),
-	})
-	tellBuyer(node, t)
-	return node
-}
-
-// queryRefund succeeds for a refund that was never made, then without a
-// status: docs.open.alipay.com/api_1/alipay.trade.fastpay.refund.query.
-func (g *alipayGateway) queryRefund(c alipayContent, _ url.Values) alipayNode {
-	t, refused := g.lookUp(c)
-	switch {
-	case refused != nil:
-		return refused
-	case c.OutRequestNo == "":
-		return alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效")
-	}
-	made, ok := t.findRefund(c.OutRequestNo)
-	if !ok {
-		return alipayOK(alipayNode{})
-	}
-	return alipayOK(alipayNode{
-		"trade_no": t.tradeNo, "out_trade_no": t.outTradeNo, "out_request_no": made.number, "refund_status": "REFUND_SUCCESS",
-		"total_amount": yuan(t.amount), "refund_amount": yuan(made.amount), "gmt_refund_pay": alipayTime(made.at),
-	})
 }
 
 const alipayClosed = "TRADE_CLOSED"

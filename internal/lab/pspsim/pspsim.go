@@ -109,7 +109,7 @@ func New(options Options) *Simulator {
 		s.buyers[""] = BuyerWaits
 	}
 	s.providers = map[string]provider{
-		alipayName: &alipayGateway{Simulator: s}, wechatName: &wechatAPI{s}, stripeName: newStripe(s),
+		alipayName: &alipayGateway{Simulator: s}, wechatName: &wechatAPI{Simulator: s}, stripeName: newStripe(s),
 		twoctwopName: newTwoCTwoP(s),
 	}
 	return s

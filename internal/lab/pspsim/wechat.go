@@ -27,7 +27,13 @@ var wechatZone = time.FixedZone("CST", 8*60*60)
 
 // wechatAPI is WeChat Pay's API v3 for one merchant. The page numbers in the
 // comments are those below pay.weixin.qq.com/doc/v3/merchant/.
-type wechatAPI struct{ *Simulator }
+type wechatAPI struct {
+	*Simulator
+	// The simulator's lock guards these fields.
+	rules       WalletRules
+	holdRefunds bool
+	unpaid      []*wechatUnpaidRefund // oldest first
+}
 
 func (a *wechatAPI) routes(mux *http.ServeMux) {
 	refusals := map[string]func() answer{
@@ -40,6 +46,7 @@ func (a *wechatAPI) routes(mux *http.ServeMux) {
 			return call{
 				refused: refusals[op], do: func() answer { return do(r) },
 				undelivered: func() answer { return a.refundUndelivered(r) },
+				pending:     func() answer { return a.refundTo(r, wechatProcessing) },
 			}
 		})
 		mux.HandleFunc(method+" "+path, serve)
@@ -70,6 +77,7 @@ type wechatRequest struct {
 func (a *wechatAPI) authentic(op string, calls func(wechatRequest) call) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		a.count(wechatName, op)
+		w.Header().Set("Request-Id", strings.ToUpper(randomHex(16)))
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxWeChatBytes))
 		if err != nil {
 			w.WriteHeader(http.StatusRequestEntityTooLarge)
@@ -83,6 +91,11 @@ func (a *wechatAPI) authentic(op string, calls func(wechatRequest) call) http.Ha
 		c.provider, c.op = wechatName, op
 		c.systemError = a.forCaller(r, a.error(http.StatusInternalServerError, "SYSTEM_ERROR", "系统异常，请稍后重试"))
 		c.do, c.refused, c.undelivered = a.forCaller(r, c.do), a.forCaller(r, c.refused), a.forCaller(r, c.undelivered)
+		c.pending = a.forCaller(r, c.pending)
+		c.rateLimited = a.forCaller(r, a.error(http.StatusTooManyRequests, "FREQUENCY_LIMITED", "频率超限"))
+		c.rejected = func(code string) answer {
+			return a.forCaller(r, a.error(http.StatusForbidden, code, "请求被拒绝"))()
+		}
 		a.respond(w, c)
 	}
 }

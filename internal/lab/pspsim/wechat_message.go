@@ -15,7 +15,7 @@ import (
 // none for an order that fails, closes or waits.
 func (a *wechatAPI) message(t *trade, e event) (message, error) {
 	notification := map[string]any{
-		"id": wechatEventID(t, e), "resource_type": "encrypt-resource",
+		"id": a.eventID(t, e), "resource_type": "encrypt-resource",
 	}
 	var content map[string]any
 	var originalType string
@@ -28,7 +28,7 @@ func (a *wechatAPI) message(t *trade, e event) (message, error) {
 		content["trade_state"], content["trade_state_desc"] = "SUCCESS", "支付成功"
 		a.tellPaid(content, t)
 	case eventRefundPartial, eventRefundFull:
-		status := wechatRefundStatus(e.refund, "SUCCESS")
+		status := a.refundStatus(e.refund)
 		notification["event_type"], notification["summary"] = "REFUND."+status, "退款结果通知"
 		notification["create_time"] = wechatTime(e.refund.at)
 		originalType, url = "refund", e.refund.notifyURL
@@ -39,7 +39,7 @@ func (a *wechatAPI) message(t *trade, e event) (message, error) {
 				"total": t.amount, "refund": e.refund.amount, "payer_total": t.amount, "payer_refund": e.refund.amount,
 			},
 		}
-		if status == "SUCCESS" {
+		if status == wechatSuccess {
 			content["success_time"] = wechatTime(e.refund.at)
 		}
 	default:
@@ -67,9 +67,9 @@ func (a *wechatAPI) message(t *trade, e event) (message, error) {
 	}, nil
 }
 
-// wechatEventID is the same in each delivery of an event; it has 36 characters.
-func wechatEventID(t *trade, e event) string {
-	digits := fingerprint(t.tradeNo, e.kind, e.refund.number, wechatRefundStatus(e.refund, "SUCCESS"))
+// eventID is the same in each delivery of an event; it has 36 characters.
+func (a *wechatAPI) eventID(t *trade, e event) string {
+	digits := fingerprint(t.tradeNo, e.kind, e.refund.number, a.refundStatus(e.refund))
 	return strings.Join([]string{digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:32]}, "-")
 }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 	"unicode/utf8"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // WeChatMiniProgram is a second application that is bound to the merchant.
@@ -105,7 +107,7 @@ func (o wechatOrder) invalid(product wechatProduct) string {
 		return "/notify_url"
 	case utf8.RuneCountInString(o.Attach) > 128:
 		return "/attach"
-	case o.TimeExpire != "" && !o.lastMoment().After(time.Now()):
+	case o.TimeExpire != "" && !o.lastMoment().After(clock.Now()):
 		return "/time_expire"
 	case o.Amount.Total < 1:
 		return "/amount/total"
@@ -148,7 +150,7 @@ func (a *wechatAPI) prepay(r wechatRequest, product wechatProduct) answer {
 			method: product.tradeType, payer: order.Payer.OpenID, app: order.AppID,
 		}
 		a.open(t)
-		a.expires(t, time.Now().Add(wechatOrderLife))
+		a.expires(t, clock.Now().Add(wechatOrderLife))
 	case t.status == closed:
 		return a.error(http.StatusBadRequest, "ORDER_CLOSED", "该订单已关闭，请重新下单")()
 	case t.terms != terms:
@@ -157,7 +159,7 @@ func (a *wechatAPI) prepay(r wechatRequest, product wechatProduct) answer {
 		return a.error(http.StatusBadRequest, "ORDERPAID", "该订单已支付")()
 	}
 	a.renewPage(t)
-	t.payUntil = time.Now().Add(product.life)
+	t.payUntil = clock.Now().Add(product.life)
 	if last := order.lastMoment(); !last.IsZero() && last.Before(t.payUntil) {
 		t.payUntil = last
 	}
@@ -234,14 +236,14 @@ func (a *wechatAPI) close(r wechatRequest) answer {
 	return a.signed(http.StatusNoContent, nil)
 }
 
-// wechatState and its description. A refund of any part is REFUND.
-func wechatState(t *trade) (state, description string) {
+// state is the trade_state and its description. A refund of any part is REFUND.
+func (a *wechatAPI) state(t *trade) (state, description string) {
 	switch {
 	case t.status == waiting:
 		return "NOTPAY", "订单未支付"
 	case t.status == closed:
 		return "CLOSED", "订单已关闭"
-	case t.refunded() > 0:
+	case t.refunded()+a.processingAmount(t) > 0:
 		return "REFUND", "订单发生过退款"
 	default:
 		return "SUCCESS", "支付成功"
@@ -250,7 +252,7 @@ func wechatState(t *trade) (state, description string) {
 
 // transaction is the order as queries and the paid notification tell it.
 func (a *wechatAPI) transaction(t *trade) map[string]any {
-	state, description := wechatState(t)
+	state, description := a.state(t)
 	told := map[string]any{
 		"appid": t.app, "mchid": a.options.Keys.WeChatMchID, "out_trade_no": t.outTradeNo,
 		"trade_state": state, "trade_state_desc": description,

@@ -3,8 +3,12 @@ package pspsim
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // wechatRefundRequest is the body of a refund (page 4013071036).
@@ -44,13 +48,13 @@ func (r wechatRefundRequest) invalid() string {
 
 // refund accepts a refund; what comes of it is told by the notification and
 // the query. An out_refund_no is refunded once, however often it is sent.
-func (a *wechatAPI) refund(r wechatRequest) answer { return a.refundTo(r, false) }
+func (a *wechatAPI) refund(r wechatRequest) answer { return a.refundTo(r, wechatSuccess) }
 
 // refundUndelivered takes the money for a card that is closed or blocked: it waits at
 // WeChat Pay until the merchant says where to (page 4013071031).
-func (a *wechatAPI) refundUndelivered(r wechatRequest) answer { return a.refundTo(r, true) }
+func (a *wechatAPI) refundUndelivered(r wechatRequest) answer { return a.refundTo(r, wechatAbnormal) }
 
-func (a *wechatAPI) refundTo(r wechatRequest, undelivered bool) answer {
+func (a *wechatAPI) refundTo(r wechatRequest, status string) answer {
 	var request wechatRefundRequest
 	if err := json.Unmarshal(r.body, &request); err != nil {
 		return a.parameterError("", err.Error())
@@ -70,26 +74,61 @@ func (a *wechatAPI) refundTo(r wechatRequest, undelivered bool) answer {
 		if other != t || before.amount != request.Amount.Refund || request.Amount.Total != t.amount {
 			return discord()
 		}
-		return a.json(http.StatusOK, wechatRefund(t, before, "SUCCESS"))
+		return a.json(http.StatusOK, wechatRefund(t, before, a.refundStatus(before)))
 	}
-	switch {
-	case request.Amount.Total != t.amount:
+	if request.Amount.Total != t.amount {
 		return discord()
-	case t.refunded() == t.amount:
-		return a.error(http.StatusBadRequest, "INVALID_REQUEST", "订单已全额退款")()
-	case t.refunded()+request.Amount.Refund > t.amount:
-		return a.error(http.StatusBadRequest, "INVALID_REQUEST", "申请退款金额大于订单剩余可退金额")()
 	}
-	made := a.giveBack(t, refund{
+	if reject := a.checkRefundLimits(t, request.Amount.Refund); reject != nil {
+		return reject()
+	}
+	return a.acceptRefund(t, request, status)
+}
+
+const wechatMaxRefunds = 50
+
+// checkRefundLimits returns the rejection of a new refund, or nil (pages 4013071036
+// and 4013071200).
+func (a *wechatAPI) checkRefundLimits(t *trade, amount int64) func() answer {
+	accepted, left := a.acceptedRefunds(t), t.amount-t.refunded()-a.processingAmount(t)
+	switch {
+	case a.age(t.paidAt) > walletRefundPeriod:
+		return a.error(http.StatusBadRequest, "TRADE_OVERDUE", "订单已经超过退款期限")
+	case left == 0:
+		return a.error(http.StatusBadRequest, "INVALID_REQUEST", "订单已全额退款")
+	case amount > left:
+		return a.error(http.StatusBadRequest, "INVALID_REQUEST", "申请退款金额大于订单剩余可退金额")
+	case len(accepted) >= wechatMaxRefunds:
+		return a.error(http.StatusBadRequest, "INVALID_REQUEST", "退款次数超过上限")
+	case a.rules.PaceRefunds && slices.ContainsFunc(accepted, func(r refund) bool { return a.age(r.at) < time.Minute }):
+		return a.error(http.StatusTooManyRequests, "FREQUENCY_LIMITED", "频率限制")
+	}
+	return nil
+}
+
+// acceptRefund creates a refund in the given status. The response never says SUCCESS.
+func (a *wechatAPI) acceptRefund(t *trade, request wechatRefundRequest, status string) answer {
+	made := refund{
 		number: request.OutRefundNo, ownNumber: a.nextNumber(), amount: request.Amount.Refund, notifyURL: request.NotifyURL,
-		undelivered: undelivered,
-	})
-	a.announce(t, refundEvent(t, made))
-	return a.json(http.StatusOK, wechatRefund(t, made, "PROCESSING"))
+		undelivered: status == wechatAbnormal, at: clock.Now(),
+	}
+	if status == wechatProcessing || (status == wechatSuccess && a.holdRefunds) {
+		a.unpaid = append(a.unpaid, &wechatUnpaidRefund{refund: made, trade: t, status: wechatProcessing})
+	} else {
+		made = a.giveBack(t, made)
+		a.announce(t, refundEvent(t, made))
+	}
+	if status == wechatSuccess {
+		status = wechatProcessing
+	}
+	return a.json(http.StatusOK, wechatRefund(t, made, status))
 }
 
 // findRefundNo finds a refund by its number, which is unique in the merchant.
 func (a *wechatAPI) findRefundNo(number string) (*trade, refund, bool) {
+	if r := a.findUnpaid(number); r != nil {
+		return r.trade, r.refund, true
+	}
 	for _, t := range a.trades {
 		if t.provider != wechatName {
 			continue
@@ -107,7 +146,7 @@ func (a *wechatAPI) queryRefund(r wechatRequest) answer {
 	if !ok {
 		return a.error(http.StatusNotFound, "RESOURCE_NOT_EXISTS", "退款单不存在")()
 	}
-	return a.json(http.StatusOK, wechatRefund(t, made, "SUCCESS"))
+	return a.json(http.StatusOK, wechatRefund(t, made, a.refundStatus(made)))
 }
 
 // wechatDestination is the body of the request that sends an ABNORMAL refund on
@@ -149,18 +188,10 @@ func (a *wechatAPI) deliver(r wechatRequest) answer {
 		}
 	}
 	a.announce(t, refundEvent(t, made))
-	return a.json(http.StatusOK, wechatRefund(t, made, "PROCESSING"))
-}
-
-func wechatRefundStatus(r refund, otherwise string) string {
-	if r.undelivered {
-		return "ABNORMAL"
-	}
-	return otherwise
+	return a.json(http.StatusOK, wechatRefund(t, made, wechatProcessing))
 }
 
 func wechatRefund(t *trade, r refund, status string) map[string]any {
-	status = wechatRefundStatus(r, status)
 	told := map[string]any{
 		"refund_id": r.ownNumber, "out_refund_no": r.number, "transaction_id": t.tradeNo, "out_trade_no": t.outTradeNo,
 		"channel": "ORIGINAL", "user_received_account": "支付用户零钱", "status": status, "create_time": wechatTime(r.at),
@@ -170,7 +201,7 @@ func wechatRefund(t *trade, r refund, status string) map[string]any {
 			"settlement_total": t.amount, "settlement_refund": r.amount, "discount_refund": 0, "currency": "CNY",
 		},
 	}
-	if status == "SUCCESS" {
+	if status == wechatSuccess {
 		told["success_time"] = wechatTime(r.at)
 	}
 	return told

@@ -7,6 +7,7 @@ import (
 
 	sdk "github.com/smartwalle/alipay/v3"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -19,7 +20,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	if err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}
-	last := ends(request, time.Now())
+	last := ends(request, clock.Now())
 	trade := sdk.Trade{
 		OutTradeNo: request.Number, PassbackParams: request.Mark.String(), TotalAmount: yuan, Subject: subjectOf(request), SellerId: p.config.SellerID,
 		NotifyURL: p.notifyURL(request.NotifyURL), ProductCode: request.Fields["product_code"],

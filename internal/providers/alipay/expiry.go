@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -57,9 +58,9 @@ func ends(request psp.ChargeRequest, now time.Time) time.Time {
 // what Charge told, if its answer arrived.
 func unopened(trade psp.Trade) bool {
 	if trade.ExpiresAt.IsZero() {
-		return time.Since(trade.StartedAt) > codeLife+grace
+		return clock.Now().Sub(trade.StartedAt) > codeLife+grace
 	}
-	return time.Since(trade.ExpiresAt) > grace
+	return clock.Now().Sub(trade.ExpiresAt) > grace
 }
 
 var timeouts = regexp.MustCompile(`^([1-9][0-9]{0,4})([mhd])$`)
@@ -67,7 +68,7 @@ var timeouts = regexp.MustCompile(`^([1-9][0-9]{0,4})([mhd])$`)
 // spanOf reads a timeout_express from now on; 0: it is none.
 func spanOf(text string) time.Duration {
 	if text == "1c" {
-		now := time.Now().In(beijing)
+		now := clock.Now().In(beijing)
 		return time.Date(now.Year(), now.Month(), now.Day()+1, 0, 0, 0, 0, beijing).Sub(now)
 	}
 	parts := timeouts.FindStringSubmatch(text)

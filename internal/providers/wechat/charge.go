@@ -11,6 +11,7 @@ import (
 	"github.com/wechatpay-apiv3/wechatpay-go/services/payments"
 	"github.com/wechatpay-apiv3/wechatpay-go/services/payments/native"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -187,7 +188,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	}
 	next, answer, err := p.prepay(ctx, request)
 	if err == nil {
-		return psp.Result{Verdict: psp.Pending, Next: next, PayableUntil: payableUntil(request, time.Now())}
+		return psp.Result{Verdict: psp.Pending, Next: next, PayableUntil: payableUntil(request, clock.Now())}
 	}
 	result := p.failure(ctx, charging, answer, err)
 	switch result.Code {

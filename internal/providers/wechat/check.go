@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -35,7 +36,7 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 		number := "payonce-check-" + strings.ToLower(rand.Text()[:12])
 		told := p.Charge(ctx, psp.ChargeRequest{
 			Number: number, Money: money.Money{Amount: 1, Currency: currency}, Subject: "payonce doctor",
-			Fields: map[string]string{fieldAppID: appID}, ExpiresAt: time.Now().Add(10 * time.Minute).Truncate(time.Second),
+			Fields: map[string]string{fieldAppID: appID}, ExpiresAt: clock.Now().Add(10 * time.Minute).Truncate(time.Second),
 		})
 		if told.Verdict == psp.Pending {
 			p.Close(ctx, psp.Trade{Number: number})

@@ -1,0 +1,76 @@
+package pspsim
+
+import (
+	"net/url"
+	"unicode/utf8"
+
+	"github.com/payonce/payonce/internal/money"
+)
+
+// refund gives money back. Without an out_request_no it is for the whole
+// amount; an out_request_no that was used is the same refund, and moves
+// nothing: docs.open.alipay.com/api_1/alipay.trade.refund.
+func (g *alipayGateway) refund(c alipayContent, _ url.Values) alipayNode {
+	t, refused := g.lookUp(c)
+	if refused != nil {
+		return refused
+	}
+	amount, err := money.ParseDecimal(string(c.RefundAmount), "CNY")
+	number := c.OutRequestNo
+	if number == "" {
+		number = t.outTradeNo
+	}
+	before, again := t.findRefund(number)
+	fundChange := "N"
+	switch {
+	case err != nil || amount.Amount < 1 || len(c.OutRequestNo) > 64 || utf8.RuneCountInString(c.RefundReason) > 256:
+		return alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效")
+	case again && before.amount != amount.Amount:
+		return alipayRefusal("ACQ.DISCORDANT_REPEAT_REQUEST", "请求信息不一致")
+	case again:
+	case g.finished(t):
+		return alipayRefusal("ACQ.TRADE_HAS_FINISHED", "交易已完结")
+	case t.status == waiting:
+		return alipayRefusal("ACQ.TRADE_STATUS_ERROR", "交易状态不合法")
+	case t.status == closed || t.refunded() == t.amount:
+		return alipayRefusal("ACQ.TRADE_HAS_CLOSE", "交易已经关闭")
+	case c.OutRequestNo == "" && amount.Amount != t.amount:
+		return alipayRefusal("ACQ.REFUND_AMT_NOT_EQUAL_TOTAL", "撤销或退款金额与订单金额不一致")
+	case t.refunded()+amount.Amount > t.amount:
+		return alipayRefusal("ACQ.REASON_TRADE_REFUND_FEE_ERR", "退款金额无效")
+	default:
+		made := g.giveBack(t, refund{number: number, amount: amount.Amount})
+		g.announce(t, refundEvent(t, made))
+		fundChange = "Y"
+	}
+	node := alipayOK(alipayNode{
+		"trade_no": t.tradeNo, "out_trade_no": t.outTradeNo, "fund_change": fundChange, "refund_fee": yuan(t.refunded()),
+	})
+	tellBuyer(node, t)
+	return node
+}
+
+// queryRefund succeeds for a refund that was never made, then without a
+// status: docs.open.alipay.com/api_1/alipay.trade.fastpay.refund.query.
+func (g *alipayGateway) queryRefund(c alipayContent, _ url.Values) alipayNode {
+	t, refused := g.lookUp(c)
+	switch {
+	case refused != nil:
+		return refused
+	case c.OutRequestNo == "":
+		return alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效")
+	}
+	made, ok := t.findRefund(c.OutRequestNo)
+	if !ok {
+		return alipayOK(alipayNode{})
+	}
+	return alipayOK(alipayNode{
+		"trade_no": t.tradeNo, "out_trade_no": t.outTradeNo, "out_request_no": made.number, "refund_status": "REFUND_SUCCESS",
+		"total_amount": yuan(t.amount), "refund_amount": yuan(made.amount), "gmt_refund_pay": alipayTime(made.at),
+	})
+}
+
+// finished reports whether a paid trade is past its refund period.
+func (g *alipayGateway) finished(t *trade) bool {
+	return t.status == paid && t.refunded() < t.amount && g.age(t.paidAt) > walletRefundPeriod
+}

@@ -1,0 +1,74 @@
+package pspsim
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/payonce/payonce/internal/clock"
+)
+
+// WalletRules select behavior that Alipay and WeChat Pay document as optional, or
+// that depends on the merchant's account.
+type WalletRules struct {
+	// OmitPassback leaves passback_params out of Alipay's query responses.
+	OmitPassback bool
+	// AllAlipayWebhooks also sends the webhooks for closed and fully refunded trades.
+	AllAlipayWebhooks bool
+	// OneQRCode makes Alipay reject a second precreate for an out_trade_no.
+	OneQRCode bool
+	// PaceRefunds makes WeChat Pay respond 429 to a second refund of one order within a minute.
+	PaceRefunds bool
+}
+
+// walletRefundPeriod is how long after a payment both wallets accept refunds. At
+// Alipay it depends on the contract; this is the usual value.
+const walletRefundPeriod = 365 * 24 * time.Hour
+
+// SetWalletRules applies the rules to all later requests.
+func (s *Simulator) SetWalletRules(rules WalletRules) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.providers[alipayName].(*alipayGateway).rules = rules
+	s.wechat().rules = rules
+}
+
+// age is the simulated time since a past moment. The caller holds mu.
+func (s *Simulator) age(then time.Time) time.Duration {
+	return clock.Now().Sub(then) + s.passedSince(then)
+}
+
+// RefundInWalletDashboard refunds a payment as support staff do. By default Alipay
+// sends a webhook only for a partial refund (opendocs.alipay.com/open/00f7nu). WeChat
+// Pay sends none to an API v3 endpoint (page 4013071200).
+func (s *Simulator) RefundInWalletDashboard(provider, outTradeNo string, amount int64) error {
+	if provider != alipayName && provider != wechatName {
+		return fmt.Errorf("provider is %q; it must be alipay or wechat", provider)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t := s.find(provider, outTradeNo)
+	if t == nil || t.status != paid {
+		return errNoTrade
+	}
+	if amount < 1 || amount > t.amount-t.refunded()-s.wechat().processingAmount(t) {
+		return errors.New("the amount is not within the refundable balance")
+	}
+	number := s.nextNumber()
+	made := s.giveBack(t, refund{number: number, ownNumber: number, amount: amount})
+	if provider == alipayName {
+		s.announce(t, refundEvent(t, made))
+	}
+	return nil
+}
+
+// WalletRejections lists documented codes with which a wallet definitely rejects a
+// charge or a refund.
+func WalletRejections(provider, op string) []string {
+	return map[[2]string][]string{
+		{alipayName, opCharge}: {"ACQ.ACCESS_FORBIDDEN", "ACQ.MERCHANT_PERM_RECEIPT_DAY_LIMIT", "ACQ.RISK_MERCHANT_IP_NOT_EXIST"},
+		{alipayName, opRefund}: {"ACQ.SELLER_BALANCE_NOT_ENOUGH", "ACQ.TRADE_NOT_ALLOW_REFUND", "ACQ.OVERDRAFT_AGREEMENT_NOT_MATCH"},
+		{wechatName, opCharge}: {"NO_AUTH", "TRADE_ERROR"},
+		{wechatName, opRefund}: {"NOT_ENOUGH", "USER_ACCOUNT_ABNORMAL", "TRADE_OVERDUE"},
+	}[[2]string{provider, op}]
+}
