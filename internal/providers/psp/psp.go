@@ -90,6 +90,8 @@ type Trade struct {
 	// was not asked for it before. Providers that forget an idempotency key need
 	// it.
 	StartedAt time.Time
+	// SentAt is no earlier than the start of the last attempt to send the charge.
+	SentAt time.Time
 	// ExpiresAt is as in ChargeRequest.
 	ExpiresAt time.Time
 }
@@ -110,6 +112,29 @@ type Result struct {
 	// again, such as once there is money in the merchant's account, and a new number may
 	// refund twice.
 	Again bool
+	// Ended goes with Terminal from Charge or Refund: this is the final state of the payment
+	// or refund itself, not a rejection of one request, so no earlier request can change it.
+	// Terminal from a query or from Close always means that.
+	Ended bool
+	// Spent says that the reference, or the idempotency key derived from it, cannot be used
+	// for another try. Once the failure is proven, a retry is a new attempt.
+	Spent bool
+	// Replayed goes with InDoubt: the provider repeated a stored error, so this request
+	// started nothing and does not extend the in-flight window.
+	Replayed bool
+	// Debiting goes with a charge's Pending: a debit is in progress, such as a bank debit or a
+	// payment code that awaits the buyer's password. It blocks other charges of the order.
+	Debiting bool
+	// Reversed goes with a charge's Terminal: it was paid, and our cancel returned the money.
+	Reversed bool
+	// Refunded goes with a charge's Succeeded: some or all of it has been refunded since.
+	// RefundedTotal is how much, or zero if the provider does not say.
+	Refunded      bool
+	RefundedTotal money.Money
+	// RetryAfter is how long the provider asked us not to repeat this kind of call.
+	RetryAfter time.Duration
+	// RequestID is the provider's id of the call, which its support asks for.
+	RequestID string
 	// TradeNo is the provider's number for the trade, where it told one.
 	TradeNo string
 	// Paid is the amount that the provider says was paid; zero when untold.
@@ -139,8 +164,10 @@ type Result struct {
 type RefundRequest struct {
 	Trade    Trade
 	RefundID string
-	Money    money.Money
-	Reason   string
+	// TradeNo is the provider's id of the refund, once it is known.
+	TradeNo string
+	Money   money.Money
+	Reason  string
 	// NotifyURL is where the provider shall send its refund notification.
 	NotifyURL string
 }
@@ -169,6 +196,8 @@ const (
 	// EventFraudWarning: a dispute is likely, and no money has moved. A refund now can
 	// spare the merchant the dispute and its fee.
 	EventFraudWarning Event = "fraud_warning"
+	// EventWarningClosed: the inquiry that EventFraudWarning announced ended without a dispute.
+	EventWarningClosed Event = "warning_closed"
 	// EventOther is authentic and of no interest: it is acknowledged and
 	// changes nothing. Nothing else of such a Notification need be set.
 	EventOther Event = "other"
@@ -192,6 +221,12 @@ type Notification struct {
 	// RefundID is set for refund events: the merchant's refund number, or the
 	// provider's for a refund that was made past us.
 	RefundID string
+	// RefundTradeNo is the provider's id of the refund, as in the TradeNo of its Result.
+	RefundTradeNo string
+	// ReportedAt is when the reported state of a dispute held. Older reports are ignored.
+	ReportedAt time.Time
+	// More are further events that the same delivery revealed, each with its own Key.
+	More []Notification
 	// Refunded is the amount of this refund and RefundedTotal what was given
 	// back in all so far; a provider tells one of them or both.
 	Refunded      money.Money

@@ -1,0 +1,47 @@
+package psp
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+// CloseGrace is how long after its PayableUntil a charge stays open, for a buyer who is
+// just paying and for clocks that differ.
+const CloseGrace = 10 * time.Minute
+
+// Policy states what a provider's behavior allows payonce to conclude and to send.
+type Policy struct {
+	// ChargeWindow and RefundWindow are the in-flight windows: for so long, a direct debit or
+	// a refund with an unknown result may still take effect, and "not found" proves nothing.
+	ChargeWindow, RefundWindow time.Duration
+	// ResendCharge and ResendRefund say that the provider de-duplicates a request by its
+	// reference, so that it may be sent again within the window.
+	ResendCharge, ResendRefund bool
+	// CancelAfter is the age at which the reconciler calls Close for a direct debit whose
+	// result is still unknown. Zero: never.
+	CancelAfter time.Duration
+	// RefundGap is the least time between two refunds of one payment.
+	RefundGap time.Duration
+	// FailedRefundsPerSecond limits refund calls while they fail. Zero: no limit.
+	FailedRefundsPerSecond int
+	// QueriesPerSecond limits the reconciler's calls, per server. Zero: no limit.
+	QueriesPerSecond int
+}
+
+// ErrLookupFailed marks an error of ParseNotification for a webhook that may well be
+// authentic: a call to the provider that it needs failed, so it should be delivered again.
+var ErrLookupFailed = errors.New("a look-up at the provider failed")
+
+// RetryAfter reads a response's Retry-After header, in seconds or as a date. Zero: none.
+func RetryAfter(header http.Header) time.Duration {
+	value := header.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(value, 10, 31); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	if at, err := http.ParseTime(value); err == nil {
+		return max(time.Until(at), 0)
+	}
+	return 0
+}
