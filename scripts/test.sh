@@ -6,9 +6,6 @@ cd "$(dirname "$0")/.."
 tier=${1:-}
 [ $# = 0 ] || shift
 
-# Packages whose own code shares state between goroutines.
-concurrent=(./internal/{api,database/postgres,httpserver,outbox,payments/...,proxy,providers/{alipay,wechat}})
-
 # Prefer the server that `make run` uses to one in Docker.
 export PAYONCE_TEST_SOURCE=${PAYONCE_TEST_SOURCE:-local}
 if [ "$PAYONCE_TEST_SOURCE" = local ]; then
@@ -38,7 +35,12 @@ slow)
     run_tests -tags slow -run "^($names)\$" "${packages[@]}"
     ;;
 race)
-    run_tests -race "${@:-${concurrent[@]}}"
+    # Concurrent code is the product's packages that synchronize goroutines.
+    concurrent=$(go list -f '{{.ImportPath}} {{join .Imports " "}} ' ./cmd/... ./internal/... |
+        awk '$1 !~ "/internal/lab/" && /[ \/]sync[ \/]/ { print $1 }')
+    # shellcheck disable=SC2086 # a list of import paths
+    [ $# -gt 0 ] || set -- $concurrent
+    run_tests -race "$@"
     ;;
 *)
     echo "usage: $0 fast|slow|race [PACKAGE...]" >&2

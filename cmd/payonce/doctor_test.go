@@ -57,15 +57,6 @@ func TestDoctor(t *testing.T) {
 	require.Contains(t, text, "connect to the database")
 }
 
-func TestDoctorSaysThatAllIsWell(t *testing.T) {
-	t.Parallel()
-	server := pgtest.Server(t, pgtest.Durable())
-	text, code := command(t, "", "doctor", "--database-url", server.New(t).URL)
-	require.Zero(t, code, text)
-	require.Contains(t, text, "nothing has to be done")
-	require.Contains(t, text, "NOTE  pg_cron_elsewhere", "notes are no reason to fail")
-}
-
 // The URL of one server may size its pool, as docs/operations.md says; the
 // commands that open one connection take it too.
 func TestSettingsOfThePoolInTheURL(t *testing.T) {

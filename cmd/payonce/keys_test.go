@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -12,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/database/cluster"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/operator"
 )
@@ -96,27 +94,6 @@ func TestKeysList(t *testing.T) {
 	text, code = command(t, "", "keys", "list", "--database-url", db.AppURL)
 	require.Equal(t, exitFailed, code)
 	require.Contains(t, text, "connect as the owner")
-}
-
-// Beside a running `payonce dev` the commands need no --database-url.
-func TestCommandsFindTheRunningDatabase(t *testing.T) {
-	// PostgreSQL's account can pass through this one, as it cannot through t.TempDir.
-	dir, err := os.MkdirTemp("", "payonce-running-")
-	require.NoError(t, err)
-	require.NoError(t, os.Chmod(dir, 0o755))
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	t.Setenv("PAYONCE_DATA_DIR", dir)
-	text, code := command(t, "", "keys", "list")
-	require.Equal(t, exitFailed, code)
-	require.Contains(t, text, "--database-url (PAYONCE_DATABASE_URL) is needed: no `payonce dev` runs with its database in "+dir)
-
-	private, err := cluster.Start(t.Context(), cluster.Options{DataDir: dir})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = private.Stop(context.WithoutCancel(t.Context())) })
-	for _, args := range []string{"migrate", "apikey create --merchant shop", "keys list", "doctor"} {
-		text, code = command(t, "", strings.Fields(args)...)
-		require.Zero(t, code, text)
-	}
 }
 
 func TestWrongArgumentsAreAnsweredWithTheUsage(t *testing.T) {

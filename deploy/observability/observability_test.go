@@ -1,3 +1,5 @@
+//go:build slow
+
 // Package observability_test holds the dashboard and the alert rules against
 // Prometheus' own tools and against what payonce really exposes.
 package observability_test

@@ -1,3 +1,5 @@
+//go:build slow
+
 // Package client_test runs the programs that docs/client.md links to against payonce with
 // a real database and the simulator, behind a front that loses answers.
 package client_test

@@ -1,3 +1,5 @@
+//go:build slow
+
 // Package middleware_test runs one suite over HTTP against a small shop in each
 // web framework, with the middleware that a user copies from here.
 package middleware_test

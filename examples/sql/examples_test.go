@@ -1,3 +1,5 @@
+//go:build slow
+
 // Package sql_test runs the programs that docs/sql.md links to against the real drivers.
 package sql_test
 

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/metricstest"
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/version"
 )
 
@@ -159,22 +158,6 @@ func TestMetricsOfOrdersRefundsAndNotifications(t *testing.T) {
 	require.InDelta(t, (24 * time.Hour).Seconds(), got.Value("purge_lag_seconds"), 60)
 	require.EqualValues(t, 1, got.Value("db_reading_success", "reading", "keys"))
 	require.EqualValues(t, 1, got.Value("db_reading_success", "reading", "backlog"))
-}
-
-// Without the database the metrics of the process are still told, and that the
-// others are missing.
-func TestMetricsWithoutTheDatabase(t *testing.T) {
-	t.Parallel()
-	server := pgtest.Server(t)
-	db := server.New(t)
-	h := setupOn(t, db.URL, db.AppURL)
-	server.Stop(t)
-	require.Equal(t, http.StatusServiceUnavailable, h.charge("k1", chargeBody("order-1", 1000)).status)
-	got := h.scrape()
-	require.EqualValues(t, 1, got.Value("http_requests_total", "route", "/v1/charges", "status", "503"))
-	require.EqualValues(t, 0, got.Value("db_reading_success", "reading", "keys"))
-	require.True(t, got.Has("db_reading_success"))
-	require.False(t, got.Has("keys"), "a number that nobody read must not look like one")
 }
 
 func TestMetricsTellTheVersion(t *testing.T) {

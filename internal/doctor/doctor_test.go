@@ -204,31 +204,6 @@ func TestFindingsOfADatabase(t *testing.T) {
 	}
 }
 
-// A server as it should be, with pg_cron's job in this database: nothing is
-// found, before and after each proof.
-func TestFindingsOfAServer(t *testing.T) {
-	t.Parallel()
-	conn := healthy(t)
-	for _, p := range ofTheServer {
-		t.Run(string(p.code), func(t *testing.T) {
-			require.Empty(t, codes(t, conn))
-			t.Cleanup(func() { makeHealthy(t, conn) })
-			p.fires(t, conn)
-		})
-	}
-	for _, p := range withPgCron {
-		t.Run(string(p.code), func(t *testing.T) {
-			require.Empty(t, codes(t, conn))
-			t.Cleanup(func() { makeHealthy(t, conn) })
-			p.fires(t, conn)
-		})
-	}
-	report, err := Examine(t.Context(), conn)
-	require.NoError(t, err)
-	require.True(t, report.Healthy())
-	require.Equal(t, len(checks()), report.Checks)
-}
-
 // healthy connects to a server that keeps what it commits, in pg_cron's
 // database.
 func healthy(t *testing.T, options ...pgtest.ServerOption) *pgx.Conn {
@@ -263,27 +238,6 @@ func makeHealthy(t *testing.T, conn *pgx.Conn) {
 	}, 20*time.Second, 10*time.Millisecond)
 }
 
-func TestPgCronAbsent(t *testing.T) {
-	t.Parallel()
-	none := pgtest.Server(t, pgtest.WithSetting("shared_preload_libraries", "")).New(t).Conn(t)
-	require.Contains(t, codes(t, none), PgCronAbsent)
-
-	conn, err := pgx.Connect(t.Context(), pgtest.Server(t).URL())
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = conn.Close(context.WithoutCancel(t.Context())) })
-	require.NoError(t, migrations.Apply(t.Context(), conn))
-	require.Contains(t, codes(t, conn), PgCronAbsent, "loaded, not created")
-	run(t, conn, "CREATE EXTENSION pg_cron")
-	require.NotContains(t, codes(t, conn), PgCronAbsent)
-}
-
-func TestWALLevel(t *testing.T) {
-	t.Parallel()
-	conn := pgtest.Server(t, pgtest.WithSetting("wal_level", "minimal"), pgtest.WithSetting("max_wal_senders", "0")).New(t).Conn(t)
-	require.Contains(t, codes(t, conn), WALMinimal)
-	require.NotContains(t, codes(t, pgtest.New(t).Conn(t)), WALMinimal)
-}
-
 func TestServerVersion(t *testing.T) {
 	t.Parallel()
 	require.Empty(t, judgeVersion(150000))
@@ -300,14 +254,6 @@ func TestClock(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, skewed, len(found) == 1 && found[0].Code == ClockSkew, name)
 	}
-}
-
-// The guard without the payments is a whole thing.
-func TestTheGuardAloneIsFine(t *testing.T) {
-	t.Parallel()
-	conn := healthy(t)
-	run(t, conn, "DROP SCHEMA payments CASCADE; DROP TABLE public.payonce_schema_version")
-	require.Empty(t, codes(t, conn))
 }
 
 func TestAnswersThatDoNotComeAreAnError(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build slow
+
 package guard_test
 
 import (
@@ -320,14 +322,6 @@ func unschedule(t *testing.T, conn *pgx.Conn) (done bool) {
 	return done
 }
 
-func requireSQLState(t *testing.T, err error, code, hint string) {
-	t.Helper()
-	var pgErr *pgconn.PgError
-	require.True(t, errors.As(err, &pgErr), "%v", err)
-	require.Equal(t, code, pgErr.Code, pgErr.Message)
-	require.Contains(t, pgErr.Hint, hint)
-}
-
 // statements are the SQL statements that an error's hint holds, a line each.
 func statements(t *testing.T, err error, who string) []string {
 	t.Helper()
@@ -338,10 +332,4 @@ func statements(t *testing.T, err error, who string) []string {
 	require.Contains(t, introduction, "postgres", "the database where they are to be run")
 	require.True(t, strings.HasSuffix(introduction, who), introduction)
 	return strings.Split(rest, "\n")
-}
-
-func run(t *testing.T, conn *pgx.Conn, sql string) {
-	t.Helper()
-	_, err := conn.Exec(t.Context(), sql)
-	require.NoError(t, err)
 }

@@ -224,6 +224,9 @@ func (c *Cluster) initialise(ctx context.Context) error {
 	if c.options.NoChecksums && c.binaries.major >= 18 {
 		args = append(args, "--no-data-checksums")
 	}
+	if c.options.Settings["fsync"] == "off" {
+		args = append(args, "--no-sync")
+	}
 	initdb := exec.CommandContext(ctx, c.binaries.path("initdb"), args...)
 	initdb.Dir = c.dir
 	c.account.apply(initdb)

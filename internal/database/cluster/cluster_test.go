@@ -1,3 +1,5 @@
+//go:build slow
+
 package cluster_test
 
 import (
@@ -232,7 +234,7 @@ func TestFolderThatTakesNothing(t *testing.T) {
 	dir := folder(t)
 	says := "permission denied"
 	if os.Geteuid() == 0 {
-		require.NoError(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=4m,mode=755"))
+		require.NoError(t, exec.CommandContext(t.Context(), "mount", "-t", "tmpfs", "-o", "size=4m,mode=755", "tmpfs", dir).Run())
 		t.Cleanup(func() { _ = syscall.Unmount(dir, 0) })
 		says = "No space left on device"
 	} else {

@@ -1,3 +1,5 @@
+//go:build slow
+
 package chaos
 
 // Tampered is a run whose database is changed by SQL before it begins.

@@ -1,3 +1,5 @@
+//go:build slow
+
 package stripe_test
 
 import (

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/payonce/payonce/internal/providers/stripe"
 )
 
 const transactions = "GET /v1/balance_transactions"
@@ -52,16 +50,4 @@ func TestStatementOfLargeObjects(t *testing.T) {
 	require.Equal(t, 4, strings.Count(file.String(), "\n"))
 	last := s.requests()[2].form
 	require.Equal(t, "txn_2 20", last.Get("starting_after")+" "+last.Get("limit"))
-}
-
-// Stripe's description of its API allows the request, and its example is read.
-func TestStatementAgainstStripeMock(t *testing.T) {
-	t.Parallel()
-	config := simulatedConfig(t)
-	config.SecretKey, config.BaseURL = "sk_test_123", stripeMock(t)
-	provider, err := stripe.New(config)
-	require.NoError(t, err)
-	var file bytes.Buffer
-	require.NoError(t, provider.Statement(t.Context(), "", time.Now(), &file))
-	require.Equal(t, 2, strings.Count(file.String(), "\n"))
 }

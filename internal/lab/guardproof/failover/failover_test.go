@@ -1,3 +1,5 @@
+//go:build slow
+
 // Package failover_test runs payonce's programs on a primary whose synchronous
 // standby goes away, comes back, and takes over.
 package failover_test

@@ -1,3 +1,5 @@
+//go:build slow
+
 // Package versions runs the guard's whole suite on each version of PostgreSQL
 // that the guard supports. Its tests fail where a version is not installed.
 package versions

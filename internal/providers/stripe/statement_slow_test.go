@@ -1,0 +1,26 @@
+//go:build slow
+
+package stripe_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/providers/stripe"
+)
+
+// Stripe's description of its API allows the request, and its example is read.
+func TestStatementAgainstStripeMock(t *testing.T) {
+	t.Parallel()
+	config := simulatedConfig(t)
+	config.SecretKey, config.BaseURL = "sk_test_123", stripeMock(t)
+	provider, err := stripe.New(config)
+	require.NoError(t, err)
+	var file bytes.Buffer
+	require.NoError(t, provider.Statement(t.Context(), "", time.Now(), &file))
+	require.Equal(t, 2, strings.Count(file.String(), "\n"))
+}
