@@ -16,7 +16,7 @@ import (
 
 	"github.com/payonce/payonce/bench/internal/lab"
 	"github.com/payonce/payonce/internal/api"
-	"github.com/payonce/payonce/internal/api/answers"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/lab/unguarded"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -98,7 +98,7 @@ func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out
 		return fmt.Errorf("open a log: %w", err)
 	}
 	defer func() { _ = nowhere.Close() }()
-	log := slog.New(answers.LogHandler(slog.NewJSONHandler(nowhere, nil)))
+	log := slog.New(httpserver.LogHandler(slog.NewJSONHandler(nowhere, nil)))
 	service, err := payments.New(guarded, []psp.Provider{instant{}}, payments.DefaultLimits(), log)
 	if err != nil {
 		return err

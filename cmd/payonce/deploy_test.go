@@ -21,6 +21,7 @@ import (
 	strictyaml "sigs.k8s.io/yaml"
 
 	"github.com/payonce/payonce/internal/config/secret"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
 	"github.com/payonce/payonce/internal/providers"
@@ -245,6 +246,6 @@ func requireSound(t *testing.T, file string, deployment *appsv1.Deployment) {
 		drain, err := command.Flags().GetDuration("drain-delay")
 		require.NoError(t, err)
 		require.Positive(t, drain, "%s: requests that still come are refused", file)
-		require.Greater(t, float64(*pod.Spec.TerminationGracePeriodSeconds), (stop + drain + settleTime).Seconds(), file)
+		require.Greater(t, float64(*pod.Spec.TerminationGracePeriodSeconds), (stop + drain + httpserver.HaltTimeout).Seconds(), file)
 	}
 }

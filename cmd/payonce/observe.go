@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
@@ -22,7 +22,7 @@ import (
 // by default Go ends a program that writes to a closed pipe there.
 func newLog() *slog.Logger {
 	signal.Ignore(syscall.SIGPIPE)
-	return slog.New(answers.LogHandler(slog.NewJSONHandler(os.Stderr, nil)))
+	return slog.New(httpserver.LogHandler(slog.NewJSONHandler(os.Stderr, nil)))
 }
 
 // startTracing starts tracing when the environment wants it; the returned

@@ -16,8 +16,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/payments"
@@ -137,5 +137,5 @@ func TestLogIsFoundByKeyHash(t *testing.T) {
 	require.Contains(t, string(manual), "\n"+line+"\n")
 	made, err := exec.CommandContext(t.Context(), "sh", "-c", line).Output()
 	require.NoError(t, err)
-	require.Equal(t, answers.ShortHash("my-first-payment"), strings.TrimSpace(string(made)))
+	require.Equal(t, httpserver.ShortHash("my-first-payment"), strings.TrimSpace(string(made)))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/console"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/outbox"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
@@ -131,12 +132,7 @@ type stopping struct {
 	drain, halt func()
 }
 
-// settleTime is how long halted requests may take to record where they stand.
-const settleTime = 12 * time.Second
-
-// run serves until ctx ends. Then it looks unready for a while but serves on,
-// so that load balancers turn away; takes no more connections and lets running
-// requests finish; and at last halts those that have not.
+// run serves handler until ctx ends, then shuts down gracefully.
 func (s *settings) run(ctx context.Context, listener net.Listener, handler http.Handler, stop stopping) error {
 	return s.runServer(ctx, listener, s.newServer(handler), stop)
 }
@@ -158,30 +154,7 @@ func (s *settings) newServer(handler http.Handler) *http.Server {
 
 // runServer is run for a server with limits of its own.
 func (s *settings) runServer(ctx context.Context, listener net.Listener, server *http.Server, stop stopping) error {
-	stopped := make(chan error, 1)
-	go func() {
-		<-ctx.Done()
-		stop.drain()
-		time.Sleep(s.drainDelay)
-		stopped <- shutdown(context.WithoutCancel(ctx), server, s.stopWithin, stop.halt)
-	}()
-	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("serve: %w", err)
-	}
-	if err := <-stopped; err != nil {
-		return fmt.Errorf("stop: some requests still ran %s after they were told to end: %w", settleTime, err)
-	}
-	return nil
-}
-
-func shutdown(ctx context.Context, server *http.Server, within time.Duration, halt func()) error {
-	waiting, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	if err := server.Shutdown(waiting); err == nil {
-		return nil
-	}
-	halt()
-	settling, cancelSettling := context.WithTimeout(ctx, settleTime)
-	defer cancelSettling()
-	return server.Shutdown(settling)
+	return httpserver.Serve(ctx, listener, server, httpserver.Shutdown{
+		Drain: stop.drain, DrainDelay: s.drainDelay, Timeout: s.stopWithin, Halt: stop.halt,
+	})
 }

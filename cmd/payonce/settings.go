@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/payonce/payonce/internal/config/secret"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/process/listener"
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
@@ -68,7 +68,7 @@ func (s *settings) tlsFlags(flags *pflag.FlagSet) {
 
 // open opens the address to serve on.
 func (s *settings) open(ctx context.Context, log *slog.Logger) (net.Listener, error) {
-	opened, err := listener.Open(ctx, listener.Options{
+	opened, err := httpserver.Listen(ctx, httpserver.ListenOptions{
 		Address: s.listen, CertFile: s.tlsCert, KeyFile: s.tlsKey, MaxConnections: s.maxOpen, Log: log,
 	})
 	var refused *net.OpError

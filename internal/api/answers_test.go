@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/proxy"
 )
@@ -74,8 +74,8 @@ func TestEveryOutcomeHasItsAnswer(t *testing.T) {
 }
 
 // apiProblems lists every problem that the payment API answers with.
-func apiProblems() []answers.Kind {
-	kinds := append(answers.Kinds(), unauthorized, notPermitted, fieldInvalid, declined, refundDeclined, notificationInvalid,
+func apiProblems() []httpserver.Kind {
+	kinds := append(httpserver.Kinds(), unauthorized, notPermitted, fieldInvalid, declined, refundDeclined, notificationInvalid,
 		notificationFailed)
 	for _, kind := range answerTo {
 		kinds = append(kinds, kind)
@@ -84,7 +84,7 @@ func apiProblems() []answers.Kind {
 }
 
 // problems are those of the API and of the proxy.
-func problems() []answers.Kind { return append(apiProblems(), proxy.Kinds()...) }
+func problems() []httpserver.Kind { return append(apiProblems(), proxy.Kinds()...) }
 
 // A problem's type is a link into docs/problems.md. The page has one section for
 // each code, which begins with the statuses and what may be done, and no others.
@@ -92,11 +92,11 @@ func TestEveryProblemIsExplained(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/problems.md")
 	require.NoError(t, err)
-	statuses, retry := map[string][]int{}, map[string]answers.Retry{}
+	statuses, retry := map[string][]int{}, map[string]httpserver.Retry{}
 	for _, kind := range problems() {
 		code, problem := kind.Code(), kind.Problem()
 		require.Equal(t, "https://github.com/payonce/payonce/blob/main/docs/problems.md#"+code, problem.Type)
-		require.Contains(t, []answers.Retry{"", problem.Retry}, retry[code], "%s has two answers to retry", code)
+		require.Contains(t, []httpserver.Retry{"", problem.Retry}, retry[code], "%s has two answers to retry", code)
 		retry[code] = problem.Retry
 		if !slices.Contains(statuses[code], problem.Status) {
 			statuses[code] = append(statuses[code], problem.Status)
@@ -132,7 +132,7 @@ func TestEveryProblemOfTheCodeIsListed(t *testing.T) {
 		made += strings.Count(string(text), "NewKind(") - strings.Count(string(text), "func NewKind(")
 		return err
 	}))
-	distinct := map[answers.Kind]bool{}
+	distinct := map[httpserver.Kind]bool{}
 	for _, kind := range problems() {
 		distinct[kind] = true
 	}

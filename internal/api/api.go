@@ -13,9 +13,9 @@ import (
 
 	"github.com/gorilla/mux"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
 )
 
@@ -33,7 +33,7 @@ type API struct {
 // New makes the handler of the payment API.
 func New(service *payments.Service, apiKeys *payments.APIKeys, log *slog.Logger) *API {
 	api := &API{payments: service, apiKeys: apiKeys, log: log, metrics: service.Metrics().Handler(), counters: counters{since: time.Now()}}
-	api.handler = answers.Observed(log, service.Metrics(), api.routes())
+	api.handler = httpserver.Observed(log, service.Metrics(), api.routes())
 	return api
 }
 
@@ -52,25 +52,15 @@ func (api *API) routes() *mux.Router {
 	router.HandleFunc("/readyz", api.readyz).Methods(http.MethodGet, http.MethodHead)
 	router.HandleFunc("/openapi.yaml", api.getOpenAPI).Methods(http.MethodGet, http.MethodHead)
 	router.HandleFunc("/metrics", api.getMetrics).Methods(http.MethodGet, http.MethodHead)
-	router.Use(Named)
+	router.Use(httpserver.RecordRoute)
 	router.NotFoundHandler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		answers.WriteProblem(w, answers.NotFound.Problem())
+		httpserver.WriteProblem(w, httpserver.NotFound.Problem())
 	})
 	router.MethodNotAllowedHandler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Allow", strings.Join(allowed(router, r), ", "))
-		answers.WriteProblem(w, answers.MethodNotAllowed.Problem())
+		httpserver.WriteProblem(w, httpserver.MethodNotAllowed.Problem())
 	})
 	return router
-}
-
-// Named tells the access log and the metrics which route a request took.
-func Named(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if template, err := mux.CurrentRoute(r).GetPathTemplate(); err == nil {
-			answers.InfoOf(r.Context()).Route = template
-		}
-		next.ServeHTTP(w, r)
-	})
 }
 
 // ServeHTTP answers one request.
@@ -97,7 +87,7 @@ func (api *API) named(w http.ResponseWriter, r *http.Request) (merchant, id stri
 		return "", "", false
 	}
 	if id = pathID(r); id == "" {
-		answers.WriteProblem(w, answers.NotFound.Problem())
+		httpserver.WriteProblem(w, httpserver.NotFound.Problem())
 		return "", "", false
 	}
 	return merchant, id, true
@@ -137,10 +127,10 @@ func (api *API) merchant(w http.ResponseWriter, r *http.Request) (string, bool) 
 		api.failDatabase(w, r, err)
 		return "", false
 	}
-	info := answers.InfoOf(r.Context())
+	info := httpserver.InfoOf(r.Context())
 	info.Scope, info.APIKey = caller.Merchant, payments.APIKeyID(apiKey)
 	if !caller.May.Includes(needed(r)) {
-		answers.WriteProblem(w, notPermitted.Detail(mayOnly[caller.May]))
+		httpserver.WriteProblem(w, notPermitted.Detail(mayOnly[caller.May]))
 		return "", false
 	}
 	return caller.Merchant, true
@@ -170,24 +160,24 @@ func (api *API) guarded(w http.ResponseWriter, r *http.Request) (guard.Request, 
 	if !ok {
 		return guard.Request{}, false
 	}
-	key, refused := answers.Key(r.Header)
+	key, refused := httpserver.Key(r.Header)
 	if refused != nil {
-		answers.WriteProblem(w, *refused)
+		httpserver.WriteProblem(w, *refused)
 		return guard.Request{}, false
 	}
-	answers.InfoOf(r.Context()).KeyHash = answers.ShortHash(key)
+	httpserver.InfoOf(r.Context()).KeyHash = httpserver.ShortHash(key)
 	return guard.Request{Scope: merchant, Key: key, Path: r.Method + " " + r.URL.Path}, true
 }
 
 func (api *API) refuseUnauthorized(w http.ResponseWriter) {
 	w.Header().Set("WWW-Authenticate", `Bearer realm="payonce"`)
-	answers.WriteProblem(w, unauthorized.Detail("Send Authorization: Bearer <api key>."))
+	httpserver.WriteProblem(w, unauthorized.Detail("Send Authorization: Bearer <api key>."))
 }
 
 // failDatabase fails closed: without the database there is no claim, and
 // without a claim no charge.
 func (api *API) failDatabase(w http.ResponseWriter, r *http.Request, err error) {
-	answers.FailDatabase(w, r, api.log, err)
+	httpserver.FailDatabase(w, r, api.log, err)
 }
 
 func (api *API) healthz(w http.ResponseWriter, _ *http.Request) {
@@ -198,8 +188,8 @@ func (api *API) getMetrics(w http.ResponseWriter, r *http.Request) { api.metrics
 
 func (api *API) readyz(w http.ResponseWriter, r *http.Request) {
 	if api.draining.Load() {
-		answers.RetryAfter(w, time.Second)
-		answers.WriteProblem(w, answers.Stopping.Problem())
+		httpserver.RetryAfter(w, time.Second)
+		httpserver.WriteProblem(w, httpserver.Stopping.Problem())
 		return
 	}
 	err := api.payments.Ready(r.Context())
@@ -210,7 +200,7 @@ func (api *API) readyz(w http.ResponseWriter, r *http.Request) {
 		api.failDatabase(w, r, err)
 	default:
 		api.log.ErrorContext(r.Context(), "not ready: the database refuses what a charge needs; run `payonce doctor`", "error", err)
-		answers.RetryAfter(w, time.Second)
-		answers.WriteProblem(w, answers.DatabaseAway.Problem())
+		httpserver.RetryAfter(w, time.Second)
+		httpserver.WriteProblem(w, httpserver.DatabaseAway.Problem())
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/config/textfile"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/money"
 )
 
@@ -32,15 +32,15 @@ type rawBody struct {
 
 // readObject reads the body as one JSON object. Its fields are read through
 // fields, which remembers the first one that is wrong.
-func readObject(w http.ResponseWriter, r *http.Request) (rawBody, *fields, *answers.Problem) {
+func readObject(w http.ResponseWriter, r *http.Request) (rawBody, *fields, *httpserver.Problem) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &tooLarge):
-		refused := answers.BodyTooLarge.Detail(fmt.Sprintf("At most %d bytes.", maxBody))
+		refused := httpserver.BodyTooLarge.Detail(fmt.Sprintf("At most %d bytes.", maxBody))
 		return rawBody{}, nil, &refused
 	case err != nil:
-		refused := answers.BodyMalformed.Detail("The body ended too early.")
+		refused := httpserver.BodyMalformed.Detail("The body ended too early.")
 		return rawBody{}, nil, &refused
 	}
 	// The hash is of what was sent; a byte order mark, or UTF-16, is how some
@@ -51,7 +51,7 @@ func readObject(w http.ResponseWriter, r *http.Request) (rawBody, *fields, *answ
 		values, err = parseObject(text)
 	}
 	if err != nil {
-		refused := answers.BodyMalformed.Detail(err.Error())
+		refused := httpserver.BodyMalformed.Detail(err.Error())
 		return rawBody{}, nil, &refused
 	}
 	hash := sha256.Sum256(body)
@@ -68,7 +68,7 @@ const (
 // fields reads the members of a request's object, each once.
 type fields struct {
 	values map[string]json.RawMessage
-	first  *answers.Problem
+	first  *httpserver.Problem
 }
 
 func (f *fields) refuse(name, wrong string) {
@@ -116,7 +116,7 @@ const maxID = 64
 
 // isID reports whether a text can be the id of an order, charge or refund. What
 // cannot be need not be looked for, and PostgreSQL would not take all of it.
-func isID(text string) bool { return text != "" && len(text) <= maxID && answers.Printable(text) }
+func isID(text string) bool { return text != "" && len(text) <= maxID && httpserver.Printable(text) }
 
 // id reads a number that goes to providers and into paths.
 func (f *fields) id(name string, need need) string {
@@ -185,9 +185,9 @@ func (f *fields) refuseRest() {
 	}
 }
 
-func (f *fields) refused() *answers.Problem { return f.first }
+func (f *fields) refused() *httpserver.Problem { return f.first }
 
-func invalidField(name, wrong string) *answers.Problem {
+func invalidField(name, wrong string) *httpserver.Problem {
 	p := fieldInvalid.Detail(name + " " + wrong + ".")
 	p.Field = name
 	return &p
@@ -198,7 +198,7 @@ func writeJSON(w http.ResponseWriter, payload any) { writeJSONStatus(w, http.Sta
 func writeJSONStatus(w http.ResponseWriter, status int, payload any) {
 	body, err := json.Marshal(payload)
 	if err != nil {
-		answers.WriteProblem(w, answers.InternalError.Problem())
+		httpserver.WriteProblem(w, httpserver.InternalError.Problem())
 		return
 	}
 	w.Header().Set("Content-Type", jsonType)

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -49,10 +49,10 @@ func (api *API) postCharge(w http.ResponseWriter, r *http.Request) {
 	}
 	request, refused := api.readCharge(w, r, guarded)
 	if refused != nil {
-		answers.WriteProblem(w, *refused)
+		httpserver.WriteProblem(w, *refused)
 		return
 	}
-	info := answers.InfoOf(r.Context())
+	info := httpserver.InfoOf(r.Context())
 	info.OrderID = request.OrderID
 	result, err := api.payments.ChargeOrder(r.Context(), request, Stored)
 	if err != nil {
@@ -68,7 +68,7 @@ func (api *API) postCharge(w http.ResponseWriter, r *http.Request) {
 // before the key is claimed.
 func (api *API) readCharge(
 	w http.ResponseWriter, r *http.Request, guarded guard.Request,
-) (payments.ChargeRequest, *answers.Problem) {
+) (payments.ChargeRequest, *httpserver.Problem) {
 	raw, fields, refused := readObject(w, r)
 	if refused != nil {
 		return payments.ChargeRequest{}, refused
@@ -119,7 +119,7 @@ func storedCharge(charge payments.Movement) (guard.Response, error) {
 		p := problem{Problem: declined.Problem()}
 		p.OrderID, p.ChargeID = charge.OrderID, charge.ID
 		p.ProviderCode, p.ProviderMessage = charge.FailureCode, charge.FailureMessage
-		status, contentType, payload = p.Status, answers.ProblemType, p
+		status, contentType, payload = p.Status, httpserver.ProblemType, p
 	}
 	body, err := json.Marshal(payload)
 	if err != nil {
@@ -136,16 +136,16 @@ func storedCharge(charge payments.Movement) (guard.Response, error) {
 func writeResult(w http.ResponseWriter, result payments.Result) {
 	switch result.Outcome {
 	case guard.Completed:
-		answers.WriteStored(w, result.Response)
+		httpserver.WriteStored(w, result.Response)
 		return
 	case guard.Replay:
-		answers.WriteReplay(w, result.Response)
+		httpserver.WriteReplay(w, result.Response)
 		return
 	default:
 	}
 	kind, ok := answerTo[result.Outcome]
 	if !ok {
-		kind = answers.InternalError
+		kind = httpserver.InternalError
 	}
 	p := problem{Problem: kind.Problem()}
 	m := result.Movement
@@ -153,10 +153,10 @@ func writeResult(w http.ResponseWriter, result payments.Result) {
 	if m.Kind == payments.Refund {
 		p.ChargeID, p.RefundID = m.ChargeID, m.ID
 	}
-	if kind.Retry() == answers.RetrySameKey {
-		answers.RetryAfter(w, result.RetryAfter)
+	if kind.Retry() == httpserver.RetrySameKey {
+		httpserver.RetryAfter(w, result.RetryAfter)
 	}
-	answers.WriteProblem(w, p)
+	httpserver.WriteProblem(w, p)
 }
 
 // getCharge is GET /v1/charges/{id}: the present state, not the stored answer.
@@ -183,7 +183,7 @@ func (api *API) found(w http.ResponseWriter, r *http.Request, kind payments.Kind
 // failRead answers 404 for what is not the merchant's, 503 for the rest.
 func (api *API) failRead(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, payments.ErrNotFound) {
-		answers.WriteProblem(w, answers.NotFound.Problem())
+		httpserver.WriteProblem(w, httpserver.NotFound.Problem())
 		return
 	}
 	api.failDatabase(w, r, err)

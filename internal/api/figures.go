@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
 )
 
@@ -79,7 +79,7 @@ func prevented(result payments.Result) bool {
 }
 
 // counted notes an outcome for the access log and the figures.
-func (api *API) counted(info *answers.RequestInfo, outcome guard.Outcome) {
+func (api *API) counted(info *httpserver.RequestInfo, outcome guard.Outcome) {
 	info.Outcome = string(outcome)
 	api.counters.count(outcome)
 }

@@ -12,7 +12,7 @@ import (
 	v3 "github.com/pb33f/libopenapi/datamodel/high/v3"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/api/answers"
+	"github.com/payonce/payonce/internal/httpserver"
 )
 
 func document(t *testing.T) *v3.Document {
@@ -85,15 +85,15 @@ func TestOpenAPIHasEveryProblemAndNoOther(t *testing.T) {
 	}
 	for code := range known {
 		// An unlisted method has no operation that could say so.
-		require.Equal(t, code != answers.MethodNotAllowed.Code(), answered[code], "no operation answers with %s", code)
+		require.Equal(t, code != httpserver.MethodNotAllowed.Code(), answered[code], "no operation answers with %s", code)
 	}
 }
 
 func problemsOf(response *v3.Response) []string {
-	if response.Content == nil || response.Content.GetOrZero(answers.ProblemType) == nil {
+	if response.Content == nil || response.Content.GetOrZero(httpserver.ProblemType) == nil {
 		return nil
 	}
-	media := response.Content.GetOrZero(answers.ProblemType)
+	media := response.Content.GetOrZero(httpserver.ProblemType)
 	proxies := append(slices.Clone(media.Schema.Schema().OneOf), media.Schema)
 	var codes []string
 	for _, proxy := range proxies {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/payonce/payonce/internal/api/answers"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
 )
 
@@ -36,7 +36,7 @@ func (api *API) listOrders(w http.ResponseWriter, r *http.Request) {
 	}
 	filter, refused := api.orderFilter(r.URL.Query())
 	if refused != nil {
-		answers.WriteProblem(w, *refused)
+		httpserver.WriteProblem(w, *refused)
 		return
 	}
 	found, err := api.payments.Orders(r.Context(), merchant, filter)
@@ -62,7 +62,7 @@ func (api *API) listOrders(w http.ResponseWriter, r *http.Request) {
 
 var orderStatuses = []string{"pending", "processing", "paid", "partially_refunded", "refunded", "closed"}
 
-func (api *API) orderFilter(query url.Values) (payments.OrderFilter, *answers.Problem) {
+func (api *API) orderFilter(query url.Values) (payments.OrderFilter, *httpserver.Problem) {
 	f := payments.OrderFilter{Limit: maxOrders}
 	for name, values := range query {
 		value, valid := values[0], len(values) == 1

@@ -9,8 +9,8 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
 )
 
@@ -66,7 +66,7 @@ func (api *API) postOrder(w http.ResponseWriter, r *http.Request) {
 	}
 	raw, fields, refused := readObject(w, r)
 	if refused != nil {
-		answers.WriteProblem(w, *refused)
+		httpserver.WriteProblem(w, *refused)
 		return
 	}
 	request.Hash = raw.hash
@@ -76,7 +76,7 @@ func (api *API) postOrder(w http.ResponseWriter, r *http.Request) {
 	}
 	fields.refuseRest()
 	if refused := fields.refused(); refused != nil {
-		answers.WriteProblem(w, *refused)
+		httpserver.WriteProblem(w, *refused)
 		return
 	}
 	result, err := api.createOrder(r.Context(), order)
@@ -84,7 +84,7 @@ func (api *API) postOrder(w http.ResponseWriter, r *http.Request) {
 		api.failDatabase(w, r, err)
 		return
 	}
-	info := answers.InfoOf(r.Context())
+	info := httpserver.InfoOf(r.Context())
 	info.OrderID = order.OrderID
 	api.counted(info, result.Outcome)
 	writeResult(w, result)
@@ -163,7 +163,7 @@ func (api *API) cancelOrder(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	info := answers.InfoOf(r.Context())
+	info := httpserver.InfoOf(r.Context())
 	info.OrderID = id
 	outcome, err := api.payments.CancelOrder(r.Context(), merchant, id)
 	if err != nil {

@@ -3,70 +3,70 @@ package api
 import (
 	"net/http"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
 )
 
 // The problems that HTTP itself or the request's form causes, before any claim.
 var (
-	notificationInvalid = answers.NewKind("notification_invalid", http.StatusBadRequest, "The notification is forged, stale or not for us", answers.RetryNever)
-	notificationFailed  = answers.NewKind("notification_failed", http.StatusServiceUnavailable, "The notification did not take effect yet", answers.RetrySameKey)
-	unauthorized        = answers.NewKind("unauthorized", http.StatusUnauthorized, "The api key is missing or not known", answers.RetryChanged)
-	notPermitted        = answers.NewKind("not_permitted", http.StatusForbidden, "The api key may not do this", answers.RetryChanged)
-	fieldInvalid        = answers.NewKind("field_invalid", http.StatusBadRequest, "A field of the request is missing or not valid", answers.RetryChanged)
-	refundDeclined      = answers.NewKind("refund_declined", http.StatusPaymentRequired, "The provider refused the refund for good", answers.RetryNewKey).
+	notificationInvalid = httpserver.NewKind("notification_invalid", http.StatusBadRequest, "The notification is forged, stale or not for us", httpserver.RetryNever)
+	notificationFailed  = httpserver.NewKind("notification_failed", http.StatusServiceUnavailable, "The notification did not take effect yet", httpserver.RetrySameKey)
+	unauthorized        = httpserver.NewKind("unauthorized", http.StatusUnauthorized, "The api key is missing or not known", httpserver.RetryChanged)
+	notPermitted        = httpserver.NewKind("not_permitted", http.StatusForbidden, "The api key may not do this", httpserver.RetryChanged)
+	fieldInvalid        = httpserver.NewKind("field_invalid", http.StatusBadRequest, "A field of the request is missing or not valid", httpserver.RetryChanged)
+	refundDeclined      = httpserver.NewKind("refund_declined", http.StatusPaymentRequired, "The provider refused the refund for good", httpserver.RetryNewKey).
 				Says("provider_code says why. The money stays with you. To try again, use a new key.")
-	declined = answers.NewKind("charge_declined", http.StatusPaymentRequired, "The provider refused the charge for good", answers.RetryNewKey).
+	declined = httpserver.NewKind("charge_declined", http.StatusPaymentRequired, "The provider refused the charge for good", httpserver.RetryNewKey).
 			Says("The buyer did not pay; provider_code says why. For another attempt, such as with another card, use a new key.")
 )
 
 // answerTo is the one table that maps what SQL decided, and how a claimed
 // charge ended, to HTTP. Completed and Replay have no row: the stored response
 // is the answer.
-var answerTo = map[guard.Outcome]answers.Kind{
-	guard.Conflict: answers.KeyInProgress,
-	guard.Gone:     answers.KeyInProgress,
-	guard.Mismatch: answers.KeyReused,
-	payments.OrderTaken: answers.NewKind("order_taken", http.StatusConflict, "The order id is not available", answers.RetryNever).
+var answerTo = map[guard.Outcome]httpserver.Kind{
+	guard.Conflict: httpserver.KeyInProgress,
+	guard.Gone:     httpserver.KeyInProgress,
+	guard.Mismatch: httpserver.KeyReused,
+	payments.OrderTaken: httpserver.NewKind("order_taken", http.StatusConflict, "The order id is not available", httpserver.RetryNever).
 		Says("Take another order_id, or read the order if it is yours: GET /v1/orders/{id}."),
-	payments.OrderMismatch: answers.NewKind("order_mismatch", http.StatusConflict, "The order has another amount or currency", answers.RetryNever).
+	payments.OrderMismatch: httpserver.NewKind("order_mismatch", http.StatusConflict, "The order has another amount or currency", httpserver.RetryNever).
 		Says("An order keeps its first amount and currency. Send those, or make a new order."),
-	payments.OrderPaid: answers.NewKind("order_paid", http.StatusConflict, "The order is paid already", answers.RetryNever).
+	payments.OrderPaid: httpserver.NewKind("order_paid", http.StatusConflict, "The order is paid already", httpserver.RetryNever).
 		Says("Do not charge it again. charge_id names the payment."),
-	payments.OrderClosed: answers.NewKind("order_closed", http.StatusConflict, "The order takes no more charges", answers.RetryNever).
+	payments.OrderClosed: httpserver.NewKind("order_closed", http.StatusConflict, "The order takes no more charges", httpserver.RetryNever).
 		Says("It was cancelled, or its time was over. Make a new order."),
-	payments.OutOfStock: answers.NewKind("out_of_stock", http.StatusConflict, "The goods of the order are not there in full", answers.RetrySameKey).
+	payments.OutOfStock: httpserver.NewKind("out_of_stock", http.StatusConflict, "The goods of the order are not there in full", httpserver.RetrySameKey).
 		Says("Nothing was reserved and nobody was charged. Try again when there is more stock."),
-	payments.ChargeInProgress: answers.NewKind("charge_in_progress", http.StatusConflict, "Another charge on this order is not resolved yet", answers.RetrySameKey).
+	payments.ChargeInProgress: httpserver.NewKind("charge_in_progress", http.StatusConflict, "Another charge on this order is not resolved yet", httpserver.RetrySameKey).
 		Says("Try again with the same key in a moment. The buyer is not charged twice."),
-	payments.OrderUnknown: answers.NewKind("order_unknown", http.StatusNotFound, "There is no such order", answers.RetryNever).
+	payments.OrderUnknown: httpserver.NewKind("order_unknown", http.StatusNotFound, "There is no such order", httpserver.RetryNever).
 		Says("Check order_id. Orders of another merchant are not found either."),
-	payments.OrderNotPaid: answers.NewKind("order_not_paid", http.StatusConflict, "Nothing was captured on this order yet", answers.RetryNever).
+	payments.OrderNotPaid: httpserver.NewKind("order_not_paid", http.StatusConflict, "Nothing was captured on this order yet", httpserver.RetryNever).
 		Says("There is nothing to refund."),
-	payments.RefundExceedsCapture: answers.NewKind("refund_exceeds_capture", http.StatusConflict, "The refunds would exceed what was captured", answers.RetryNever).
+	payments.RefundExceedsCapture: httpserver.NewKind("refund_exceeds_capture", http.StatusConflict, "The refunds would exceed what was captured", httpserver.RetryNever).
 		Says("Refund less: GET /v1/orders/{id} says what was paid and what went back. Refunds that still run count."),
-	payments.RefundMismatch: answers.NewKind("refund_mismatch", http.StatusConflict, "The refund number belongs to another order or amount", answers.RetryNever).
+	payments.RefundMismatch: httpserver.NewKind("refund_mismatch", http.StatusConflict, "The refund number belongs to another order or amount", httpserver.RetryNever).
 		Says("Take another refund_id."),
-	payments.RefundExists: answers.NewKind("refund_exists", http.StatusConflict, "The refund was made under another key", answers.RetryNever).
+	payments.RefundExists: httpserver.NewKind("refund_exists", http.StatusConflict, "The refund was made under another key", httpserver.RetryNever).
 		Says("Do not refund again. GET /v1/refunds/{id} says how far it is."),
-	payments.RefundInProgress: answers.NewKind("refund_in_progress", http.StatusConflict, "Another request works on this refund", answers.RetrySameKey).
+	payments.RefundInProgress: httpserver.NewKind("refund_in_progress", http.StatusConflict, "Another request works on this refund", httpserver.RetrySameKey).
 		Says("Try again with the same key in a moment, when the other refund has its result."),
-	payments.ChargeDisputed: answers.NewKind("charge_disputed", http.StatusConflict, "The buyer's bank is taking the money back", answers.RetryNever).
+	payments.ChargeDisputed: httpserver.NewKind("charge_disputed", http.StatusConflict, "The buyer's bank is taking the money back", httpserver.RetryNever).
 		Says("Do not refund it, or the buyer gets the money twice. Answer the dispute where you log in at the provider."),
-	payments.OrderBusy: answers.NewKind("order_busy", http.StatusConflict, "Other requests are at work on this order; nothing was begun", answers.RetrySameKey).
+	payments.OrderBusy: httpserver.NewKind("order_busy", http.StatusConflict, "Other requests are at work on this order; nothing was begun", httpserver.RetrySameKey).
 		Says("Try again with the same key in a moment."),
-	payments.Released: answers.NewKind("provider_unavailable", http.StatusServiceUnavailable, "The provider could not be used; no money moved", answers.RetrySameKey).
+	payments.Released: httpserver.NewKind("provider_unavailable", http.StatusServiceUnavailable, "The provider could not be used; no money moved", httpserver.RetrySameKey).
 		Says("Try again with the same key in a moment, or offer the buyer another way to pay."),
-	payments.Rejected: answers.NewKind("provider_rejected", http.StatusBadGateway, "The provider would not take the request; no money moved", answers.RetrySameKey).
+	payments.Rejected: httpserver.NewKind("provider_rejected", http.StatusBadGateway, "The provider would not take the request; no money moved", httpserver.RetrySameKey).
 		Says("It asked for fewer requests, or our settings are wrong: the server's log has its code. Try again with the same key."),
-	payments.LeftInDoubt: answers.NewKind("outcome_unknown", http.StatusGatewayTimeout, "Whether the money moved is not known yet; the retry will ask the provider", answers.RetrySameKey).
+	payments.LeftInDoubt: httpserver.NewKind("outcome_unknown", http.StatusGatewayTimeout, "Whether the money moved is not known yet; the retry will ask the provider", httpserver.RetrySameKey).
 		Says("Send the same request with the same key again. With a new key the buyer could pay twice."),
 }
 
 // problem adds what a payment's problem tells besides.
 type problem struct {
-	answers.Problem
+	httpserver.Problem
 
 	OrderID         string `json:"order_id,omitempty"`
 	ChargeID        string `json:"charge_id,omitempty"`

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
 )
 
@@ -34,7 +34,7 @@ func (api *API) postRefund(w http.ResponseWriter, r *http.Request) {
 	}
 	raw, fields, refused := readObject(w, r)
 	if refused != nil {
-		answers.WriteProblem(w, *refused)
+		httpserver.WriteProblem(w, *refused)
 		return
 	}
 	request.Hash = raw.hash
@@ -47,10 +47,10 @@ func (api *API) postRefund(w http.ResponseWriter, r *http.Request) {
 	}
 	fields.refuseRest()
 	if refused := fields.refused(); refused != nil {
-		answers.WriteProblem(w, *refused)
+		httpserver.WriteProblem(w, *refused)
 		return
 	}
-	info := answers.InfoOf(r.Context())
+	info := httpserver.InfoOf(r.Context())
 	info.OrderID = refund.OrderID
 	result, err := api.payments.RefundOrder(r.Context(), refund, Stored)
 	if err != nil {
@@ -82,7 +82,7 @@ func storedRefund(refund payments.Movement) (guard.Response, error) {
 		p := problem{Problem: refundDeclined.Problem()}
 		p.OrderID, p.ChargeID, p.RefundID = refund.OrderID, refund.ChargeID, refund.ID
 		p.ProviderCode, p.ProviderMessage = refund.FailureCode, refund.FailureMessage
-		status, contentType, payload = p.Status, answers.ProblemType, p
+		status, contentType, payload = p.Status, httpserver.ProblemType, p
 	}
 	body, err := json.Marshal(payload)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/payonce/payonce/internal/api/answers"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
@@ -44,7 +44,7 @@ func observed(t *testing.T) (*observer, option) {
 	require.NoError(t, err)
 	return o, func(options *setupOptions) {
 		options.tracing, options.undescribed = o.tracing, true
-		options.log = slog.New(answers.LogHandler(slog.NewJSONHandler(o, &slog.HandlerOptions{Level: slog.LevelDebug})))
+		options.log = slog.New(httpserver.LogHandler(slog.NewJSONHandler(o, &slog.HandlerOptions{Level: slog.LevelDebug})))
 		options.seen = func(r *http.Request) {
 			o.mu.Lock()
 			defer o.mu.Unlock()
@@ -124,7 +124,7 @@ func TestOneTraceAcrossHTTPSQLAndProvider(t *testing.T) {
 			require.Equal(t, "/v1/charges", attribute(request, "http.route"))
 			require.Equal(t, "request-1", attribute(request, "payonce.request_id"))
 			require.Equal(t, "order1", attribute(request, "payonce.order_id"))
-			require.Equal(t, answers.ShortHash("a-key-of-the-client"), attribute(request, "payonce.key_hash"))
+			require.Equal(t, httpserver.ShortHash("a-key-of-the-client"), attribute(request, "payonce.key_hash"))
 			require.Equal(t, "completed", attribute(request, "payonce.outcome"))
 			provider := o.one(name + " charge")
 			below := func(parent tracetest.SpanStub, span tracetest.SpanStub) {
@@ -159,7 +159,7 @@ func TestOneTraceAcrossHTTPSQLAndProvider(t *testing.T) {
 				require.Equal(t, traceID, lines[0]["trace_id"])
 				require.Equal(t, "request-1", lines[0]["request_id"])
 				require.Equal(t, "order1", lines[0]["order_id"])
-				require.Equal(t, answers.ShortHash("a-key-of-the-client"), lines[0]["key_hash"])
+				require.Equal(t, httpserver.ShortHash("a-key-of-the-client"), lines[0]["key_hash"])
 			}
 		})
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 	"github.com/gorilla/mux"
 
-	"github.com/payonce/payonce/internal/api/answers"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -33,27 +33,27 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	name := mux.Vars(r)["provider"]
 	provider, ok := api.payments.Provider(name)
 	if !ok {
-		answers.WriteProblem(w, answers.NotFound.Problem())
+		httpserver.WriteProblem(w, httpserver.NotFound.Problem())
 		return
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxNotification))
 	var tooLarge *http.MaxBytesError
 	if errors.As(err, &tooLarge) {
-		answers.WriteProblem(w, answers.BodyTooLarge.Problem())
+		httpserver.WriteProblem(w, httpserver.BodyTooLarge.Problem())
 		return
 	}
 	if err != nil {
-		answers.WriteProblem(w, answers.BodyMalformed.Detail("The body ended too early."))
+		httpserver.WriteProblem(w, httpserver.BodyMalformed.Detail("The body ended too early."))
 		return
 	}
-	info := answers.InfoOf(r.Context())
+	info := httpserver.InfoOf(r.Context())
 	info.Outcome = notificationFailed.Code()
 	defer func() { api.payments.Metrics().Notification(name, info.Outcome) }()
 	notification, err := provider.ParseNotification(r.Context(), r.Header, body)
 	if err != nil {
 		info.Outcome = notificationInvalid.Code()
-		api.log.WarnContext(r.Context(), "notification refused", "provider", name, "error", answers.Brief(err.Error()))
-		answers.WriteProblem(w, notificationInvalid.Problem())
+		api.log.WarnContext(r.Context(), "notification refused", "provider", name, "error", httpserver.Brief(err.Error()))
+		httpserver.WriteProblem(w, notificationInvalid.Problem())
 		return
 	}
 	if notification.Event == psp.EventOther {
@@ -70,8 +70,8 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 		info.Outcome = string(effect)
 	}
 	if err != nil || !effect.Acknowledged() {
-		answers.RetryAfter(w, time.Second)
-		answers.WriteProblem(w, notificationFailed.Problem())
+		httpserver.RetryAfter(w, time.Second)
+		httpserver.WriteProblem(w, notificationFailed.Problem())
 		return
 	}
 	acknowledge(w, provider)

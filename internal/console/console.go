@@ -18,7 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/internal/api"
-	"github.com/payonce/payonce/internal/api/answers"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/telemetry/metrics"
@@ -94,7 +94,7 @@ func New(ctx context.Context, options Options) (*Console, error) {
 			return nil, err
 		}
 	}
-	c.handler = answers.Observed(options.Log, options.Metrics, c.routes()) //nolint:contextcheck // a visit has its own
+	c.handler = httpserver.Observed(options.Log, options.Metrics, c.routes()) //nolint:contextcheck // a visit has its own
 	return c, nil
 }
 
@@ -126,7 +126,7 @@ func (c *Console) routes() http.Handler {
 	router.HandleFunc(Root+"/", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, Root, http.StatusPermanentRedirect)
 	}).Methods(get...)
-	router.Use(api.Named)
+	router.Use(httpserver.RecordRoute)
 	router.NotFoundHandler = c.anybody(func(v *visit) error { return v.fail(http.StatusNotFound, "error.not_found") })
 	router.MethodNotAllowedHandler = c.anybody(func(v *visit) error {
 		return v.fail(http.StatusMethodNotAllowed, "error.method")

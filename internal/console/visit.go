@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/payonce/payonce/internal/api/answers"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/operator/telling"
 )
 
@@ -264,7 +264,7 @@ func (v *visit) failed(err error) {
 		v.Log.ErrorContext(v.r.Context(), "the console's role may not do this", "error", err)
 		err = v.fail(http.StatusInternalServerError, "error.rights")
 	default:
-		info := answers.InfoOf(v.r.Context())
+		info := httpserver.InfoOf(v.r.Context())
 		v.Log.ErrorContext(v.r.Context(), "a page of the console failed", "request_id", info.ID, "error", err)
 		err = v.fail(http.StatusServiceUnavailable, "error.database", info.ID)
 	}

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 )
 
 // alwaysStored are the headers that a replay has besides the configured ones.
@@ -105,14 +105,14 @@ func (r *Rule) tombstone(response *http.Response) (guard.Response, error) {
 		"than %d bytes, so that only the first caller got it. Ask the service for the result.",
 		response.StatusCode, r.AnswerLimit))
 	body, err := json.Marshal(struct {
-		answers.Problem
+		httpserver.Problem
 
 		UpstreamStatus int `json:"upstream_status"`
 	}{gone, response.StatusCode})
 	if err != nil {
 		return guard.Response{}, fmt.Errorf("encode the tombstone: %w", err)
 	}
-	headers := map[string]string{"Content-Type": answers.ProblemType}
+	headers := map[string]string{"Content-Type": httpserver.ProblemType}
 	if location := response.Header.Get("Location"); location != "" {
 		headers["Location"] = toText(location)
 	}
@@ -127,11 +127,11 @@ func replay(w http.ResponseWriter, r *http.Request, response guard.Response) {
 	noSniffing(w.Header())
 	content := unpacked(r.Header, response)
 	if content == nil {
-		answers.WriteReplay(w, response)
+		httpserver.WriteReplay(w, response)
 		return
 	}
 	response.Body = nil
-	answers.WriteReplay(w, response)
+	httpserver.WriteReplay(w, response)
 	if _, err := io.Copy(w, content); err != nil {
 		panic(http.ErrAbortHandler) // the client must not take what it has for the whole
 	}
@@ -164,15 +164,15 @@ func fromText(text string) string {
 }
 
 // readBody reads a request's body, so that it can be fingerprinted and sent.
-func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, *answers.Problem) {
+func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, *httpserver.Problem) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &tooLarge):
-		refused := answers.BodyTooLarge.Detail(fmt.Sprintf("At most %d bytes.", limit))
+		refused := httpserver.BodyTooLarge.Detail(fmt.Sprintf("At most %d bytes.", limit))
 		return nil, &refused
 	case err != nil:
-		refused := answers.BodyMalformed.Detail("The body ended too early.")
+		refused := httpserver.BodyMalformed.Detail("The body ended too early.")
 		return nil, &refused
 	}
 	return body, nil

@@ -17,8 +17,8 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/net/http/httpguts"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/config/textfile"
+	"github.com/payonce/payonce/internal/httpserver"
 )
 
 // Mode says whether a route asks for a key.
@@ -218,7 +218,7 @@ func parse(text []byte) (Config, error) {
 const maxService = 64
 
 func (c *Config) check() error {
-	if c.Service == "" || len(c.Service) > maxService || !answers.Printable(c.Service) ||
+	if c.Service == "" || len(c.Service) > maxService || !httpserver.Printable(c.Service) ||
 		strings.Contains(c.Service, "/") {
 		return fmt.Errorf("service must have 1 to %d printable ASCII characters and no /", maxService)
 	}

@@ -15,8 +15,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 )
 
 // exchange is one claimed request on its way to the upstream and back.
@@ -29,7 +29,7 @@ type exchange struct {
 	lease   *guard.Lease
 	w       http.ResponseWriter
 	r       *http.Request
-	info    *answers.RequestInfo
+	info    *httpserver.RequestInfo
 
 	ctx   context.Context // ends at the timeout, not when the client hangs up
 	stop  context.CancelCauseFunc
@@ -186,8 +186,8 @@ func (x *exchange) failed(w http.ResponseWriter, _ *http.Request, err error) {
 	}
 	if x.rule.breakMeans(name) == Release && !x.claim.Recovered {
 		x.release()
-		answers.RetryAfter(w, time.Second)
-		answers.WriteProblem(w, upstreamUnavailable.Problem())
+		httpserver.RetryAfter(w, time.Second)
+		httpserver.WriteProblem(w, upstreamUnavailable.Problem())
 		return
 	}
 	x.abandon()
@@ -201,8 +201,8 @@ func (x *exchange) unknown(late bool) func(w http.ResponseWriter) {
 		kind = outcomeUnknownTimeout
 	}
 	return func(w http.ResponseWriter) {
-		answers.RetryAfter(w, time.Second)
-		answers.WriteProblem(w, kind.Detail(x.whatNext()))
+		httpserver.RetryAfter(w, time.Second)
+		httpserver.WriteProblem(w, kind.Detail(x.whatNext()))
 	}
 }
 
@@ -218,8 +218,8 @@ func (x *exchange) whatNext() string {
 func (x *exchange) refuseInDoubt(ctx context.Context) {
 	x.ctx = ctx
 	x.abandon()
-	answers.RetryAfter(x.w, resolveAfter)
-	answers.WriteProblem(x.w, outcomeUnknown.Detail(x.whatNext()))
+	httpserver.RetryAfter(x.w, resolveAfter)
+	httpserver.WriteProblem(x.w, outcomeUnknown.Detail(x.whatNext()))
 }
 
 func (x *exchange) log(level slog.Level, message string, err error) {

@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
@@ -17,11 +17,11 @@ import (
 func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	request, body, refused := p.read(w, r, rule)
 	if refused != nil {
-		answers.WriteProblem(w, *refused)
+		httpserver.WriteProblem(w, *refused)
 		return
 	}
-	info := answers.InfoOf(r.Context())
-	info.Scope, info.KeyHash = request.Scope, answers.ShortHash(request.Key)
+	info := httpserver.InfoOf(r.Context())
+	info.Scope, info.KeyHash = request.Scope, httpserver.ShortHash(request.Key)
 
 	// A client that hangs up must not leave a claim behind that nobody holds.
 	ctx := context.WithoutCancel(r.Context())
@@ -34,7 +34,7 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		claim, err = p.claim(bounded, p.claims, request, rule)
 	}
 	if err != nil {
-		answers.FailDatabase(w, r, p.log, err)
+		httpserver.FailDatabase(w, r, p.log, err)
 		return
 	}
 	info.Outcome = string(claim.Outcome)
@@ -65,20 +65,20 @@ func (p *Proxy) answerClaim(w http.ResponseWriter, r *http.Request, claim guard.
 	case guard.Replay:
 		replay(w, r, claim.Response)
 	case guard.Mismatch:
-		answers.WriteProblem(w, answers.KeyReused.Problem())
+		httpserver.WriteProblem(w, httpserver.KeyReused.Problem())
 	default:
-		answers.RetryAfter(w, claim.RetryAfter)
-		answers.WriteProblem(w, answers.KeyInProgress.Problem())
+		httpserver.RetryAfter(w, claim.RetryAfter)
+		httpserver.WriteProblem(w, httpserver.KeyInProgress.Problem())
 	}
 }
 
 // read reads what a claim needs; whatever is wrong with a request is told
 // before its key is claimed.
-func (p *Proxy) read(w http.ResponseWriter, r *http.Request, rule *Rule) (guard.Request, []byte, *answers.Problem) {
+func (p *Proxy) read(w http.ResponseWriter, r *http.Request, rule *Rule) (guard.Request, []byte, *httpserver.Problem) {
 	if refused := refuseStream(r); refused != nil {
 		return guard.Request{}, nil, refused
 	}
-	key, refused := answers.Key(r.Header)
+	key, refused := httpserver.Key(r.Header)
 	if refused != nil {
 		return guard.Request{}, nil, refused
 	}
@@ -99,7 +99,7 @@ func (p *Proxy) read(w http.ResponseWriter, r *http.Request, rule *Rule) (guard.
 }
 
 // refuseStream refuses what could never be replayed as what it is.
-func refuseStream(r *http.Request) *answers.Problem {
+func refuseStream(r *http.Request) *httpserver.Problem {
 	var detail string
 	upgrade := r.Header.Get("Upgrade")
 	switch {

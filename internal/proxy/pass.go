@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/payonce/payonce/internal/api/answers"
+	"github.com/payonce/payonce/internal/httpserver"
 )
 
 // pass passes a request on without a guard: streams, upgrades and trailers too.
 func (p *Proxy) pass(w http.ResponseWriter, r *http.Request) {
 	var sent sentWatch
-	info := answers.InfoOf(r.Context())
+	info := httpserver.InfoOf(r.Context())
 	info.Outcome, info.Route = "unguarded", "unguarded"
 	transport := p.transport
 	if isGRPC(r) {
@@ -31,11 +31,11 @@ func (p *Proxy) pass(w http.ResponseWriter, r *http.Request) {
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			p.log.WarnContext(r.Context(), "upstream failed", "error", err)
 			if sent.surelyNot(r.Context().Err() == nil) {
-				answers.RetryAfter(w, time.Second)
-				answers.WriteProblem(w, upstreamUnavailable.Problem())
+				httpserver.RetryAfter(w, time.Second)
+				httpserver.WriteProblem(w, upstreamUnavailable.Problem())
 				return
 			}
-			answers.WriteProblem(w, upstreamBroke.Detail("This request was not guarded: send it again only if doing it twice is harmless."))
+			httpserver.WriteProblem(w, upstreamBroke.Detail("This request was not guarded: send it again only if doing it twice is harmless."))
 		},
 	}
 	noSniffing(w.Header())
@@ -64,7 +64,7 @@ func (p *Proxy) rewrite(pr *httputil.ProxyRequest) {
 			}
 		}
 	}
-	out.Header.Set("X-Request-Id", answers.InfoOf(in.Context()).ID)
+	out.Header.Set("X-Request-Id", httpserver.InfoOf(in.Context()).ID)
 	out.Header.Del(recoveredHeader)
 	out.Header.Del(downstreamHeader)
 	dropLookalikes(out.Header)
@@ -101,7 +101,7 @@ func passKey(in, out http.Header) {
 
 // ownRequestID answers with the id that the access log has, once.
 func ownRequestID(w http.ResponseWriter, response *http.Response) {
-	id := answers.InfoOf(response.Request.Context()).ID
+	id := httpserver.InfoOf(response.Request.Context()).ID
 	w.Header().Del("X-Request-Id")
 	response.Header.Set("X-Request-Id", id)
 }

@@ -18,9 +18,9 @@ import (
 	"github.com/gorilla/mux"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
@@ -116,7 +116,7 @@ func New(options Options) (*Proxy, error) {
 	}
 	p.routes.NotFoundHandler = p.under("default", &p.config.Defaults)
 	p.routes.MethodNotAllowedHandler = p.routes.NotFoundHandler
-	p.handler = answers.Observed(p.log, p.metrics, http.HandlerFunc(p.route))
+	p.handler = httpserver.Observed(p.log, p.metrics, http.HandlerFunc(p.route))
 	return p, nil
 }
 
@@ -154,12 +154,12 @@ func (p *Proxy) Probes() http.Handler {
 		bounded, cancel := context.WithTimeout(r.Context(), claimWithin)
 		defer cancel()
 		if p.draining.Load() {
-			answers.RetryAfter(w, time.Second)
-			answers.WriteProblem(w, answers.Stopping.Problem())
+			httpserver.RetryAfter(w, time.Second)
+			httpserver.WriteProblem(w, httpserver.Stopping.Problem())
 			return
 		}
 		if err := guard.Ready(bounded, p.claims); err != nil {
-			answers.FailDatabase(w, r, p.log, err)
+			httpserver.FailDatabase(w, r, p.log, err)
 			return
 		}
 		w.WriteHeader(http.StatusNoContent)

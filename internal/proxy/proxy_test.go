@@ -23,10 +23,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/lab/metricstest"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/proxy"
@@ -344,7 +344,7 @@ func (l *logBook) lines(t *testing.T, message string, count int) []map[string]an
 }
 
 func bookLog(book *logBook) *slog.Logger {
-	return slog.New(answers.LogHandler(slog.NewJSONHandler(book, &slog.HandlerOptions{Level: slog.LevelDebug})))
+	return slog.New(httpserver.LogHandler(slog.NewJSONHandler(book, &slog.HandlerOptions{Level: slog.LevelDebug})))
 }
 
 // Who is known by another header than Authorization gets no other caller's

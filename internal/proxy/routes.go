@@ -10,7 +10,7 @@ import (
 
 	"github.com/gorilla/mux"
 
-	"github.com/payonce/payonce/internal/api/answers"
+	"github.com/payonce/payonce/internal/httpserver"
 )
 
 // matcher matches the path of a route; that of a guarded one also in capitals
@@ -35,7 +35,7 @@ func matcher(route *Route) (mux.MatcherFunc, error) {
 func (p *Proxy) route(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Method == http.MethodConnect:
-		answers.WriteProblem(w, answers.MethodNotAllowed.Problem())
+		httpserver.WriteProblem(w, httpserver.MethodNotAllowed.Problem())
 	case safe(r.Method):
 		p.pass(w, r)
 	case !plain(r.URL):
@@ -77,7 +77,7 @@ func plain(u *url.URL) bool {
 // under handles the requests of one rule; the metrics name it by its path.
 func (p *Proxy) under(path string, rule *Rule) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answers.InfoOf(r.Context()).Route = path
+		httpserver.InfoOf(r.Context()).Route = path
 		if rule.Guard == Off || (rule.Guard == Optional && !rule.concerns(r.Header)) {
 			p.pass(w, r)
 			return

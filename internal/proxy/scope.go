@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/net/http/httpguts"
 
-	"github.com/payonce/payonce/internal/api/answers"
+	"github.com/payonce/payonce/internal/httpserver"
 )
 
 // ScopeSource says where a request tells whose key it has.
@@ -55,7 +55,7 @@ func (s *Source) UnmarshalYAML(node *yaml.Node) error {
 			return nil
 		}
 	case FromFixed:
-		if name != "" && len(name) <= maxFixed && answers.Printable(name) {
+		if name != "" && len(name) <= maxFixed && httpserver.Printable(name) {
 			return nil
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/payonce/payonce/internal/api/answers"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -59,9 +59,9 @@ func Retrofit(pool *pgxpool.Pool, providers ...psp.Provider) http.Handler {
 }
 
 func (h *retrofitted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	key, refused := answers.Key(r.Header)
+	key, refused := httpserver.Key(r.Header)
 	if refused != nil {
-		answers.WriteProblem(w, *refused)
+		httpserver.WriteProblem(w, *refused)
 		return
 	}
 	var c charge
@@ -152,13 +152,13 @@ func (h *retrofitted) end(
 func tell(w http.ResponseWriter, result guard.Result) {
 	switch result.Outcome {
 	case guard.Completed:
-		answers.WriteStored(w, result.Response)
+		httpserver.WriteStored(w, result.Response)
 	case guard.Replay:
-		answers.WriteReplay(w, result.Response)
+		httpserver.WriteReplay(w, result.Response)
 	case guard.Mismatch:
-		answers.WriteProblem(w, answers.KeyReused.Problem())
+		httpserver.WriteProblem(w, httpserver.KeyReused.Problem())
 	default:
-		answers.RetryAfter(w, max(result.RetryAfter, time.Second))
-		answers.WriteProblem(w, answers.KeyInProgress.Problem())
+		httpserver.RetryAfter(w, max(result.RetryAfter, time.Second))
+		httpserver.WriteProblem(w, httpserver.KeyInProgress.Problem())
 	}
 }

@@ -1,6 +1,4 @@
-// Package listener opens the address that a server answers on: over TLS where
-// there is a certificate, and with a bound on connections.
-package listener
+package httpserver
 
 import (
 	"context"
@@ -12,8 +10,8 @@ import (
 	"golang.org/x/net/netutil"
 )
 
-// Options say how an address is served.
-type Options struct {
+// ListenOptions say how an address is served.
+type ListenOptions struct {
 	// Address is host and port.
 	Address string
 	// CertFile and KeyFile are PEM files: a certificate with what stands between
@@ -25,10 +23,10 @@ type Options struct {
 	Log            *slog.Logger
 }
 
-// Open listens. TLS is version 1.2 at least, and HTTP/2 is offered; the
+// Listen opens an address. TLS is version 1.2 at least, and HTTP/2 is offered; the
 // certificate is read anew when its files change, so that a renewal needs no
 // restart. An address that other machines reach without TLS is told in the log.
-func Open(ctx context.Context, options Options) (net.Listener, error) {
+func Listen(ctx context.Context, options ListenOptions) (net.Listener, error) {
 	if (options.CertFile == "") != (options.KeyFile == "") {
 		return nil, errors.New("--tls-cert and --tls-key are only possible together")
 	}

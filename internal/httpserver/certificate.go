@@ -1,4 +1,4 @@
-package listener
+package httpserver
 
 import (
 	"crypto/tls"

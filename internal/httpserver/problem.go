@@ -1,7 +1,6 @@
-// Package answers is what every guarded HTTP endpoint shares, whether
-// payonce does the work itself or a service behind it: how a key is read, how
-// a refusal and a replay are written, what the access log says.
-package answers
+// Package httpserver holds what the API, the proxy and the console share: the
+// listener, graceful shutdown, the access log, idempotency keys and problem responses.
+package httpserver
 
 import (
 	"encoding/json"

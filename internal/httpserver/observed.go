@@ -1,4 +1,4 @@
-package answers
+package httpserver
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/gorilla/mux"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
 
@@ -149,4 +150,14 @@ func requestID(r *http.Request) string {
 		return id
 	}
 	return uuid.NewString()
+}
+
+// RecordRoute tells the access log and the metrics which route a request took.
+func RecordRoute(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if template, err := mux.CurrentRoute(r).GetPathTemplate(); err == nil {
+			InfoOf(r.Context()).Route = template
+		}
+		next.ServeHTTP(w, r)
+	})
 }

@@ -1,4 +1,4 @@
-package listener_test
+package httpserver_test
 
 import (
 	"bytes"
@@ -17,8 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/lab/tlstest"
-	"github.com/payonce/payonce/internal/process/listener"
 )
 
 // files are a certificate and a key on disk.
@@ -58,12 +58,12 @@ func (l *lines) String() string {
 }
 
 // serve answers "hello" with the protocol that was spoken.
-func serve(t *testing.T, options listener.Options) net.Listener {
+func serve(t *testing.T, options httpserver.ListenOptions) net.Listener {
 	t.Helper()
 	if options.Log == nil {
 		options.Log = slog.New(slog.DiscardHandler)
 	}
-	opened, err := listener.Open(t.Context(), options)
+	opened, err := httpserver.Listen(t.Context(), options)
 	require.NoError(t, err)
 	server := &http.Server{
 		ReadHeaderTimeout: time.Minute, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelError),
@@ -104,7 +104,7 @@ func TestTLSHandshakes(t *testing.T) {
 	cert, key := ca.Issue("first", "localhost")
 	on.put(on.cert, cert)
 	on.put(on.key, key)
-	address := serve(t, listener.Options{Address: "127.0.0.1:0", CertFile: on.cert, KeyFile: on.key}).Addr().String()
+	address := serve(t, httpserver.ListenOptions{Address: "127.0.0.1:0", CertFile: on.cert, KeyFile: on.key}).Addr().String()
 
 	for version, taken := range map[uint16]bool{
 		tls.VersionTLS10: false, tls.VersionTLS11: false, tls.VersionTLS12: true, tls.VersionTLS13: true,
@@ -152,7 +152,7 @@ func TestRenewedCertificateIsServed(t *testing.T) {
 	on.put(on.cert, cert)
 	on.put(on.key, key)
 	log := &lines{}
-	address := serve(t, listener.Options{
+	address := serve(t, httpserver.ListenOptions{
 		Address: "127.0.0.1:0", CertFile: on.cert, KeyFile: on.key, Log: slog.New(slog.NewTextHandler(log, nil)),
 	}).Addr().String()
 	served := func() string {
@@ -196,17 +196,17 @@ func TestCertificatesThatCannotBeServed(t *testing.T) {
 			on.put(on.cert, c.cert)
 		}
 		on.put(on.key, c.key)
-		_, err := listener.Open(t.Context(), listener.Options{Address: "127.0.0.1:0", CertFile: on.cert, KeyFile: on.key})
+		_, err := httpserver.Listen(t.Context(), httpserver.ListenOptions{Address: "127.0.0.1:0", CertFile: on.cert, KeyFile: on.key})
 		require.ErrorContains(t, err, says)
 	}
-	_, err := listener.Open(t.Context(), listener.Options{Address: "127.0.0.1:0", CertFile: on.cert})
+	_, err := httpserver.Listen(t.Context(), httpserver.ListenOptions{Address: "127.0.0.1:0", CertFile: on.cert})
 	require.ErrorContains(t, err, "only possible together")
 }
 
 // More connections than the bound wait, without harm to those that are open.
 func TestConnectionsAreBounded(t *testing.T) {
 	t.Parallel()
-	address := serve(t, listener.Options{Address: "127.0.0.1:0", MaxConnections: 3}).Addr().String()
+	address := serve(t, httpserver.ListenOptions{Address: "127.0.0.1:0", MaxConnections: 3}).Addr().String()
 	var idle []net.Conn
 	for range 3 {
 		conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", address)
@@ -244,16 +244,16 @@ func TestPlainAddressThatOthersReachIsTold(t *testing.T) {
 	on.put(on.cert, cert)
 	on.put(on.key, key)
 	for _, c := range []struct {
-		options listener.Options
+		options httpserver.ListenOptions
 		told    bool
 	}{
-		{listener.Options{Address: "127.0.0.1:0"}, false},
-		{listener.Options{Address: "0.0.0.0:0"}, true},
-		{listener.Options{Address: "0.0.0.0:0", CertFile: on.cert, KeyFile: on.key}, false},
+		{httpserver.ListenOptions{Address: "127.0.0.1:0"}, false},
+		{httpserver.ListenOptions{Address: "0.0.0.0:0"}, true},
+		{httpserver.ListenOptions{Address: "0.0.0.0:0", CertFile: on.cert, KeyFile: on.key}, false},
 	} {
 		log := &lines{}
 		c.options.Log = slog.New(slog.NewTextHandler(log, nil))
-		opened, err := listener.Open(t.Context(), c.options)
+		opened, err := httpserver.Listen(t.Context(), c.options)
 		require.NoError(t, err)
 		require.NoError(t, opened.Close())
 		require.Equal(t, c.told, log.String() != "", "%+v: %s", c.options, log)
