@@ -14,7 +14,7 @@ import (
 
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
-	"github.com/payonce/payonce/internal/statements/books"
+	"github.com/payonce/payonce/internal/reconciliation"
 )
 
 const feesUsage = "the highest fees that were agreed, such as alipay=0.6%,stripe=2.9%+0.30; a payment that cost more becomes a case"
@@ -25,15 +25,15 @@ func (s *settings) booksFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.limits.NumberPrefix, "number-prefix", "", "the same as for `payonce serve`")
 }
 
-func (s *settings) books(pool *pgxpool.Pool) (*books.Books, error) {
-	terms, err := books.ParseTerms(s.fees)
+func (s *settings) books(pool *pgxpool.Pool) (*reconciliation.Books, error) {
+	terms, err := reconciliation.ParseTerms(s.fees)
 	if err != nil {
 		return nil, fmt.Errorf("--fees: %w", err)
 	}
-	return &books.Books{DB: pool, Prefix: s.limits.NumberPrefix, Terms: terms}, nil
+	return &reconciliation.Books{DB: pool, Prefix: s.limits.NumberPrefix, Terms: terms}, nil
 }
 
-func (s *settings) withBooks(ctx context.Context, do func(*books.Books) error) error {
+func (s *settings) withBooks(ctx context.Context, do func(*reconciliation.Books) error) error {
 	return s.withPool(ctx, func(pool *pgxpool.Pool) error {
 		opened, err := s.books(pool)
 		if err != nil {
@@ -52,7 +52,7 @@ func (s *settings) fetchStatements(cmd *cobra.Command, day time.Time) error {
 	if err != nil {
 		return err
 	}
-	return s.withBooks(cmd.Context(), func(b *books.Books) error {
+	return s.withBooks(cmd.Context(), func(b *reconciliation.Books) error {
 		done, err := b.Fetch(cmd.Context(), all, day)
 		rows := make([][]string, 0, len(done))
 		for _, f := range done {
@@ -92,7 +92,7 @@ changes nothing. If a file cannot be read completely, nothing of it is stored.`,
 					return err
 				}
 			}
-			return s.withBooks(cmd.Context(), func(b *books.Books) error {
+			return s.withBooks(cmd.Context(), func(b *reconciliation.Books) error {
 				for _, name := range args {
 					if err := importStatement(cmd, b, name, whole); err != nil {
 						return fmt.Errorf("%s: %w", name, err)
@@ -108,7 +108,7 @@ changes nothing. If a file cannot be read completely, nothing of it is stored.`,
 	return cmd
 }
 
-func importStatement(cmd *cobra.Command, b *books.Books, name string, whole time.Time) error {
+func importStatement(cmd *cobra.Command, b *reconciliation.Books, name string, whole time.Time) error {
 	file, size, err := openStatement(name)
 	if err != nil {
 		return err

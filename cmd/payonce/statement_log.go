@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/csvexport"
 	"github.com/payonce/payonce/internal/money"
-	"github.com/payonce/payonce/internal/process/sheet"
+	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
-	"github.com/payonce/payonce/internal/statements/books"
 )
 
 func newStatementLog() *cobra.Command {
@@ -46,13 +46,13 @@ Works as the owner of the schemas.`,
 			if !known {
 				return fmt.Errorf("--format is %q; it may be csv or json", format)
 			}
-			return s.withBooks(cmd.Context(), func(b *books.Books) error {
+			return s.withBooks(cmd.Context(), func(b *reconciliation.Books) error {
 				out, err := open(cmd.OutOrStdout())
 				if err != nil {
 					return err
 				}
 				totals := logTotals{}
-				err = b.Log(cmd.Context(), first, last, func(m books.Movement) error {
+				err = b.Log(cmd.Context(), first, last, func(m reconciliation.Movement) error {
 					if err := totals.add(m); err != nil {
 						return err
 					}
@@ -74,7 +74,7 @@ Works as the owner of the schemas.`,
 
 // logWriter writes the log in one format.
 type logWriter interface {
-	movement(m books.Movement) error
+	movement(m reconciliation.Movement) error
 	end(totals logTotals) error
 }
 
@@ -95,7 +95,7 @@ func (t logTotals) of(provider, currency, kind string) *logTotal {
 	return t[key]
 }
 
-func (t logTotals) add(m books.Movement) error {
+func (t logTotals) add(m reconciliation.Movement) error {
 	total := t.of(m.Provider, m.Currency, m.Kind)
 	total.Lines++
 	total.Amount += m.Amount
@@ -108,15 +108,15 @@ func (t logTotals) sorted() [][3]string {
 	return slices.SortedFunc(maps.Keys(t), func(a, b [3]string) int { return slices.Compare(a[:], b[:]) })
 }
 
-type logSheet struct{ sheet.Sheet }
+type logSheet struct{ csvexport.Sheet }
 
 func newLogSheet(out io.Writer) (logWriter, error) {
-	s, err := sheet.New(out, "row", "day", "time", "provider", "kind", "order", "payonce number", "number at the provider", "provider's number",
+	s, err := csvexport.New(out, "row", "day", "time", "provider", "kind", "order", "payonce number", "number at the provider", "provider's number",
 		"refund number", "in a statement", "difference", "currency", "fee currency", "lines", "amount", "fee")
 	return logSheet{s}, err
 }
 
-func (l logSheet) movement(m books.Movement) error {
+func (l logSheet) movement(m reconciliation.Movement) error {
 	booked := map[bool]string{true: "yes", false: "no"}[m.Booked]
 	return l.Row([]string{
 		"movement", m.Day.Format(time.DateOnly), m.At.In(statements.Zone(m.Provider)).Format(time.DateTime), m.Provider, m.Kind, m.OrderID,
@@ -164,7 +164,7 @@ type logLine struct {
 	Fee         string `json:"fee"`
 }
 
-func (l logLines) movement(m books.Movement) error {
+func (l logLines) movement(m reconciliation.Movement) error {
 	return l.Encode(logLine{
 		Row: "movement", Day: m.Day.Format(time.DateOnly), At: at(m.At), Provider: m.Provider, Kind: m.Kind, OrderID: m.OrderID,
 		MovementID: text(m.MovementID), Number: m.Number, TradeNo: m.TradeNo, RefundNo: m.RefundNo, Booked: &m.Booked,

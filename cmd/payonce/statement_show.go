@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/csvexport"
 	"github.com/payonce/payonce/internal/operator/telling"
-	"github.com/payonce/payonce/internal/process/sheet"
-	"github.com/payonce/payonce/internal/statements/books"
+	"github.com/payonce/payonce/internal/reconciliation"
 )
 
 func newStatementShow() *cobra.Command {
@@ -31,13 +31,13 @@ Works as the owner of the schemas.`,
 			if err != nil {
 				return err
 			}
-			print, known := map[string]func(io.Writer, []books.Day, []books.Difference) error{
+			print, known := map[string]func(io.Writer, []reconciliation.Day, []reconciliation.Difference) error{
 				"text": printDays, "json": printDaysJSON, "csv": printDaysCSV,
 			}[format]
 			if !known {
 				return fmt.Errorf("--format is %q; it may be text, json or csv", format)
 			}
-			return s.withBooks(cmd.Context(), func(b *books.Books) error {
+			return s.withBooks(cmd.Context(), func(b *reconciliation.Books) error {
 				days, err := b.Days(cmd.Context(), day, day)
 				if err != nil {
 					return err
@@ -68,14 +68,14 @@ func parseDay(text string) (time.Time, error) {
 }
 
 // summed is a sum with its number of lines.
-func summed(sum books.Sum, currency string) string {
+func summed(sum reconciliation.Sum, currency string) string {
 	if sum.Count == 0 && sum.Amount == 0 {
 		return "0"
 	}
 	return fmt.Sprintf("%d: %s", sum.Count, decimal(sum.Amount, currency))
 }
 
-func printDays(out io.Writer, days []books.Day, differences []books.Difference) error {
+func printDays(out io.Writer, days []reconciliation.Day, differences []reconciliation.Difference) error {
 	rows := make([][]string, 0, len(days))
 	for _, d := range days {
 		rows = append(rows, []string{
@@ -139,11 +139,11 @@ type differenceLine struct {
 	ToDo      string `json:"to_do"`
 }
 
-func printDaysJSON(out io.Writer, days []books.Day, differences []books.Difference) error {
+func printDaysJSON(out io.Writer, days []reconciliation.Day, differences []reconciliation.Difference) error {
 	encoder := json.NewEncoder(out)
 	encoder.SetEscapeHTML(false)
 	for _, d := range days {
-		sum := func(s books.Sum) sumLine { return sumLine{s.Count, decimal(s.Amount, d.Currency)} }
+		sum := func(s reconciliation.Sum) sumLine { return sumLine{s.Count, decimal(s.Amount, d.Currency)} }
 		err := encoder.Encode(dayLine{
 			Row: "day", Day: d.Day.Format(time.DateOnly), Provider: d.Provider, Zone: d.Zone, Currency: d.Currency, Payments: sum(d.Payments),
 			Refunds: sum(d.Refunds), Disputes: sum(d.Disputes), Fees: d.Fees.Text(d.Currency), Payout: sum(d.Payout), Other: sum(d.Other),
@@ -167,8 +167,8 @@ func printDaysJSON(out io.Writer, days []books.Day, differences []books.Differen
 }
 
 // printDaysCSV writes each sum and each difference as a row of one table.
-func printDaysCSV(out io.Writer, days []books.Day, differences []books.Difference) error {
-	s, err := sheet.New(out, "day", "provider", "time zone", "currency", "what", "order", "number", "trade number", "what to do", "lines", "statement", "payonce")
+func printDaysCSV(out io.Writer, days []reconciliation.Day, differences []reconciliation.Difference) error {
+	s, err := csvexport.New(out, "day", "provider", "time zone", "currency", "what", "order", "number", "trade number", "what to do", "lines", "statement", "payonce")
 	if err != nil {
 		return err
 	}
@@ -178,8 +178,8 @@ func printDaysCSV(out io.Writer, days []books.Day, differences []books.Differenc
 				err = s.Row([]string{d.Day.Format(time.DateOnly), d.Provider, d.Zone, d.Currency, what, "", "", "", ""}, lines, amount, "")
 			}
 		}
-		sum := func(what string, sum books.Sum) {
-			if sum != (books.Sum{}) {
+		sum := func(what string, sum reconciliation.Sum) {
+			if sum != (reconciliation.Sum{}) {
 				row(what, strconv.FormatInt(sum.Count, 10), decimal(sum.Amount, d.Currency))
 			}
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/telling"
-	"github.com/payonce/payonce/internal/operator/telling/story"
+	"github.com/payonce/payonce/internal/operator/timeline"
 )
 
 // stateColours are those of keys, charges, refunds and orders.
@@ -157,7 +157,7 @@ func printKeyStory(out io.Writer, story operator.KeyStory) error {
 func printOrder(out io.Writer, v telling.Voice, order operator.Order) error {
 	p := painterFor(out)
 	text := fmt.Sprintf("order %s of merchant %s: %s, %s\n%s\n", shown(order.ID), shown(order.Merchant),
-		amount(order.Amount, order.Currency), p.state(order.Status), shown(story.Answer(v, order).Text))
+		amount(order.Amount, order.Currency), p.state(order.Status), shown(timeline.Answer(v, order).Text))
 	for _, item := range order.Items {
 		text += fmt.Sprintf("  %d x %s (stock %s)\n", item.Quantity, shown(item.SKU), item.Stock)
 	}
@@ -174,7 +174,7 @@ func printOrder(out io.Writer, v telling.Voice, order operator.Order) error {
 		return err
 	}
 	var rows [][]string
-	for _, line := range story.Lines(v, order) {
+	for _, line := range timeline.Lines(v, order) {
 		rows = append(rows, []string{clock(v, line.At), line.Text})
 	}
 	if _, err := fmt.Fprintln(out); err != nil {

@@ -8,17 +8,17 @@ import (
 
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/telling"
-	"github.com/payonce/payonce/internal/operator/telling/story"
+	"github.com/payonce/payonce/internal/operator/timeline"
 )
 
 // orderBody is the page of an order: the answer first, then what to do, then why.
 type orderBody struct {
 	operator.Order
 
-	Answer story.Line
+	Answer timeline.Line
 	Next   string
 	// Refunded tells what became of the refund that the person came from.
-	Refunded *story.Line
+	Refunded *timeline.Line
 	Cases    []caseCard
 	Open     []openWork
 	// Refund is nil where nothing can go back, or the person may not refund.
@@ -29,7 +29,7 @@ type orderBody struct {
 // day is a part of the time line.
 type day struct {
 	Name  string
-	Lines []story.Line
+	Lines []timeline.Line
 }
 
 // openWork is a charge or refund that the provider can be asked about.
@@ -58,7 +58,7 @@ func (v *visit) noOrder(id string, err error) error {
 func (v *visit) orderPage(status int, order operator.Order, refund refundForm) error {
 	voice := v.voice()
 	body := orderBody{
-		Order: order, Answer: story.Answer(voice, order), Next: story.Next(voice, order), Days: days(voice, story.Lines(voice, order)),
+		Order: order, Answer: timeline.Answer(voice, order), Next: timeline.Next(voice, order), Days: days(voice, timeline.Lines(voice, order)),
 		Open: v.openWork(order),
 	}
 	if v.acts && v.Refund != nil && refund.Left.Amount > 0 {
@@ -86,7 +86,7 @@ func (v *visit) orderPage(status int, order operator.Order, refund refundForm) e
 }
 
 // days splits a time line where a day begins.
-func days(voice telling.Voice, lines []story.Line) []day {
+func days(voice telling.Voice, lines []timeline.Line) []day {
 	var all []day
 	for _, line := range lines {
 		name := voice.Day(line.At)
@@ -123,13 +123,13 @@ func (v *visit) openWork(order operator.Order) []openWork {
 }
 
 // refunded tells what became of a refund.
-func (v *visit) refunded(order operator.Order, refund operator.Movement) *story.Line {
+func (v *visit) refunded(order operator.Order, refund operator.Movement) *timeline.Line {
 	voice := v.voice()
 	charge := chargeOf(order, refund.ChargeID)
 	amount, provider := voice.Money(refund.Amount, refund.Currency), voice.Provider(charge.Provider)
 	switch refund.Status {
 	case "succeeded":
-		return &story.Line{Mood: story.Good, Text: v.sentences(v.text("refunded_succeeded", amount), voice.Arrival(charge.Provider))}
+		return &timeline.Line{Mood: timeline.Good, Text: v.sentences(v.text("refunded_succeeded", amount), voice.Arrival(charge.Provider))}
 	case "failed":
 		var code, message string
 		if refund.FailureCode != nil {
@@ -138,11 +138,11 @@ func (v *visit) refunded(order operator.Order, refund operator.Movement) *story.
 		if refund.FailureMessage != nil {
 			message = *refund.FailureMessage
 		}
-		return &story.Line{Mood: story.Bad, Text: v.sentences(v.text("refunded_failed", amount), voice.RefundFailed(code, message))}
+		return &timeline.Line{Mood: timeline.Bad, Text: v.sentences(v.text("refunded_failed", amount), voice.RefundFailed(code, message))}
 	case "pending":
-		return &story.Line{Mood: story.Waiting, Text: v.text("refunded_pending", amount, provider)}
+		return &timeline.Line{Mood: timeline.Waiting, Text: v.text("refunded_pending", amount, provider)}
 	default:
-		return &story.Line{Mood: story.Waiting, Text: v.text("refunded_in_doubt", amount, provider)}
+		return &timeline.Line{Mood: timeline.Waiting, Text: v.text("refunded_in_doubt", amount, provider)}
 	}
 }
 

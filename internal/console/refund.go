@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/telling/story"
+	"github.com/payonce/payonce/internal/operator/timeline"
 	"github.com/payonce/payonce/internal/payments"
 )
 
@@ -52,7 +52,7 @@ func newRefundForm(order operator.Order) refundForm {
 // refundable is what can still go back of what paid an order.
 func refundable(order operator.Order) money.Money {
 	left := money.Money{Currency: order.Currency}
-	if order.PaidChargeID == nil || story.Disputed(order) {
+	if order.PaidChargeID == nil || timeline.Disputed(order) {
 		return left
 	}
 	left.Amount = order.Amount

@@ -21,8 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/telling"
+	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
-	"github.com/payonce/payonce/internal/statements/books"
 )
 
 // pages are the templates of one language by name.
@@ -128,7 +128,7 @@ func voiced(voice telling.Voice) template.FuncMap {
 			}
 			return fee.Text(currency) + " " + currency // a part of a cent
 		},
-		"todo": func(d books.Difference) string {
+		"todo": func(d reconciliation.Difference) string {
 			return voice.Case(telling.Case{
 				Kind: d.Kind, OrderID: d.OrderID, Detail: map[string]any{"provider": d.Provider, "trade_no": d.TradeNo},
 			}).ToDo

@@ -4,14 +4,14 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/payonce/payonce/internal/statements/books"
+	"github.com/payonce/payonce/internal/reconciliation"
 )
 
 // statementsBody is a day as the providers have it.
 type statementsBody struct {
 	Day         string
-	Days        []books.Day
-	Differences []books.Difference
+	Days        []reconciliation.Day
+	Differences []reconciliation.Difference
 }
 
 func (c *Console) statements(v *visit) error {
@@ -22,7 +22,7 @@ func (c *Console) statements(v *visit) error {
 			return refusal{http.StatusNotFound, "error.not_found"}
 		}
 	}
-	read := books.Books{DB: c.Pool}
+	read := reconciliation.Books{DB: c.Pool}
 	days, err := read.Days(v.r.Context(), day, day)
 	if err != nil {
 		return err

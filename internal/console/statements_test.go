@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/statements/books"
+	"github.com/payonce/payonce/internal/reconciliation"
 )
 
 func TestStatementsPage(t *testing.T) {
@@ -19,7 +19,7 @@ func TestStatementsPage(t *testing.T) {
 	file := strings.NewReader(`created,currency,gross,fee,reporting_category,payment_intent_id,payment_metadata[order_id],payment_metadata[charge_id]
 2026-12-18 09:20:11,usd,100.00,3.20,charge,pi_1,<b>tea,ch_01a293889b81770299d25e292ed0add7
 `)
-	_, err := (&books.Books{DB: h.db.Pool(t)}).Import(t.Context(), file, file.Size(), time.Time{})
+	_, err := (&reconciliation.Books{DB: h.db.Pool(t)}).Import(t.Context(), file, file.Size(), time.Time{})
 	require.NoError(t, err)
 	page := ann.get("/console/statements?day=2026-12-18")
 	require.Contains(t, page.text(), "Stripe UTC US$100.00 1 in all US$0.00 0 in all US$0.00 0 in all US$3.20 US$0.00 US$0.00 0 in all US$100.00")

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/payonce/payonce/internal/csvexport"
 	"github.com/payonce/payonce/internal/money"
-	"github.com/payonce/payonce/internal/process/sheet"
 )
 
 // List is one of the lists that can be written as CSV.
@@ -72,7 +72,7 @@ func writeCSV[T any](
 	ctx context.Context, out io.Writer, list func(context.Context, Query) (Page[T], error), q Query, cells func(T) (texts, numbers []string),
 	head ...string,
 ) error {
-	s, err := sheet.New(out, head...)
+	s, err := csvexport.New(out, head...)
 	if err != nil {
 		return err
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
-	"github.com/payonce/payonce/internal/statements/books"
 )
 
 // Statement is what a provider's statements say in one currency.
@@ -37,7 +37,7 @@ func (p *performance) closeBooks(ctx context.Context) ([]Statement, error) {
 		return nil, fmt.Errorf("ask the providers for their statements: %w", err)
 	}
 	p.Simulator.Pass(3 * 24 * time.Hour)
-	read := &books.Books{DB: p.db}
+	read := &reconciliation.Books{DB: p.db}
 	ledger := p.Simulator.Ledger()
 	var first, last time.Time
 	for _, provider := range all {
@@ -68,7 +68,7 @@ func days(provider string, began time.Time) []time.Time {
 	return found
 }
 
-func (p *performance) compare(ctx context.Context, read *books.Books, provider psp.Provider, day time.Time) error {
+func (p *performance) compare(ctx context.Context, read *reconciliation.Books, provider psp.Provider, day time.Time) error {
 	if _, downloads := provider.(psp.Statements); downloads {
 		done, err := read.Fetch(ctx, []psp.Provider{provider}, day)
 		for _, f := range done {
@@ -86,7 +86,7 @@ func (p *performance) compare(ctx context.Context, read *books.Books, provider p
 	return nil
 }
 
-func sums(ctx context.Context, read *books.Books, first, last time.Time) ([]Statement, error) {
+func sums(ctx context.Context, read *reconciliation.Books, first, last time.Time) ([]Statement, error) {
 	found, err := read.Days(ctx, first, last)
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package books_test
+package reconciliation_test
 
 import (
 	"bytes"
@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers/psp"
-	"github.com/payonce/payonce/internal/statements/books"
+	"github.com/payonce/payonce/internal/reconciliation"
 )
 
 // ending ends the context when so much of a file was read.
@@ -59,7 +59,7 @@ SELECT (SELECT count(*) FROM payments.statement_lines) + (SELECT count(*) FROM p
 	}
 	for _, part := range []int64{12, 16, 19} { // of ten, twice: the file is read twice
 		ctx, cancel := context.WithCancel(t.Context())
-		_, err := (&books.Books{DB: db.AppConn(t)}).Import(ctx, &ending{file, int(info.Size() * part / 10), cancel}, info.Size(), noon)
+		_, err := (&reconciliation.Books{DB: db.AppConn(t)}).Import(ctx, &ending{file, int(info.Size() * part / 10), cancel}, info.Size(), noon)
 		require.ErrorIs(t, err, context.Canceled)
 		require.Zero(t, stored())
 	}
@@ -76,7 +76,7 @@ SELECT (SELECT count(*) FROM payments.statement_lines) + (SELECT count(*) FROM p
 		ended := make(chan error, 1)
 		time.AfterFunc(1500*time.Millisecond, func() { ended <- other.Rollback(t.Context()) })
 		slow := &pausing{ReaderAt: file}
-		statement, err := (&books.Books{DB: limited}).Import(t.Context(), slow, info.Size(), time.Date(2026, 12, 18, 0, 0, 0, 0, time.UTC))
+		statement, err := (&reconciliation.Books{DB: limited}).Import(t.Context(), slow, info.Size(), time.Date(2026, 12, 18, 0, 0, 0, 0, time.UTC))
 		require.NoError(t, <-ended)
 		require.NoError(t, err)
 		require.Equal(t, lines, statement.Entries)
@@ -109,10 +109,10 @@ func TestSettlesItself(t *testing.T) {
 	days, err := s.books.Days(t.Context(), noon, noon)
 	require.Error(t, err, "the server's role reads no sums")
 	require.Empty(t, days)
-	days, err = (&books.Books{DB: s.conn}).Days(t.Context(), noon, noon)
+	days, err = (&reconciliation.Books{DB: s.conn}).Days(t.Context(), noon, noon)
 	require.NoError(t, err)
 	require.Len(t, days, 1)
-	require.Equal(t, books.Sum{Count: 2, Amount: 3000}, days[0].Payments)
+	require.Equal(t, reconciliation.Sum{Count: 2, Amount: 3000}, days[0].Payments)
 	require.Zero(t, days[0].Difference)
 }
 

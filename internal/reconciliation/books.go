@@ -1,6 +1,6 @@
-// Package books closes each day: it takes the statements of the providers, compares
+// Package reconciliation closes each day: it takes the statements of the providers, compares
 // them with what payonce knows, and says what differs.
-package books
+package reconciliation
 
 import (
 	"context"

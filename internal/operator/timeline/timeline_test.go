@@ -1,4 +1,4 @@
-package story_test
+package timeline_test
 
 import (
 	"encoding/json"
@@ -13,7 +13,7 @@ import (
 
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/telling"
-	"github.com/payonce/payonce/internal/operator/telling/story"
+	"github.com/payonce/payonce/internal/operator/timeline"
 )
 
 var english = telling.Voice{Now: time.Date(2026, 12, 20, 0, 0, 0, 0, time.UTC)}
@@ -55,8 +55,8 @@ func TestAnswer(t *testing.T) {
 			{"charge_id":"c1","provider":"stripe","status":"failed","failure_code":"expired_card","amount":1234}]}`,
 		"Not paid yet: nobody has tried to pay the ¥12.34.": `{"status":"pending","amount":1234}`,
 	} {
-		require.Equal(t, want, story.Answer(english, read(t, order)).Text)
-		require.Regexp(t, `[。]$`, story.Answer(telling.Voice{Language: telling.Chinese}, read(t, order)).Text)
+		require.Equal(t, want, timeline.Answer(english, read(t, order)).Text)
+		require.Regexp(t, `[。]$`, timeline.Answer(telling.Voice{Language: telling.Chinese}, read(t, order)).Text)
 	}
 }
 
@@ -69,9 +69,9 @@ func TestNext(t *testing.T) {
 		if status == "succeeded" {
 			order.PaidChargeID = &order.Charges[0].ChargeID
 		}
-		require.Contains(t, story.Next(english, order), want)
+		require.Contains(t, timeline.Next(english, order), want)
 	}
-	require.Contains(t, story.Next(english, operator.Order{Status: "closed"}), "a new order")
+	require.Contains(t, timeline.Next(english, operator.Order{Status: "closed"}), "a new order")
 }
 
 func TestLines(t *testing.T) {
@@ -92,7 +92,7 @@ func TestLines(t *testing.T) {
 	 {"at":"2026-12-20T12:05:00Z","event":"operator_resolve_case","subject":"c1","detail":{"kind":"refund_failed","actor":"Ann","reason":"paid by bank."}}
 	 ]}`)
 	var told []string
-	for _, line := range story.Lines(english, order) {
+	for _, line := range timeline.Lines(english, order) {
 		told = append(told, english.Clock(line.At)+" "+line.Text)
 	}
 	require.Equal(t, []string{
@@ -105,7 +105,7 @@ func TestLines(t *testing.T) {
 		"12:05:00 Ann closed the case “Refund did not arrive”: paid by bank.",
 	}, told)
 	told = nil
-	for _, line := range story.Lines(telling.Voice{Language: telling.Chinese}, order) {
+	for _, line := range timeline.Lines(telling.Voice{Language: telling.Chinese}, order) {
 		told = append(told, line.Text)
 	}
 	require.Equal(t, "支付宝没有响应。经查询，买家已支付 ¥12.34。", told[1]+told[2])
@@ -117,14 +117,14 @@ func TestWhoRefunded(t *testing.T) {
 	 {"at":"2026-12-20T12:04:00Z","event":"operator_refund","subject":"r1","detail":{"refund_id":"r1","actor":"ann","reason":"broken pot"}},
 	 {"at":"2026-12-20T12:04:00Z","event":"key_claimed","subject":"r1","detail":{}},
 	 {"at":"2026-12-20T12:04:00Z","event":"refund_started","subject":"r1","detail":{"refund_id":"r1","amount":200}}]}`)
-	lines := story.Lines(english, order)
+	lines := timeline.Lines(english, order)
 	require.Len(t, lines, 1)
 	require.Equal(t, "ann asked for a refund of ¥2.00: broken pot.", lines[0].Text)
 }
 
 func TestTheShopWasTold(t *testing.T) {
 	t.Parallel()
-	lines := story.Lines(english, operator.Order{Story: []operator.Event{
+	lines := timeline.Lines(english, operator.Order{Story: []operator.Event{
 		{Source: "outbox", Event: "case_opened_written"}, {Source: "outbox", Event: "case_opened_delivered"}, {Source: "outbox", Event: "order_confirmation_delivered"},
 	}})
 	require.Len(t, lines, 1, "once is enough")
@@ -135,7 +135,7 @@ func TestTheShopWasTold(t *testing.T) {
 func TestEveryEventIsTold(t *testing.T) {
 	t.Parallel()
 	technical := map[string]bool{"notified": true, "charge_taken_over": true, "refund_taken_over": true}
-	names, err := filepath.Glob("../../../../sql/payments/*/*.sql")
+	names, err := filepath.Glob("../../../sql/payments/*/*.sql")
 	require.NoError(t, err)
 	found := map[string]bool{"charge_pending": true, "refund_pending": true, "charge_failed": true, "refund_failed": true, "charge_released": true}
 	for _, name := range names {
@@ -150,7 +150,7 @@ func TestEveryEventIsTold(t *testing.T) {
 	require.Greater(t, len(found), 15)
 	for event, isOne := range found {
 		if isOne && !technical[event] {
-			lines := story.Lines(english, operator.Order{Story: []operator.Event{{Source: "journal", Event: event}}})
+			lines := timeline.Lines(english, operator.Order{Story: []operator.Event{{Source: "journal", Event: event}}})
 			require.Len(t, lines, 1, event)
 		}
 	}

@@ -1,6 +1,6 @@
-// Package story tells an order to a person: whether it is paid, in one sentence, and
+// Package timeline tells an order to a person: whether it is paid, in one sentence, and
 // what happened, in one time line.
-package story
+package timeline
 
 import (
 	"time"

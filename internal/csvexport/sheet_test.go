@@ -1,4 +1,4 @@
-package sheet_test
+package csvexport_test
 
 import (
 	"bytes"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/process/sheet"
+	"github.com/payonce/payonce/internal/csvexport"
 )
 
 // A spreadsheet runs nothing of what a shop's buyers have written, and rounds no
@@ -19,10 +19,10 @@ func TestText(t *testing.T) {
 		"tea": "tea", "": "", "=1+1": "'=1+1", "@SUM(A1)": "'@SUM(A1)", "-tea": "'-tea", "\t=1": "'\t=1", "＝1": "'＝1",
 		"2026121822001400010500000001": "2026121822001400010500000001\t", "007": "007\t", "12e5": "12e5\t", "12": "12",
 	} {
-		require.Equal(t, cell, sheet.Text(text))
+		require.Equal(t, cell, csvexport.Text(text))
 	}
 	var out bytes.Buffer
-	s, err := sheet.New(&out, "name", "amount")
+	s, err := csvexport.New(&out, "name", "amount")
 	require.NoError(t, err)
 	require.NoError(t, s.Row([]string{"a \"tea\", large\n"}, "-5.00"))
 	require.NoError(t, s.End())

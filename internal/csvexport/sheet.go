@@ -1,6 +1,6 @@
-// Package sheet writes CSV that spreadsheets open as it is meant: in UTF-8, with
+// Package csvexport writes CSV that spreadsheets open as it is meant: in UTF-8, with
 // text that stays text and numbers that keep their digits.
-package sheet
+package csvexport
 
 import (
 	"encoding/csv"

@@ -1,4 +1,4 @@
-package books_test
+package reconciliation_test
 
 import (
 	"bytes"
@@ -18,8 +18,8 @@ import (
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
-	"github.com/payonce/payonce/internal/statements/books"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -36,7 +36,7 @@ type shop struct {
 	simulator *pspsim.Simulator
 	address   string
 	providers map[string]psp.Statements
-	books     *books.Books
+	books     *reconciliation.Books
 	rows      [][]any
 	made      int
 }
@@ -56,9 +56,9 @@ func openShop(t *testing.T) *shop {
 			s.providers[provider.Name()] = source
 		}
 	}
-	terms, err := books.ParseTerms("alipay=0.6%, wechat=0.6%, stripe=3%, 2c2p=3.21%")
+	terms, err := reconciliation.ParseTerms("alipay=0.6%, wechat=0.6%, stripe=3%, 2c2p=3.21%")
 	require.NoError(t, err)
-	s.books = &books.Books{DB: s.db.AppConn(t), Prefix: "tea", Terms: terms}
+	s.books = &reconciliation.Books{DB: s.db.AppConn(t), Prefix: "tea", Terms: terms}
 	return s
 }
 
@@ -268,7 +268,7 @@ func TestDay(t *testing.T) {
 // what differs against the lines that are named.
 func (s *shop) addsUp() {
 	s.t.Helper()
-	read := books.Books{DB: s.conn}
+	read := reconciliation.Books{DB: s.conn}
 	days, err := read.Days(s.t.Context(), noon, noon.AddDate(0, 0, 1))
 	require.NoError(s.t, err)
 	differences, err := read.Differences(s.t.Context(), noon, noon.AddDate(0, 0, 1))

@@ -1,4 +1,4 @@
-package books_test
+package reconciliation_test
 
 import (
 	"bufio"
@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/statements/books"
+	"github.com/payonce/payonce/internal/reconciliation"
 )
 
 // BenchmarkImport compares a day of WeChat Pay's with as many payments in the
-// database: go test -bench Import -benchtime 1x ./internal/statements/books
+// database: go test -bench Import -benchtime 1x ./internal/reconciliation
 func BenchmarkImport(b *testing.B) {
 	for _, lines := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprint(lines), func(b *testing.B) {
@@ -40,7 +40,7 @@ SELECT o.paid_charge_id, o.order_id, o.merchant, o.order_id, 0, 'wechat', o.orde
 			require.NoError(b, err)
 			most := watchMemory(b)
 			for b.Loop() {
-				statement, err := (&books.Books{DB: db.AppConn(b)}).Import(b.Context(), file, info.Size(), time.Date(2026, 12, 18, 0, 0, 0, 0, time.UTC))
+				statement, err := (&reconciliation.Books{DB: db.AppConn(b)}).Import(b.Context(), file, info.Size(), time.Date(2026, 12, 18, 0, 0, 0, 0, time.UTC))
 				require.NoError(b, err)
 				require.Equal(b, lines, statement.Entries)
 			}
