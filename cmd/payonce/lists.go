@@ -10,8 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/telling"
 )
 
 // listing is a command that lists what q asks for.
@@ -21,7 +22,7 @@ type listing[T any] struct {
 	list   operator.List
 	states []string
 	read   func(*operator.Desk, context.Context, operator.Query) (operator.Page[T], error)
-	shown  func(telling.Voice) list[T]
+	shown  func(i18n.Locale) list[T]
 
 	query               operator.Query
 	day, from, to, zone string
@@ -50,7 +51,7 @@ A day begins and ends in the time zone --zone, by whose clock times are shown to
 			if err != nil {
 				return err
 			}
-			return l.shown(telling.Voice{Zone: zone}).print(cmd.OutOrStdout(), rows, l.query.Limit, l.asJSON)
+			return l.shown(i18n.Locale{Zone: zone}).print(cmd.OutOrStdout(), rows, l.query.Limit, l.asJSON)
 		})
 	}
 	l.databaseFlags(cmd.Flags())
@@ -120,7 +121,7 @@ func (l *listing[T]) rows(ctx context.Context, desk *operator.Desk) ([]T, error)
 func newOrdersList() *cobra.Command {
 	l := &listing[operator.OrderLine]{
 		list: operator.ListOrders, states: operator.OrderStates, read: (*operator.Desk).Orders,
-		shown: func(v telling.Voice) list[operator.OrderLine] {
+		shown: func(v i18n.Locale) list[operator.OrderLine] {
 			return list[operator.OrderLine]{"orders", "newest", "TIME\tORDER\tSTATE\tAMOUNT\tREFUNDED\tPROVIDER\tMERCHANT", func(o operator.OrderLine) []string {
 				return []string{
 					clock(v, o.CreatedAt), o.ID, o.Status, amount(o.Amount, o.Currency), amount(o.Refunded, o.Currency), pointed(o.Provider), o.Merchant,
@@ -133,7 +134,7 @@ func newOrdersList() *cobra.Command {
 
 func newPayments() *cobra.Command {
 	cmd := &cobra.Command{Use: "payments", Short: "List payments"}
-	l := paymentList(operator.ListPayments, (*operator.Desk).Payments, "PAYMENT", telling.Voice.Declined)
+	l := paymentList(operator.ListPayments, (*operator.Desk).Payments, "PAYMENT", casetext.ExplainDecline)
 	cmd.AddCommand(l.command(&cobra.Command{
 		Short: "List payments, the newest first",
 		Long:  "Lists payments and tries to pay, the newest first, and why one did not go through.",
@@ -143,7 +144,7 @@ func newPayments() *cobra.Command {
 
 func newRefunds() *cobra.Command {
 	cmd := &cobra.Command{Use: "refunds", Short: "List refunds"}
-	l := paymentList(operator.ListRefunds, (*operator.Desk).Refunds, "REFUND", telling.Voice.RefundFailed)
+	l := paymentList(operator.ListRefunds, (*operator.Desk).Refunds, "REFUND", casetext.ExplainRefundFailure)
 	cmd.AddCommand(l.command(&cobra.Command{
 		Short: "List refunds, the newest first",
 		Long:  "Lists refunds, the newest first, and why one failed.",
@@ -153,11 +154,11 @@ func newRefunds() *cobra.Command {
 
 func paymentList(
 	kind operator.List, read func(*operator.Desk, context.Context, operator.Query) (operator.Page[operator.PaymentLine], error), title string,
-	why func(v telling.Voice, code, message string) string,
+	why func(v i18n.Locale, code, message string) string,
 ) *listing[operator.PaymentLine] {
 	return &listing[operator.PaymentLine]{
 		list: kind, states: operator.PaymentStates, read: read,
-		shown: func(v telling.Voice) list[operator.PaymentLine] {
+		shown: func(v i18n.Locale) list[operator.PaymentLine] {
 			head := "TIME\tORDER\t" + title + "\tSTATE\tAMOUNT\tPROVIDER\tPROVIDER'S NUMBER\tWHY"
 			return list[operator.PaymentLine]{string(kind), "newest", head, func(p operator.PaymentLine) []string {
 				because := "-"
@@ -183,4 +184,4 @@ func zoneOf(name string) (*time.Location, error) {
 }
 
 // clock is a time for a table, by the clock that the caller has named.
-func clock(v telling.Voice, t time.Time) string { return t.In(v.Zone).Format(time.DateTime) }
+func clock(v i18n.Locale, t time.Time) string { return t.In(v.Zone).Format(time.DateTime) }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/telling"
 )
 
 func newOrders() *cobra.Command {
@@ -46,7 +46,7 @@ Exit code: 0 shown, 1 failed, 2 there is no such order.`,
 				if asJSON {
 					return printJSON(cmd.OutOrStdout(), order)
 				}
-				return printOrder(cmd.OutOrStdout(), telling.Voice{Zone: clock}, order)
+				return printOrder(cmd.OutOrStdout(), i18n.Locale{Zone: clock}, order)
 			})
 		},
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/csvexport"
-	"github.com/payonce/payonce/internal/operator/telling"
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/reconciliation"
 )
 
@@ -96,7 +96,7 @@ func printDays(out io.Writer, days []reconciliation.Day, differences []reconcili
 	rows = rows[:0]
 	for _, d := range differences {
 		rows = append(rows, []string{
-			d.Kind, d.Provider, d.OrderID, d.TradeNo, decimal(d.Amount, d.Currency) + " " + d.Currency, decimal(d.Known, d.Currency), d.ToDo(telling.Voice{}),
+			d.Kind, d.Provider, d.OrderID, d.TradeNo, decimal(d.Amount, d.Currency) + " " + d.Currency, decimal(d.Known, d.Currency), d.ToDo(i18n.Locale{}),
 		})
 	}
 	return table(out, p, "DIFFERENCE\tPROVIDER\tORDER\tTRADE\tSTATEMENT\tPAYONCE\tWHAT TO DO", rows)
@@ -157,7 +157,7 @@ func printDaysJSON(out io.Writer, days []reconciliation.Day, differences []recon
 		err := encoder.Encode(differenceLine{
 			Row: "difference", Day: d.Day.Format(time.DateOnly), Provider: d.Provider, Kind: d.Kind, OrderID: d.OrderID, Number: d.Number,
 			TradeNo: d.TradeNo, RefundNo: d.RefundNo, Currency: d.Currency, Statement: decimal(d.Amount, d.Currency),
-			Payonce: decimal(d.Known, d.Currency), ToDo: d.ToDo(telling.Voice{}),
+			Payonce: decimal(d.Known, d.Currency), ToDo: d.ToDo(i18n.Locale{}),
 		})
 		if err != nil {
 			return err
@@ -195,7 +195,7 @@ func printDaysCSV(out io.Writer, days []reconciliation.Day, differences []reconc
 	for _, d := range differences {
 		if err == nil {
 			err = s.Row([]string{
-				d.Day.Format(time.DateOnly), d.Provider, "", d.Currency, d.Kind, d.OrderID, d.Number, d.TradeNo, d.ToDo(telling.Voice{}),
+				d.Day.Format(time.DateOnly), d.Provider, "", d.Currency, d.Kind, d.OrderID, d.Number, d.TradeNo, d.ToDo(i18n.Locale{}),
 			}, "1", decimal(d.Amount, d.Currency), decimal(d.Known, d.Currency))
 		}
 	}

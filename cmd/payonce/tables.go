@@ -10,9 +10,10 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/telling"
 	"github.com/payonce/payonce/internal/operator/timeline"
 )
 
@@ -124,8 +125,8 @@ func printCases(out io.Writer, cases []operator.Case, limit int, asJSON bool) er
 	}}.print(out, cases, limit, asJSON)
 }
 
-func adviceOn(c operator.Case) telling.Advice {
-	return telling.Voice{}.Case(telling.Case{Kind: c.Kind, OrderID: c.OrderID, Currency: c.Currency, Provider: c.Provider, Detail: c.Detail})
+func adviceOn(c operator.Case) casetext.Advice {
+	return casetext.Describe(i18n.Locale{}, casetext.Case{Kind: c.Kind, OrderID: c.OrderID, Currency: c.Currency, Provider: c.Provider, Detail: c.Detail})
 }
 
 func statusOf(key operator.Key) string {
@@ -153,8 +154,8 @@ func printKeyStory(out io.Writer, story operator.KeyStory) error {
 }
 
 // printOrder says whether it is paid, what to do, and what happened, by the clock of the
-// voice.
-func printOrder(out io.Writer, v telling.Voice, order operator.Order) error {
+// locale.
+func printOrder(out io.Writer, v i18n.Locale, order operator.Order) error {
 	p := painterFor(out)
 	text := fmt.Sprintf("order %s of merchant %s: %s, %s\n%s\n", shown(order.ID), shown(order.Merchant),
 		amount(order.Amount, order.Currency), p.state(order.Status), shown(timeline.Answer(v, order).Text))

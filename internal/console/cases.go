@@ -9,8 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/telling"
 )
 
 // soon is how long before its day a case is shown as urgent.
@@ -19,7 +19,7 @@ const soon = 3 * 24 * time.Hour
 // caseCard is a case with what a person can do about it here.
 type caseCard struct {
 	operator.Case
-	telling.Advice
+	casetext.Advice
 
 	Urgent bool
 	// Link leads to its order; not on the order's own page.
@@ -36,7 +36,7 @@ var refundSettles = []string{"paid_after_close", "oversold", "refund_failed", "f
 func (v *visit) card(one operator.Case) caseCard {
 	card := caseCard{
 		Case: one, Link: one.Known, Token: v.formToken, Acts: v.acts && one.ResolvedAt == nil,
-		Advice: v.voice().Case(telling.Case{
+		Advice: casetext.Describe(v.locale(), casetext.Case{
 			Kind: one.Kind, OrderID: one.OrderID, Currency: one.Currency, Provider: one.Provider, Detail: one.Detail,
 		}),
 	}

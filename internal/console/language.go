@@ -8,7 +8,7 @@ import (
 
 	accept "golang.org/x/text/language"
 
-	"github.com/payonce/payonce/internal/operator/telling"
+	"github.com/payonce/payonce/internal/i18n"
 )
 
 // language is one that the console speaks.
@@ -103,8 +103,8 @@ func (l language) text(name string, args ...any) string {
 		return found[l]
 	}
 	// Said rather than printed, for the space between Chinese and other writing.
-	facts, next := telling.Facts{}, 0
-	var said telling.Text
+	facts, next := i18n.Facts{}, 0
+	var said i18n.Text
 	said[l] = verbs.ReplaceAllStringFunc(found[l], func(verb string) string {
 		which := next
 		if _, err := fmt.Sscanf(verb, "%%[%d]", &which); err == nil {
@@ -115,7 +115,7 @@ func (l language) text(name string, args ...any) string {
 		facts[name] = fmt.Sprint(args[which])
 		return "{" + name + "}"
 	})
-	return telling.Voice{Language: telling.Language(l)}.Say(said, facts)
+	return i18n.Locale{Language: i18n.Language(l)}.Format(said, facts)
 }
 
 // verbs are where the arguments of a text stand.

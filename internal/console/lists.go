@@ -8,8 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/telling"
 )
 
 // pageRows is how many rows a page of a list has.
@@ -54,7 +55,7 @@ func (c *Console) list(what string) func(*visit) error {
 		asked, own := v.r.URL.Query(), lists[what]
 		body := listBody{
 			What: what, State: asked.Get("state"), Provider: asked.Get("provider"), Day: asked.Get("day"),
-			States: own.states, Providers: telling.Providers(),
+			States: own.states, Providers: casetext.Providers(),
 		}
 		query := operator.Query{State: body.State, Provider: body.Provider, After: asked.Get("after"), Limit: pageRows}
 		var err error
@@ -123,23 +124,23 @@ func readOrders(v *visit, query operator.Query, body *listBody) (string, error) 
 
 func readPayments(v *visit, query operator.Query, body *listBody) (string, error) {
 	page, err := v.desk.Payments(v.r.Context(), query)
-	body.add(page.Rows, v.voice().Declined)
+	body.add(v.locale(), page.Rows, casetext.ExplainDecline)
 	return page.Next, err
 }
 
 func readRefunds(v *visit, query operator.Query, body *listBody) (string, error) {
 	page, err := v.desk.Refunds(v.r.Context(), query)
-	body.add(page.Rows, v.voice().RefundFailed)
+	body.add(v.locale(), page.Rows, casetext.ExplainRefundFailure)
 	return page.Next, err
 }
 
-func (b *listBody) add(lines []operator.PaymentLine, why func(code, message string) string) {
+func (b *listBody) add(locale i18n.Locale, lines []operator.PaymentLine, why func(locale i18n.Locale, code, message string) string) {
 	for _, m := range lines {
 		row := listRow{
 			OrderID: m.OrderID, State: m.Status, Provider: m.Provider, TradeNo: known(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
 		}
 		if m.Status == "failed" {
-			row.Why = why(known(m.FailureCode), known(m.FailureMessage))
+			row.Why = why(locale, known(m.FailureCode), known(m.FailureMessage))
 		}
 		b.Rows = append(b.Rows, row)
 	}

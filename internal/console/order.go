@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/telling"
 	"github.com/payonce/payonce/internal/operator/timeline"
 )
 
@@ -56,9 +57,9 @@ func (v *visit) noOrder(id string, err error) error {
 }
 
 func (v *visit) orderPage(status int, order operator.Order, refund refundForm) error {
-	voice := v.voice()
+	locale := v.locale()
 	body := orderBody{
-		Order: order, Answer: timeline.Answer(voice, order), Next: timeline.Next(voice, order), Days: days(voice, timeline.Lines(voice, order)),
+		Order: order, Answer: timeline.Answer(locale, order), Next: timeline.Next(locale, order), Days: days(locale, timeline.Lines(locale, order)),
 		Open: v.openWork(order),
 	}
 	if v.acts && v.Refund != nil && refund.Left.Amount > 0 {
@@ -86,10 +87,10 @@ func (v *visit) orderPage(status int, order operator.Order, refund refundForm) e
 }
 
 // days splits a time line where a day begins.
-func days(voice telling.Voice, lines []timeline.Line) []day {
+func days(locale i18n.Locale, lines []timeline.Line) []day {
 	var all []day
 	for _, line := range lines {
-		name := voice.Day(line.At)
+		name := locale.Day(line.At)
 		if len(all) == 0 || all[len(all)-1].Name != name {
 			all = append(all, day{Name: name})
 		}
@@ -116,7 +117,7 @@ func (v *visit) openWork(order operator.Order) []openWork {
 		}
 		open = append(open, openWork{
 			Kind: m.Kind, ID: m.ID(), OrderID: order.ID, Provider: m.Provider,
-			Text: v.text(name, v.voice().Money(m.Amount, m.Currency), v.voice().Provider(m.Provider)),
+			Text: v.text(name, v.locale().Money(m.Amount, m.Currency), casetext.ProviderName(v.locale(), m.Provider)),
 		})
 	}
 	return open
@@ -124,12 +125,12 @@ func (v *visit) openWork(order operator.Order) []openWork {
 
 // refunded tells what became of a refund.
 func (v *visit) refunded(order operator.Order, refund operator.Movement) *timeline.Line {
-	voice := v.voice()
+	locale := v.locale()
 	charge := chargeOf(order, refund.ChargeID)
-	amount, provider := voice.Money(refund.Amount, refund.Currency), voice.Provider(charge.Provider)
+	amount, provider := locale.Money(refund.Amount, refund.Currency), casetext.ProviderName(locale, charge.Provider)
 	switch refund.Status {
 	case "succeeded":
-		return &timeline.Line{Mood: timeline.Good, Text: v.sentences(v.text("refunded_succeeded", amount), voice.Arrival(charge.Provider))}
+		return &timeline.Line{Mood: timeline.Good, Text: v.sentences(v.text("refunded_succeeded", amount), casetext.RefundArrival(locale, charge.Provider))}
 	case "failed":
 		var code, message string
 		if refund.FailureCode != nil {
@@ -138,7 +139,7 @@ func (v *visit) refunded(order operator.Order, refund operator.Movement) *timeli
 		if refund.FailureMessage != nil {
 			message = *refund.FailureMessage
 		}
-		return &timeline.Line{Mood: timeline.Bad, Text: v.sentences(v.text("refunded_failed", amount), voice.RefundFailed(code, message))}
+		return &timeline.Line{Mood: timeline.Bad, Text: v.sentences(v.text("refunded_failed", amount), casetext.ExplainRefundFailure(locale, code, message))}
 	case "pending":
 		return &timeline.Line{Mood: timeline.Waiting, Text: v.text("refunded_pending", amount, provider)}
 	default:

@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
@@ -79,7 +80,7 @@ func readRefundForm(sent url.Values) (refundForm, error) {
 
 // check finds what is wrong with a form, and reads its amount.
 func (f *refundForm) check(v *visit) money.Money {
-	left := v.voice().Money(f.Left.Amount, f.Left.Currency)
+	left := v.locale().Money(f.Left.Amount, f.Left.Currency)
 	amount, err := readAmount(f.Amount, f.Left.Currency)
 	switch {
 	case errors.Is(err, errNoAmount):
@@ -126,8 +127,8 @@ func (c *Console) askRefund(v *visit) error {
 		return v.orderPage(http.StatusUnprocessableEntity, order, form)
 	}
 	paid := chargeOf(order, *order.PaidChargeID)
-	return v.render(http.StatusOK, "refund", v.text("refund_confirm_title", v.voice().Money(amount.Amount, amount.Currency)), refundBody{
-		Form: form, Amount: amount, Provider: paid.Provider, Arrival: v.voice().Arrival(paid.Provider), All: amount.Amount == form.Left.Amount,
+	return v.render(http.StatusOK, "refund", v.text("refund_confirm_title", v.locale().Money(amount.Amount, amount.Currency)), refundBody{
+		Form: form, Amount: amount, Provider: paid.Provider, Arrival: casetext.RefundArrival(v.locale(), paid.Provider), All: amount.Amount == form.Left.Amount,
 	})
 }
 

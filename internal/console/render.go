@@ -18,9 +18,10 @@ import (
 
 	"github.com/gorilla/mux"
 
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/telling"
 	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
 )
@@ -29,7 +30,7 @@ import (
 type pages map[string]*template.Template
 
 func parsePages(l language, assets map[string]asset) (pages, error) {
-	layout, err := template.New("layout").Funcs(functions(l, assets)).Funcs(voiced(telling.Voice{})).Option("missingkey=error").
+	layout, err := template.New("layout").Funcs(functions(l, assets)).Funcs(voiced(i18n.Locale{})).Option("missingkey=error").
 		ParseFS(files, "pages/layout.html", "pages/parts.html")
 	if err != nil {
 		return nil, fmt.Errorf("read the console's pages: %w", err)
@@ -55,13 +56,13 @@ func parsePages(l language, assets map[string]asset) (pages, error) {
 	return parsed, nil
 }
 
-// render writes a page as the voice tells it.
-func (p pages) render(out io.Writer, name string, voice telling.Voice, content page) error {
-	own, err := p[name].Clone() // one that was executed takes no other voice
+// render writes a page as the locale tells it.
+func (p pages) render(out io.Writer, name string, locale i18n.Locale, content page) error {
+	own, err := p[name].Clone() // one that was executed takes no other locale
 	if err != nil {
 		return fmt.Errorf("make the console's page %s: %w", name, err)
 	}
-	if err := own.Funcs(voiced(voice)).ExecuteTemplate(out, "layout", content); err != nil {
+	if err := own.Funcs(voiced(locale)).ExecuteTemplate(out, "layout", content); err != nil {
 		return fmt.Errorf("make the console's page %s: %w", name, err)
 	}
 	return nil
@@ -115,25 +116,25 @@ func functions(l language, assets map[string]asset) template.FuncMap {
 }
 
 // voiced are the functions whose text depends on a person's clock too.
-func voiced(voice telling.Voice) template.FuncMap {
-	in := func(t time.Time) time.Time { return t.In(cmp.Or(voice.Zone, time.UTC)) }
+func voiced(locale i18n.Locale) template.FuncMap {
+	in := func(t time.Time) time.Time { return t.In(cmp.Or(locale.Zone, time.UTC)) }
 	return template.FuncMap{
-		"money":    voice.Money,
-		"moneyOf":  func(minor *int64, currency *string) string { return voice.Money(*minor, *currency) },
-		"provider": voice.Provider,
-		"clock":    voice.Clock,
+		"money":    locale.Money,
+		"moneyOf":  func(minor *int64, currency *string) string { return locale.Money(*minor, *currency) },
+		"provider": func(name string) string { return casetext.ProviderName(locale, name) },
+		"clock":    locale.Clock,
 		"fee": func(fee statements.Amount, currency string) string {
 			if minor, err := fee.Minor(currency); err == nil {
-				return voice.Money(minor, currency)
+				return locale.Money(minor, currency)
 			}
 			return fee.Text(currency) + " " + currency // a part of a cent
 		},
 		"todo": func(d reconciliation.Difference) string {
-			return voice.Case(telling.Case{
+			return casetext.Describe(locale, casetext.Case{
 				Kind: d.Kind, OrderID: d.OrderID, Detail: map[string]any{"provider": d.Provider, "trade_no": d.TradeNo},
 			}).ToDo
 		},
-		"day":     voice.Day,
+		"day":     locale.Day,
 		"moment":  func(t time.Time) string { return in(t).Format("2006-01-02 15:04:05") },
 		"precise": func(t time.Time) string { return in(t).Format("2006-01-02 15:04:05.000") },
 	}

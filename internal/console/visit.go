@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/payonce/payonce/internal/httpserver"
-	"github.com/payonce/payonce/internal/operator/telling"
+	"github.com/payonce/payonce/internal/i18n"
 )
 
 // The console's cookies beside the session's, and the field that repeats one.
@@ -111,9 +111,9 @@ func (c *Console) operators(serve func(*visit) error) http.HandlerFunc {
 	})
 }
 
-// voice tells things in the visitor's language and by the visitor's clock.
-func (v *visit) voice() telling.Voice {
-	return telling.Voice{Language: telling.Language(v.language), Zone: v.zone}
+// locale tells things in the visitor's language and by the visitor's clock.
+func (v *visit) locale() i18n.Locale {
+	return i18n.Locale{Language: i18n.Language(v.language), Zone: v.zone}
 }
 
 // chooseZone is the browser's time zone, or else UTC.
@@ -214,7 +214,7 @@ func (v *visit) render(status int, name, title string, body any) error {
 		Title: title, Here: v.r.URL.Path, Person: v.person, LoggedIn: v.login != nil, Acts: v.acts, Zone: v.zone.String(), FormToken: v.formToken,
 		Notice: v.takeNotice(), Other: v.inOtherLanguage(), Query: v.r.URL.Query().Get("q"), First: name == "start", Body: body,
 	}
-	if err := v.pages[v.language].render(&out, name, v.voice(), p); err != nil {
+	if err := v.pages[v.language].render(&out, name, v.locale(), p); err != nil {
 		return err
 	}
 	v.w.Header().Set("Content-Type", "text/html; charset=utf-8")

@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/payonce/payonce/internal/operator/telling"
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
 )
 
 // caseOpened is the kind of a message about something that a person has to look at.
@@ -25,14 +26,14 @@ type openedCase struct {
 	OpenedAt   time.Time      `json:"opened_at"`
 	ResolvedAt *time.Time     `json:"resolved_at,omitempty"`
 	// Due is until when it has to be done; zero: no day is given.
-	Due     time.Time      `json:"due,omitzero"`
-	English telling.Advice `json:"en"`
-	Chinese telling.Advice `json:"zh"`
+	Due     time.Time       `json:"due,omitzero"`
+	English casetext.Advice `json:"en"`
+	Chinese casetext.Advice `json:"zh"`
 }
 
 // settled takes the place of what to do, lest somebody refund a second time whose
 // message comes late.
-var settled = telling.Text{"Nothing. This case is closed already.", "无需处理，本事项已关闭。"}
+var settled = i18n.Text{"Nothing. This case is closed already.", "无需处理，本事项已关闭。"}
 
 // inWords adds what happened and what to do to the facts of a case.
 func inWords(facts json.RawMessage) (json.RawMessage, error) {
@@ -42,9 +43,9 @@ func inWords(facts json.RawMessage) (json.RawMessage, error) {
 	if err := decoder.Decode(&c); err != nil {
 		return nil, fmt.Errorf("read the facts of a case: %w", err)
 	}
-	about := telling.Case{Kind: c.Kind, OrderID: c.OrderID, Currency: c.Currency, Provider: c.Provider, Detail: c.Detail}
-	for language, advice := range map[telling.Language]*telling.Advice{telling.English: &c.English, telling.Chinese: &c.Chinese} {
-		*advice = telling.Voice{Language: language}.Case(about)
+	about := casetext.Case{Kind: c.Kind, OrderID: c.OrderID, Currency: c.Currency, Provider: c.Provider, Detail: c.Detail}
+	for language, advice := range map[i18n.Language]*casetext.Advice{i18n.English: &c.English, i18n.Chinese: &c.Chinese} {
+		*advice = casetext.Describe(i18n.Locale{Language: language}, about)
 		if c.ResolvedAt != nil {
 			advice.ToDo = settled[language]
 		}

@@ -7,8 +7,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
-	"github.com/payonce/payonce/internal/operator/telling"
 	"github.com/payonce/payonce/internal/statements"
 )
 
@@ -125,8 +126,8 @@ SELECT l.day, l.provider, l.difference, l.order_id, l.number, l.trade_no, l.refu
 }
 
 // ToDo says what to do about it.
-func (d Difference) ToDo(voice telling.Voice) string {
-	return voice.Case(telling.Case{
+func (d Difference) ToDo(locale i18n.Locale) string {
+	return casetext.Describe(locale, casetext.Case{
 		Kind: d.Kind, OrderID: d.OrderID, Detail: map[string]any{"provider": d.Provider, "trade_no": d.TradeNo},
 	}).ToDo
 }

@@ -5,8 +5,9 @@ package timeline
 import (
 	"time"
 
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/telling"
 )
 
 // Mood is how something stands: for a colour.
@@ -29,58 +30,58 @@ type Line struct {
 
 // The answers to "did this customer pay?".
 var (
-	isPaid = telling.Text{
+	isPaid = i18n.Text{
 		"Paid {amount} with {provider} on {day}[; {back} of it went back].",
 		"已支付{amount}（{provider}，{day}）[，其中{back}已退款]。",
 	}
-	isReturned = telling.Text{
+	isReturned = i18n.Text{
 		"Paid {amount} with {provider} on {day}, and refunded in full.",
 		"已支付{amount}（{provider}，{day}），并已全额退款。",
 	}
-	isClosed  = telling.Text{"Not paid. The order closed on {day}.", "未支付，订单已于{day}关闭。"}
-	isWaiting = telling.Text{"Not paid yet: the buyer still has to pay {amount} with {provider}.", "尚未支付：等待买家通过{provider}支付{amount}。"}
-	isAtWork  = telling.Text{"Not known yet: the payment of {amount} with {provider} is under way.", "暂无结果：{provider}付款{amount}正在处理中。"}
-	isInDoubt = telling.Text{
+	isClosed  = i18n.Text{"Not paid. The order closed on {day}.", "未支付，订单已于{day}关闭。"}
+	isWaiting = i18n.Text{"Not paid yet: the buyer still has to pay {amount} with {provider}.", "尚未支付：等待买家通过{provider}支付{amount}。"}
+	isAtWork  = i18n.Text{"Not known yet: the payment of {amount} with {provider} is under way.", "暂无结果：{provider}付款{amount}正在处理中。"}
+	isInDoubt = i18n.Text{
 		"Not known yet: {provider} has not said whether the buyer paid {amount}. We keep asking.",
 		"暂无结果：{provider}尚未确认买家是否已支付{amount}，系统会持续查询。",
 	}
-	isFailed = telling.Text{
+	isFailed = i18n.Text{
 		"Not paid. The last try, with {provider} on {day}, did not go through.[ {why}]",
 		"未支付。最近一次付款（{provider}，{day}）未成功。[{why}]",
 	}
-	isUntried = telling.Text{"Not paid yet: nobody has tried to pay the {amount}.", "尚未支付：订单金额{amount}，买家还未发起付款。"}
+	isUntried = i18n.Text{"Not paid yet: nobody has tried to pay the {amount}.", "尚未支付：订单金额{amount}，买家还未发起付款。"}
 
-	comesBack  = telling.Text{" A refund of {amount} is on its way.", "另有{amount}正在退款。"}
-	isDisputed = telling.Text{" The buyer disputes it, and the bank took {amount} back.", "买家已拒付，银行划回{amount}。"}
-	wasLost    = telling.Text{" The buyer disputed it and won: {amount} is gone.", "买家拒付成功，{amount}已无法收回。"}
-	paidAgain  = telling.Text{" The buyer also paid {amount} with {provider}, which this order did not need.", "买家另外通过{provider}支付了{amount}，属于多付款项。"}
+	comesBack  = i18n.Text{" A refund of {amount} is on its way.", "另有{amount}正在退款。"}
+	isDisputed = i18n.Text{" The buyer disputes it, and the bank took {amount} back.", "买家已拒付，银行划回{amount}。"}
+	wasLost    = i18n.Text{" The buyer disputed it and won: {amount} is gone.", "买家拒付成功，{amount}已无法收回。"}
+	paidAgain  = i18n.Text{" The buyer also paid {amount} with {provider}, which this order did not need.", "买家另外通过{provider}支付了{amount}，属于多付款项。"}
 )
 
 // What there is to do next, where no case says otherwise.
 var (
-	doNothing = telling.Text{"Nothing has to be done.", "无需处理。"}
-	doPay     = telling.Text{
+	doNothing = i18n.Text{"Nothing has to be done.", "无需处理。"}
+	doPay     = i18n.Text{
 		"The buyer can still pay in your shop, also in another way.", "买家仍可在店铺中付款，也可更换付款方式。",
 	}
-	doWait = telling.Text{
+	doWait = i18n.Text{
 		"Wait a moment: we ask the provider by ourselves. Do not have the buyer pay again yet.",
 		"请稍候，系统会自动向支付渠道查询。暂时不要让买家重新付款。",
 	}
-	doRetry = telling.Text{
+	doRetry = i18n.Text{
 		"The buyer can try again in your shop, with another card or in another way.", "买家可在店铺中重新付款，或更换银行卡、付款方式。",
 	}
-	doOrder = telling.Text{"If the buyer still wants it, a new order is needed.", "如买家仍需购买，请重新下单。"}
+	doOrder = i18n.Text{"If the buyer still wants it, a new order is needed.", "如买家仍需购买，请重新下单。"}
 )
 
 // teller tells one order.
 type teller struct {
-	telling.Voice
+	i18n.Locale
 
 	order operator.Order
 }
 
 // Answer tells in one sentence, or two, whether the buyer paid and what went back.
-func Answer(v telling.Voice, order operator.Order) Line {
+func Answer(v i18n.Locale, order operator.Order) Line {
 	t := teller{v, order}
 	told, _ := t.unpaid()
 	if paid, ok := t.movement(value(order.PaidChargeID)); ok {
@@ -91,32 +92,32 @@ func Answer(v telling.Voice, order operator.Order) Line {
 		} else if back > 0 {
 			facts["back"] = t.Money(back, order.Currency)
 		}
-		told = Line{At: paid.UpdatedAt, Text: t.Say(text, facts), Mood: Good}
+		told = Line{At: paid.UpdatedAt, Text: t.Format(text, facts), Mood: Good}
 		if underway > 0 {
-			told.Text += t.Say(comesBack, telling.Facts{"amount": t.Money(underway, order.Currency)})
+			told.Text += t.Format(comesBack, i18n.Facts{"amount": t.Money(underway, order.Currency)})
 		}
 	}
 	for _, charge := range order.Charges {
 		back, underway := t.returned(charge.ChargeID)
 		if charge.Status == "succeeded" && charge.ChargeID != value(order.PaidChargeID) && back+underway < charge.Amount {
-			told.Text += t.Say(paidAgain, t.facts(charge))
+			told.Text += t.Format(paidAgain, t.facts(charge))
 			told.Mood = Bad
 		}
 	}
 	if text, amount := t.disputed(); amount > 0 {
-		told.Text += t.Say(text, telling.Facts{"amount": t.Money(amount, order.Currency)})
+		told.Text += t.Format(text, i18n.Facts{"amount": t.Money(amount, order.Currency)})
 		told.Mood = Bad
 	}
 	return told
 }
 
 // Next tells what there is to do about an order, beside its cases.
-func Next(v telling.Voice, order operator.Order) string {
+func Next(v i18n.Locale, order operator.Order) string {
 	todo := doNothing
 	if order.PaidChargeID == nil {
 		_, todo = teller{v, order}.unpaid()
 	}
-	return v.Say(todo, nil)
+	return v.Format(todo, nil)
 }
 
 func value(text *string) string {
@@ -127,10 +128,10 @@ func value(text *string) string {
 }
 
 // unpaid tells of an order that nothing has paid.
-func (t teller) unpaid() (Line, telling.Text) {
-	facts := telling.Facts{"amount": t.Money(t.order.Amount, t.order.Currency), "day": t.Day(t.order.UpdatedAt)}
+func (t teller) unpaid() (Line, i18n.Text) {
+	facts := i18n.Facts{"amount": t.Money(t.order.Amount, t.order.Currency), "day": t.Day(t.order.UpdatedAt)}
 	if t.order.Status == "closed" {
-		return Line{t.order.UpdatedAt, t.Say(isClosed, facts), Calm}, doOrder
+		return Line{t.order.UpdatedAt, t.Format(isClosed, facts), Calm}, doOrder
 	}
 	var last operator.Movement
 	for _, charge := range t.order.Charges {
@@ -140,17 +141,17 @@ func (t teller) unpaid() (Line, telling.Text) {
 	}
 	switch last.Status {
 	case "pending":
-		return Line{last.UpdatedAt, t.Say(isWaiting, t.facts(last)), Waiting}, doPay
+		return Line{last.UpdatedAt, t.Format(isWaiting, t.facts(last)), Waiting}, doPay
 	case "processing":
-		return Line{last.UpdatedAt, t.Say(isAtWork, t.facts(last)), Waiting}, doWait
+		return Line{last.UpdatedAt, t.Format(isAtWork, t.facts(last)), Waiting}, doWait
 	case "in_doubt":
-		return Line{last.UpdatedAt, t.Say(isInDoubt, t.facts(last)), Waiting}, doWait
+		return Line{last.UpdatedAt, t.Format(isInDoubt, t.facts(last)), Waiting}, doWait
 	case "failed":
 		facts = t.facts(last)
-		facts["why"] = t.Declined(value(last.FailureCode), value(last.FailureMessage))
-		return Line{last.UpdatedAt, t.Say(isFailed, facts), Bad}, doRetry
+		facts["why"] = casetext.ExplainDecline(t.Locale, value(last.FailureCode), value(last.FailureMessage))
+		return Line{last.UpdatedAt, t.Format(isFailed, facts), Bad}, doRetry
 	}
-	return Line{t.order.UpdatedAt, t.Say(isUntried, facts), Waiting}, doPay
+	return Line{t.order.UpdatedAt, t.Format(isUntried, facts), Waiting}, doPay
 }
 
 // movement finds a charge or a refund.
@@ -166,12 +167,12 @@ func (t teller) movement(id string) (operator.Movement, bool) {
 }
 
 // facts are those of a charge or a refund.
-func (t teller) facts(m operator.Movement) telling.Facts {
+func (t teller) facts(m operator.Movement) i18n.Facts {
 	provider := m.Provider
 	if charge, ok := t.movement(m.ChargeID); ok {
 		provider = charge.Provider
 	}
-	return telling.Facts{"amount": t.Money(m.Amount, m.Currency), "provider": t.Provider(provider), "day": t.Day(m.UpdatedAt)}
+	return i18n.Facts{"amount": t.Money(m.Amount, m.Currency), "provider": casetext.ProviderName(t.Locale, provider), "day": t.Day(m.UpdatedAt)}
 }
 
 // returned is how much of a charge went back, and how much is on its way.
@@ -195,7 +196,7 @@ func Disputed(order operator.Order) bool {
 }
 
 // disputed is how much the buyer's bank took back and has not given back.
-func (t teller) disputed() (telling.Text, int64) {
+func (t teller) disputed() (i18n.Text, int64) {
 	text, sum := isDisputed, int64(0)
 	for _, dispute := range t.order.Disputes {
 		switch dispute.Status {

@@ -4,12 +4,13 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/telling"
 )
 
 type told struct {
-	text telling.Text
+	text i18n.Text
 	mood Mood
 }
 
@@ -17,56 +18,56 @@ type told struct {
 // of interest to technicians only. An ending that was found by asking, or that the
 // provider told by itself, has a text of its own behind a slash.
 var events = map[string]told{
-	"order_created":   {telling.Text{"The order was placed: {amount}.", "创建订单，金额{amount}。"}, Calm},
-	"order_cancelled": {telling.Text{"The shop cancelled the order.", "商家取消了订单。"}, Calm},
-	"order_closed":    {telling.Text{"The order closed and takes no payment any more.", "订单已关闭，不再接受付款。"}, Calm},
+	"order_created":   {i18n.Text{"The order was placed: {amount}.", "创建订单，金额{amount}。"}, Calm},
+	"order_cancelled": {i18n.Text{"The shop cancelled the order.", "商家取消了订单。"}, Calm},
+	"order_closed":    {i18n.Text{"The order closed and takes no payment any more.", "订单已关闭，不再接受付款。"}, Calm},
 
-	"charge_started":         {telling.Text{"A payment of {amount} with {provider} began.", "买家发起{provider}付款{amount}。"}, Calm},
-	"charge_unanswered":      {telling.Text{"{provider} did not answer.", "{provider}没有响应。"}, Waiting},
-	"charge_unanswered/code": {telling.Text{"{provider} gave no clear answer ({code}).", "{provider}未返回明确结果（{code}）。"}, Waiting},
-	"charge_in_doubt":        {telling.Text{"Nobody knows yet whether the buyer paid. We keep asking {provider}.", "尚不清楚买家是否已付款，系统会持续向{provider}查询。"}, Waiting},
-	"charge_pending":         {telling.Text{"The buyer still has to pay.", "等待买家付款。"}, Waiting},
-	"charge_pending/asked":   {telling.Text{"We asked; the buyer still has to pay.", "经查询，买家尚未付款。"}, Waiting},
-	"charge_succeeded":       {telling.Text{"The buyer paid {amount}.", "买家已支付{amount}。"}, Good},
-	"charge_succeeded/asked": {telling.Text{"We asked; the buyer had paid {amount}.", "经查询，买家已支付{amount}。"}, Good},
-	"charge_succeeded/told":  {telling.Text{"{provider} told us that the buyer paid {amount}.", "{provider}通知：买家已支付{amount}。"}, Good},
-	"charge_failed":          {telling.Text{"The payment did not go through.[ {why}]", "付款未成功。[{why}]"}, Bad},
-	"charge_failed/asked":    {telling.Text{"We asked; the payment had not gone through.[ {why}]", "经查询，付款未成功。[{why}]"}, Bad},
-	"charge_failed/closed":   {telling.Text{"This payment was closed; nobody had paid it.", "该笔付款已关闭，未收款。"}, Calm},
-	"charge_released":        {telling.Text{"No money moved. The buyer can try again.", "未发生扣款，买家可以重新付款。"}, Calm},
-	"charge_released/asked":  {telling.Text{"We asked; no money had moved. The buyer can try again.", "经查询，未发生扣款，买家可以重新付款。"}, Calm},
+	"charge_started":         {i18n.Text{"A payment of {amount} with {provider} began.", "买家发起{provider}付款{amount}。"}, Calm},
+	"charge_unanswered":      {i18n.Text{"{provider} did not answer.", "{provider}没有响应。"}, Waiting},
+	"charge_unanswered/code": {i18n.Text{"{provider} gave no clear answer ({code}).", "{provider}未返回明确结果（{code}）。"}, Waiting},
+	"charge_in_doubt":        {i18n.Text{"Nobody knows yet whether the buyer paid. We keep asking {provider}.", "尚不清楚买家是否已付款，系统会持续向{provider}查询。"}, Waiting},
+	"charge_pending":         {i18n.Text{"The buyer still has to pay.", "等待买家付款。"}, Waiting},
+	"charge_pending/asked":   {i18n.Text{"We asked; the buyer still has to pay.", "经查询，买家尚未付款。"}, Waiting},
+	"charge_succeeded":       {i18n.Text{"The buyer paid {amount}.", "买家已支付{amount}。"}, Good},
+	"charge_succeeded/asked": {i18n.Text{"We asked; the buyer had paid {amount}.", "经查询，买家已支付{amount}。"}, Good},
+	"charge_succeeded/told":  {i18n.Text{"{provider} told us that the buyer paid {amount}.", "{provider}通知：买家已支付{amount}。"}, Good},
+	"charge_failed":          {i18n.Text{"The payment did not go through.[ {why}]", "付款未成功。[{why}]"}, Bad},
+	"charge_failed/asked":    {i18n.Text{"We asked; the payment had not gone through.[ {why}]", "经查询，付款未成功。[{why}]"}, Bad},
+	"charge_failed/closed":   {i18n.Text{"This payment was closed; nobody had paid it.", "该笔付款已关闭，未收款。"}, Calm},
+	"charge_released":        {i18n.Text{"No money moved. The buyer can try again.", "未发生扣款，买家可以重新付款。"}, Calm},
+	"charge_released/asked":  {i18n.Text{"We asked; no money had moved. The buyer can try again.", "经查询，未发生扣款，买家可以重新付款。"}, Calm},
 
-	"refund_started":         {telling.Text{"A refund of {amount} began.", "发起退款{amount}。"}, Calm},
-	"refund_unanswered":      {telling.Text{"{provider} did not answer.", "{provider}没有响应。"}, Waiting},
-	"refund_unanswered/code": {telling.Text{"{provider} gave no clear answer ({code}).", "{provider}未返回明确结果（{code}）。"}, Waiting},
-	"refund_in_doubt":        {telling.Text{"Nobody knows yet whether the refund was made. We keep asking {provider}.", "尚不清楚退款是否成功，系统会持续向{provider}查询。"}, Waiting},
-	"refund_pending":         {telling.Text{"{provider} is working on the refund of {amount}.", "{provider}正在处理退款{amount}。"}, Waiting},
-	"refund_succeeded":       {telling.Text{"{provider} sent {amount} back to the buyer.", "{provider}已将{amount}退还给买家。"}, Good},
-	"refund_succeeded/asked": {telling.Text{"We asked; {provider} had sent {amount} back to the buyer.", "经查询，{provider}已将{amount}退还给买家。"}, Good},
-	"refund_failed":          {telling.Text{"The refund of {amount} failed.[ {why}]", "退款{amount}失败。[{why}]"}, Bad},
-	"refund_failed/asked":    {telling.Text{"We asked; the refund of {amount} had failed.[ {why}]", "经查询，退款{amount}失败。[{why}]"}, Bad},
-	"refund_released":        {telling.Text{"The refund was not made. It can be tried again.", "退款未执行，可以重新发起。"}, Calm},
-	"refund_released/asked":  {telling.Text{"We asked; the refund had not been made. It can be tried again.", "经查询，退款未执行，可以重新发起。"}, Calm},
+	"refund_started":         {i18n.Text{"A refund of {amount} began.", "发起退款{amount}。"}, Calm},
+	"refund_unanswered":      {i18n.Text{"{provider} did not answer.", "{provider}没有响应。"}, Waiting},
+	"refund_unanswered/code": {i18n.Text{"{provider} gave no clear answer ({code}).", "{provider}未返回明确结果（{code}）。"}, Waiting},
+	"refund_in_doubt":        {i18n.Text{"Nobody knows yet whether the refund was made. We keep asking {provider}.", "尚不清楚退款是否成功，系统会持续向{provider}查询。"}, Waiting},
+	"refund_pending":         {i18n.Text{"{provider} is working on the refund of {amount}.", "{provider}正在处理退款{amount}。"}, Waiting},
+	"refund_succeeded":       {i18n.Text{"{provider} sent {amount} back to the buyer.", "{provider}已将{amount}退还给买家。"}, Good},
+	"refund_succeeded/asked": {i18n.Text{"We asked; {provider} had sent {amount} back to the buyer.", "经查询，{provider}已将{amount}退还给买家。"}, Good},
+	"refund_failed":          {i18n.Text{"The refund of {amount} failed.[ {why}]", "退款{amount}失败。[{why}]"}, Bad},
+	"refund_failed/asked":    {i18n.Text{"We asked; the refund of {amount} had failed.[ {why}]", "经查询，退款{amount}失败。[{why}]"}, Bad},
+	"refund_released":        {i18n.Text{"The refund was not made. It can be tried again.", "退款未执行，可以重新发起。"}, Calm},
+	"refund_released/asked":  {i18n.Text{"We asked; the refund had not been made. It can be tried again.", "经查询，退款未执行，可以重新发起。"}, Calm},
 
-	"payment_goes_back":       {telling.Text{"The order could not take this payment: {amount} goes back to the buyer.", "订单无法接受该笔付款，{amount}将自动退还给买家。"}, Waiting},
-	"second_payment_refunded": {telling.Text{"The second payment went back to the buyer.", "重复付款已退还给买家。"}, Good},
-	"dispute_opened":          {telling.Text{"The buyer disputed the payment, and the bank took {amount} back.", "买家拒付，银行划回{amount}。"}, Bad},
-	"dispute_won":             {telling.Text{"You won the dispute: {amount} came back.", "拒付申诉成功，{amount}已退回。"}, Good},
-	"dispute_lost":            {telling.Text{"You lost the dispute: {amount} is gone.", "拒付申诉失败，{amount}无法收回。"}, Bad},
+	"payment_goes_back":       {i18n.Text{"The order could not take this payment: {amount} goes back to the buyer.", "订单无法接受该笔付款，{amount}将自动退还给买家。"}, Waiting},
+	"second_payment_refunded": {i18n.Text{"The second payment went back to the buyer.", "重复付款已退还给买家。"}, Good},
+	"dispute_opened":          {i18n.Text{"The buyer disputed the payment, and the bank took {amount} back.", "买家拒付，银行划回{amount}。"}, Bad},
+	"dispute_won":             {i18n.Text{"You won the dispute: {amount} came back.", "拒付申诉成功，{amount}已退回。"}, Good},
+	"dispute_lost":            {i18n.Text{"You lost the dispute: {amount} is gone.", "拒付申诉失败，{amount}无法收回。"}, Bad},
 
-	"case": {telling.Text{"This needs a person: {title}.", "需要人工处理：{title}。"}, Bad},
+	"case": {i18n.Text{"This needs a person: {title}.", "需要人工处理：{title}。"}, Bad},
 
-	"operator_ask":          {telling.Text{"{actor} had {provider} asked again.", "{actor}再次向{provider}查询。"}, Calm},
-	"operator_refund":       {telling.Text{"{actor} asked for a refund[ of {amount}][: {reason}].", "{actor}发起了退款[{amount}][：{reason}]。"}, Calm},
-	"operator_release":      {telling.Text{"{actor} recorded that no money had moved[: {reason}].", "{actor}确认未发生资金变动[：{reason}]。"}, Calm},
-	"operator_resolve":      {telling.Text{"{actor} recorded how it ended[: {reason}].", "{actor}手动登记了结果[：{reason}]。"}, Calm},
-	"operator_resolve_case": {telling.Text{"{actor} closed the case “{title}”[: {reason}].", "{actor}处理了事项“{title}”[：{reason}]。"}, Good},
+	"operator_ask":          {i18n.Text{"{actor} had {provider} asked again.", "{actor}再次向{provider}查询。"}, Calm},
+	"operator_refund":       {i18n.Text{"{actor} asked for a refund[ of {amount}][: {reason}].", "{actor}发起了退款[{amount}][：{reason}]。"}, Calm},
+	"operator_release":      {i18n.Text{"{actor} recorded that no money had moved[: {reason}].", "{actor}确认未发生资金变动[：{reason}]。"}, Calm},
+	"operator_resolve":      {i18n.Text{"{actor} recorded how it ended[: {reason}].", "{actor}手动登记了结果[：{reason}]。"}, Calm},
+	"operator_resolve_case": {i18n.Text{"{actor} closed the case “{title}”[: {reason}].", "{actor}处理了事项“{title}”[：{reason}]。"}, Good},
 
-	"delivered": {telling.Text{"Your shop was told.", "已通知商家。"}, Calm},
+	"delivered": {i18n.Text{"Your shop was told.", "已通知商家。"}, Calm},
 }
 
 // Lines tells what happened to an order, in plain words.
-func Lines(v telling.Voice, order operator.Order) []Line {
+func Lines(v i18n.Locale, order operator.Order) []Line {
 	t := teller{v, order}
 	var lines []Line
 	byHand := map[string]bool{}
@@ -116,7 +117,7 @@ func (t teller) line(name string, event operator.Event) (Line, bool) {
 	facts := t.factsOf(event)
 	if kind, isCase := strings.CutPrefix(name, "case_"); isCase && event.Source == "journal" {
 		name = "case"
-		facts["title"] = t.Case(telling.Case{Kind: kind, Detail: event.Detail}).Title
+		facts["title"] = casetext.Describe(t.Locale, casetext.Case{Kind: kind, Detail: event.Detail}).Title
 	}
 	if strings.HasSuffix(name, "_delivered") && event.Source == "outbox" {
 		name = "delivered"
@@ -132,7 +133,7 @@ func (t teller) line(name string, event operator.Event) (Line, bool) {
 }
 
 // factsOf are what an event tells, and what is known of its charge or refund.
-func (t teller) factsOf(event operator.Event) telling.Facts {
+func (t teller) factsOf(event operator.Event) i18n.Facts {
 	text := func(name string) string {
 		if value, ok := event.Detail[name]; ok && value != nil {
 			return fmt.Sprint(value)
@@ -145,18 +146,18 @@ func (t teller) factsOf(event operator.Event) telling.Facts {
 		facts["amount"] = t.Money(int64(amount), t.order.Currency)
 	}
 	if movement.ID() == "" {
-		facts["provider"] = t.Provider(text("provider"))
+		facts["provider"] = casetext.ProviderName(t.Locale, text("provider"))
 	}
 	facts["actor"], facts["reason"], facts["code"] = text("actor"), strings.TrimRight(text("reason"), ".。"), text("code")
 	code, message := text("failure_code"), ""
 	if code == value(movement.FailureCode) {
 		message = value(movement.FailureMessage)
 	}
-	if facts["why"] = t.Declined(code, message); movement.RefundID != "" {
-		facts["why"] = t.RefundFailed(code, message)
+	if facts["why"] = casetext.ExplainDecline(t.Locale, code, message); movement.RefundID != "" {
+		facts["why"] = casetext.ExplainRefundFailure(t.Locale, code, message)
 	}
 	if kind := text("kind"); kind != "" {
-		facts["title"] = t.Case(telling.Case{Kind: kind}).Title
+		facts["title"] = casetext.Describe(t.Locale, casetext.Case{Kind: kind}).Title
 	}
 	return facts
 }

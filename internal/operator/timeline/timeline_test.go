@@ -11,12 +11,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/telling"
 	"github.com/payonce/payonce/internal/operator/timeline"
 )
 
-var english = telling.Voice{Now: time.Date(2026, 12, 20, 0, 0, 0, 0, time.UTC)}
+var english = i18n.Locale{Now: time.Date(2026, 12, 20, 0, 0, 0, 0, time.UTC)}
 
 // read is an order as payments.operator_order gives it; what all have in common is left out.
 func read(t *testing.T, order string) operator.Order {
@@ -56,7 +56,7 @@ func TestAnswer(t *testing.T) {
 		"Not paid yet: nobody has tried to pay the ¥12.34.": `{"status":"pending","amount":1234}`,
 	} {
 		require.Equal(t, want, timeline.Answer(english, read(t, order)).Text)
-		require.Regexp(t, `[。]$`, timeline.Answer(telling.Voice{Language: telling.Chinese}, read(t, order)).Text)
+		require.Regexp(t, `[。]$`, timeline.Answer(i18n.Locale{Language: i18n.Chinese}, read(t, order)).Text)
 	}
 }
 
@@ -105,7 +105,7 @@ func TestLines(t *testing.T) {
 		"12:05:00 Ann closed the case “Refund did not arrive”: paid by bank.",
 	}, told)
 	told = nil
-	for _, line := range timeline.Lines(telling.Voice{Language: telling.Chinese}, order) {
+	for _, line := range timeline.Lines(i18n.Locale{Language: i18n.Chinese}, order) {
 		told = append(told, line.Text)
 	}
 	require.Equal(t, "支付宝没有响应。经查询，买家已支付 ¥12.34。", told[1]+told[2])

@@ -1,4 +1,4 @@
-package telling_test
+package casetext_test
 
 import (
 	"os"
@@ -9,42 +9,24 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/operator/telling"
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
 )
 
 var now = time.Date(2026, 12, 20, 4, 5, 6, 0, time.UTC)
-
-func TestSay(t *testing.T) {
-	t.Parallel()
-	english := telling.Voice{Now: now}
-	text := telling.Text{"{who} paid[ {amount}][ with {provider}].", "{who}支付了[{amount}]。"}
-	require.Equal(t, "Ann paid ¥1.", english.Say(text, telling.Facts{"who": "Ann", "amount": "¥1"}))
-	require.Equal(t, "{amount} paid [x]{who}.", english.Say(text, telling.Facts{"who": "{amount}", "amount": "[x]{who}"}), "a fact is no text")
-	chinese := telling.Voice{Language: telling.Chinese, Now: now}
-	require.Equal(t, "Ann 支付了 ¥1。", chinese.Say(text, telling.Facts{"who": "Ann", "amount": "¥1"}))
-	require.Equal(t, "买家支付了。", chinese.Say(text, telling.Facts{"who": "买家"}))
-
-	require.Equal(t, "20 December at 04:05 UTC", english.Moment(now))
-	require.Equal(t, "12月20日 04:05 UTC", chinese.Moment(now))
-	require.Equal(t, "20 December 2025", english.Day(now.AddDate(-1, 0, 0)))
-	shanghai := telling.Voice{Now: now, Zone: time.FixedZone("", 8*60*60)}
-	require.Equal(t, "12:05:06", shanghai.Clock(now))
-	require.Equal(t, "20 December at 12:05", shanghai.Moment(now))
-	require.Equal(t, "21 December", shanghai.Day(now.Add(12*time.Hour)))
-}
 
 // Each kind of case that the database can hold says what happened and what to do, with
 // and without its facts, and leaves no gap.
 func TestCases(t *testing.T) {
 	t.Parallel()
-	source, err := os.ReadFile("../../../sql/payments/cases/case_kinds.sql")
+	source, err := os.ReadFile("../../sql/payments/cases/case_kinds.sql")
 	require.NoError(t, err)
 	var kinds []string
 	for _, kind := range regexp.MustCompile(`(?m)^ {8}'([a-z_]+)'`).FindAllStringSubmatch(string(source), -1) {
 		kinds = append(kinds, kind[1])
 	}
 	require.Greater(t, len(kinds), 15)
-	require.ElementsMatch(t, kinds, telling.Kinds())
+	require.ElementsMatch(t, kinds, casetext.Kinds())
 	full := map[string]any{
 		"provider": "stripe", "trade_no": "pi_1", "amount": -1250.0, "known": 1000.0, "refunded": 250.0, "currency": "CNY", "day": "2026-12-18",
 		"respond_by": "2026-12-27T12:00:00+00:00", "reason": "product_not_received", "failure_code": "expired_or_canceled_card",
@@ -52,8 +34,8 @@ func TestCases(t *testing.T) {
 	gaps := regexp.MustCompile(`[{}\[\]]|  | [.,;，。；]|^ | $|[，。；][，。；]|\p{Han}[A-Za-z]`)
 	for _, kind := range append(kinds, "of a later version") {
 		for _, detail := range []map[string]any{nil, {}, full, {"provider": "2c2p"}, {"provider": "alipay", "day": "2026-12-18", "lines": 300.0}} {
-			for l := range telling.Languages {
-				told := telling.Voice{Language: l, Now: now}.Case(telling.Case{Kind: kind, OrderID: "tea-1", Currency: "CNY", Detail: detail})
+			for l := range i18n.Languages {
+				told := casetext.Describe(i18n.Locale{Language: l, Now: now}, casetext.Case{Kind: kind, OrderID: "tea-1", Currency: "CNY", Detail: detail})
 				for _, text := range []string{told.Title, told.Happened, told.ToDo} {
 					require.NotEmpty(t, text, kind)
 					require.NotRegexp(t, gaps, text, kind)
@@ -61,13 +43,13 @@ func TestCases(t *testing.T) {
 			}
 		}
 	}
-	told := telling.Voice{Now: now}.Case(telling.Case{Kind: "dispute", Detail: full})
+	told := casetext.Describe(i18n.Locale{Now: now}, casetext.Case{Kind: "dispute", Detail: full})
 	require.Equal(t, "Answer in Stripe's dashboard by 27 December at 12:00 UTC: send proof of the delivery", strings.Split(told.ToDo, ",")[0])
 	require.Equal(t, time.Date(2026, 12, 27, 12, 0, 0, 0, time.UTC), told.Due.UTC())
 	require.Contains(t, told.Happened, "Reason given: the goods did not arrive.")
 	require.Equal(t, "https://dashboard.stripe.com", told.Portal)
-	require.Empty(t, telling.Voice{}.Case(telling.Case{Kind: "oversold", Provider: "stripe"}).Portal, "there is nothing to do there")
-	told = telling.Voice{Now: now}.Case(telling.Case{Kind: "refund_undelivered", Detail: map[string]any{"refund_id": "r1"}})
+	require.Empty(t, casetext.Describe(i18n.Locale{}, casetext.Case{Kind: "oversold", Provider: "stripe"}).Portal, "there is nothing to do there")
+	told = casetext.Describe(i18n.Locale{Now: now}, casetext.Case{Kind: "refund_undelivered", Detail: map[string]any{"refund_id": "r1"}})
 	require.Contains(t, told.ToDo, "WeChat Pay's merchant platform")
 }
 
@@ -78,7 +60,7 @@ func TestDeclines(t *testing.T) {
 	require.NoError(t, err)
 	var known strings.Builder
 	for _, provider := range []string{"alipay", "wechat", "stripe", "2c2p"} {
-		page, err := os.ReadFile("../../../docs/psp/" + provider + "-reference.md")
+		page, err := os.ReadFile("../../docs/psp/" + provider + "-reference.md")
 		require.NoError(t, err)
 		known.Write(page)
 	}
@@ -96,16 +78,16 @@ func TestDeclines(t *testing.T) {
 		}
 		require.Greater(t, len(seen), 20)
 	}
-	v := telling.Voice{}
-	require.Contains(t, v.Declined("insufficient_funds", "Your card has insufficient funds."), "not enough money")
-	require.Equal(t, `The provider says: “No such thing” (E7).`, v.Declined("E7", "No such thing"))
-	require.Equal(t, `The provider says: “E7”.`, v.Declined("E7", ""))
-	require.Empty(t, v.Declined("", ""))
-	require.Contains(t, v.RefundFailed("NOT_ENOUGH", ""), "Top it up")
-	for l := range telling.Languages {
+	v := i18n.Locale{}
+	require.Contains(t, casetext.ExplainDecline(v, "insufficient_funds", "Your card has insufficient funds."), "not enough money")
+	require.Equal(t, `The provider says: “No such thing” (E7).`, casetext.ExplainDecline(v, "E7", "No such thing"))
+	require.Equal(t, `The provider says: “E7”.`, casetext.ExplainDecline(v, "E7", ""))
+	require.Empty(t, casetext.ExplainDecline(v, "", ""))
+	require.Contains(t, casetext.ExplainRefundFailure(v, "NOT_ENOUGH", ""), "Top it up")
+	for l := range i18n.Languages {
 		seen := map[string]bool{}
 		for _, provider := range []string{"alipay", "wechat", "stripe", "2c2p"} {
-			seen[telling.Voice{Language: l}.Arrival(provider)] = true
+			seen[casetext.RefundArrival(i18n.Locale{Language: l}, provider)] = true
 		}
 		require.Len(t, seen, 4)
 	}

@@ -1,4 +1,4 @@
-package telling
+package casetext
 
 import (
 	"fmt"
@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/payonce/payonce/internal/i18n"
 )
 
 // Case is what is known of a case.
@@ -33,230 +35,230 @@ type Advice struct {
 	Due time.Time `json:"due,omitzero"`
 }
 
-type advice struct{ title, happened, todo Text }
+type advice struct{ title, happened, todo i18n.Text }
 
 // cases has the texts by kind. A kind with a slash is for cases whose detail is of
 // another sort; see textOf.
 var cases = map[string]advice{
 	"second_payment": {
-		Text{"Paid twice", "重复付款"},
-		Text{
+		i18n.Text{"Paid twice", "重复付款"},
+		i18n.Text{
 			"The buyer paid this order twice. The second payment[ of {amount}][ with {provider}] is still with you[; {refunded} of it has gone back].",
 			"买家对该订单付了两次款。第二笔[{amount}][（{provider}）]仍在您的账户中[，其中{refunded}已退回]。",
 		},
-		Text{
+		i18n.Text{
 			"Refund the second payment[, number {trade_no},] in full in {portal}. The order stays paid by the first one. This case closes by itself when all the money is back.",
 			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。款项全部退回后，本事项会自动关闭。",
 		},
 	},
 	"second_payment/2c2p": {
-		Text{"Paid twice", "重复付款"},
-		Text{
+		i18n.Text{"Paid twice", "重复付款"},
+		i18n.Text{
 			"The buyer paid this order twice. The second payment[ of {amount}] with 2C2P is still with you.",
 			"买家对该订单付了两次款。第二笔（2C2P）[{amount}]仍在您的账户中。",
 		},
-		Text{
+		i18n.Text{
 			"Refund the second payment[, number {trade_no},] in full in {portal}. The order stays paid by the first one. Then close this case: 2C2P does not tell us about such refunds.",
 			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。2C2P 不会通知此类退款，退款后请手动关闭本事项。",
 		},
 	},
 	"paid_after_close": {
-		Text{"Paid after the order closed", "订单关闭后付款"},
-		Text{"The buyer paid after the order had closed. The order counts as paid.", "买家在订单关闭后完成了付款，订单已记为已支付。"},
-		Text{
+		i18n.Text{"Paid after the order closed", "订单关闭后付款"},
+		i18n.Text{"The buyer paid after the order had closed. The order counts as paid.", "买家在订单关闭后完成了付款，订单已记为已支付。"},
+		i18n.Text{
 			"Deliver the order. If you cannot, or the buyer no longer wants it, refund it.",
 			"可以发货则正常发货；无法发货或买家不再需要时，请退款。",
 		},
 	},
 	"paid_after_close/apart": {
-		Text{"Paid after the order closed", "订单关闭后付款"},
-		Text{
+		i18n.Text{"Paid after the order closed", "订单关闭后付款"},
+		i18n.Text{
 			"The buyer paid[ {amount}][ with {provider}] after the order had closed. The order does not count as paid.",
 			"买家在订单关闭后付了款[{amount}][（{provider}）]，该笔款项未计入订单。",
 		},
-		Text{
+		i18n.Text{
 			"Refund the payment[, number {trade_no},] in {portal}. This case closes by itself when all the money is back.",
 			"请在{portal}退回该笔付款[（交易号{trade_no}）]。款项全部退回后，本事项会自动关闭。",
 		},
 	},
 	"oversold": {
-		Text{"Paid, but sold out", "已付款但缺货"},
-		Text{
+		i18n.Text{"Paid, but sold out", "已付款但缺货"},
+		i18n.Text{
 			"The order is paid, but its goods had been sold to somebody else by then.",
 			"订单已付款，但付款到账前商品已售给他人。",
 		},
-		Text{"Restock and deliver, or refund the order.", "请补货后发货，或为买家退款。"},
+		i18n.Text{"Restock and deliver, or refund the order.", "请补货后发货，或为买家退款。"},
 	},
 	"refund_failed": {
-		Text{"Refund did not arrive", "退款未到账"},
-		Text{
+		i18n.Text{"Refund did not arrive", "退款未到账"},
+		i18n.Text{
 			"The buyer was promised a refund[ of {amount}] and did not get it.[ {why}]",
 			"已承诺给买家的退款[{amount}]未能到账。[{why}]",
 		},
-		Text{
+		i18n.Text{
 			"Refund the amount again. If the buyer's card or account no longer exists, pay by bank transfer instead. Then close this case.",
 			"请重新发起退款；若买家的银行卡或账户已失效，请改用银行转账。完成后关闭本事项。",
 		},
 	},
 	"refund_undelivered": {
-		Text{"Refund is stuck", "退款异常"},
-		Text{
+		i18n.Text{"Refund is stuck", "退款异常"},
+		i18n.Text{
 			"The refund[ of {amount}] has left your account, but the buyer's card is closed or frozen. The money waits at WeChat Pay.",
 			"退款[{amount}]已从您的账户扣除，但买家的银行卡已注销或被冻结，款项暂存在微信支付。",
 		},
-		Text{
+		i18n.Text{
 			"Do not refund again. In {portal}, under transactions, send the money to another card of the buyer's; or take it back to your bank account and pay the buyer by bank transfer.",
 			"请勿再次退款。请在{portal}的“交易中心”将款项退至买家的其他银行卡；或退回您的银行账户后，再转账给买家。",
 		},
 	},
 	"dispute": {
-		Text{"The buyer disputes the payment", "买家拒付"},
-		Text{
+		i18n.Text{"The buyer disputes the payment", "买家拒付"},
+		i18n.Text{
 			"The buyer disputed the payment at the bank, which took {amount_or_money} back.[ Reason given: {reason}.]",
 			"买家向发卡行提出了拒付，银行已划回{amount_or_money}。[拒付原因：{reason}。]",
 		},
-		Text{
+		i18n.Text{
 			"Answer in {portal}[ by {respond_by}]: send proof of the delivery, or accept the loss. Do not refund: the money is gone already. This case closes by itself once the bank has decided.",
 			"请[在{respond_by}前]登录{portal}提交发货凭证进行申诉，或接受拒付。款项已被划回，请勿再退款。银行裁定后，本事项会自动关闭。",
 		},
 	},
 	"fraud_warning": {
-		Text{"Possible fraud", "疑似欺诈"},
-		Text{
+		i18n.Text{"Possible fraud", "疑似欺诈"},
+		i18n.Text{
 			"The buyer's bank says that this payment may be fraud. The money is still with you.",
 			"买家的发卡行提示该笔付款可能存在欺诈，款项目前仍在您的账户中。",
 		},
-		Text{
+		i18n.Text{
 			"Check the order before you ship. If it looks wrong, refund it now: that spares you a dispute and its fee.",
 			"发货前请核实订单。如有可疑，请立即退款，可避免拒付及其手续费。",
 		},
 	},
 	"amount_mismatch": {
-		Text{"Wrong amount paid", "付款金额不符"},
-		Text{
+		i18n.Text{"Wrong amount paid", "付款金额不符"},
+		i18n.Text{
 			"{provider} reports a payment[ of {amount}] that does not match what the order costs. The order does not count as paid.",
 			"{provider}报告的付款[{amount}]与订单金额不符，订单未记为已支付。",
 		},
-		Text{
+		i18n.Text{
 			"Look the payment[ {trade_no}] up in {portal}. If the buyer paid it for this order, refund it there and have the buyer order again. If it belongs to another shop or a test system, just close this case.",
 			"请在{portal}查询该笔付款[（交易号{trade_no}）]。若确为本订单付款，请在该平台退款并请买家重新下单；若属于其他店铺或测试系统，直接关闭本事项即可。",
 		},
 	},
 	"earlier_payment": {
-		Text{"Payment older than the order", "付款早于订单"},
-		Text{
+		i18n.Text{"Payment older than the order", "付款早于订单"},
+		i18n.Text{
 			"A payment[ of {amount}][ with {provider}] came in under this order's number, but it was made before the order. It was not counted.",
 			"收到一笔使用该订单号的付款[{amount}][（{provider}）]，但付款时间早于订单，因此未计入。",
 		},
-		Text{
+		i18n.Text{
 			"It probably belongs to another program with the same merchant account. Check the payment[ {trade_no}] in {portal}, and ask whoever runs payonce to set --number-prefix, so that the numbers differ.",
 			"这笔付款很可能属于共用同一商户号的其他系统。请在{portal}核实[（交易号{trade_no}）]，并请技术人员设置 --number-prefix 以区分订单号。",
 		},
 	},
 	"unknown_order": {
-		Text{"Payment without an order", "付款无对应订单"},
-		Text{
+		i18n.Text{"Payment without an order", "付款无对应订单"},
+		i18n.Text{
 			"Somebody paid[ {amount}][ with {provider}] for order {order}, which does not exist here.",
 			"收到订单{order}的付款[{amount}][（{provider}）]，但本系统中没有该订单。",
 		},
-		Text{
+		i18n.Text{
 			"If another program uses the same merchant account, the payment is its own: close this case. Otherwise look for the order in your shop and deliver it, or refund the payment[ {trade_no}] in {portal}.",
 			"若有其他系统共用同一商户号，该付款属于对方，直接关闭本事项即可；否则请在店铺后台查找该订单并发货，或在{portal}退回该笔付款[（交易号{trade_no}）]。",
 		},
 	},
 	"unknown_charge": {
-		Text{"Payment that we did not start", "非本系统发起的付款"},
-		Text{
+		i18n.Text{"Payment that we did not start", "非本系统发起的付款"},
+		i18n.Text{
 			"Somebody paid[ {amount}][ with {provider}] for this order, but not through payonce. It was not counted.",
 			"该订单收到一笔非本系统发起的付款[{amount}][（{provider}）]，未计入订单。",
 		},
-		Text{
+		i18n.Text{
 			"If the order is paid otherwise, refund this payment[ {trade_no}] in {portal}. If not, deliver the order or refund the payment.",
 			"若订单已通过其他方式付款，请在{portal}退回该笔付款[（交易号{trade_no}）]；否则请发货或退款。",
 		},
 	},
 	"unknown_payment": {
-		Text{"Paid, but not recorded here", "已付款但本系统无记录"},
-		Text{
+		i18n.Text{"Paid, but not recorded here", "已付款但本系统无记录"},
+		i18n.Text{
 			"{provider}'s statement[ of {day}] has a payment[ of {amount}] that is not recorded here.",
 			"{provider}[ {day}]的账单中有一笔付款[{amount}]，本系统没有记录。",
 		},
-		Text{"Look at the order, then deliver it or refund the payment in {portal}.", "请核实订单，然后发货，或在{portal}退款。"},
+		i18n.Text{"Look at the order, then deliver it or refund the payment in {portal}.", "请核实订单，然后发货，或在{portal}退款。"},
 	},
 	"missing_payment": {
-		Text{"Not on the statement", "账单中无此付款"},
-		Text{
+		i18n.Text{"Not on the statement", "账单中无此付款"},
+		i18n.Text{
 			"The order counts as paid here[, {known}], but {provider}'s statement[ of {day}] does not have the payment.",
 			"订单在本系统已记为已支付[（{known}）]，但{provider}[ {day}]的账单中没有这笔付款。",
 		},
-		Text{"Ask {provider} about it before you deliver anything more.", "请先向{provider}核实，再继续发货。"},
+		i18n.Text{"Ask {provider} about it before you deliver anything more.", "请先向{provider}核实，再继续发货。"},
 	},
 	"paid_twice": {
-		Text{"Paid twice", "重复付款"},
-		Text{
+		i18n.Text{"Paid twice", "重复付款"},
+		i18n.Text{
 			"{provider}'s statement[ of {day}] has a second payment[ of {amount}] for this order.",
 			"{provider}[ {day}]的账单中，该订单有第二笔付款[{amount}]。",
 		},
-		Text{"Refund this payment[, number {trade_no},] in {portal}.", "请在{portal}退回该笔付款[（交易号{trade_no}）]。"},
+		i18n.Text{"Refund this payment[, number {trade_no},] in {portal}.", "请在{portal}退回该笔付款[（交易号{trade_no}）]。"},
 	},
 	"other_amount": {
-		Text{"Amounts differ", "金额不一致"},
-		Text{
+		i18n.Text{"Amounts differ", "金额不一致"},
+		i18n.Text{
 			"{provider}'s statement[ of {day}] does not agree with payonce on the amount[: {amount} there, {known} here].",
 			"{provider}[ {day}]账单金额为{amount_or_money}，本系统为{known_or_other}。",
 		},
-		Text{"Look the payment[ {trade_no}] up in {portal}: one of the two amounts is wrong.", "请在{portal}核对该笔付款[（交易号{trade_no}）]，两个金额中有一个不正确。"},
+		i18n.Text{"Look the payment[ {trade_no}] up in {portal}: one of the two amounts is wrong.", "请在{portal}核对该笔付款[（交易号{trade_no}）]，两个金额中有一个不正确。"},
 	},
 	"unknown_refund": {
-		Text{"Refunded outside payonce", "在渠道后台退款"},
-		Text{
+		i18n.Text{"Refunded outside payonce", "在渠道后台退款"},
+		i18n.Text{
 			"{provider}'s statement[ of {day}] has a refund[ of {amount}] that nobody made here.",
 			"{provider}[ {day}]的账单中有一笔退款[{amount}]，并非在本系统发起。",
 		},
-		Text{
+		i18n.Text{
 			"Somebody probably refunded it in {portal}. Stop the delivery, or ask who did it and why.",
 			"可能有人在{portal}操作了退款。请暂停发货，并向经办人确认原因。",
 		},
 	},
 	"missing_refund": {
-		Text{"Refund not on the statement", "账单中无此退款"},
-		Text{
+		i18n.Text{"Refund not on the statement", "账单中无此退款"},
+		i18n.Text{
 			"The buyer was promised a refund[ of {known}], but {provider}'s statement[ of {day}] does not have it.",
 			"已承诺给买家的退款[{known}]，在{provider}[ {day}]的账单中没有记录。",
 		},
-		Text{"Look the refund up in {portal}, and ask {provider} if it is not there.", "请在{portal}查询该笔退款；若查不到，请联系{provider}。"},
+		i18n.Text{"Look the refund up in {portal}, and ask {provider} if it is not there.", "请在{portal}查询该笔退款；若查不到，请联系{provider}。"},
 	},
 	"disputed": {
-		Text{"The buyer disputes the payment", "买家拒付"},
-		Text{
+		i18n.Text{"The buyer disputes the payment", "买家拒付"},
+		i18n.Text{
 			"By {provider}'s statement[ of {day}], the buyer's bank took {amount_or_money} back.",
 			"{provider}[ {day}]的账单显示，买家的发卡行已划回{amount_or_money}。",
 		},
-		Text{"Answer the dispute in {portal}, in time.", "请在期限内登录{portal}答复拒付。"},
+		i18n.Text{"Answer the dispute in {portal}, in time.", "请在期限内登录{portal}答复拒付。"},
 	},
 	"unexpected_fee": {
-		Text{"Fee higher than agreed", "手续费高于约定"},
-		Text{
+		i18n.Text{"Fee higher than agreed", "手续费高于约定"},
+		i18n.Text{
 			"By its statement[ of {day}], {provider} kept a higher fee on this payment than you agreed on.",
 			"{provider}[ {day}]的账单显示，该笔付款的手续费高于约定费率。",
 		},
-		Text{"Ask {provider} for the reason.", "请向{provider}询问原因。"},
+		i18n.Text{"Ask {provider} for the reason.", "请向{provider}询问原因。"},
 	},
 	"/lines": {
-		Text{"Statement does not fit", "账单不匹配"},
-		Text{
+		i18n.Text{"Statement does not fit", "账单不匹配"},
+		i18n.Text{
 			"{provider}'s statement of {day} differs from payonce in {lines} payments or refunds.",
 			"{provider}{day}的账单与本系统有{lines}笔不一致。",
 		},
-		Text{
+		i18n.Text{
 			"That many usually mean the wrong file: check that it is of the right account and day, and import the right one.",
 			"差异过多通常是文件有误：请确认账单的商户号和日期，并重新导入正确的文件。",
 		},
 	},
 	"/other": {
-		Text{"Needs a look", "需要核实"},
-		Text{"Money moved in a way that payonce cannot settle by itself.", "有一笔资金变动无法由系统自动处理。"},
-		Text{"Compare the order with {portal}, and settle the difference there.", "请将订单与{portal}核对，并在该平台处理差异。"},
+		i18n.Text{"Needs a look", "需要核实"},
+		i18n.Text{"Money moved in a way that payonce cannot settle by itself.", "有一笔资金变动无法由系统自动处理。"},
+		i18n.Text{"Compare the order with {portal}, and settle the difference there.", "请将订单与{portal}核对，并在该平台处理差异。"},
 	},
 }
 
@@ -301,25 +303,25 @@ func textOf(c Case) advice {
 	return cases["/other"]
 }
 
-// Case tells what happened and what to do.
-func (v Voice) Case(c Case) Advice {
-	facts := Facts{
-		"order": c.OrderID, "provider": v.Provider(c.provider()), "portal": v.Portal(c.provider()), "lines": c.fact("lines"),
-		"trade_no": c.fact("trade_no"), "amount": v.sum(c, "amount"), "known": v.sum(c, "known"), "refunded": v.sum(c, "refunded"),
-		"reason": v.objection(c.fact("reason")), "why": v.RefundFailed(c.fact("failure_code"), ""),
+// Describe tells what happened and what to do.
+func Describe(locale i18n.Locale, c Case) Advice {
+	facts := i18n.Facts{
+		"order": c.OrderID, "provider": ProviderName(locale, c.provider()), "portal": PortalName(locale, c.provider()), "lines": c.fact("lines"),
+		"trade_no": c.fact("trade_no"), "amount": formatAmount(locale, c, "amount"), "known": formatAmount(locale, c, "known"), "refunded": formatAmount(locale, c, "refunded"),
+		"reason": explainDispute(locale, c.fact("reason")), "why": ExplainRefundFailure(locale, c.fact("failure_code"), ""),
 	}
-	facts["amount_or_money"] = either(facts["amount"], Text{"the money", "款项"}[v.Language])
+	facts["amount_or_money"] = either(facts["amount"], i18n.Text{"the money", "款项"}[locale.Language])
 	if day, err := time.Parse(time.DateOnly, c.fact("day")); err == nil {
-		facts["day"] = Voice{Language: v.Language, Now: v.Now}.Day(day) // it is the provider's day, whatever our clock
+		facts["day"] = i18n.Locale{Language: locale.Language, Now: locale.Now}.Day(day) // it is the provider's day, whatever our clock
 	}
 	due, err := time.Parse(time.RFC3339, c.fact("respond_by"))
 	if err == nil {
-		facts["respond_by"] = v.Moment(due)
+		facts["respond_by"] = locale.Moment(due)
 	}
 	text := textOf(c)
-	told := Advice{Title: v.Say(text.title, facts), Happened: v.Sentence(text.happened, facts), ToDo: v.Sentence(text.todo, facts), Due: due}
-	if strings.Contains(text.todo[English], "{portal}") {
-		told.Portal, told.PortalName = providers[c.provider()].address, v.Portal(c.provider())
+	told := Advice{Title: locale.Format(text.title, facts), Happened: locale.Sentence(text.happened, facts), ToDo: locale.Sentence(text.todo, facts), Due: due}
+	if strings.Contains(text.todo[i18n.English], "{portal}") {
+		told.Portal, told.PortalName = providers[c.provider()].address, PortalName(locale, c.provider())
 	}
 	return told
 }
@@ -331,11 +333,11 @@ func either(text, otherwise string) string {
 	return text
 }
 
-// sum is an amount in a detail, without its sign: the texts say which way it went.
-func (v Voice) sum(c Case, name string) string {
+// formatAmount is an amount in a detail, without its sign: the texts say which way it went.
+func formatAmount(locale i18n.Locale, c Case, name string) string {
 	amount, err := strconv.ParseInt(c.fact(name), 10, 64)
 	if err != nil || amount == 0 {
 		return ""
 	}
-	return v.Money(max(amount, -amount), either(c.fact("currency"), c.Currency))
+	return locale.Money(max(amount, -amount), either(c.fact("currency"), c.Currency))
 }
