@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/bench/internal/suite"
+	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/operator"
 )
 
@@ -35,7 +36,7 @@ func measureLists(ctx context.Context, s *suite.Suite) error {
 		return fmt.Errorf("connect as the owner: %w", err)
 	}
 	defer pool.Close()
-	desk, err := operator.New(ctx, pool)
+	desk, err := operator.New(ctx, pool, api.Stored)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/payonce/payonce/internal/database/cluster"
 	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/migrations"
 )
 
@@ -78,22 +79,6 @@ func (s *settings) withPool(ctx context.Context, do func(*pgxpool.Pool) error) e
 	return do(pool)
 }
 
-// schedulePurge lets pg_cron purge the private cluster, where it is loaded.
-func schedulePurge(ctx context.Context, conn *pgx.Conn) error {
-	var loaded bool
-	const sql = "SELECT pg_catalog.current_setting('cron.database_name', true) = pg_catalog.current_database()"
-	if err := conn.QueryRow(ctx, "SELECT coalesce(("+sql+"), false)").Scan(&loaded); err != nil {
-		return fmt.Errorf("look for pg_cron: %w", err)
-	}
-	if !loaded {
-		return nil
-	}
-	if _, err := conn.Exec(ctx, "CREATE EXTENSION IF NOT EXISTS pg_cron; SELECT guard.schedule_purge()"); err != nil {
-		return fmt.Errorf("schedule the purge: %w", err)
-	}
-	return nil
-}
-
 // checkSchema applies pending migrations where that is wanted, and otherwise
 // refuses a schema that this version was not made for.
 func (s *settings) checkSchema(ctx context.Context, url string) error {
@@ -107,7 +92,7 @@ func (s *settings) checkSchema(ctx context.Context, url string) error {
 			return err
 		}
 		if s.databaseURL == "" {
-			return schedulePurge(ctx, conn)
+			return guard.SchedulePurge(ctx, conn)
 		}
 		return nil
 	}

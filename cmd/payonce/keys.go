@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/operator"
 )
@@ -34,7 +35,7 @@ func newKeys() *cobra.Command {
 // withDesk opens the desk that a command works at.
 func (s *settings) withDesk(ctx context.Context, do func(*operator.Desk) error) error {
 	return s.withPool(ctx, func(pool *pgxpool.Pool) error {
-		desk, err := operator.New(ctx, pool)
+		desk, err := operator.New(ctx, pool, api.Stored)
 		if err != nil {
 			return err
 		}

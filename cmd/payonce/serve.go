@@ -94,7 +94,7 @@ func (s *settings) serve(
 	reconciler := reconciler.New(service, api.Stored, log)
 	traced := s.tracing.Handler(served, "/healthz", "/readyz", "/metrics")
 	handler, closeConsole, err := s.withConsole(ctx, traced, url, console.Options{
-		Reconciler: reconciler, Refund: service.RefundOrder, Figures: served.Figures, Metrics: service.Metrics(), Log: log,
+		Reconciler: reconciler, Refund: service.RefundOrder, Respond: api.Stored, Figures: served.Figures, Metrics: service.Metrics(), Log: log,
 	})
 	if err != nil {
 		return err

@@ -218,7 +218,7 @@ func expose(t *testing.T) *exposition {
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	e := &exposition{t: t, pool: pool, metrics: metrics.New(pool, slog.New(slog.DiscardHandler), metrics.Backlog)}
+	e := &exposition{t: t, pool: pool, metrics: metrics.New(pool, slog.New(slog.DiscardHandler), guard.KeyMetrics, payments.BacklogMetrics)}
 	e.server = httptest.NewServer(e.metrics.Handler())
 	t.Cleanup(e.server.Close)
 	e.count(t.Context())

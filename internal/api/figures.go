@@ -8,23 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
-
-// Figures are what one server counted since it started. They are not in the
-// database: a replay, a conflict and a mismatch write nothing.
-type Figures struct {
-	Since time.Time
-	// Requests reached the guard: orders, charges and refunds.
-	Requests int64
-	// Replays, Conflicts and Mismatches are those of them that the guard
-	// answered so.
-	Replays, Conflicts, Mismatches int64
-	// Prevented are requests for a charge that would have charged again had
-	// they been sent on to the provider: a replay of a charge that went
-	// through, a request while another one was at work on the order, one for an
-	// order that was paid, and a takeover that asked and found the money moved.
-	Prevented int64
-}
 
 // counters are Figures while they grow.
 type counters struct {
@@ -33,9 +18,9 @@ type counters struct {
 }
 
 // Figures returns what was counted so far.
-func (api *API) Figures() Figures {
+func (api *API) Figures() metrics.Figures {
 	c := &api.counters
-	return Figures{
+	return metrics.Figures{
 		Since: c.since, Requests: c.requests.Load(), Replays: c.replays.Load(), Conflicts: c.conflicts.Load(),
 		Mismatches: c.mismatches.Load(), Prevented: c.prevented.Load(),
 	}

@@ -17,9 +17,9 @@ import (
 	"github.com/gorilla/mux"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
@@ -45,8 +45,10 @@ type Options struct {
 	Reconciler *reconciler.Reconciler
 	// Refund gives money back; nil: the console has no refunds.
 	Refund Refunder
+	// Respond builds the response that is stored with an idempotency key.
+	Respond payments.Respond
 	// Figures are what this server has counted.
-	Figures func() api.Figures
+	Figures func() metrics.Figures
 	Metrics *metrics.Metrics
 	Log     *slog.Logger
 }
@@ -73,7 +75,7 @@ func New(ctx context.Context, options Options) (*Console, error) {
 	if err := options.Access.Check(); err != nil {
 		return nil, err
 	}
-	desk, err := operator.New(ctx, options.Pool)
+	desk, err := operator.New(ctx, options.Pool, options.Respond)
 	if err != nil {
 		return nil, fmt.Errorf("open the console: %w", err)
 	}

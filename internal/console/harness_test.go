@@ -85,7 +85,7 @@ func setupWith(t *testing.T, access console.Access, db *pgtest.DB) *harness {
 	served := api.New(service, payments.NewAPIKeys(pool), log)
 	pages, err := console.New(ctx, console.Options{
 		Access: access, Pool: db.Pool(t), Figures: served.Figures, Metrics: service.Metrics(), Log: log,
-		Reconciler: reconciler.New(service, api.Stored, log), Refund: service.RefundOrder,
+		Reconciler: reconciler.New(service, api.Stored, log), Refund: service.RefundOrder, Respond: api.Stored,
 	})
 	require.NoError(t, err)
 	serving := http.NewServeMux()

@@ -7,16 +7,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/doctor"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
 // liveBody is what this server does right now.
 type liveBody struct {
 	snapshot
 
-	Figures api.Figures
+	Figures metrics.Figures
 	Listed  int
 }
 

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/money"
@@ -159,7 +158,7 @@ func (c *Console) refund(v *visit) error {
 	result, err := c.Refund(ctx, payments.RefundRequest{
 		Guard:   guard.Request{Scope: order.Merchant, Key: "console-" + form.ID, Path: refundPath, Hash: hash[:]},
 		OrderID: order.ID, RefundID: form.ID, Amount: amount.Amount, Reason: form.Reason,
-	}, api.Stored)
+	}, v.Respond)
 	if err != nil {
 		return err
 	}

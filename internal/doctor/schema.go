@@ -56,10 +56,10 @@ func guardVersion(ctx context.Context, p *patient) ([]Finding, error) {
 		return nil, fmt.Errorf("ask for the guard's version: %w", err)
 	}
 	switch {
-	case have < guard.Version:
-		return []Finding{GuardOld.found("guard version %d is installed, this program has %d", have, guard.Version)}, nil
-	case have > guard.Version:
-		return []Finding{GuardNew.found("guard version %d is installed, this program has %d", have, guard.Version)}, nil
+	case have < int(migrations.Newest):
+		return []Finding{GuardOld.found("guard version %d is installed, this program has %d", have, int(migrations.Newest))}, nil
+	case have > int(migrations.Newest):
+		return []Finding{GuardNew.found("guard version %d is installed, this program has %d", have, int(migrations.Newest))}, nil
 	}
 	return nil, nil
 }

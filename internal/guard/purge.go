@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
@@ -55,4 +56,20 @@ func purgeOnce(ctx context.Context, pool *pgxpool.Pool) error {
 			return nil
 		}
 	}
+}
+
+// SchedulePurge lets pg_cron purge expired keys, where it is loaded.
+func SchedulePurge(ctx context.Context, conn *pgx.Conn) error {
+	var loaded bool
+	const sql = "SELECT pg_catalog.current_setting('cron.database_name', true) = pg_catalog.current_database()"
+	if err := conn.QueryRow(ctx, "SELECT coalesce(("+sql+"), false)").Scan(&loaded); err != nil {
+		return fmt.Errorf("look for pg_cron: %w", err)
+	}
+	if !loaded {
+		return nil
+	}
+	if _, err := conn.Exec(ctx, "CREATE EXTENSION IF NOT EXISTS pg_cron; SELECT guard.schedule_purge()"); err != nil {
+		return fmt.Errorf("schedule the purge: %w", err)
+	}
+	return nil
 }

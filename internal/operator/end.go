@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -127,7 +126,7 @@ func (d *Desk) take(ctx context.Context, o guard.Operation) (*payments.Service, 
 func (d *Desk) end(
 	ctx context.Context, service *payments.Service, taken payments.ByHand, verdict psp.Result,
 ) (Ended, error) {
-	done, err := service.EndByHand(ctx, taken, verdict, api.Stored)
+	done, err := service.EndByHand(ctx, taken, verdict, d.respond)
 	switch {
 	case err != nil:
 		return Ended{}, fmt.Errorf("end the work of the key: %w", err)
@@ -155,7 +154,7 @@ func (d *Desk) end(
 // giveBack leaves a taken key, and what it started, in doubt again.
 func (d *Desk) giveBack(ctx context.Context, service *payments.Service, taken payments.ByHand, because error) (Ended, error) {
 	if taken.Movement.ID != "" {
-		_, err := service.EndByHand(ctx, taken, psp.Result{Verdict: psp.InDoubt, Code: "operator"}, api.Stored)
+		_, err := service.EndByHand(ctx, taken, psp.Result{Verdict: psp.InDoubt, Code: "operator"}, d.respond)
 		return Ended{}, errors.Join(because, err)
 	}
 	_, err := guard.Abandon(ctx, d.pool, taken.Holder)

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/operator"
 )
@@ -44,7 +45,7 @@ SELECT charge_id, order_id, merchant, 'key-' || i, 0, provider, order_id, 1000 +
 
 func deskOf(t *testing.T, db *pgtest.DB) *operator.Desk {
 	t.Helper()
-	desk, err := operator.New(t.Context(), db.Pool(t))
+	desk, err := operator.New(t.Context(), db.Pool(t), api.Stored)
 	require.NoError(t, err)
 	return desk
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/payments"
 )
 
 // ErrNotFound is returned for a key or an order that is not there.
@@ -30,11 +31,13 @@ type Desk struct {
 	pool     *pgxpool.Pool
 	db       postgres.Storing // the same, for what a person writes
 	payments bool
+	respond  payments.Respond
 }
 
-// New makes a Desk over a pool whose role owns the schemas.
-func New(ctx context.Context, pool *pgxpool.Pool) (*Desk, error) {
-	d := &Desk{pool: pool, db: postgres.Storing{DB: pool}}
+// New makes a Desk over a pool whose role owns the schemas. respond builds the
+// stored response of a charge or refund that is resolved manually.
+func New(ctx context.Context, pool *pgxpool.Pool, respond payments.Respond) (*Desk, error) {
+	d := &Desk{pool: pool, db: postgres.Storing{DB: pool}, respond: respond}
 	err := pool.QueryRow(ctx, `SELECT pg_catalog.to_regnamespace('payments') IS NOT NULL`).Scan(&d.payments)
 	if err != nil {
 		return nil, fmt.Errorf("look for schema payments: %w", err)

@@ -173,7 +173,7 @@ func New(pool *pgxpool.Pool, providers []psp.Provider, limits Limits, log *slog.
 	if limits.Checkout != 0 && limits.Checkout < minCheckout {
 		return nil, fmt.Errorf("--checkout-time is %s, but must be at least %s, or 0 for no limit", limits.Checkout, minCheckout)
 	}
-	measured := metrics.New(pool, log, metrics.Backlog)
+	measured := metrics.New(pool, log, guard.KeyMetrics, BacklogMetrics)
 	byName := make(map[string]psp.Provider, len(providers))
 	for _, provider := range providers {
 		byName[provider.Name()] = counted{provider, measured}

@@ -97,7 +97,7 @@ func New(options Options) (*Proxy, error) {
 		upstream: upstream, config: options.Config, log: options.Log,
 		transport: options.Tracing.Transport(newTransport(options.Connections)),
 		grpc:      options.Tracing.Transport(newGRPCTransport(options.Connections)),
-		metrics:   metrics.New(options.Pool, options.Log),
+		metrics:   metrics.New(options.Pool, options.Log, guard.KeyMetrics),
 		claims:    postgres.NewBounded(options.Pool, busyWait),
 		ends:      postgres.NewBounded(options.Pool, claimWithin), halted: halted, halt: halt,
 		reverseLog: slog.NewLogLogger(options.Log.Handler(), slog.LevelWarn),

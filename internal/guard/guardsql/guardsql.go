@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/migrations"
 	"github.com/payonce/payonce/sql"
 )
@@ -43,7 +42,7 @@ type Options struct {
 // Print writes the SQL that installs the guard of this program, or brings an
 // older guard up to it, in one transaction.
 func Print(w io.Writer, options Options) error {
-	return write(w, migrations.Files, sql.Files, guard.Version, options)
+	return write(w, migrations.Files, sql.Files, int(migrations.Newest), options)
 }
 
 const (

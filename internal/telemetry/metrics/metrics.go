@@ -60,9 +60,8 @@ type Metrics struct {
 	prevented       prometheus.Counter
 }
 
-// New makes metrics that also tell of the pool and of the keys in its database;
-// more says what else to read there.
-func New(pool *pgxpool.Pool, log *slog.Logger, more ...Reading) *Metrics {
+// New makes metrics that include the pool and the given readings of its database.
+func New(pool *pgxpool.Pool, log *slog.Logger, readings ...Reading) *Metrics {
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "payonce_" + name, Help: help}, labels)
 	}
@@ -99,7 +98,7 @@ func New(pool *pgxpool.Pool, log *slog.Logger, more ...Reading) *Metrics {
 	m.registry.MustRegister(
 		m.requests, m.requestSeconds, m.claims, m.takeovers, m.attempts, m.providerCalls, m.providerSeconds,
 		m.notifications, m.findings, m.prevented,
-		newPoolCollector(pool), newReader(pool, log, append([]Reading{keys}, more...)),
+		newPoolCollector(pool), newReader(pool, log, readings),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		collectors.NewBuildInfoCollector(), buildInfo(),
 	)

@@ -26,58 +26,6 @@ type Gauge struct {
 	Label [2]string
 }
 
-// keys tells where idempotency keys stand, by the database's clock.
-var keys = Reading{
-	Name: "keys",
-	SQL: `SELECT s.held::double precision, s.in_doubt::double precision, s.completed::double precision,
-       s.expired::double precision,
-       extract(epoch FROM pg_catalog.clock_timestamp() - s.in_doubt_since)::double precision,
-       extract(epoch FROM pg_catalog.clock_timestamp() - s.oldest_expired_at)::double precision
-  FROM guard.stats() AS s`,
-	Gauges: []Gauge{
-		{Name: "keys", Help: keysHelp, Label: [2]string{"state", "held"}},
-		{Name: "keys", Help: keysHelp, Label: [2]string{"state", "in_doubt"}},
-		{Name: "keys", Help: keysHelp, Label: [2]string{"state", "completed"}},
-		{Name: "keys", Help: keysHelp, Label: [2]string{"state", "expired"}},
-		{Name: "keys_in_doubt_oldest_age_seconds", Help: "Age of the oldest work without a known end whose first holder is gone."},
-		{Name: "purge_lag_seconds", Help: "Time since the oldest key expired that is not purged yet."},
-	},
-}
-
-const keysHelp = "Idempotency keys, by state; expired ones wait for the purge."
-
-// Backlog tells what waits in schema payments.
-var Backlog = Reading{
-	Name: "backlog",
-	SQL: `SELECT b.due_charges::double precision, b.due_refunds::double precision,
-       extract(epoch FROM pg_catalog.clock_timestamp() - b.oldest_due_charge)::double precision,
-       extract(epoch FROM pg_catalog.clock_timestamp() - b.oldest_due_refund)::double precision,
-       b.undelivered::double precision,
-       extract(epoch FROM pg_catalog.clock_timestamp() - b.oldest_effect)::double precision,
-       b.open_cases::double precision,
-       extract(epoch FROM pg_catalog.clock_timestamp() - b.oldest_case)::double precision,
-       extract(epoch FROM payments.next_deadline())::double precision,
-       payments.statement_overdue()::double precision
-  FROM payments.backlog() AS b`,
-	Gauges: []Gauge{
-		{Name: "reconciler_due", Help: dueHelp, Label: [2]string{"work", string(Charge)}},
-		{Name: "reconciler_due", Help: dueHelp, Label: [2]string{"work", string(Refund)}},
-		{Name: "reconciler_lag_seconds", Help: lagHelp, Label: [2]string{"work", string(Charge)}},
-		{Name: "reconciler_lag_seconds", Help: lagHelp, Label: [2]string{"work", string(Refund)}},
-		{Name: "outbox_undelivered", Help: "Messages to the shop that are not delivered yet."},
-		{Name: "outbox_oldest_age_seconds", Help: "Age of the oldest message that is not delivered yet."},
-		{Name: "cases_open", Help: "Cases that wait for a person."},
-		{Name: "cases_oldest_age_seconds", Help: "Age of the oldest case that waits for a person."},
-		{Name: "cases_next_deadline_timestamp_seconds", Help: "Unix time by which the next open case has to be answered, such as a dispute; 0: no case has a deadline."},
-		{Name: "statements_overdue", Help: "Providers' statements that should have been read a day ago and were not."},
-	},
-}
-
-const (
-	dueHelp = "Charges or refunds that are past the time of their next inquiry."
-	lagHelp = "Time since the oldest of them was due."
-)
-
 const (
 	// scrapeWait bounds what a scrape waits for the database; Prometheus gives up
 	// after 10 seconds by default.

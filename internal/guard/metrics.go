@@ -1,0 +1,23 @@
+package guard
+
+import "github.com/payonce/payonce/internal/telemetry/metrics"
+
+// KeyMetrics tells where idempotency keys stand, by the database's clock.
+var KeyMetrics = metrics.Reading{
+	Name: "keys",
+	SQL: `SELECT s.held::double precision, s.in_doubt::double precision, s.completed::double precision,
+       s.expired::double precision,
+       extract(epoch FROM pg_catalog.clock_timestamp() - s.in_doubt_since)::double precision,
+       extract(epoch FROM pg_catalog.clock_timestamp() - s.oldest_expired_at)::double precision
+  FROM guard.stats() AS s`,
+	Gauges: []metrics.Gauge{
+		{Name: "keys", Help: keysHelp, Label: [2]string{"state", "held"}},
+		{Name: "keys", Help: keysHelp, Label: [2]string{"state", "in_doubt"}},
+		{Name: "keys", Help: keysHelp, Label: [2]string{"state", "completed"}},
+		{Name: "keys", Help: keysHelp, Label: [2]string{"state", "expired"}},
+		{Name: "keys_in_doubt_oldest_age_seconds", Help: "Age of the oldest work without a known end whose first holder is gone."},
+		{Name: "purge_lag_seconds", Help: "Time since the oldest key expired that is not purged yet."},
+	},
+}
+
+const keysHelp = "Idempotency keys, by state; expired ones wait for the purge."

@@ -1,0 +1,35 @@
+package payments
+
+import "github.com/payonce/payonce/internal/telemetry/metrics"
+
+// BacklogMetrics tells what waits in schema payments.
+var BacklogMetrics = metrics.Reading{
+	Name: "backlog",
+	SQL: `SELECT b.due_charges::double precision, b.due_refunds::double precision,
+       extract(epoch FROM pg_catalog.clock_timestamp() - b.oldest_due_charge)::double precision,
+       extract(epoch FROM pg_catalog.clock_timestamp() - b.oldest_due_refund)::double precision,
+       b.undelivered::double precision,
+       extract(epoch FROM pg_catalog.clock_timestamp() - b.oldest_effect)::double precision,
+       b.open_cases::double precision,
+       extract(epoch FROM pg_catalog.clock_timestamp() - b.oldest_case)::double precision,
+       extract(epoch FROM payments.next_deadline())::double precision,
+       payments.statement_overdue()::double precision
+  FROM payments.backlog() AS b`,
+	Gauges: []metrics.Gauge{
+		{Name: "reconciler_due", Help: dueHelp, Label: [2]string{"work", string(metrics.Charge)}},
+		{Name: "reconciler_due", Help: dueHelp, Label: [2]string{"work", string(metrics.Refund)}},
+		{Name: "reconciler_lag_seconds", Help: lagHelp, Label: [2]string{"work", string(metrics.Charge)}},
+		{Name: "reconciler_lag_seconds", Help: lagHelp, Label: [2]string{"work", string(metrics.Refund)}},
+		{Name: "outbox_undelivered", Help: "Messages to the shop that are not delivered yet."},
+		{Name: "outbox_oldest_age_seconds", Help: "Age of the oldest message that is not delivered yet."},
+		{Name: "cases_open", Help: "Cases that wait for a person."},
+		{Name: "cases_oldest_age_seconds", Help: "Age of the oldest case that waits for a person."},
+		{Name: "cases_next_deadline_timestamp_seconds", Help: "Unix time by which the next open case has to be answered, such as a dispute; 0: no case has a deadline."},
+		{Name: "statements_overdue", Help: "Providers' statements that should have been read a day ago and were not."},
+	},
+}
+
+const (
+	dueHelp = "Charges or refunds that are past the time of their next inquiry."
+	lagHelp = "Time since the oldest of them was due."
+)
