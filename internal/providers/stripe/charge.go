@@ -8,6 +8,7 @@ import (
 
 	sdk "github.com/stripe/stripe-go/v82"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -56,7 +57,7 @@ func (p *Provider) offered(
 	ctx context.Context, request psp.ChargeRequest, find func(context.Context, psp.Trade) psp.Result, create func(key *string) (psp.Result, error),
 ) psp.Result {
 	trade := tradeOf(request)
-	trade.StartedAt = time.Now().Add(-repeatTime)
+	trade.StartedAt = clock.Now().Add(-repeatTime)
 	for generation := 1; generation <= maxGenerations; generation++ {
 		made, err := create(key(request.Number, generation, "create"))
 		switch {

@@ -8,6 +8,7 @@ import (
 
 	sdk "github.com/stripe/stripe-go/v82"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -21,7 +22,7 @@ const (
 // openPage makes the page of Checkout that the buyer pays on, or finds the one that was
 // made before.
 func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.Result {
-	params, err := pageParams(request, time.Now())
+	params, err := pageParams(request, clock.Now())
 	if err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	sdk "github.com/stripe/stripe-go/v82"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -81,7 +81,7 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 
 // repeatable tells whether the create can be repeated by who knows the trade alone.
 func repeatable(trade psp.Trade) bool {
-	return way(trade.Method) == methodCard && time.Since(trade.StartedAt) < keyLife
+	return way(trade.Method) == methodCard && clock.Now().Sub(trade.StartedAt) < keyLife
 }
 
 const cancelled = "the payment intent was cancelled unpaid"

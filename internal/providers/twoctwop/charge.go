@@ -14,6 +14,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -126,7 +127,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 const tokenLife = 30 * time.Minute
 
 func payableUntil(end time.Time) time.Time {
-	until := time.Now().Add(tokenLife)
+	until := clock.Now().Add(tokenLife)
 	if !end.IsZero() && end.Before(until) {
 		return end
 	}
@@ -232,7 +233,7 @@ const pageLife = time.Hour
 // a person has to find out.
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	told := p.Query(ctx, trade)
-	over := time.Since(trade.StartedAt) >= pageLife
+	over := clock.Now().Sub(trade.StartedAt) >= pageLife
 	switch told.Verdict {
 	case psp.NotFound, psp.Terminal:
 		told.Verdict = psp.Pending
