@@ -87,11 +87,11 @@ func TestDisputeEventsInAnyOrder(t *testing.T) {
 	require.Equal(t, http.StatusCreated, h.charge("k1", body).status)
 	h.reconcile()
 	require.Equal(t, "paid", h.orderStatus("order1"))
+	h.bank("2c2p", "order1", "chargeback")
 	h.bank("2c2p", "order1", "chargeback_rejected")
 	require.Equal(t, http.StatusOK, h.notifyFor("2c2p", "order1", "told", 3, true)[0].Status)
 	require.Equal(t, dispute{told: []string{"dispute_won"}}, h.dispute("order1"), "won before it was heard of")
-	h.bank("2c2p", "order1", "chargeback")
-	require.Equal(t, http.StatusOK, h.notifyFor("2c2p", "order1", "told", 2, false)[0].Status)
+	require.Equal(t, http.StatusOK, h.notifyFor("2c2p", "order1", "disputed", 2, false)[0].Status)
 	require.Equal(t, dispute{told: []string{"dispute_won"}}, h.dispute("order1"), "an opening that comes late")
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.movements WHERE kind = 'dispute'"), fmt.Sprint(h.dispute("order1")))
 }

@@ -9,7 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 const stripeName = "stripe"
@@ -32,13 +33,13 @@ type stripeAPI struct {
 	refunds   []*stripeRefund          // oldest first
 	sessions  map[string]*stripeSession
 	customers map[string]map[string]any
-	tokens    map[string]string // the PaymentMethods of ConfirmationTokens that nobody has used
+	tokens    map[string]stripeToken // unused ConfirmationTokens
 }
 
 func newStripe(s *Simulator) *stripeAPI {
 	return &stripeAPI{
 		Simulator: s, keys: stripeKeys{records: map[string]*stripeRecord{}}, intents: map[string]*stripeIntent{},
-		sessions: map[string]*stripeSession{}, customers: map[string]map[string]any{}, tokens: map[string]string{},
+		sessions: map[string]*stripeSession{}, customers: map[string]map[string]any{}, tokens: map[string]stripeToken{},
 	}
 }
 
@@ -75,8 +76,8 @@ func (p stripeParams) confirms() bool { return p.Get("confirm") == "true" }
 type stripeRequest struct {
 	stripeParams
 	pathID string
-	// unfunded: the account's balance is too low for a refund.
-	unfunded bool
+	// refundEnd, if set, overrides how the card's refunds begin and end.
+	refundEnd stripeRefundEnd
 }
 
 // stripeEndpoint is one method of the API.
@@ -134,8 +135,9 @@ func (a *stripeAPI) routes(mux *http.ServeMux) {
 		"POST /v1/refunds": {stripeOp(opRefund), []string{
 			"payment_intent", "charge", "amount", "reason", "metadata", "expand",
 		}, a.validateRefund, a.refund},
-		"GET /v1/refunds":      {stripeOp(opQuery), append(page, "payment_intent", "charge"), none, a.listRefunds},
-		"GET /v1/refunds/{id}": {stripeOp(opQuery), []string{"expand"}, none, a.retrieveRefund},
+		"GET /v1/refunds":       {stripeOp(opQuery), append(page, "payment_intent", "charge"), none, a.listRefunds},
+		"GET /v1/refunds/{id}":  {stripeOp(opQuery), []string{"expand"}, none, a.retrieveRefund},
+		"GET /v1/disputes/{id}": {stripeOp(opQuery), []string{"expand"}, none, a.retrieveDispute},
 		"GET /v1/balance_transactions": {
 			stripeOp("statement"), append(page, "currency", "type", "payout", "source"), none, a.listTransactions,
 		},
@@ -191,16 +193,23 @@ func (a *stripeAPI) serve(endpoint stripeEndpoint) http.HandlerFunc {
 			stripeFailure(http.StatusBadRequest, *problem).write(w)
 			return
 		}
-		answer, cut := a.once(r, id, func() (answer, bool) {
+		answer, cut := a.once(r, id, func(store func(answer)) (answer, bool) {
 			return a.perform(call{
-				provider: stripeName, op: op, systemError: stripeSystemError,
+				provider: stripeName, op: op, systemError: stripeSystemError, rateLimited: stripeRateLimited, rejected: stripeRejected,
 				refused: func() answer { return a.locked(func() answer { return endpoint.do(request, true) }) },
 				lowBalance: func() answer {
-					unfunded := request
-					unfunded.unfunded = true
-					return a.locked(func() answer { return endpoint.do(unfunded, false) })
+					request.refundEnd = stripeRefundEnd{first: stripePending, reason: "insufficient_funds", last: stripeSucceeded}
+					return a.locked(func() answer { return endpoint.do(request, false) })
 				},
-				do: func() answer { return endpoint.do(request, false) },
+				pending: func() answer {
+					request.refundEnd = stripeRefundEnd{first: stripePending}
+					return endpoint.do(request, false)
+				},
+				do: func() answer {
+					result := endpoint.do(request, false)
+					store(result)
+					return result
+				},
 			})
 		})
 		if cut {
@@ -212,11 +221,12 @@ func (a *stripeAPI) serve(endpoint stripeEndpoint) http.HandlerFunc {
 }
 
 // once executes a request, or gives what its idempotency key came to before.
-// GET requests have no such key.
-func (a *stripeAPI) once(r *http.Request, id string, execute func() (answer, bool)) (answer, bool) {
+// GET requests have no such key. A request whose connection was cut holds its key
+// until its work calls store.
+func (a *stripeAPI) once(r *http.Request, id string, execute func(store func(answer)) (answer, bool)) (answer, bool) {
 	key := r.Header.Get("Idempotency-Key")
 	if key == "" || r.Method != http.MethodPost {
-		return execute()
+		return execute(func(answer) {})
 	}
 	if len(key) > stripeMaxKey {
 		return stripeFailure(http.StatusBadRequest, stripeError{
@@ -224,14 +234,17 @@ func (a *stripeAPI) once(r *http.Request, id string, execute func() (answer, boo
 		}), false
 	}
 	a.mu.Lock()
-	now := time.Now().Add(a.ahead)
+	now := clock.Now().Add(a.ahead)
 	a.mu.Unlock()
 	if instead := a.keys.begin(key, strings.TrimPrefix(r.URL.Path, "/stripe")+"?"+r.Form.Encode(), id, now); instead != nil {
 		return *instead, false
 	}
-	result, cut := execute()
-	result.header.Set("Idempotency-Key", key)
-	a.keys.finish(key, result)
+	result, cut := execute(func(result answer) { a.keys.finishOpen(key, result) })
+	if !cut {
+		result.header = result.header.Clone()
+		result.header.Set("Idempotency-Key", key)
+		a.keys.finish(key, result)
+	}
 	return result, cut
 }
 

@@ -58,3 +58,15 @@ func stripeMissing(param, what, id string) answer {
 	}
 	return stripeFailure(status, *stripeInvalid(param, "resource_missing", fmt.Sprintf("No such %s: '%s'", what, id)))
 }
+
+// stripeRateLimited is the response of docs.stripe.com/rate-limits.
+func stripeRateLimited() answer {
+	a := stripeFailure(http.StatusTooManyRequests, *stripeInvalid("", "rate_limit", "Too many requests."))
+	a.header.Set("Retry-After", "30")
+	return a
+}
+
+// stripeRejected rejects a request during execution, so the error is stored under its key.
+func stripeRejected(code string) answer {
+	return stripeFailure(http.StatusBadRequest, *stripeInvalid("", code, "The request was rejected: "+code+"."))
+}

@@ -4,16 +4,25 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // createCustomer is docs.stripe.com/api/customers/create.
 func (a *stripeAPI) createCustomer(r stripeRequest, _ bool) answer {
 	id := "cus_" + randomHex(7)
 	a.customers[id] = map[string]any{
-		"id": id, "object": "customer", "created": time.Now().Unix(), "description": nil, "email": stripeNullable(r.Get("email")),
+		"id": id, "object": "customer", "created": clock.Now().Unix(), "description": nil, "email": stripeNullable(r.Get("email")),
 		"livemode": false, "metadata": r.metadata(), "name": stripeNullable(r.Get("name")), "shipping": nil,
 	}
 	return stripeJSON(http.StatusOK, a.customers[id])
+}
+
+// stripeToken is a ConfirmationToken.
+type stripeToken struct {
+	method string
+	// automatic is set if its Payment Element had no paymentMethodTypes.
+	automatic bool
 }
 
 // stripeTokenLife: docs.stripe.com/api/confirmation_tokens/object#confirmation_token_object-expires_at.
@@ -27,24 +36,27 @@ func (a *stripeAPI) createToken(r stripeRequest, _ bool) answer {
 		return stripeMissing("payment_method", "PaymentMethod", method)
 	}
 	id := "ctoken_" + randomHex(12)
-	a.tokens[id] = method
-	now := time.Now()
+	a.tokens[id] = stripeToken{method: method, automatic: r.Get("automatic_payment_methods") == "true"}
+	now := clock.Now()
 	return stripeJSON(http.StatusOK, map[string]any{
 		"id": id, "object": "confirmation_token", "created": now.Unix(), "expires_at": now.Add(stripeTokenLife).Unix(), "livemode": false,
 		"return_url": stripeNullable(r.Get("return_url")), "use_stripe_sdk": true,
 	})
 }
 
-// stripeEndpointEvents are the events that the one endpoint of the account is sent.
+// stripeEndpointEvents are the events that each endpoint of the account is sent.
 var stripeEndpointEvents = []string{"*"}
 
 // listEndpoints is docs.stripe.com/api/webhook_endpoints/list.
 func (a *stripeAPI) listEndpoints(r stripeRequest, _ bool) answer {
 	var items []map[string]any
-	if address := a.target(stripeName, ""); address != "" {
+	for _, address := range append([]string{a.target(stripeName, "")}, a.options.StripeEndpoints...) {
+		if address == "" {
+			continue
+		}
 		items = append(items, map[string]any{
 			"id": "we_" + fingerprint(address)[:24], "object": "webhook_endpoint", "api_version": stripeNullable(a.options.StripeVersion),
-			"created": time.Now().Unix(), "enabled_events": stripeEndpointEvents, "livemode": false, "metadata": map[string]any{},
+			"created": clock.Now().Unix(), "enabled_events": stripeEndpointEvents, "livemode": false, "metadata": map[string]any{},
 			"status": "enabled", "url": strings.TrimSpace(address),
 		})
 	}

@@ -1,88 +1,141 @@
 package pspsim
 
 import (
+	"cmp"
+	"net/http"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // The events of disputes (docs.stripe.com/api/events/types).
 const (
 	eventDisputed     = "disputed"
 	eventWithdrawn    = "dispute_withdrawn"
+	eventReinstated   = "dispute_reinstated"
 	eventDisputeEnded = "dispute_ended"
 	eventFraudWarning = "fraud_warning"
 )
 
+// The statuses of an open inquiry and an open chargeback.
+const (
+	stripeInquiry    = "warning_needs_response"
+	stripeChargeback = "needs_response"
+)
+
 // stripeDispute is a dispute over all of a payment: docs.stripe.com/api/disputes/object.
 type stripeDispute struct {
-	status string
-	at     time.Time
+	status        string
+	at, changedAt time.Time
+	// funds are the withdrawal and, after it, the reinstatement.
+	funds []booking
 }
 
 // stripeRespondTime is how long the merchant can object (docs.stripe.com/disputes/responding).
 const stripeRespondTime = 7 * 24 * time.Hour
 
-// openDispute takes the money back from the merchant.
-func (a *stripeAPI) openDispute(i *stripeIntent) {
-	i.dispute = &stripeDispute{status: "needs_response", at: time.Now()}
-	a.record(i.trade, "dispute", i.amount, i.dispute.at)
-	a.announce(i.trade, event{kind: eventDisputed})
-	a.announce(i.trade, event{kind: eventWithdrawn})
+// stripeDisputeSteps are the actions of the buyer's bank. An empty status means no
+// dispute. Stripe prevents a chargeback by resolving it, which repays the buyer, or by
+// blocking it.
+var stripeDisputeSteps = map[string]struct {
+	from      []string
+	to        string
+	withdrawn bool
+}{
+	"inquiry":           {[]string{""}, stripeInquiry, false},
+	"inquiry_closed":    {[]string{stripeInquiry}, "warning_closed", false},
+	"dispute":           {[]string{"", stripeInquiry}, stripeChargeback, true},
+	"dispute_won":       {[]string{stripeChargeback, "lost"}, "won", false},
+	"dispute_lost":      {[]string{stripeChargeback}, "lost", true},
+	"dispute_prevented": {[]string{"", stripeChargeback}, "prevented", true},
+	"dispute_blocked":   {[]string{"", stripeChargeback}, "prevented", false},
 }
 
-// actDispute has the buyer's bank act: dispute takes the money, dispute_won gives it back
-// to the merchant, dispute_lost ends it. fraud_warning tells of what is feared.
-func (a *stripeAPI) actDispute(i *stripeIntent, name string) (kind string, ok bool) {
-	open := i.dispute != nil && i.dispute.status == "needs_response"
-	switch {
-	case i.status != paid:
-		return "", false
-	case name == "dispute" && i.dispute == nil:
-		a.openDispute(i)
-	case name == "dispute_won" && open:
-		i.dispute.status = "won"
-		a.record(i.trade, "dispute_won", i.amount, time.Now())
-		a.announce(i.trade, event{kind: eventDisputeEnded})
-	case name == "dispute_lost" && open:
-		i.dispute.status = "lost"
-		a.announce(i.trade, event{kind: eventDisputeEnded})
-	case name == eventFraudWarning:
-		a.announce(i.trade, event{kind: eventFraudWarning})
-	default:
-		return "", false
+// chargedBack reports whether the buyer's bank holds the money.
+func (i *stripeIntent) chargedBack() bool { return i.dispute != nil && len(i.dispute.funds) == 1 }
+
+// actDispute takes one step of a dispute, if its status allows that, and sends the events.
+func (a *stripeAPI) actDispute(i *stripeIntent, name string) bool {
+	if i.status != paid {
+		return false
 	}
-	return name, true
+	if name == eventFraudWarning {
+		a.announce(i.trade, event{kind: eventFraudWarning})
+		return true
+	}
+	now := clock.Now()
+	step, dispute := stripeDisputeSteps[name], cmp.Or(i.dispute, &stripeDispute{at: now})
+	if !slices.Contains(step.from, dispute.status) {
+		return false
+	}
+	var kinds []string
+	if i.dispute == nil {
+		kinds = append(kinds, eventDisputed)
+	}
+	i.dispute, dispute.status, dispute.changedAt = dispute, step.to, now
+	if step.to != stripeInquiry && step.to != stripeChargeback {
+		kinds = append(kinds, eventDisputeEnded)
+	}
+	if step.withdrawn != i.chargedBack() {
+		moved, kind := booking{trade: i.trade, kind: "dispute_won", at: now, amount: i.amount}, eventReinstated
+		if step.withdrawn {
+			moved.kind, moved.amount, kind = bookedDispute, -i.amount, eventWithdrawn
+		}
+		dispute.funds, kinds = append(dispute.funds, moved), append(kinds, kind)
+		a.record(i.trade, moved.kind, i.amount, now)
+	}
+	for _, kind := range kinds {
+		a.announce(i.trade, event{kind: kind})
+	}
+	return true
 }
 
 // events implements ownEvents.
 func (a *stripeAPI) events() []string {
-	return []string{eventDisputed, eventWithdrawn, eventDisputeEnded, eventFraudWarning}
+	return []string{eventDisputed, eventWithdrawn, eventReinstated, eventDisputeEnded, eventFraudWarning}
 }
 
-// toldDispute is the event of a dispute or warning, also of one that somebody asks to be
-// told of and that never was.
-func (i *stripeIntent) toldDispute(kind string) (name string, object map[string]any) {
-	if kind == eventFraudWarning {
-		return "radar.early_fraud_warning.created", map[string]any{
-			"id": "issfr_" + fingerprint(i.number)[:24], "object": "radar.early_fraud_warning", "actionable": i.refunded() == 0 && i.dispute == nil,
-			"charge": i.chargeID(i.attempts), "created": orCreated(i.trade, i.paidAt).Unix(), "fraud_type": "unauthorized_use_of_card",
-			"livemode": false, "payment_intent": i.number,
+func (i *stripeIntent) disputeID() string { return "du_" + fingerprint(i.number)[:24] }
+
+// retrieveDispute is docs.stripe.com/api/disputes/retrieve.
+func (a *stripeAPI) retrieveDispute(r stripeRequest, _ bool) answer {
+	for _, i := range a.intents {
+		if i.dispute != nil && i.disputeID() == r.pathID {
+			return stripeJSON(http.StatusOK, i.disputeObject())
 		}
 	}
-	names := map[string]string{
-		eventDisputed: "charge.dispute.created", eventWithdrawn: "charge.dispute.funds_withdrawn", eventDisputeEnded: "charge.dispute.closed",
+	return stripeMissing("id", "dispute", r.pathID)
+}
+
+func (i *stripeIntent) warningObject() map[string]any {
+	return map[string]any{
+		"id": "issfr_" + fingerprint(i.number)[:24], "object": "radar.early_fraud_warning", "actionable": i.refunded() == 0 && i.dispute == nil,
+		"charge": i.chargeID(i.attempts), "created": orCreated(i.trade, i.paidAt).Unix(), "fraud_type": "unauthorized_use_of_card",
+		"livemode": false, "payment_intent": i.number,
 	}
-	dispute := i.dispute
-	if dispute == nil {
-		dispute = &stripeDispute{status: "needs_response", at: orCreated(i.trade, i.paidAt)}
+}
+
+// disputeObject is the intent's dispute. For POST /notify it invents one if there is none.
+func (i *stripeIntent) disputeObject() map[string]any {
+	dispute := cmp.Or(i.dispute, &stripeDispute{status: stripeChargeback, at: orCreated(i.trade, i.paidAt)})
+	funds := []any{}
+	for n, moved := range dispute.funds {
+		funds = append(funds, map[string]any{
+			"id": "txn_" + fingerprint(moved.kind, i.tradeNo, "")[:24], "object": "balance_transaction", "amount": i.units(moved.amount),
+			"available_on": moved.at.Unix(), "balance_type": "payments", "created": moved.at.Unix(), "currency": strings.ToLower(i.currency),
+			"fee": 0, "fee_details": []any{}, "net": i.units(moved.amount), "reporting_category": []string{"dispute", "dispute_reversal"}[n],
+			"source": i.disputeID(), "status": "available", "type": "adjustment",
+		})
 	}
-	return names[kind], map[string]any{
-		"id": "du_" + fingerprint(i.number)[:24], "object": "dispute", "amount": i.units(i.amount), "balance_transactions": []any{},
+	return map[string]any{
+		"id": i.disputeID(), "object": "dispute", "amount": i.units(i.amount), "balance_transactions": funds,
 		"charge": i.chargeID(i.attempts), "created": dispute.at.Unix(), "currency": strings.ToLower(i.currency), "enhanced_eligibility_types": []any{},
 		"evidence": map[string]any{"enhanced_evidence": map[string]any{}}, "evidence_details": map[string]any{
 			"due_by": dispute.at.Add(stripeRespondTime).Unix(), "enhanced_eligibility": map[string]any{}, "has_evidence": false, "past_due": false,
 			"submission_count": 0,
-		}, "is_charge_refundable": false, "livemode": false, "metadata": map[string]any{}, "payment_intent": i.number,
+		}, "is_charge_refundable": !i.chargedBack(), "livemode": false, "metadata": map[string]any{}, "payment_intent": i.number,
 		"reason": "fraudulent", "status": dispute.status,
 	}
 }

@@ -17,8 +17,19 @@ import (
 const (
 	eventChargeRefunded      = "charge_refunded"
 	eventRefundEnded         = "refund_ended"
+	eventRefundUpdated       = "refund_updated"
 	eventChargeRefundUpdated = "charge_refund_updated"
 )
+
+var stripeEventTypes = map[string]string{
+	eventSessionCompleted: "checkout.session.completed",
+	eventSessionPaid:      "checkout.session.async_payment_succeeded",
+	eventSessionFailed:    "checkout.session.async_payment_failed",
+	eventDisputed:         "charge.dispute.created",
+	eventWithdrawn:        "charge.dispute.funds_withdrawn",
+	eventReinstated:       "charge.dispute.funds_reinstated",
+	eventDisputeEnded:     "charge.dispute.closed",
+}
 
 // The API versions that changed what events tell.
 const (
@@ -47,15 +58,15 @@ func (a *stripeAPI) message(t *trade, e event) (message, error) {
 		data["previous_attributes"] = map[string]any{"amount_refunded": i.units(e.refund.total - e.refund.amount)}
 	}
 	body, err := json.Marshal(map[string]any{
-		"id": "evt_" + fingerprint(t.number, e.kind, e.refund.number, strconv.Itoa(i.attempts))[:24], "object": "event",
-		"api_version": a.endpointVersion(), "created": stripeMoment(i, e).Unix(), "type": kind, "data": data,
+		"id": "evt_" + fingerprint(t.number, e.kind, e.refund.number, strconv.Itoa(i.attempts), fmt.Sprint(object["status"]))[:24], "object": "event",
+		"api_version": a.endpointVersion(), "created": a.eventTime(i, e).Unix(), "type": kind, "data": data,
 		"livemode": false, "pending_webhooks": 1, "request": map[string]any{"id": nil, "idempotency_key": nil},
 	})
 	if err != nil {
 		return message{}, fmt.Errorf("write the event: %w", err)
 	}
 	return message{
-		url: a.target(stripeName, ""), body: string(body),
+		url: a.target(stripeName, ""), also: a.options.StripeEndpoints, body: string(body),
 		header: func() (http.Header, error) {
 			return http.Header{
 				"Content-Type":     {"application/json; charset=utf-8"},
@@ -71,23 +82,29 @@ func (a *stripeAPI) message(t *trade, e event) (message, error) {
 func (a *stripeAPI) told(i *stripeIntent, e event) (kind string, object map[string]any) {
 	switch e.kind {
 	case eventWaiting:
-		return "payment_intent.processing", a.versioned(i, i.object("processing"))
+		return "payment_intent.processing", a.versioned(i, i.object(stripeProcessing))
 	case eventPaid:
 		return "payment_intent.succeeded", a.versioned(i, i.object(stripeSucceeded))
 	case eventFailed:
 		return "payment_intent.payment_failed", a.versioned(i, i.failedObject())
 	case eventClosed:
-		if i.session != nil {
+		if i.session != nil && !i.session.submitted {
 			return "checkout.session.expired", a.sessionObject(i.session, stripeParams{}, "")
 		}
 		return "payment_intent.canceled", a.versioned(i, i.object(stripeCanceled))
-	case eventDisputed, eventWithdrawn, eventDisputeEnded, eventFraudWarning:
-		return i.toldDispute(e.kind)
+	case eventSessionCompleted, eventSessionPaid, eventSessionFailed:
+		if i.session != nil {
+			return stripeEventTypes[e.kind], a.sessionObject(i.session, stripeParams{}, "")
+		}
+	case eventDisputed, eventWithdrawn, eventReinstated, eventDisputeEnded:
+		return stripeEventTypes[e.kind], i.disputeObject()
+	case eventFraudWarning:
+		return "radar.early_fraud_warning.created", i.warningObject()
 	case eventChargeRefunded:
 		return "charge.refunded", i.chargeObject(e.refund.total)
 	case eventChargeRefundUpdated:
 		return "charge.refund.updated", a.findRefund(i, e.refund).object()
-	case eventRefundPartial, eventRefundFull, eventRefundEnded:
+	case eventRefundPartial, eventRefundFull, eventRefundEnded, eventRefundUpdated:
 		return a.toldRefund(i, e)
 	}
 	return "", nil
@@ -99,9 +116,9 @@ func (a *stripeAPI) toldRefund(i *stripeIntent, e event) (kind string, object ma
 	switch {
 	case a.endpointVersion() < stripeOwnRefunds:
 		return "", nil
-	case e.kind != eventRefundEnded:
+	case e.kind == eventRefundPartial, e.kind == eventRefundFull:
 		return "refund.created", r.object()
-	case r.status == stripeFailed:
+	case e.kind == eventRefundEnded && r.status == stripeFailed:
 		return "refund.failed", r.object()
 	default:
 		return "refund.updated", r.object()
@@ -124,16 +141,19 @@ func (a *stripeAPI) versioned(i *stripeIntent, object map[string]any) map[string
 	return object
 }
 
-func stripeMoment(i *stripeIntent, e event) time.Time {
+// eventTime is when the change that an event reports took place.
+func (a *stripeAPI) eventTime(i *stripeIntent, e event) time.Time {
 	switch {
 	case !e.refund.at.IsZero():
-		return e.refund.at
-	case e.kind == eventPaid:
+		return cmp.Or(a.findRefund(i, e.refund).endedAt, e.refund.at)
+	case e.kind == eventPaid, e.kind == eventSessionPaid:
 		return orCreated(i.trade, i.paidAt)
-	case e.kind == eventClosed:
-		return orCreated(i.trade, i.closedAt)
+	case e.kind == eventFailed:
+		return orCreated(i.trade, i.declinedAt)
+	case i.dispute != nil:
+		return i.dispute.changedAt
 	default:
-		return i.createdAt
+		return cmp.Or(i.closedAt, i.paidAt, i.submittedAt, i.createdAt)
 	}
 }
 

@@ -54,13 +54,28 @@ func (k *stripeKeys) begin(key, request, id string, now time.Time) *answer {
 	replayed := *record.answer
 	replayed.header = replayed.header.Clone()
 	replayed.header.Set("Idempotent-Replayed", "true")
+	replayed.header.Set("Idempotency-Key", key)
 	replayed.header.Set("Original-Request", record.id)
 	return &replayed
 }
 
-// finish keeps what the request came to.
+// finish stores the response. A rate-limited request never ran, so its key stays unused.
 func (k *stripeKeys) finish(key string, a answer) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if a.status == http.StatusTooManyRequests {
+		delete(k.records, key)
+		return
+	}
 	k.records[key].answer = &a
+}
+
+// finishOpen stores a result unless the key has one: a stored 500 stays, even when
+// the request completes later.
+func (k *stripeKeys) finishOpen(key string, a answer) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if record := k.records[key]; record != nil && record.answer == nil {
+		record.answer = &a
+	}
 }

@@ -6,6 +6,9 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // stripeIntent is a PaymentIntent.
@@ -20,6 +23,8 @@ type stripeIntent struct {
 	lastError     *stripeError
 	session       *stripeSession // whose page it is paid on
 	dispute       *stripeDispute
+	declinedAt    time.Time
+	submittedAt   time.Time // when a bank debit or transfer began; zero: none is in progress
 }
 
 // The statuses of an intent (docs.stripe.com/payments/paymentintents/lifecycle)
@@ -28,6 +33,7 @@ const (
 	stripeNeedsMethod  = "requires_payment_method"
 	stripeNeedsConfirm = "requires_confirmation"
 	stripeNeedsAction  = "requires_action"
+	stripeProcessing   = "processing"
 	stripeSucceeded    = "succeeded"
 	stripeCanceled     = "canceled"
 	stripePending      = "pending"
@@ -39,6 +45,9 @@ func (i *stripeIntent) intentStatus() string {
 	case paid:
 		return stripeSucceeded
 	case closed:
+		if i.session != nil && i.session.submitted && i.phase == stripeNeedsMethod {
+			return i.phase // its debit failed
+		}
 		return stripeCanceled
 	default:
 		return i.phase
@@ -108,7 +117,7 @@ func (a *stripeAPI) checkIDs(p stripeParams) *answer {
 		missing = stripeMissing("customer", "customer", customer)
 		return &missing
 	}
-	if token != "" && a.tokens[token] == "" {
+	if token != "" && a.tokens[token].method == "" {
 		missing = stripeMissing("confirmation_token", "confirmation_token", token)
 		return &missing
 	}
@@ -126,7 +135,9 @@ func (a *stripeAPI) findIntent(id string) (*stripeIntent, *answer) {
 	return i, nil
 }
 
-func (i *stripeIntent) begun() bool { return i.session == nil || i.status == paid || i.attempts > 0 }
+func (i *stripeIntent) begun() bool {
+	return i.session == nil || i.session.submitted || i.status == paid || i.attempts > 0
+}
 
 // ofPage refuses what only the page of an intent may do
 // (docs.stripe.com/api/payment_intents/cancel).
@@ -153,7 +164,12 @@ func (a *stripeAPI) confirm(r stripeRequest, declined bool) answer {
 	if missing := a.checkIDs(r.stripeParams); missing != nil {
 		return *missing
 	}
-	if method := cmp.Or(r.Get("payment_method"), a.tokens[r.Get("confirmation_token")]); method != "" && i.status == waiting {
+	token := a.tokens[r.Get("confirmation_token")]
+	if token.automatic && !automatic {
+		return stripeFailure(http.StatusBadRequest, *stripeInvalid("", "",
+			"Payment details collected with automatic payment methods cannot be confirmed with payment_method_types."))
+	}
+	if method := cmp.Or(r.Get("payment_method"), token.method); method != "" && i.status == waiting {
 		i.paymentMethod = method
 		delete(a.tokens, r.Get("confirmation_token")) // one is used once
 	}
@@ -169,6 +185,8 @@ func (a *stripeAPI) charge(i *stripeIntent, p stripeParams, declined bool) answe
 		return i.unexpected("You cannot confirm this PaymentIntent because it has already succeeded after being previously confirmed.")
 	case i.status == closed:
 		return i.unexpected("You cannot confirm this PaymentIntent because it has a status of canceled.")
+	case i.phase == stripeProcessing:
+		return i.unexpected("You cannot confirm this PaymentIntent because it has a status of processing.")
 	case i.paymentMethod == "":
 		return i.unexpected("You cannot confirm this PaymentIntent because it's missing a payment method.")
 	case card.nineDigits && i.units(i.amount) > stripeMaxAmexAmount:
@@ -188,26 +206,9 @@ func (a *stripeAPI) charge(i *stripeIntent, p stripeParams, declined bool) answe
 	a.pay(i.trade)
 	a.announce(i.trade, event{kind: eventPaid})
 	if card.disputed {
-		a.openDispute(i)
+		a.actDispute(i, "dispute")
 	}
 	return a.answerIntent(i, p)
-}
-
-// act implements ownActions: the buyer fails to authenticate, has a card declined on a page,
-// or disputes what he has paid.
-func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
-	i := a.intents[t.number]
-	switch {
-	case name != "decline":
-		return a.actDispute(i, name)
-	case i.intentStatus() == stripeNeedsAction:
-		a.decline(i, "payment_intent_authentication_failure", "")
-	case i.intentStatus() == stripeNeedsMethod && (i.session != nil || i.forBuyer()):
-		a.decline(i, "card_declined", "generic_decline")
-	default:
-		return "", false
-	}
-	return eventFailed, true
 }
 
 // unexpected refuses what the state of the intent does not allow.
@@ -222,6 +223,7 @@ func (i *stripeIntent) unexpected(message string) answer {
 func (a *stripeAPI) decline(i *stripeIntent, code, declineCode string) answer {
 	problem := stripeDeclined(i.chargeID(i.attempts), code, declineCode)
 	i.attempts++
+	i.submittedAt, i.declinedAt = time.Time{}, clock.Now()
 	i.lastError, i.phase, i.paymentMethod = &problem, stripeNeedsMethod, ""
 	a.announce(i.trade, event{kind: eventFailed})
 	told := problem
@@ -270,7 +272,7 @@ func (a *stripeAPI) update(r stripeRequest, _ bool) answer {
 			changed[name] = values
 		}
 	}
-	i.stripeParams = stripeParams{changed}
+	i.stripeParams, i.subject = stripeParams{changed}, changed.Get("description")
 	return a.answerIntent(i, r.stripeParams)
 }
 

@@ -16,7 +16,7 @@ func (a *stripeAPI) expanded(i *stripeIntent, p stripeParams, prefix string) map
 	object := i.object(i.intentStatus())
 	// With a return_url, the server sends the buyer to the page itself
 	// (docs.stripe.com/payments/3d-secure/authentication-flow).
-	if object["status"] == stripeNeedsAction && i.returnURL != "" {
+	if object["status"] == stripeNeedsAction && i.returnURL != "" && i.submittedAt.IsZero() {
 		object["next_action"] = map[string]any{
 			"type": "redirect_to_url", "redirect_to_url": map[string]any{"url": a.payPage(i.trade), "return_url": i.returnURL},
 		}
@@ -57,6 +57,10 @@ func (i *stripeIntent) object(status string) map[string]any {
 		object["canceled_at"], object["cancellation_reason"] = orCreated(i.trade, i.closedAt).Unix(), stripeNullable(i.reason)
 	case stripeNeedsAction:
 		object["next_action"] = map[string]any{"type": "use_stripe_sdk", "use_stripe_sdk": map[string]any{}}
+		if !i.submittedAt.IsZero() {
+			const transfer = "display_bank_transfer_instructions"
+			object["next_action"] = map[string]any{"type": transfer, transfer: map[string]any{"type": "eu_bank_transfer"}}
+		}
 	case stripeNeedsMethod:
 		if i.lastError != nil {
 			object["last_payment_error"] = *i.lastError
@@ -99,7 +103,7 @@ func (i *stripeIntent) chargeObject(refunded int64) map[string]any {
 	return map[string]any{
 		"id": i.chargeID(i.attempts), "object": "charge", "amount": i.units(i.amount), "amount_captured": i.units(i.amount),
 		"amount_refunded": i.units(refunded), "billing_details": map[string]any{"address": nil, "email": nil, "name": nil, "phone": nil},
-		"captured": true, "created": orCreated(i.trade, i.paidAt).Unix(), "currency": strings.ToLower(i.currency),
+		"captured": true, "created": cmp.Or(i.submittedAt, i.paidAt, i.createdAt).Unix(), "currency": strings.ToLower(i.currency),
 		"description": stripeNullable(i.Get("description")), "disputed": i.dispute != nil, "livemode": false, "metadata": i.metadata(),
 		"paid": true, "payment_intent": i.number, "payment_method": cmp.Or(i.paymentMethod, "pm_card_visa"),
 		"refunded": refunded == i.amount, "status": stripeSucceeded,

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // stripeRefund is a Refund: docs.stripe.com/api/refunds/object.
@@ -15,6 +17,7 @@ type stripeRefund struct {
 	*stripeIntent
 	asked                                stripeParams
 	status, pendingReason, failureReason string
+	endedAt                              time.Time // of its last change of status
 }
 
 // lasts tells whether the refund counts against what is left of its charge.
@@ -57,7 +60,7 @@ func (a *stripeAPI) refund(r stripeRequest, declined bool) answer {
 	switch {
 	case i.status != paid:
 		return refuse("", "", "This PaymentIntent ("+i.number+") does not have a successful charge to refund.")
-	case declined || i.dispute != nil && i.dispute.status != "won":
+	case declined || i.chargedBack():
 		return refuse("", "charge_disputed", "Charge "+chargeID+" has been charged back; cannot issue a refund.")
 	case left == 0:
 		return refuse("", "charge_already_refunded", "Charge "+chargeID+" has already been refunded.")
@@ -65,8 +68,8 @@ func (a *stripeAPI) refund(r stripeRequest, declined bool) answer {
 		return refuse("amount", "", fmt.Sprintf("Refund amount (%d) is greater than unrefunded amount on charge (%d)", i.units(amount), i.units(left)))
 	}
 	end := card.refunds
-	if r.unfunded {
-		end = stripeRefundEnd{first: stripePending, reason: "insufficient_funds", last: stripeSucceeded}
+	if r.refundEnd.first != "" {
+		end = r.refundEnd
 	}
 	return stripeJSON(http.StatusOK, a.makeRefund(i, r.stripeParams, amount, end).object())
 }
@@ -76,7 +79,7 @@ func (a *stripeAPI) refund(r stripeRequest, declined bool) answer {
 func (a *stripeAPI) makeRefund(i *stripeIntent, asked stripeParams, amount int64, end stripeRefundEnd) *stripeRefund {
 	id := "re_" + fingerprint(a.nextNumber(), randomHex(8))[:24]
 	made := &stripeRefund{
-		refund: refund{number: id, ownNumber: id, amount: amount, total: a.givenBack(i) + amount, at: time.Now()}, stripeIntent: i,
+		refund: refund{number: id, ownNumber: id, amount: amount, total: a.givenBack(i) + amount, at: clock.Now()}, stripeIntent: i,
 		asked: asked, status: stripeSucceeded,
 	}
 	if end.first == stripePending {
@@ -99,9 +102,12 @@ const stripeRefundTime = 500 * time.Millisecond
 
 // endRefund turns a refund to its last status. The money of one that failed is
 // back in the merchant's balance.
-func (a *stripeAPI) endRefund(r *stripeRefund, end stripeRefundEnd) {
+func (a *stripeAPI) endRefund(r *stripeRefund, end stripeRefundEnd) bool {
+	if !r.lasts() || r.status == end.last {
+		return false
+	}
 	given := r.status == stripeSucceeded
-	r.status, r.pendingReason = end.last, ""
+	r.status, r.pendingReason, r.endedAt = end.last, "", clock.Now()
 	if end.last == stripeFailed {
 		r.failureReason = end.reason
 	}
@@ -109,10 +115,14 @@ func (a *stripeAPI) endRefund(r *stripeRefund, end stripeRefundEnd) {
 	case end.last == stripeSucceeded && !given:
 		a.giveBack(r.trade, r.refund)
 	case end.last == stripeFailed && given:
-		a.record(r.trade, "refund_failed", r.amount, time.Now())
+		a.record(r.trade, "refund_failed", r.amount, clock.Now())
 	}
 	a.announce(r.trade, event{kind: eventRefundEnded, refund: r.refund})
 	a.announce(r.trade, event{kind: eventChargeRefundUpdated, refund: r.refund})
+	if end.last == stripeFailed {
+		a.announce(r.trade, event{kind: eventRefundUpdated, refund: r.refund})
+	}
+	return true
 }
 
 func (a *stripeAPI) refundedIntent(p stripeParams) (*stripeIntent, *answer) {
@@ -175,7 +185,7 @@ func (a *stripeAPI) listRefunds(r stripeRequest, _ bool) answer {
 	var items []map[string]any
 	for _, each := range slices.Backward(a.refunds) {
 		i := each.stripeIntent
-		if (!r.Has("payment_intent") || r.Get("payment_intent") == i.number) &&
+		if r.createdWithin(each.at.Unix()) && (!r.Has("payment_intent") || r.Get("payment_intent") == i.number) &&
 			(!r.Has("charge") || r.Get("charge") == i.chargeID(i.attempts)) {
 			items = append(items, each.object())
 		}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // stripeSession is a Checkout Session in mode payment: a page of Stripe's that the buyer
@@ -16,6 +18,8 @@ type stripeSession struct {
 	id     string
 	asked  stripeParams
 	intent *stripeIntent
+	// submitted is set once the buyer has chosen a delayed method.
+	submitted bool
 }
 
 // The end of a session: docs.stripe.com/api/checkout/sessions/create#create_checkout_session-expires_at.
@@ -56,7 +60,7 @@ func (p stripeParams) checkExpiry() *stripeError {
 		return nil
 	}
 	seconds, err := strconv.ParseInt(p.Get("expires_at"), 10, 64)
-	if life := time.Until(time.Unix(seconds, 0)); err != nil || life < stripeMinSession || life > stripeMaxSession {
+	if life := time.Unix(seconds, 0).Sub(clock.Now()); err != nil || life < stripeMinSession || life > stripeMaxSession {
 		return stripeInvalid("expires_at", "", "The expires_at timestamp must be between 30 minutes and 24 hours from Checkout Session creation.")
 	}
 	return nil
@@ -90,7 +94,7 @@ func (a *stripeAPI) createSession(r stripeRequest, declined bool) answer {
 	s.intent.session, s.intent.returnURL = s, r.Get("success_url")
 	s.intent.subject = r.Get(stripeLine + "[price_data][product_data][name]")
 	a.sessions[s.id] = s
-	until := time.Now().Add(stripeMaxSession)
+	until := clock.Now().Add(stripeMaxSession)
 	if seconds, err := strconv.ParseInt(r.Get("expires_at"), 10, 64); err == nil {
 		until = time.Unix(seconds, 0)
 	}
@@ -134,7 +138,7 @@ func (a *stripeAPI) expireSession(r stripeRequest, _ bool) answer {
 		return stripeMissing("id", "checkout.session", r.pathID)
 	}
 	a.givenUp(s.intent.trade)
-	if s.intent.status != waiting {
+	if s.status() != "open" {
 		return stripeFailure(http.StatusBadRequest, *stripeInvalid("", "",
 			"Only Checkout Sessions with a status in [\"open\"] can be expired. This Checkout Session has a status of "+s.status()+"."))
 	}
@@ -144,6 +148,9 @@ func (a *stripeAPI) expireSession(r stripeRequest, _ bool) answer {
 }
 
 func (s *stripeSession) status() string {
+	if s.submitted {
+		return "complete"
+	}
 	switch s.intent.status {
 	case paid:
 		return "complete"
@@ -169,15 +176,17 @@ func (a *stripeAPI) sessionObject(s *stripeSession, p stripeParams, prefix strin
 	}
 	if i.begun() {
 		object["payment_intent"] = i.number
-		if slices.Contains(p.list("expand"), prefix+"payment_intent") {
-			object["payment_intent"] = i.object(i.intentStatus())
+		if slices.ContainsFunc(p.list("expand"), func(path string) bool { return strings.HasPrefix(path, prefix+"payment_intent") }) {
+			object["payment_intent"] = a.expanded(i, p, prefix+"payment_intent.")
 		}
 	}
 	switch i.status {
 	case paid:
 		object["payment_status"] = "paid"
 	case waiting:
-		object["url"] = a.payPage(i.trade)
+		if !s.submitted {
+			object["url"] = a.payPage(i.trade)
+		}
 	case closed, unscanned:
 	}
 	return object

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -27,10 +28,13 @@ var twoctwopZone = time.FixedZone("SGT", 8*60*60)
 type twoctwopAPI struct {
 	*Simulator
 	invoices map[*trade]*twoctwopInvoice // guarded by the simulator's lock
+	rules    atomic.Pointer[CardRules]
 }
 
 func newTwoCTwoP(s *Simulator) *twoctwopAPI {
-	return &twoctwopAPI{Simulator: s, invoices: map[*trade]*twoctwopInvoice{}}
+	a := &twoctwopAPI{Simulator: s, invoices: map[*trade]*twoctwopInvoice{}}
+	a.rules.Store(&CardRules{})
+	return a
 }
 
 func (a *twoctwopAPI) routes(mux *http.ServeMux) {
@@ -71,8 +75,9 @@ func (a *twoctwopAPI) authentic(op string, do func(twoctwopClaims) answer) http.
 		}
 		a.respond(w, call{
 			provider: twoctwopName, op: op, systemError: a.refusal("0999", "System error"),
-			refused: a.refusal("9059", "Payment channel unauthorized"),
-			do:      func() answer { return do(claims) },
+			refused:  a.refusal("9059", "Payment channel unauthorized"),
+			rejected: func(code string) answer { return a.refusal(code, "Request rejected")() },
+			do:       func() answer { return do(claims) },
 		})
 	}
 }
@@ -110,7 +115,12 @@ func (a *twoctwopAPI) token(c twoctwopClaims) (string, error) {
 }
 
 func (a *twoctwopAPI) refusal(code, description string) func() answer {
-	return func() answer { return a.signed(twoctwopClaims{"respCode": code, "respDesc": description}) }
+	return func() answer {
+		if a.rules.Load().UnsignedErrors {
+			return twoctwopUnsigned(code, description)
+		}
+		return a.signed(twoctwopClaims{"respCode": code, "respDesc": description})
+	}
 }
 
 func (a *twoctwopAPI) signed(c twoctwopClaims) answer {

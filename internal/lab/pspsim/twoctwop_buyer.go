@@ -3,7 +3,8 @@ package pspsim
 import (
 	"encoding/base64"
 	"encoding/json"
-	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // twoctwopActions are what 2C2P's buyers can do beside paying and turning away,
@@ -31,26 +32,41 @@ var twoctwopActions = map[string]struct {
 // act implements ownActions. A card that is declined leaves the page open for
 // another one.
 func (a *twoctwopAPI) act(t *trade, name string) (kind string, ok bool) {
+	switch name {
+	case actRefundSucceeds:
+		return name, a.endNewestRefund(t, twoctwopRefunded)
+	case actRefundFails:
+		return name, a.endNewestRefund(t, twoctwopRefundFailed)
+	case "pay_fx":
+		if t.status != waiting || a.tooLate(t) {
+			return "", false
+		}
+		a.invoices[t].converted = true
+		return eventPaid, a.buyerPays(t) == nil
+	}
 	action, known := twoctwopActions[name]
 	now := t.status == waiting
 	switch {
 	case action.late:
 		now = a.outcome(t) == twoctwopExpired
+	case action.told == twoctwopChargebackRejected:
+		now = a.invoices[t].told == twoctwopChargeback
 	case action.after:
-		now = t.status == paid
+		last := a.invoices[t].told
+		now = t.status == paid && last != twoctwopChargeback && last != twoctwopChargebackRejected
 	}
 	if !known || !now {
 		return "", false
 	}
 	if action.share > 0 {
-		t.status, t.paidAt = paid, time.Now()
+		t.status, t.paidAt = paid, clock.Now()
 		a.record(t, "charge", max(1, t.amount*action.share/100), t.paidAt)
 	}
 	switch action.told {
 	case twoctwopChargeback:
-		a.record(t, "dispute", t.amount, time.Now())
+		a.record(t, "dispute", t.amount, clock.Now())
 	case twoctwopChargebackRejected:
-		a.record(t, "dispute_won", t.amount, time.Now())
+		a.record(t, "dispute_won", t.amount, clock.Now())
 	}
 	a.invoices[t].told, a.invoices[t].left = action.told, t.status
 	a.announce(t, event{kind: eventTold})
@@ -72,4 +88,4 @@ func (a *twoctwopAPI) posted(t *trade) map[string]string {
 }
 
 // events implements ownEvents: told is how the last try ended.
-func (a *twoctwopAPI) events() []string { return []string{eventTold} }
+func (a *twoctwopAPI) events() []string { return []string{eventTold, eventDisputed} }

@@ -45,6 +45,8 @@ type twoctwopAction struct {
 	IdempotencyID string   `xml:"idempotencyID"`
 	NotifyURL     string   `xml:"notifyURL"`
 	twoctwopOwn
+	// hold leaves a refund pending until an action ends it.
+	hold bool
 }
 
 // twoctwopResult is the answer to one. The values of a refund in its list are
@@ -108,7 +110,12 @@ func (a *twoctwopAPI) maintain(w http.ResponseWriter, r *http.Request) {
 	a.count(twoctwopName, op)
 	a.respond(w, call{
 		provider: twoctwopName, op: op, systemError: a.result(action, "99", "Unable to complete the request."),
-		refused:    a.result(action, "44", "Refund rejected."),
+		refused:  a.result(action, "44", "Refund rejected."),
+		rejected: func(code string) answer { return a.result(action, code, "Request rejected.")() },
+		pending: func() answer {
+			action.hold = true
+			return a.maintained(action)
+		},
 		lowBalance: a.result(action, "46", "Insufficient funds for refund."), do: func() answer { return a.maintained(action) },
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 )
 
@@ -85,14 +86,14 @@ const twoctwopPageLife = 20 * time.Minute
 const twoctwopTokenLife = 30 * time.Minute
 
 func (c twoctwopClaims) checkExpiry(order *twoctwopOrder) *twoctwopRefusal {
-	order.expiry = time.Now().Add(twoctwopPageLife)
+	order.expiry = clock.Now().Add(twoctwopPageLife)
 	text := c.text("paymentExpiry")
 	if text == "" {
 		return nil
 	}
 	var err error
 	order.expiry, err = time.ParseInLocation(time.DateTime, text, twoctwopZone)
-	if err != nil || order.expiry.Before(time.Now()) {
+	if err != nil || order.expiry.Before(clock.Now()) {
 		return &twoctwopRefusal{"9008", "Invalid Payment Expiry"}
 	}
 	return nil
@@ -162,7 +163,7 @@ func (a *twoctwopAPI) paymentToken(c twoctwopClaims) answer {
 		}
 		a.Simulator.open(t)
 		a.expires(t, order.expiry)
-		t.payUntil = time.Now().Add(a.ahead + twoctwopTokenLife)
+		t.payUntil = clock.Now().Add(a.ahead + twoctwopTokenLife)
 		a.invoices[t] = &twoctwopInvoice{asked: c}
 	case order.idempotencyID == "" || t.terms != string(terms):
 		return a.refusal("9015", "Existing Invoice Number")()

@@ -15,10 +15,12 @@ type twoctwopInvoice struct {
 	asked twoctwopClaims // of its payment token
 	// told is how the last try ended, where that says more than the trade, for as
 	// long as the trade is as it was left.
-	told    twoctwopRefusal
-	left    tradeStatus
-	voided  bool
-	refunds map[string]*twoctwopRefund // by 2C2P's number
+	told      twoctwopRefusal
+	left      tradeStatus
+	voided    bool
+	refunds   map[string]*twoctwopRefund // by 2C2P's number
+	failed    []refund                   // refunds that no longer count against the payment
+	converted bool                       // paid with multi-currency pricing
 }
 
 // The codes of a payment that is not as it was asked for (response-code-payment).
@@ -44,13 +46,17 @@ func (a *twoctwopAPI) paymentInquiry(c twoctwopClaims) answer {
 	}
 	t := a.byNumber[tradeKey{twoctwopName, invoiceNo}]
 	if t == nil || (t.status == waiting && a.outcome(t).code == "0000") {
-		return a.signed(twoctwopClaims{
+		missing := twoctwopClaims{
 			"merchantID": a.options.Keys.TwoCTwoPMerchantID, "invoiceNo": invoiceNo,
 			"respCode": "2002", "respDesc": "Transaction not found",
-		})
+		}
+		if a.rules.Load().NullInvoiceNo {
+			missing["invoiceNo"] = nil
+		}
+		return a.signed(missing)
 	}
 	told := a.payment(t, t.tradeNo, a.outcome(t))
-	told["amount"] = json.Number(twoctwopAmountText(t.amount, t.currency))
+	told["amount"] = json.Number(told.text("amount"))
 	return a.signed(told)
 }
 
@@ -60,7 +66,7 @@ func (a *twoctwopAPI) outcome(t *trade) twoctwopRefusal {
 	switch {
 	case invoice.voided:
 		return twoctwopRefusal{"0003", "Transaction is cancelled"}
-	case t.status == paid && t.refunded() == t.amount:
+	case t.status == paid && t.refunded() == t.amount && invoice.told != twoctwopChargeback && invoice.told != twoctwopChargebackRejected:
 		return twoctwopRefusal{"4120", "Refunded"}
 	case invoice.told.code != "" && invoice.left == t.status:
 		return invoice.told
@@ -91,6 +97,16 @@ func (a *twoctwopAPI) payment(t *trade, reference string, told twoctwopRefusal) 
 		"channelCode": channel, "accountNo": "411111XXXXXX1111", "transactionDateTime": twoctwopTime(orCreated(t, t.paidAt)),
 		"respCode": told.code, "respDesc": told.description,
 	}
+	if a.invoices[t].converted {
+		// The order's amount moves to the fx fields; amount is in the merchant's currency.
+		const rate = 24
+		own := "THB"
+		if t.currency == own {
+			own = "PHP"
+		}
+		claims["fxAmount"], claims["fxCurrencyCode"] = json.Number(claims.text("amount")), t.currency
+		claims["amount"], claims["currencyCode"] = twoctwopAmountText(t.amount*rate, own), own
+	}
 	for _, name := range []string{"userDefined1", "userDefined2", "userDefined3", "userDefined4", "userDefined5"} {
 		if text := a.invoices[t].asked.text(name); text != "" {
 			claims[name] = text
@@ -118,10 +134,11 @@ const eventRefundTold = "refund_told"
 
 // twoctwopEvents are the response codes of the notifications of payments.
 var twoctwopEvents = map[string]twoctwopRefusal{
-	eventPaid:    {"0000", "Success"},
-	eventWaiting: {"0001", "Transaction is pending"},
-	eventFailed:  twoctwopDeclined,
-	eventClosed:  {"0003", "Transaction is cancelled"},
+	eventPaid:     {"0000", "Success"},
+	eventWaiting:  {"0001", "Transaction is pending"},
+	eventDisputed: twoctwopChargeback,
+	eventFailed:   twoctwopDeclined,
+	eventClosed:   {"0003", "Transaction is cancelled"},
 }
 
 // message is the backend notification (api-payment-response-backend). Each

@@ -1,10 +1,14 @@
 package pspsim
 
 import (
+	"cmp"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // twoctwopRefund is a refund as 2C2P lists it.
@@ -18,6 +22,7 @@ type twoctwopRefund struct {
 const (
 	twoctwopRefundPending = "RP"
 	twoctwopRefunded      = "RF"
+	twoctwopRefundFailed  = "RFF"
 )
 
 // twoctwopRefundTime is how long a refund takes that does not end at once: those
@@ -121,8 +126,9 @@ func (a *twoctwopAPI) records(t *trade) *twoctwopRefundList {
 	if a.invoices[t].voided {
 		return list
 	}
-	for _, made := range t.refunds {
-		listed := a.invoices[t].refunds[made.ownNumber]
+	for _, made := range a.allRefunds(t) {
+		// One that was made in the portal has no request.
+		listed := cmp.Or(a.invoices[t].refunds[made.ownNumber], &twoctwopRefund{status: twoctwopRefunded})
 		list.Refund = append(list.Refund, twoctwopRefundRecord{
 			Amount: twoctwopTwoDecimals(made.amount, t.currency), Status: listed.status, ReferenceNo: made.ownNumber,
 			DateTime: twoctwopTime(made.at), UserDefined1: listed.own.UserDefined1, UserDefined2: listed.own.UserDefined2,
@@ -156,8 +162,10 @@ func (a *twoctwopAPI) void(t *trade, action twoctwopAction) answer {
 func (a *twoctwopAPI) refund(t *trade, action twoctwopAction, amount int64) answer {
 	refuse := func(code, description string) answer { return a.result(action, code, description)() }
 	invoice := a.invoices[t]
-	if before, ok := t.findRefund(action.IdempotencyID); ok && action.IdempotencyID != "" {
+	for _, before := range a.allRefunds(t) {
 		switch {
+		case action.IdempotencyID == "" || before.number != action.IdempotencyID:
+			continue
 		case before.amount != amount:
 			return refuse("11", "Request validation failed.")
 		case invoice.refunds[before.ownNumber].status == twoctwopRefundPending:
@@ -185,12 +193,12 @@ func (a *twoctwopAPI) refund(t *trade, action twoctwopAction, amount int64) answ
 		invoice.refunds = map[string]*twoctwopRefund{}
 	}
 	invoice.refunds[made.ownNumber] = made
-	if t.method != "" && t.method != "CC" {
+	switch {
+	case action.hold:
 		made.status = twoctwopRefundPending
-		a.after(twoctwopRefundTime, func() {
-			made.status = twoctwopRefunded
-			a.announce(t, event{kind: eventRefundTold, refund: made.refund})
-		})
+	case t.method != "" && t.method != "CC":
+		made.status = twoctwopRefundPending
+		a.after(twoctwopRefundTime, func() { a.endRefund(t, made, twoctwopRefunded) })
 	}
 	return a.refundTold(t, action, made)
 }
@@ -199,4 +207,48 @@ func (a *twoctwopAPI) refundTold(t *trade, action twoctwopAction, made *twoctwop
 	told := a.told(t, nil)
 	told.Amount, told.RefundReferenceNo, told.Status = twoctwopTwoDecimals(made.amount, t.currency), made.ownNumber, made.status
 	return a.sealed(action, told)
+}
+
+// allRefunds includes the failed refunds, oldest first.
+func (a *twoctwopAPI) allRefunds(t *trade) []refund {
+	all := slices.Concat(t.refunds, a.invoices[t].failed)
+	slices.SortFunc(all, func(a, b refund) int { return strings.Compare(a.ownNumber, b.ownNumber) })
+	return all
+}
+
+func (a *twoctwopAPI) endNewestRefund(t *trade, status string) bool {
+	for _, r := range slices.Backward(t.refunds) {
+		if made := a.invoices[t].refunds[r.ownNumber]; made != nil && a.endRefund(t, made, status) {
+			return true
+		}
+	}
+	return false
+}
+
+// endRefund ends a pending refund. The amount of a failed one can be refunded again.
+func (a *twoctwopAPI) endRefund(t *trade, made *twoctwopRefund, status string) bool {
+	if made.status != twoctwopRefundPending {
+		return false
+	}
+	made.status = status
+	if status == twoctwopRefundFailed {
+		a.invoices[t].failed = append(a.invoices[t].failed, made.refund)
+		t.refunds = slices.DeleteFunc(t.refunds, func(r refund) bool { return r.ownNumber == made.ownNumber })
+		var total int64
+		for n := range t.refunds {
+			total += t.refunds[n].amount
+			t.refunds[n].total = total
+		}
+		a.record(t, "refund_failed", made.amount, clock.Now())
+	}
+	a.announce(t, event{kind: eventRefundTold, refund: made.refund})
+	return true
+}
+
+func (a *twoctwopAPI) refundInDashboard(t *trade, amount int64) bool {
+	if amount > t.amount-t.refunded() {
+		return false
+	}
+	a.giveBack(t, refund{ownNumber: a.nextNumber(), amount: amount})
+	return true
 }

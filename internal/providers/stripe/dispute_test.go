@@ -102,6 +102,9 @@ func TestDisputesOfTheSimulator(t *testing.T) {
 			got := <-box
 			n, err := provider.ParseNotification(t.Context(), got.header, got.body)
 			require.NoError(t, err)
+			if n.Code == "charge.dispute.funds_reinstated" {
+				continue
+			}
 			require.Equal(t, orderID, n.Mark.OrderID)
 			require.Positive(t, left[n.Event], "%+v", n)
 			if left[n.Event]--; left[n.Event] == 0 {

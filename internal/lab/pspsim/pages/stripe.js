@@ -78,7 +78,9 @@
       },
 
       async createConfirmationToken({ elements }) {
-        const told = await ask('/stripe.js/confirmation_tokens', { payment_method: elements.element.choice.value })
+        const told = await ask('/stripe.js/confirmation_tokens', {
+          payment_method: elements.element.choice.value, automatic_payment_methods: !elements.options.paymentMethodTypes,
+        })
         return told.error ? { error: told.error } : { confirmationToken: told }
       },
 

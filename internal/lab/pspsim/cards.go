@@ -1,0 +1,51 @@
+package pspsim
+
+import (
+	"fmt"
+)
+
+// Actions that end the newest open refund of a Stripe or 2C2P payment.
+const (
+	actRefundSucceeds = "refund_succeeds"
+	actRefundFails    = "refund_fails"
+)
+
+// CardRules select behavior that integrations have recorded and 2C2P does not document.
+type CardRules struct {
+	// NullInvoiceNo leaves invoiceNo null in a "transaction not found" response.
+	NullInvoiceNo bool
+	// UnsignedErrors sends the errors of token requests and inquiries without a signature.
+	UnsignedErrors bool
+}
+
+// SetCardRules changes the rules for all later requests.
+func (s *Simulator) SetCardRules(rules CardRules) {
+	s.providers[twoctwopName].(*twoctwopAPI).rules.Store(&rules)
+}
+
+// CardRejections lists documented codes with which Stripe or 2C2P definitely rejects
+// an operation, for Fault.Code.
+func CardRejections(provider, op string) []string {
+	return map[[2]string][]string{
+		{stripeName, opCharge}:   {"charge_exceeds_transaction_limit", "amount_too_large"},
+		{stripeName, opRefund}:   {"balance_insufficient", "charge_not_refundable"},
+		{twoctwopName, opCharge}: {"9010", "9059"},
+		{twoctwopName, opRefund}: {"44", "46"},
+	}[[2]string{provider, op}]
+}
+
+// RefundInCardDashboard refunds a payment now, as support staff do. Stripe sends its
+// events; 2C2P sends none. id is the provider's transaction ID or the merchant reference.
+func (s *Simulator) RefundInCardDashboard(provider, id string, amount int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	dashboard, ok := s.providers[provider].(interface{ refundInDashboard(*trade, int64) bool })
+	t := s.find(provider, id)
+	if !ok || t == nil || t.status != paid {
+		return errNoTrade
+	}
+	if amount < 1 || !dashboard.refundInDashboard(t, amount) {
+		return fmt.Errorf("%d cannot be refunded", amount)
+	}
+	return nil
+}

@@ -1,0 +1,127 @@
+package pspsim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/payonce/payonce/internal/clock"
+)
+
+// The events of a Checkout Session that is paid by a delayed method.
+const (
+	eventSessionCompleted = "session_completed"
+	eventSessionPaid      = "session_paid"
+	eventSessionFailed    = "session_failed"
+)
+
+// act implements ownActions for the buyer, the banks and Stripe itself.
+func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
+	i := a.intents[t.number]
+	switch name {
+	case "decline":
+		return eventFailed, a.declineBuyer(i)
+	case "issuer_declines":
+		return eventFailed, a.declineAuthenticated(i)
+	case "debit":
+		return name, a.submitDelayed(i, stripeProcessing)
+	case "transfer":
+		return name, a.submitDelayed(i, stripeNeedsAction)
+	case "debit_succeeds", "debit_fails":
+		return name, a.endDelayed(i, name == "debit_succeeds")
+	case actRefundSucceeds:
+		return name, a.endNewestRefund(i, stripeRefundEnd{last: stripeSucceeded})
+	case actRefundFails:
+		return name, a.endNewestRefund(i, stripeRefundEnd{last: stripeFailed, reason: "expired_or_canceled_card"})
+	default:
+		return name, a.actDispute(i, name)
+	}
+}
+
+// awaitsBuyer reports whether the buyer has a form on which to choose a payment method.
+func (i *stripeIntent) awaitsBuyer() bool {
+	return i.status == waiting && i.phase == stripeNeedsMethod && (i.session != nil || i.forBuyer())
+}
+
+// declineBuyer fails the buyer's authentication, or the card entered on a page.
+func (a *stripeAPI) declineBuyer(i *stripeIntent) bool {
+	switch {
+	case i.intentStatus() == stripeNeedsAction && i.submittedAt.IsZero():
+		a.decline(i, "payment_intent_authentication_failure", "")
+	case i.awaitsBuyer():
+		a.decline(i, "card_declined", "generic_decline")
+	default:
+		return false
+	}
+	return true
+}
+
+// declineAuthenticated has the issuer decline a card that passed 3-D Secure.
+func (a *stripeAPI) declineAuthenticated(i *stripeIntent) bool {
+	if i.intentStatus() != stripeNeedsAction || !i.submittedAt.IsZero() {
+		return false
+	}
+	a.decline(i, "card_declined", "insufficient_funds")
+	return true
+}
+
+// submitDelayed starts a bank debit or transfer. Its Checkout Session is then complete
+// but unpaid, and no longer expires (docs.stripe.com/checkout/fulfillment).
+func (a *stripeAPI) submitDelayed(i *stripeIntent, phase string) bool {
+	if !i.awaitsBuyer() {
+		return false
+	}
+	i.phase, i.submittedAt, i.lastError = phase, clock.Now(), nil
+	if i.session != nil {
+		i.session.submitted = true
+		a.lapsing = slices.DeleteFunc(a.lapsing, func(t *trade) bool { return t == i.trade })
+		a.announce(i.trade, event{kind: eventSessionCompleted})
+	}
+	if phase == stripeProcessing {
+		a.announce(i.trade, event{kind: eventWaiting})
+	}
+	return true
+}
+
+// endDelayed delivers the bank's result. After a failure, a Payment Element accepts
+// another method; a Checkout Session does not.
+func (a *stripeAPI) endDelayed(i *stripeIntent, succeeds bool) bool {
+	if i.status != waiting || i.submittedAt.IsZero() {
+		return false
+	}
+	if succeeds {
+		a.pay(i.trade)
+		a.announce(i.trade, event{kind: eventPaid})
+		a.announce(i.trade, event{kind: eventSessionPaid})
+		return true
+	}
+	a.decline(i, "insufficient_funds", "")
+	if i.session != nil {
+		a.turnAway(i.trade)
+		a.announce(i.trade, event{kind: eventSessionFailed})
+	}
+	return true
+}
+
+// endNewestRefund ends the newest refund that can take this end. A successful refund
+// can fail for 30 days (docs.stripe.com/refunds#failed-refunds).
+func (a *stripeAPI) endNewestRefund(i *stripeIntent, end stripeRefundEnd) bool {
+	for _, r := range slices.Backward(a.refunds) {
+		final := r.status == stripeSucceeded && clock.Now().Sub(r.at) > 30*24*time.Hour
+		if r.stripeIntent == i && !final && a.endRefund(r, end) {
+			return true
+		}
+	}
+	return false
+}
+
+func (a *stripeAPI) refundInDashboard(t *trade, amount int64) bool {
+	i := a.intents[t.number]
+	if i.chargedBack() || amount > i.amount-a.givenBack(i) {
+		return false
+	}
+	made := a.makeRefund(i, stripeParams{}, amount, stripeRefundEnd{})
+	// Stripe updates a refund when the bank's reference arrives.
+	a.announce(t, event{kind: eventRefundUpdated, refund: made.refund})
+	a.announce(t, event{kind: eventChargeRefundUpdated, refund: made.refund})
+	return true
+}
