@@ -37,8 +37,8 @@ SELECT 'rf_' || substr(charge_id, 4), 'refund', charge_id, order_id, merchant, m
        CASE WHEN i % 500 = 0 THEN 'refused' END, '-infinity', at + interval '3 days', at + interval '3 days'
   FROM made WHERE status IN ('refunded', 'partially_refunded') ORDER BY i;
 
-INSERT INTO payments.cases (kind, order_id, charge_id, detail, opened_at, resolved_at)
-SELECT (ARRAY['second_payment', 'dispute', 'amount_mismatch'])[1 + i % 3], order_id, charge_id,
+INSERT INTO payments.cases (merchant, kind, order_id, charge_id, detail, opened_at, resolved_at)
+SELECT merchant, (ARRAY['second_payment', 'dispute', 'amount_mismatch'])[1 + i % 3], order_id, charge_id,
        jsonb_build_object('amount', amount, 'currency', 'CNY')
        || CASE WHEN i % 3 = 1 THEN jsonb_build_object('respond_by', at + interval '20 days') ELSE '{}' END,
        at, CASE WHEN i < $1::bigint * 0.999 THEN at + interval '1 day' END

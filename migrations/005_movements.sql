@@ -1,10 +1,10 @@
 -- One kind of row for all money that moves at a provider: charges become movements
 -- where they are, and the refunds join them. Nothing that is large is rewritten, and
 -- what takes long in a large table is done ahead of this, while calls go on.
-{{ template "ahead/columns.sql" . }}
+{{ template "online/005/columns.sql" . }}
 -- People search for a provider's number (movements_trade) and for what is rare: an order and
 -- a charge that go the usual way enter neither orders_apart nor movements_apart.
-{{ template "ahead/indexes.sql" . }}
+{{ template "online/005/indexes.sql" . }}
 -- What changed since that was done ahead; all, where it was not. These are few rows of
 -- large tables, which the planner does not know.
 SET LOCAL enable_hashjoin = off;
@@ -12,7 +12,7 @@ SET LOCAL enable_mergejoin = off;
 UPDATE payments.orders AS o
    SET refunded = (SELECT coalesce(sum(b.amount) FILTER (WHERE b.status = 'succeeded'), 0) FROM payments.refunds AS b WHERE b.order_id = o.order_id)
  WHERE o.order_id IN (SELECT r.order_id FROM payments.refunds AS r WHERE r.counted IS DISTINCT FROM r.status);
-{{ template "ahead/refunds.sql" . }}
+{{ template "online/005/refunds.sql" . }}
 ALTER TABLE payments.charges RENAME TO movements;
 ALTER TABLE payments.movements RENAME COLUMN charge_id TO movement_id;
 ALTER TABLE payments.movements RENAME COLUMN unanswered_at TO sent_at;

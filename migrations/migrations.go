@@ -18,7 +18,7 @@ import (
 
 // Files are the migrations, in tern's format.
 //
-//go:embed *.sql ahead/*.sql
+//go:embed *.sql online
 var Files embed.FS
 
 // VersionTable holds the number of the last migration applied. It stands in
@@ -41,9 +41,6 @@ func count(files fs.FS) int32 {
 // notice is one transaction, so that an upgrade that ends early has changed nothing. It is safe
 // to call from several processes at once, and again.
 func Apply(ctx context.Context, conn *pgx.Conn) error {
-	if err := goAhead(ctx, conn); err != nil {
-		return err
-	}
 	if err := apply(ctx, conn, Files, sql.Files); err != nil {
 		return err
 	}
@@ -93,7 +90,9 @@ func apply(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS) error {
 	if err != nil {
 		return err
 	}
-	return insist(ctx, func() error { return upgrade(ctx, conn, migrator.Migrations, install) })
+	return withOnlineSteps(ctx, conn, count(tables), func() error {
+		return insist(ctx, func() error { return upgrade(ctx, conn, migrator.Migrations, install) })
+	})
 }
 
 // A table that is in use is waited for a second, since whoever comes after waits
@@ -137,6 +136,9 @@ func upgrade(ctx context.Context, conn *pgx.Conn, steps []*migrate.Migration, in
 		}
 		if err := Known(have, int32(len(steps))); err != nil { //nolint:gosec // a handful
 			return err
+		}
+		if _, err := tx.Exec(ctx, holdCalls(have)); err != nil {
+			return fmt.Errorf("wait for running calls: %w", err)
 		}
 		for _, step := range steps[have:] {
 			if _, err := tx.Exec(ctx, step.UpSQL); err != nil {

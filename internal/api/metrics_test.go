@@ -128,7 +128,7 @@ func TestMetricsOfOrdersRefundsAndNotifications(t *testing.T) {
 	h.notifyOnce("order-1", "finished")
 	h.exec("UPDATE payments.outbox SET created_at = now() - interval '1 hour'")
 	h.exec("UPDATE payments.cases SET opened_at = now() - interval '2 hours'")
-	h.exec(`SELECT payments.open_case('dispute', 'order-1', NULL, e.key, jsonb_build_object('respond_by', now() + e.wait))
+	h.exec(`SELECT payments.open_case('shop', 'dispute', 'order-1', NULL, e.key, jsonb_build_object('respond_by', now() + e.wait))
 		FROM (VALUES ('over', interval '-1 hour'), ('next', '1 hour'), ('later', '1 day')) AS e (key, wait)`)
 	h.exec("UPDATE guard.idempotency_keys SET created_at = now() - interval '2 days', expires_at = now() - interval '1 day' WHERE key = 'ok1'")
 

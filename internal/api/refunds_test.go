@@ -76,7 +76,7 @@ func TestFF28_TwoEqualPartialRefunds(t *testing.T) {
 			last := h.post("/v1/refunds", "rk3", refundBody("order-1", "", 400))
 			require.Equal(t, http.StatusCreated, last.status, last.body)
 			require.Equal(t, "refunded", h.orderStatus("order-1"))
-			require.Equal(t, 3, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'refund_notice'"))
+			require.Equal(t, 3, h.sum("SELECT count(*) FROM payments.outbox WHERE withdrawn_at IS NULL AND kind = 'refund_notice'"))
 			require.Equal(t, 1000, h.sum(`SELECT sum((payload ->> 'amount')::int) FROM payments.claim_outbox()
 				WHERE kind = 'refund_notice' AND payload ->> 'refund_id' = reference`), "what buyers are told")
 		})
@@ -228,7 +228,7 @@ func TestRefundThatFailsAfterItSucceeded(t *testing.T) {
 			require.Equal(t, "partially_refunded", h.orderStatus("order-1"))
 			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'refund_failed' AND detail ->> 'refund_id' = 'r1'"))
 			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.journal WHERE event = 'refund_failed'"))
-			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'refund_notice'"), "r0's alone")
+			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox WHERE withdrawn_at IS NULL AND kind = 'refund_notice'"), "r0's alone")
 			require.Equal(t, "refund_declined", h.post("/v1/refunds", "rk2", refundBody("order-1", "r1", 600)).field(t, "code"),
 				"it is asked for again, and the simulator has given everything back")
 
@@ -255,7 +255,7 @@ func TestRefundThatFailsBeforeOurOwnEnd(t *testing.T) {
 	got := h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 1000))
 	require.Equal(t, http.StatusPaymentRequired, got.status, got.body)
 	require.Equal(t, "paid", h.orderStatus("order-1"))
-	require.Zero(t, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'refund_notice'"))
+	require.Zero(t, h.sum("SELECT count(*) FROM payments.outbox WHERE withdrawn_at IS NULL AND kind = 'refund_notice'"))
 	require.Zero(t, h.sum("SELECT count(*) FROM payments.cases"), "nobody was told of a success")
 }
 

@@ -31,7 +31,7 @@ func accessibility(t *testing.T, program string) {
 		       p_refunded => NULL, p_refunded_total => NULL, p_code => NULL)`)
 	require.NoError(t, err)
 
-	_, err = r.conn.Exec(t.Context(), `SELECT payments.open_case('oversold', 'order-2', NULL, NULL, '{}')`)
+	_, err = r.conn.Exec(t.Context(), `SELECT payments.open_case('shop', 'oversold', 'order-2', NULL, NULL, '{}')`)
 	require.NoError(t, err)
 
 	b := newBrowser(t)

@@ -211,7 +211,7 @@ func TestResolveACase(t *testing.T) {
 	require.Equal(t, http.StatusCreated, h.charge("pay-1", "order-1"))
 	for _, orderID := range []string{"nobodys", "order-1", "order-1"} {
 		_, err := h.conn.Exec(t.Context(), `
-			SELECT payments.open_case('refund_failed', $1, NULL, (SELECT count(*)::text FROM payments.cases), '{"amount": 300}')`, orderID)
+			SELECT payments.open_case('shop', 'refund_failed', $1, NULL, (SELECT count(*)::text FROM payments.cases), '{"amount": 300}')`, orderID)
 		require.NoError(t, err)
 	}
 	open := `SELECT count(*)::text FROM payments.cases WHERE resolved_at IS NULL`

@@ -359,7 +359,7 @@ func liveUpdates(t *testing.T, program string) {
 	b.eventually("#f-requests", "2")
 
 	// What a person has begun to write is not taken away.
-	_, err := r.conn.Exec(t.Context(), `SELECT payments.open_case('oversold', 'order-1', NULL, NULL, '{}')`)
+	_, err := r.conn.Exec(t.Context(), `SELECT payments.open_case('shop', 'oversold', 'order-1', NULL, NULL, '{}')`)
 	require.NoError(t, err)
 	b.open(r.URL() + "/console/order?id=order-1")
 	b.do(chromedp.Click(css(".case summary")))

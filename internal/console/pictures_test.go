@@ -41,10 +41,10 @@ func pictures(t *testing.T, program string) {
 	b.submit("button.grave")
 	require.Contains(t, b.text("#refunded"), "¥2.50 was refunded.")
 	_, err := r.conn.Exec(t.Context(), `
-		SELECT payments.open_case('oversold', 'tea-1002', NULL, NULL, '{}'),
-		       payments.open_case('second_payment', 'tea-1001', NULL, NULL,
+		SELECT payments.open_case('shop', 'oversold', 'tea-1002', NULL, NULL, '{}'),
+		       payments.open_case('shop', 'second_payment', 'tea-1001', NULL, NULL,
 		           '{"provider": "wechat", "trade_no": "4200002026122012345678", "amount": 1050, "currency": "CNY"}'),
-		       payments.open_case('dispute', 'tea-1003', NULL, NULL, pg_catalog.jsonb_build_object(
+		       payments.open_case('shop', 'dispute', 'tea-1003', NULL, NULL, pg_catalog.jsonb_build_object(
 		           'provider', 'stripe', 'amount', 1050, 'currency', 'CNY', 'reason', 'product_not_received',
 		           'respond_by', pg_catalog.clock_timestamp() + interval '2 days'))`)
 	require.NoError(t, err)

@@ -153,7 +153,7 @@ func TestReaders(t *testing.T) {
 	ann.header.Set("X-Forwarded-User", "ann")
 	order := h.paidOrder(ann, "order-1")
 	h.chargeInDoubt("pay-2", "order-2")
-	_, err := h.conn.Exec(t.Context(), `SELECT payments.open_case('oversold', 'order-1', NULL, NULL, '{}')`)
+	_, err := h.conn.Exec(t.Context(), `SELECT payments.open_case('shop', 'oversold', 'order-1', NULL, NULL, '{}')`)
 	require.NoError(t, err)
 
 	eve := h.visitor()

@@ -134,11 +134,11 @@ var inAnyDatabase = []proof{
 		       status, due_at, created_at, updated_at)
 		VALUES ('r', 'refund', 'o', 'c', 'shop', 'k', 1, 'alipay', 10, 'CNY', 'in_doubt', now() - interval '16 minutes', now(), now())`)},
 	{OutboxBacklog, sql(`
-		INSERT INTO payments.outbox (order_id, kind, created_at, due_at)
-		VALUES ('o', 'order_confirmation', now() - interval '16 minutes', now())`)},
+		INSERT INTO payments.outbox (merchant, order_id, kind, created_at, due_at)
+		VALUES ('shop', 'o', 'order_confirmation', now() - interval '16 minutes', now())`)},
 	{CasesOpen, sql(`
-		INSERT INTO payments.cases (kind, order_id, detail, opened_at)
-		VALUES ('unknown_order', 'o', '{}', now() - interval '1 second')`)},
+		INSERT INTO payments.cases (merchant, kind, order_id, detail, opened_at)
+		VALUES ('shop', 'unknown_order', 'o', '{}', now() - interval '1 second')`)},
 }
 
 // withPgCron need the database of pg_cron, with the purge scheduled.

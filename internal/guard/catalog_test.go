@@ -175,7 +175,7 @@ func TestPrivileges(t *testing.T) {
 		"SELECT guard.schedule_purge()",
 		"SELECT guard.distribute()",
 		"SELECT payments.set_stock('tea', 1)",
-		"SELECT payments.open_case(NULL, NULL, NULL, NULL, NULL)",
+		"SELECT payments.open_case('shop', NULL, NULL, NULL, NULL, NULL)",
 		"CREATE TABLE guard.mine (i int)",
 		"CREATE FUNCTION guard.mine() RETURNS int LANGUAGE sql AS 'SELECT 1'",
 		"DROP FUNCTION guard.version()",

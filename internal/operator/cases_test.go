@@ -17,8 +17,8 @@ const manyCases = `
 INSERT INTO payments.orders (order_id, merchant, amount, currency, status, plain, created_at, updated_at)
 SELECT 'order-' || i, CASE WHEN i % 1000 = 0 THEN 'small' WHEN i <= 6000 THEN 'season' ELSE 'shop' END, 1000, 'CNY', 'pending', true, at, at
   FROM generate_series(1, 60000) AS i, LATERAL (SELECT timestamptz '2026-01-01' + i * interval '1 minute') AS t (at);
-INSERT INTO payments.cases (kind, order_id, detail, opened_at, resolved_at)
-SELECT 'dispute', o.order_id, jsonb_build_object('provider', CASE WHEN i % 2 = 0 THEN 'stripe' ELSE 'alipay' END)
+INSERT INTO payments.cases (merchant, kind, order_id, detail, opened_at, resolved_at)
+SELECT o.merchant, 'dispute', o.order_id, jsonb_build_object('provider', CASE WHEN i % 2 = 0 THEN 'stripe' ELSE 'alipay' END)
            || CASE WHEN i % 3 = 0 THEN jsonb_build_object('respond_by', o.created_at + i % 7 * interval '1 day') ELSE '{}' END,
        o.created_at, CASE WHEN i % 500 <> 0 THEN o.created_at + i % 5 * interval '1 hour' END
   FROM payments.orders AS o, LATERAL (SELECT split_part(o.order_id, '-', 2)::int) AS n (i);

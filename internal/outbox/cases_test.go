@@ -48,7 +48,7 @@ func TestCasesAreTold(t *testing.T) {
 	db := pgtest.New(t)
 	owner := db.Conn(t)
 	open := func(kind, orderID, event, detail string) {
-		_, err := owner.Exec(t.Context(), "SELECT payments.open_case($1, $2, NULL, $3, $4)", kind, orderID, event, detail)
+		_, err := owner.Exec(t.Context(), "SELECT payments.open_case('shop', $1, $2, NULL, $3, $4)", kind, orderID, event, detail)
 		require.NoError(t, err)
 	}
 	for range 2 {

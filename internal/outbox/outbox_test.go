@@ -56,8 +56,8 @@ func write(t *testing.T, owner *pgx.Conn, orderID string) {
 		    INSERT INTO payments.orders (order_id, merchant, amount, currency, status, paid_charge_id, created_at, updated_at)
 		    VALUES ($1, 'shop', 1234, 'CNY', 'paid', 'ch_1', pg_catalog.now(), pg_catalog.now())
 		)
-		INSERT INTO payments.outbox (order_id, kind, created_at, due_at)
-		VALUES ($1, 'order_confirmation', pg_catalog.now(), pg_catalog.now())`, orderID)
+		INSERT INTO payments.outbox (merchant, order_id, kind, created_at, due_at)
+		VALUES ('shop', $1, 'order_confirmation', pg_catalog.now(), pg_catalog.now())`, orderID)
 	require.NoError(t, err)
 }
 

@@ -96,7 +96,7 @@ var lives = []struct {
 const begin = `WITH o AS (
 	INSERT INTO payments.orders (order_id, merchant, amount, currency, status, created_at, updated_at)
 	VALUES ($1, 'm', 1000, 'CNY', 'pending', now(), now()) RETURNING order_id
-) INSERT INTO payments.order_items (order_id, sku, quantity) SELECT order_id, $2, 1 FROM o`
+) INSERT INTO payments.order_items (merchant, order_id, sku, quantity) SELECT 'shop', order_id, $2, 1 FROM o`
 
 const charge = `SELECT payments.begin_charge(p_scope => 'm', p_key => $1::text, p_request_path => 'POST /v1/charges',
 	p_request_hash => sha256('a'), p_merchant => 'm', p_order_id => $1, p_charge_id => 'ch_' || $1, p_provider => $2::text, p_method => '',

@@ -23,13 +23,13 @@ const (
 // leaves alone what a holder is at work on.
 var makeDueSQL = []string{
 	"UPDATE payments.movements SET due_at = now() WHERE due_at > now() AND status <> 'processing'",
-	"UPDATE payments.outbox SET due_at = now() WHERE due_at > now() AND delivered_at IS NULL",
+	"UPDATE payments.outbox SET due_at = now() WHERE due_at > now() AND delivered_at IS NULL AND withdrawn_at IS NULL",
 }
 
 // openSQL counts what has no end yet.
 const openSQL = `SELECT (SELECT count(*) FROM payments.charges WHERE due_at IS NOT NULL),
        (SELECT count(*) FROM payments.refunds WHERE due_at IS NOT NULL),
-       (SELECT count(*) FROM payments.outbox WHERE delivered_at IS NULL),
+       (SELECT count(*) FROM payments.outbox WHERE delivered_at IS NULL AND withdrawn_at IS NULL),
        (SELECT count(*) FROM guard.idempotency_keys WHERE completed_at IS NULL)`
 
 // unended is what openSQL counts.

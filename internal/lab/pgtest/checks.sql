@@ -24,7 +24,7 @@ ALTER TABLE payments.orders
     ADD CONSTRAINT refunded_within_amount CHECK (refunded BETWEEN 0 AND amount);
 
 ALTER TABLE payments.movements
-    ADD CONSTRAINT order_exists FOREIGN KEY (order_id) REFERENCES payments.orders (order_id),
+    ADD CONSTRAINT order_exists FOREIGN KEY (order_id, merchant) REFERENCES payments.orders (order_id, merchant),
     ADD CONSTRAINT movement_id_length CHECK (char_length(movement_id) BETWEEN 1 AND 64),
     ADD CONSTRAINT kind_is_known CHECK (kind IN ('charge', 'refund', 'dispute')),
     ADD CONSTRAINT refund_has_charge CHECK ((kind = 'charge') = (of_id IS NULL)),

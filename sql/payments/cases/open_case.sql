@@ -1,6 +1,7 @@
 -- Opens a case, once per event: something that a person has to look at. It is journalled,
 -- and a message tells the merchant.
 CREATE OR REPLACE FUNCTION payments.open_case(
+    p_merchant  text,
     p_kind      text,
     p_order_id  text,
     p_charge_id text,
@@ -16,19 +17,19 @@ AS $function$
 DECLARE
     v_now timestamptz := clock_timestamp();
 BEGIN
-    INSERT INTO payments.cases (kind, order_id, charge_id, event_key, detail, opened_at)
-    VALUES (p_kind, p_order_id, p_charge_id, coalesce(p_event_key, ''), p_detail, v_now)
-    ON CONFLICT (kind, order_id, event_key) DO NOTHING;
+    INSERT INTO payments.cases (merchant, kind, order_id, charge_id, event_key, detail, opened_at)
+    VALUES (p_merchant, p_kind, p_order_id, p_charge_id, coalesce(p_event_key, ''), p_detail, v_now)
+    ON CONFLICT (kind, order_id, event_key, merchant) DO NOTHING;
     IF FOUND THEN
-        INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-        VALUES (p_order_id, p_charge_id, 'case_' || p_kind, p_detail, v_now);
-        INSERT INTO payments.outbox (order_id, kind, reference, created_at, due_at)
-        VALUES (p_order_id, 'case_opened',
-                payments.case_message(p_kind => p_kind, p_order_id => p_order_id, p_event_key => coalesce(p_event_key, '')), v_now, v_now)
-        ON CONFLICT (order_id, kind, reference) DO NOTHING;
+        INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+        VALUES (p_merchant, p_order_id, p_charge_id, 'case_' || p_kind, p_detail, v_now);
+        PERFORM payments.emit_event(
+            p_merchant => p_merchant, p_order_id => p_order_id, p_kind => 'case_opened',
+            p_reference => payments.case_message(p_kind => p_kind, p_order_id => p_order_id, p_event_key => coalesce(p_event_key, '')));
     END IF;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.open_case(text, text, text, text, jsonb) IS
-'Internal: opens a case for a person and a message about it, once per kind, order and event.';
+COMMENT ON FUNCTION payments.open_case(text, text, text, text, text, jsonb) IS
+'Internal: opens a case for a person and a message about it, once per kind, order and event. For an unknown order,
+p_merchant is the provider account.';

@@ -17,7 +17,7 @@ BEGIN
        SET resolved_at = v_now
      WHERE c.kind IN ('unknown_order', 'unknown_charge') AND c.resolved_at IS NULL
        AND EXISTS (SELECT FROM payments.movements AS m
-                    WHERE m.kind = 'charge' AND m.status = 'succeeded' AND m.trade_no = c.event_key
+                    WHERE c.merchant IN (m.merchant, m.account) AND m.kind = 'charge' AND m.status = 'succeeded' AND m.trade_no = c.event_key
                       AND (m.order_id = c.order_id OR m.provider = c.detail ->> 'provider' AND m.number = c.detail ->> 'number'));
     GET DIAGNOSTICS v_settled = ROW_COUNT;
     RETURN v_settled;

@@ -29,7 +29,7 @@ DECLARE
     v_ends    timestamptz;
     v_row     payments.movements;
 BEGIN
-    IF NOT payments.reserve_stock(p_order_id => p_order.order_id) THEN
+    IF NOT payments.reserve_stock(p_merchant => p_order.merchant, p_order_id => p_order.order_id) THEN
         RETURN payments.refuse(p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_outcome => 'out_of_stock');
     END IF;
     v_now := clock_timestamp();

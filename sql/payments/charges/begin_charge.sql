@@ -74,7 +74,7 @@ BEGIN
         order_id, merchant, amount, currency, status, open_charge_id, plain, expires_at, created_at, updated_at)
     VALUES (
         p_order_id, p_merchant, p_amount, p_currency, 'processing', p_charge_id, true, v_now + p_checkout, v_now, v_now)
-    ON CONFLICT (order_id) DO NOTHING;
+    ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         RETURN payments.charge_known_order(
             p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_recovered => v_recovered, p_merchant => p_merchant,

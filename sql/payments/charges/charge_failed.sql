@@ -12,7 +12,10 @@ AS $function$
 DECLARE
     v_now timestamptz := clock_timestamp();
 BEGIN
-    PERFORM payments.give_back_stock(p_order_id => p_charge.order_id);
+    IF NOT EXISTS (SELECT FROM payments.movements AS c
+                    WHERE c.order_id = p_charge.order_id AND c.kind = 'charge' AND c.status IN ('processing', 'pending', 'in_doubt')) THEN
+        PERFORM payments.give_back_stock(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
+    END IF;
     UPDATE payments.orders AS o
        SET status = 'pending', open_charge_id = NULL, plain = false, due_at = o.expires_at, updated_at = v_now
      WHERE o.order_id = p_charge.order_id AND o.open_charge_id = p_charge.movement_id;

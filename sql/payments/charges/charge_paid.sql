@@ -34,21 +34,19 @@ BEGIN
     UPDATE payments.orders AS o
        SET status = 'paid', paid_charge_id = p_charge.movement_id, open_charge_id = NULL, plain = false, due_at = NULL, updated_at = v_now
      WHERE o.order_id = p_charge.order_id;
-    INSERT INTO payments.outbox (order_id, kind, created_at, due_at)
-    VALUES (p_charge.order_id, 'order_confirmation', v_now, v_now)
-    ON CONFLICT (order_id, kind, reference) DO NOTHING;
+    PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'order_confirmation');
     -- The buyer may have another page open: it is closed now and not in hours.
     UPDATE payments.movements AS m
        SET due_at = v_now
      WHERE m.order_id = p_charge.order_id AND m.kind = 'charge' AND m.status = 'pending';
     IF v_order.status = 'closed' THEN
-        PERFORM payments.open_case(p_kind => 'paid_after_close', p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
+        PERFORM payments.open_case(p_merchant => p_charge.merchant, p_kind => 'paid_after_close', p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
                                    p_event_key => p_charge.movement_id, p_detail => '{}');
     END IF;
     IF EXISTS (SELECT FROM payments.order_items AS i WHERE i.order_id = p_charge.order_id)
-        AND NOT payments.take_stock(p_order_id => p_charge.order_id)
+        AND NOT payments.take_stock(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id)
     THEN
-        PERFORM payments.open_case(p_kind => 'oversold', p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
+        PERFORM payments.open_case(p_merchant => p_charge.merchant, p_kind => 'oversold', p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
                                    p_event_key => p_charge.movement_id, p_detail => '{}');
     END IF;
 END;

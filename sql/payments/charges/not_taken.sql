@@ -13,13 +13,11 @@ DECLARE
     v_now timestamptz := clock_timestamp();
     v_id  text := 'rf_' || replace(gen_random_uuid()::text, '-', '');
 BEGIN
-    INSERT INTO payments.outbox (order_id, kind, reference, created_at, due_at)
-    VALUES (p_charge.order_id, 'payment_not_taken', p_charge.movement_id, v_now, v_now)
-    ON CONFLICT (order_id, kind, reference) DO NOTHING;
+    PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'payment_not_taken', p_reference => p_charge.movement_id);
     -- A payment without a number of its own cannot be told from the one beside it.
     IF NOT p_give_back OR p_charge.number IS NULL THEN
         PERFORM payments.open_case(
-            p_kind => p_why, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
+            p_merchant => p_charge.merchant, p_kind => p_why, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
             p_event_key => p_charge.movement_id,
             p_detail => jsonb_strip_nulls(jsonb_build_object(
                 'provider', p_charge.provider, 'trade_no', p_charge.trade_no, 'amount', p_charge.amount, 'paid_by', p_paid_by)));
@@ -31,8 +29,8 @@ BEGIN
     VALUES (
         v_id, 'refund', p_charge.order_id, p_charge.movement_id, p_charge.merchant, '', 0, p_charge.provider, v_id, p_charge.amount,
         p_charge.currency, 'processing', v_now, v_now, v_now);
-    INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-    VALUES (p_charge.order_id, p_charge.movement_id, 'payment_goes_back',
+    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+    VALUES (p_charge.merchant, p_charge.order_id, p_charge.movement_id, 'payment_goes_back',
             jsonb_build_object('refund_id', v_id, 'amount', p_charge.amount, 'why', p_why), v_now);
 END;
 $function$;

@@ -1,20 +1,25 @@
--- Locks the stock of an order's items, always in the order of the sku, so that
--- two orders over the same goods never wait for each other in a circle.
-CREATE OR REPLACE FUNCTION payments.lock_stock(p_order_id text)
-RETURNS void
+-- Locks the stock of an order's items in SKU order, so that two orders never deadlock.
+CREATE OR REPLACE FUNCTION payments.lock_stock(p_merchant text, p_order_id text)
+RETURNS text
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
+DECLARE
+    v_owner text;
 BEGIN
-    PERFORM
+    SELECT CASE WHEN o.listed THEN o.merchant ELSE '' END INTO STRICT v_owner
+      FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
+    PERFORM 1
        FROM payments.inventory AS n
-      WHERE n.sku IN (SELECT i.sku FROM payments.order_items AS i WHERE i.order_id = p_order_id)
+      WHERE n.merchant = v_owner
+        AND n.sku IN (SELECT i.sku FROM payments.order_items AS i WHERE i.merchant = p_merchant AND i.order_id = p_order_id)
       ORDER BY n.sku
         FOR NO KEY UPDATE;
+    RETURN v_owner;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.lock_stock(text) IS
-'Internal: locks the stock of an order''s items until the transaction ends.';
+COMMENT ON FUNCTION payments.lock_stock(text, text) IS
+'Internal: locks the stock of an order''s items until the transaction ends. Returns its owner, as in payments.inventory.merchant.';

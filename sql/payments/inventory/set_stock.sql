@@ -12,7 +12,7 @@ DECLARE
 BEGIN
     INSERT INTO payments.inventory AS n (sku, on_hand, updated_at)
     VALUES (p_sku, p_on_hand, v_now)
-    ON CONFLICT (sku) DO UPDATE SET on_hand = excluded.on_hand, updated_at = excluded.updated_at;
+    ON CONFLICT (sku, merchant) DO UPDATE SET on_hand = excluded.on_hand, updated_at = excluded.updated_at;
 END;
 $function$;
 

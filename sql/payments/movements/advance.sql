@@ -68,8 +68,8 @@ BEGIN
            updated_at = v_now
      WHERE m.order_id = p_order_id AND m.movement_id = p_movement_id
     RETURNING m.* INTO v_row;
-    INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-    VALUES (p_order_id, coalesce(v_row.of_id, p_movement_id),
+    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+    VALUES ((SELECT x.merchant FROM payments.orders AS x WHERE x.order_id = p_order_id), p_order_id, coalesce(v_row.of_id, p_movement_id),
             v_row.kind || '_' || CASE WHEN v_row.failure_kind = 'unsent' THEN 'released' ELSE p_status END,
             payments.detail(p_movement => v_row, p_more => jsonb_build_object(
                 'trade_no', p_trade_no, CASE WHEN p_status = 'in_doubt' THEN 'code' ELSE 'failure_code' END, p_code)), v_now);

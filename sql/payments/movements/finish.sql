@@ -68,10 +68,10 @@ BEGIN
                SET status = 'succeeded', trade_no = p_trade_no, next_action = coalesce(p_next_action, '{}'), due_at = NULL,
                    sent_at = '-infinity', failure_code = NULL, failure_message = NULL, updated_at = v_now
              WHERE m.order_id = p_order_id AND m.movement_id = p_movement_id;
-            INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-            VALUES (p_order_id, p_movement_id, 'charge_succeeded', jsonb_build_object('trade_no', p_trade_no), v_now);
-            INSERT INTO payments.outbox (order_id, kind, created_at, due_at)
-            VALUES (p_order_id, 'order_confirmation', v_now, v_now);
+            INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+            VALUES ((SELECT x.merchant FROM payments.orders AS x WHERE x.order_id = p_order_id), p_order_id, p_movement_id, 'charge_succeeded', jsonb_build_object('trade_no', p_trade_no), v_now);
+            INSERT INTO payments.outbox (merchant, order_id, kind, created_at, due_at)
+            VALUES ((SELECT x.merchant FROM payments.orders AS x WHERE x.order_id = p_order_id), p_order_id, 'order_confirmation', v_now, v_now);
             RETURN v_answer;
         END IF;
     ELSIF p_status = 'pending' THEN

@@ -26,8 +26,8 @@ BEGIN
      WHERE m.order_id = p_movement.order_id AND m.movement_id = p_movement.movement_id
     RETURNING m.* INTO v_row;
     IF v_row.status = 'processing' THEN
-        INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-        VALUES (v_row.order_id, coalesce(v_row.of_id, v_row.movement_id), v_row.kind || '_taken_over',
+        INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+        VALUES (v_row.merchant, v_row.order_id, coalesce(v_row.of_id, v_row.movement_id), v_row.kind || '_taken_over',
                 payments.detail(p_movement => v_row), v_now);
     END IF;
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.order_id = v_row.order_id AND m.movement_id = v_row.of_id;

@@ -11,8 +11,8 @@ AS $function$
 DECLARE
     v_now timestamptz := clock_timestamp();
 BEGIN
-    INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-    SELECT c.order_id, c.movement_id, CASE WHEN p_refund_id IS NULL THEN 'charge_unanswered' ELSE 'refund_unanswered' END,
+    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+    SELECT c.merchant, c.order_id, c.movement_id, CASE WHEN p_refund_id IS NULL THEN 'charge_unanswered' ELSE 'refund_unanswered' END,
            jsonb_strip_nulls(jsonb_build_object('refund_id', p_refund_id, 'code', p_code)), v_now
       FROM payments.movements AS c
      WHERE c.movement_id = p_charge_id AND c.merchant = p_merchant;

@@ -41,8 +41,8 @@ BEGIN
     IF NOT FOUND THEN
         RETURN 'ended';
     END IF;
-    INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-    VALUES (v_work.order_id, coalesce(v_work.of_id, v_work.movement_id), 'operator_ask',
+    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+    VALUES (v_work.merchant, v_work.order_id, coalesce(v_work.of_id, v_work.movement_id), 'operator_ask',
             jsonb_strip_nulls(jsonb_build_object('actor', btrim(p_actor), 'refund_id', p_refund_id)), v_now);
     RETURN 'due';
 END;

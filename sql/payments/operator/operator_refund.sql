@@ -19,8 +19,8 @@ BEGIN
         RAISE EXCEPTION 'p_reason must have at most 1000 characters' USING ERRCODE = 'IK014';
     END IF;
     SELECT o.paid_charge_id INTO v_charge_id FROM payments.orders AS o WHERE o.order_id = p_order_id FOR NO KEY UPDATE;
-    INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-    SELECT p_order_id, v_charge_id, 'operator_refund',
+    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+    SELECT (SELECT x.merchant FROM payments.orders AS x WHERE x.order_id = p_order_id), p_order_id, v_charge_id, 'operator_refund',
            jsonb_strip_nulls(jsonb_build_object('refund_id', p_refund_id, 'actor', btrim(p_actor), 'reason', nullif(btrim(p_reason), ''))),
            clock_timestamp()
      WHERE FOUND

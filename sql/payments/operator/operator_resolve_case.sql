@@ -29,8 +29,8 @@ BEGIN
         END IF;
         RETURN CASE WHEN EXISTS (SELECT FROM payments.cases AS c WHERE c.case_id = p_case_id) THEN 'ended' ELSE 'gone' END;
     END IF;
-    INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-    VALUES (v_case.order_id, v_case.charge_id, 'operator_resolve_case',
+    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+    VALUES (v_case.merchant, v_case.order_id, v_case.charge_id, 'operator_resolve_case',
             jsonb_build_object('case_id', p_case_id, 'kind', v_case.kind, 'actor', v_case.resolved_by, 'reason', v_case.reason), v_now);
     RETURN 'resolved';
 END;

@@ -45,8 +45,8 @@ BEGIN
            fence = v_result.fence, due_at = v_now + p_lease, updated_at = v_now
      WHERE m.order_id = v_row.order_id AND m.movement_id = v_row.movement_id
     RETURNING m.* INTO v_row;
-    INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-    VALUES (v_row.order_id, coalesce(v_row.of_id, v_row.movement_id), 'operator_' || p_action,
+    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+    VALUES (v_row.merchant, v_row.order_id, coalesce(v_row.of_id, v_row.movement_id), 'operator_' || p_action,
             payments.detail(p_movement => v_row, p_more => jsonb_build_object('actor', btrim(p_actor), 'reason', btrim(p_reason))), v_now);
     v_result.movement := v_row;
     SELECT m INTO v_result.charge FROM payments.movements AS m WHERE m.order_id = v_row.order_id AND m.movement_id = v_row.of_id;

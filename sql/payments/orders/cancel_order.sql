@@ -26,7 +26,7 @@ BEGIN
        SET cancelled_at = coalesce(o.cancelled_at, v_now), plain = false, updated_at = v_now
      WHERE o.order_id = p_order_id;
     IF v_order.cancelled_at IS NULL THEN
-        INSERT INTO payments.journal (order_id, event, at) VALUES (p_order_id, 'order_cancelled', v_now);
+        INSERT INTO payments.journal (merchant, order_id, event, at) VALUES (p_merchant, p_order_id, 'order_cancelled', v_now);
     END IF;
     IF payments.close_order(p_order_id => p_order_id) THEN
         RETURN 'closed';

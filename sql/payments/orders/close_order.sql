@@ -20,10 +20,8 @@ BEGIN
     IF NOT FOUND THEN
         RETURN false;
     END IF;
-    INSERT INTO payments.journal (order_id, event, at) VALUES (p_order_id, 'order_closed', v_now);
-    INSERT INTO payments.outbox (order_id, kind, created_at, due_at)
-    VALUES (p_order_id, 'order_closed', v_now, v_now)
-    ON CONFLICT (order_id, kind, reference) DO NOTHING;
+    INSERT INTO payments.journal (merchant, order_id, event, at) VALUES ((SELECT x.merchant FROM payments.orders AS x WHERE x.order_id = p_order_id), p_order_id, 'order_closed', v_now);
+    PERFORM payments.emit_event(p_merchant => (SELECT x.merchant FROM payments.orders AS x WHERE x.order_id = p_order_id), p_order_id => p_order_id, p_kind => 'order_closed');
     RETURN true;
 END;
 $function$;

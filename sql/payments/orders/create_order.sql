@@ -33,7 +33,7 @@ BEGIN
         PERFORM payments.check_order(p_order_id => p_order_id, p_amount => p_amount, p_currency => p_currency);
     END IF;
     v_claim := guard.claim(p_scope => v_scope, p_key => p_key, p_request_path => p_request_path,
-                           p_request_hash => p_request_hash, p_ttl => p_ttl);
+                           p_request_hash => p_request_hash, p_lease => least(interval '60 seconds', p_ttl), p_ttl => p_ttl);
     IF v_claim.outcome <> 'claimed' THEN
         RETURN v_claim;
     END IF;
@@ -41,7 +41,7 @@ BEGIN
     v_now := clock_timestamp();
     INSERT INTO payments.orders (order_id, merchant, amount, currency, status, expires_at, ends, due_at, created_at, updated_at)
     VALUES (p_order_id, p_merchant, p_amount, p_currency, 'pending', p_expires_at, p_expires_at IS NOT NULL, p_expires_at, v_now, v_now)
-    ON CONFLICT (order_id) DO NOTHING;
+    ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         PERFORM guard.release(p_scope => v_scope, p_key => p_key, p_fence => v_claim.fence);
         v_claim.outcome := 'order_taken';
@@ -49,12 +49,12 @@ BEGIN
         v_claim.recovered := false;
         RETURN v_claim;
     END IF;
-    INSERT INTO payments.order_items (order_id, sku, quantity)
-    SELECT p_order_id, i.sku, sum(i.quantity)::bigint
+    INSERT INTO payments.order_items (merchant, order_id, sku, quantity)
+    SELECT p_merchant, p_order_id, i.sku, sum(i.quantity)::bigint
       FROM unnest(p_items) AS i
      GROUP BY i.sku;
-    INSERT INTO payments.journal (order_id, event, detail, at)
-    VALUES (p_order_id, 'order_created', jsonb_build_object('amount', p_amount, 'currency', p_currency), v_now);
+    INSERT INTO payments.journal (merchant, order_id, event, detail, at)
+    VALUES (p_merchant, p_order_id, 'order_created', jsonb_build_object('amount', p_amount, 'currency', p_currency), v_now);
 
     RETURN guard.complete(p_scope => v_scope, p_key => p_key, p_fence => v_claim.fence, p_status => p_response_status,
                           p_headers => p_response_headers, p_body => p_response_body);

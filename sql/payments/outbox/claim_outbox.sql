@@ -24,7 +24,7 @@ BEGIN
     WITH due AS (
         SELECT d.order_id, d.kind, d.reference
           FROM payments.outbox AS d
-         WHERE d.delivered_at IS NULL AND d.due_at <= v_now AND (p_cases OR d.kind <> 'case_opened')
+         WHERE d.delivered_at IS NULL AND d.withdrawn_at IS NULL AND d.due_at <= v_now AND (p_cases OR d.kind <> 'case_opened')
          ORDER BY d.due_at
          LIMIT p_batch
            FOR UPDATE SKIP LOCKED

@@ -24,7 +24,8 @@ BEGIN
     SELECT count(*), min(r.due_at) INTO due_refunds, oldest_due_refund
       FROM payments.movements AS r WHERE r.kind <> 'charge' AND r.due_at <= v_now;
     SELECT count(*), min(e.created_at) INTO undelivered, oldest_effect
-      FROM payments.outbox AS e WHERE e.delivered_at IS NULL;
+      FROM payments.outbox AS e WHERE e.delivered_at IS NULL AND e.withdrawn_at IS NULL
+       AND (e.feed_position IS NULL OR e.attempts > 0);
     SELECT count(*), min(s.opened_at) INTO open_cases, oldest_case
       FROM payments.cases AS s WHERE s.resolved_at IS NULL;
     RETURN NEXT;

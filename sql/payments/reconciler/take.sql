@@ -89,8 +89,8 @@ BEGIN
      WHERE m.order_id = p_order_id AND m.movement_id = p_movement_id
     RETURNING m.* INTO v_row;
     IF v_row.status = 'processing' AND v_task.task <> 'send' THEN
-        INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-        VALUES (p_order_id, coalesce(v_row.of_id, p_movement_id), v_row.kind || '_taken_over',
+        INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+        VALUES ((SELECT x.merchant FROM payments.orders AS x WHERE x.order_id = p_order_id), p_order_id, coalesce(v_row.of_id, p_movement_id), v_row.kind || '_taken_over',
                 payments.detail(p_movement => v_row, p_more => jsonb_build_object('by', 'reconciler')), v_now);
     END IF;
     v_task.scope := p_scope;

@@ -47,8 +47,8 @@ BEGIN
             RETURN payments.refuse(p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_outcome => 'refund_mismatch');
         END IF;
     END IF;
-    INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-    VALUES (p_order.order_id, v_charge.movement_id, 'refund_started', payments.detail(p_movement => v_row), v_now);
+    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+    VALUES (p_order.merchant, p_order.order_id, v_charge.movement_id, 'refund_started', payments.detail(p_movement => v_row), v_now);
     RETURN ROW('claimed', p_fence, false, NULL, NULL, NULL, NULL, true, NULL, NULL, NULL, v_row, v_charge)::payments.answer;
 END;
 $function$;

@@ -41,27 +41,17 @@ BEGIN
         -- Its merchant was told that the payment was not taken, and the order is as it was.
         RETURN;
     ELSIF p_refund.status = 'succeeded' THEN
-        INSERT INTO payments.outbox (order_id, kind, reference, created_at, due_at)
-        VALUES (p_refund.order_id, 'refund_notice', p_refund.movement_id, v_now, v_now)
-        ON CONFLICT (order_id, kind, reference) DO NOTHING;
+        PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id, p_kind => 'refund_notice', p_reference => p_refund.movement_id);
         RETURN;
     END IF;
-    IF p_before = 'succeeded' THEN
-        -- Nobody is told any more of money that does not come.
-        DELETE FROM payments.outbox AS e
-         WHERE e.order_id = p_refund.order_id AND e.kind = 'refund_notice' AND e.reference = p_refund.movement_id
-           AND e.delivered_at IS NULL;
-    END IF;
     IF p_refund.failure_kind <> 'unsent' THEN
-        INSERT INTO payments.outbox (order_id, kind, reference, created_at, due_at)
-        VALUES (p_refund.order_id, 'refund_failed', p_refund.movement_id, v_now, v_now)
-        ON CONFLICT (order_id, kind, reference) DO UPDATE SET due_at = v_now, attempts = 0, delivered_at = NULL;
+        PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id, p_kind => 'refund_failed', p_reference => p_refund.movement_id);
     END IF;
     IF p_before IN ('pending', 'succeeded') OR p_refund.idempotency_key = '' THEN
         -- The buyer was promised the money, or no client waits who would see the refusal.
         -- One that was made past us may have a case already, under the provider's number.
         PERFORM payments.open_case(
-            p_kind => 'refund_failed', p_order_id => p_refund.order_id, p_charge_id => p_refund.of_id,
+            p_merchant => p_refund.merchant, p_kind => 'refund_failed', p_order_id => p_refund.order_id, p_charge_id => p_refund.of_id,
             p_event_key => CASE p_refund.idempotency_key WHEN '' THEN coalesce(p_refund.trade_no, p_refund.movement_id)
                                                          ELSE p_refund.movement_id END,
             p_detail => jsonb_strip_nulls(jsonb_build_object(

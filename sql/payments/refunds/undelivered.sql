@@ -13,7 +13,7 @@ BEGIN
         RETURN;
     END IF;
     PERFORM payments.open_case(
-        p_kind => 'refund_undelivered', p_order_id => p_refund.order_id, p_charge_id => p_refund.of_id,
+        p_merchant => p_refund.merchant, p_kind => 'refund_undelivered', p_order_id => p_refund.order_id, p_charge_id => p_refund.of_id,
         p_event_key => p_refund.movement_id,
         p_detail => jsonb_strip_nulls(jsonb_build_object(
             'refund_id', p_refund.movement_id, 'trade_no', p_refund.trade_no, 'amount', p_refund.amount, 'failure_code', p_code)));

@@ -23,7 +23,7 @@ BEGIN
            AND c.resolved_at IS NOT NULL AND c.resolved_by IS NULL;
         CONTINUE WHEN FOUND;
         PERFORM payments.open_case(
-            p_kind => v_case.kind, p_order_id => v_case.order_id, p_charge_id => v_case.movement_id, p_event_key => v_case.event_key,
+            p_merchant => coalesce((SELECT x.merchant FROM payments.orders AS x WHERE x.order_id = v_case.order_id), ''), p_kind => v_case.kind, p_order_id => v_case.order_id, p_charge_id => v_case.movement_id, p_event_key => v_case.event_key,
             p_detail => v_case.detail);
     END LOOP;
 END;

@@ -46,8 +46,8 @@ BEGIN
             p_order.amount, p_order.currency, 'processing', p_trade_no, v_now, v_now, v_now)
         RETURNING m.* INTO v_charge;
     END IF;
-    INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-    VALUES (p_order.order_id, v_charge.movement_id, 'notified',
+    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+    VALUES (p_order.merchant, p_order.order_id, v_charge.movement_id, 'notified',
             jsonb_build_object('provider', v_charge.provider, 'event', p_event, 'key', p_event_key), v_now);
     PERFORM payments.advance(
         p_order_id => p_order.order_id, p_movement_id => v_charge.movement_id, p_status => v_status,

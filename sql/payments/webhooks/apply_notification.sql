@@ -94,7 +94,7 @@ BEGIN
         IF p_event NOT IN ('waiting', 'failed', 'closed') THEN
             -- One case per payment, whoever tells of it.
             PERFORM payments.open_case(
-                p_kind => v_kind, p_order_id => coalesce(v_order.order_id, p_order_id, p_number), p_charge_id => v_charge.movement_id,
+                p_merchant => coalesce(v_order.merchant, ''), p_kind => v_kind, p_order_id => coalesce(v_order.order_id, p_order_id, p_number), p_charge_id => v_charge.movement_id,
                 p_event_key => coalesce(CASE p_event WHEN 'paid' THEN p_trade_no END, p_event_key),
                 p_detail => jsonb_strip_nulls(jsonb_build_object(
                     'provider', p_provider, 'event', p_event, 'number', p_number, 'trade_no', p_trade_no, 'amount', p_amount,

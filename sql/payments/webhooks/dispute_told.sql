@@ -28,7 +28,7 @@ BEGIN
         'provider', p_charge.provider, 'dispute_id', p_dispute_id, 'trade_no', p_charge.trade_no, 'amount', coalesce(p_amount, p_charge.amount),
         'reason', p_reason, 'respond_by', p_respond_by));
     IF p_event = 'fraud_warning' THEN
-        PERFORM payments.open_case(p_kind => p_event, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
+        PERFORM payments.open_case(p_merchant => p_charge.merchant, p_kind => p_event, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
                                    p_event_key => p_dispute_id, p_detail => v_detail);
         RETURN;
     END IF;
@@ -53,16 +53,14 @@ BEGIN
             coalesce(p_amount, p_charge.amount), p_charge.currency, v_status, p_dispute_id,
             CASE v_status WHEN 'failed' THEN 'refused' END, '-infinity', v_now, v_now);
     END IF;
-    INSERT INTO payments.journal (order_id, charge_id, event, detail, at)
-    VALUES (p_charge.order_id, p_charge.movement_id, p_event, v_detail, v_now);
-    INSERT INTO payments.outbox (order_id, kind, reference, created_at, due_at)
-    VALUES (p_charge.order_id, p_event, v_id, v_now, v_now)
-    ON CONFLICT (order_id, kind, reference) DO UPDATE SET due_at = v_now, attempts = 0, delivered_at = NULL;
+    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
+    VALUES (p_charge.merchant, p_charge.order_id, p_charge.movement_id, p_event, v_detail, v_now);
 
     IF v_status = 'pending' THEN
-        PERFORM payments.open_case(p_kind => 'dispute', p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
+        PERFORM payments.open_case(p_merchant => p_charge.merchant, p_kind => 'dispute', p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
                                    p_event_key => p_dispute_id, p_detail => v_detail);
     END IF;
+    PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => p_event, p_reference => v_id);
     -- What was feared has come, or what was to be answered is decided.
     UPDATE payments.cases AS c
        SET resolved_at = v_now, detail = c.detail || jsonb_build_object('ended', p_event)

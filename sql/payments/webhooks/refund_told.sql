@@ -53,7 +53,7 @@ BEGIN
     IF p_event = 'refund_failed' AND p_refunded IS NULL THEN
         -- Nobody knows how much did not arrive.
         PERFORM payments.open_case(
-            p_kind => 'refund_failed', p_order_id => p_order_id, p_charge_id => p_charge_id, p_event_key => p_refund_id,
+            p_merchant => (SELECT x.merchant FROM payments.orders AS x WHERE x.order_id = p_order_id), p_kind => 'refund_failed', p_order_id => p_order_id, p_charge_id => p_charge_id, p_event_key => p_refund_id,
             p_detail => jsonb_strip_nulls(jsonb_build_object('refund_id', p_refund_id, 'failure_code', p_code)));
         RETURN;
     ELSIF p_event <> 'refund_failed' THEN

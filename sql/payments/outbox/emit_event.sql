@@ -1,0 +1,56 @@
+-- Records an event for a merchant, with a snapshot of its payload.
+--
+-- The caller has locked the order, and has already updated the order and the movement.
+CREATE OR REPLACE FUNCTION payments.emit_event(p_merchant text, p_order_id text, p_kind text, p_reference text DEFAULT '')
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    c_reversible CONSTANT text[] := ARRAY['refund_notice', 'refund_failed', 'dispute_won', 'dispute_lost'];
+    v_now        timestamptz := clock_timestamp();
+    v_created_at timestamptz;
+    v_earlier    int;
+    v_last_kind  text;
+    v_status     text;
+    v_snapshot   jsonb;
+    v_refund     payments.movements;
+    v_outdated   boolean := false;
+BEGIN
+    SELECT greatest(v_now, max(e.created_at) + interval '1 microsecond'),
+           (count(*) FILTER (WHERE e.reference = p_reference AND e.kind = p_kind))::int,
+           (array_agg(e.kind ORDER BY e.created_at DESC) FILTER (WHERE e.reference = p_reference))[1]
+      INTO v_created_at, v_earlier, v_last_kind
+      FROM payments.outbox AS e
+     WHERE e.merchant = p_merchant AND e.order_id = p_order_id;
+    IF v_earlier > 0 AND (v_last_kind = p_kind OR p_kind <> ALL (c_reversible)) THEN
+        RETURN;
+    END IF;
+
+    IF p_kind IN ('refund_notice', 'refund_failed') THEN
+        SELECT * INTO STRICT v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_reference;
+        -- Another attempt represents the refund, so this failure must not make the shop refund again.
+        v_outdated := p_kind = 'refund_failed' AND v_refund.superseded;
+        -- The success of another attempt stays: that money did move.
+        UPDATE payments.outbox AS e
+           SET withdrawn_at = v_now
+          FROM payments.movements AS m
+         WHERE e.merchant = p_merchant AND e.order_id = p_order_id AND e.withdrawn_at IS NULL
+           AND m.merchant = e.merchant AND m.movement_id = e.reference
+           AND coalesce(m.retry_of, m.movement_id) = coalesce(v_refund.retry_of, p_reference)
+           AND (e.reference = p_reference OR e.kind = 'refund_failed' AND NOT v_outdated);
+    END IF;
+
+    SELECT o.status INTO v_status FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
+    v_snapshot := payments.build_payload(p_merchant => p_merchant, p_order_id => p_order_id, p_kind => p_kind, p_reference => p_reference);
+    INSERT INTO payments.outbox (merchant, order_id, kind, reference, occurrence, order_status, snapshot, created_at, due_at, withdrawn_at)
+    VALUES (p_merchant, p_order_id, p_kind, p_reference, v_earlier + 1, v_status, v_snapshot, v_created_at, v_now,
+            CASE WHEN v_outdated THEN v_now END);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.emit_event(text, text, text, text) IS
+'Internal: records an event and withdraws the refund events that it supersedes. A repeated call changes nothing, unless the refund
+or dispute had the opposite outcome in between. p_reference is the movement_id, or empty for an event about the order.';
