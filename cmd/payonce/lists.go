@@ -154,7 +154,7 @@ func newRefunds() *cobra.Command {
 
 func paymentList(
 	kind operator.List, read func(*operator.Desk, context.Context, operator.Query) (operator.Page[operator.PaymentLine], error), title string,
-	why func(v i18n.Locale, code, message string) string,
+	why func(v i18n.Locale, provider, code, message string) string,
 ) *listing[operator.PaymentLine] {
 	return &listing[operator.PaymentLine]{
 		list: kind, states: operator.PaymentStates, read: read,
@@ -163,7 +163,7 @@ func paymentList(
 			return list[operator.PaymentLine]{string(kind), "newest", head, func(p operator.PaymentLine) []string {
 				because := "-"
 				if p.Status == "failed" {
-					because = orDash(why(v, text(p.FailureCode), text(p.FailureMessage)))
+					because = orDash(why(v, p.Provider, text(p.FailureCode), text(p.FailureMessage)))
 				}
 				return []string{clock(v, p.CreatedAt), p.OrderID, p.ID, p.Status, amount(p.Amount, p.Currency), p.Provider, pointed(p.TradeNo), because}
 			}}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/payonce/payonce/internal/csvexport"
 	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
 )
@@ -119,7 +120,7 @@ func newLogSheet(out io.Writer) (logWriter, error) {
 func (l logSheet) movement(m reconciliation.Movement) error {
 	booked := map[bool]string{true: "yes", false: "no"}[m.Booked]
 	return l.Row([]string{
-		"movement", m.Day.Format(time.DateOnly), m.At.In(statements.Zone(m.Provider)).Format(time.DateTime), m.Provider, m.Kind, m.OrderID,
+		"movement", m.Day.Format(time.DateOnly), m.At.In(providers.Describe(m.Provider).Zone).Format(time.DateTime), m.Provider, m.Kind, m.OrderID,
 		text(m.MovementID), m.Number, m.TradeNo, m.RefundNo, booked, text(m.Difference), m.Currency, m.FeeIn,
 	}, "1", decimal(m.Amount, m.Currency), m.Fee.Text(m.FeeIn))
 }

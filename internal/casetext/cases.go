@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/providers"
 )
 
 // Case is what is known of a case.
@@ -51,15 +52,15 @@ var cases = map[string]advice{
 			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。款项全部退回后，本事项会自动关闭。",
 		},
 	},
-	"second_payment/2c2p": {
+	"second_payment/silent": {
 		i18n.Text{"Paid twice", "重复付款"},
 		i18n.Text{
-			"The buyer paid this order twice. The second payment[ of {amount}] with 2C2P is still with you.",
-			"买家对该订单付了两次款。第二笔（2C2P）[{amount}]仍在您的账户中。",
+			"The buyer paid this order twice. The second payment[ of {amount}] with {provider} is still with you.",
+			"买家对该订单付了两次款。第二笔（{provider}）[{amount}]仍在您的账户中。",
 		},
 		i18n.Text{
-			"Refund the second payment[, number {trade_no},] in full in {portal}. The order stays paid by the first one. Then close this case: 2C2P does not tell us about such refunds.",
-			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。2C2P 不会通知此类退款，退款后请手动关闭本事项。",
+			"Refund the second payment[, number {trade_no},] in full in {portal}. The order stays paid by the first one. Then close this case: {provider} does not tell us about such refunds.",
+			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。{provider}不会通知此类退款，退款后请手动关闭本事项。",
 		},
 	},
 	"paid_after_close": {
@@ -282,8 +283,13 @@ func (c Case) provider() string {
 	if provider := c.fact("provider"); provider != "" {
 		return provider
 	}
-	if c.Kind == "refund_undelivered" { // which only WeChat Pay has
-		return "wechat"
+	if c.Kind == "refund_undelivered" && !providers.Describe(c.Provider).HoldsUndeliveredRefunds {
+		// The refund belongs to another charge than the one that paid the order.
+		for _, d := range providers.All() {
+			if d.HoldsUndeliveredRefunds {
+				return d.Name
+			}
+		}
 	}
 	return c.Provider
 }
@@ -294,11 +300,11 @@ func textOf(c Case) advice {
 		return cases["/lines"]
 	case c.Kind == "paid_after_close" && c.fact("trade_no") != "":
 		return cases["paid_after_close/apart"]
+	case c.Kind == "second_payment" && providers.Describe(c.provider()).SilentPortalRefunds:
+		return cases["second_payment/silent"]
 	}
-	for _, kind := range []string{c.Kind + "/" + c.provider(), c.Kind} {
-		if text, ok := cases[kind]; ok {
-			return text
-		}
+	if text, ok := cases[c.Kind]; ok {
+		return text
 	}
 	return cases["/other"]
 }
@@ -308,7 +314,7 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	facts := i18n.Facts{
 		"order": c.OrderID, "provider": ProviderName(locale, c.provider()), "portal": PortalName(locale, c.provider()), "lines": c.fact("lines"),
 		"trade_no": c.fact("trade_no"), "amount": formatAmount(locale, c, "amount"), "known": formatAmount(locale, c, "known"), "refunded": formatAmount(locale, c, "refunded"),
-		"reason": explainDispute(locale, c.fact("reason")), "why": ExplainRefundFailure(locale, c.fact("failure_code"), ""),
+		"reason": explainDispute(locale, c.fact("reason")), "why": ExplainRefundFailure(locale, c.fact("provider"), c.fact("failure_code"), ""),
 	}
 	facts["amount_or_money"] = either(facts["amount"], i18n.Text{"the money", "款项"}[locale.Language])
 	if day, err := time.Parse(time.DateOnly, c.fact("day")); err == nil {
@@ -321,7 +327,7 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	text := textOf(c)
 	told := Advice{Title: locale.Format(text.title, facts), Happened: locale.Sentence(text.happened, facts), ToDo: locale.Sentence(text.todo, facts), Due: due}
 	if strings.Contains(text.todo[i18n.English], "{portal}") {
-		told.Portal, told.PortalName = providers[c.provider()].address, PortalName(locale, c.provider())
+		told.Portal, told.PortalName = providers.Describe(c.provider()).PortalURL, PortalName(locale, c.provider())
 	}
 	return told
 }

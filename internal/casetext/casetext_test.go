@@ -1,8 +1,9 @@
 package casetext_test
 
 import (
-	"os"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/providers"
 )
 
 var now = time.Date(2026, 12, 20, 4, 5, 6, 0, time.UTC)
@@ -19,13 +22,8 @@ var now = time.Date(2026, 12, 20, 4, 5, 6, 0, time.UTC)
 // and without its facts, and leaves no gap.
 func TestCases(t *testing.T) {
 	t.Parallel()
-	source, err := os.ReadFile("../../sql/payments/cases/case_kinds.sql")
-	require.NoError(t, err)
 	var kinds []string
-	for _, kind := range regexp.MustCompile(`(?m)^ {8}'([a-z_]+)'`).FindAllStringSubmatch(string(source), -1) {
-		kinds = append(kinds, kind[1])
-	}
-	require.Greater(t, len(kinds), 15)
+	require.NoError(t, pgtest.New(t).Conn(t).QueryRow(t.Context(), "SELECT payments.case_kinds()").Scan(&kinds))
 	require.ElementsMatch(t, kinds, casetext.Kinds())
 	full := map[string]any{
 		"provider": "stripe", "trade_no": "pi_1", "amount": -1250.0, "known": 1000.0, "refunded": 250.0, "currency": "CNY", "day": "2026-12-18",
@@ -53,37 +51,37 @@ func TestCases(t *testing.T) {
 	require.Contains(t, told.ToDo, "WeChat Pay's merchant platform")
 }
 
-// Every code that a text is for is one of a provider's, and no code has two.
+func TestMain(m *testing.M) { pgtest.Main(m) }
+
+func requireExplained[Reason comparable](
+	t *testing.T, provider string, table map[Reason][]string, explain func(i18n.Locale, string, string, string) string,
+) {
+	t.Helper()
+	seen := map[string]bool{}
+	for _, code := range slices.Concat(slices.Collect(maps.Values(table))...) {
+		require.False(t, seen[code], "%s has two meanings", code)
+		seen[code] = true
+		for language := range i18n.Languages {
+			text := explain(i18n.Locale{Language: language}, provider, code, "raw message")
+			require.NotEmpty(t, text, code)
+			require.NotContains(t, text, "raw message")
+		}
+	}
+}
+
 func TestDeclines(t *testing.T) {
 	t.Parallel()
-	source, err := os.ReadFile("declines.go")
-	require.NoError(t, err)
-	var known strings.Builder
-	for _, provider := range []string{"alipay", "wechat", "stripe", "2c2p"} {
-		page, err := os.ReadFile("../../docs/psp/" + provider + "-reference.md")
-		require.NoError(t, err)
-		known.Write(page)
+	for _, d := range providers.All() {
+		requireExplained(t, d.Name, d.Declines, casetext.ExplainDecline)
+		requireExplained(t, d.Name, d.RefundFailures, casetext.ExplainRefundFailure)
 	}
-	ours := "`closed` `joined` `operator` `expired_or_canceled_card` `lost_or_stolen_card`" // Stripe's refunds have reasons of their own
-	declines, rest, _ := strings.Cut(string(source), "var undone")
-	undone, _, _ := strings.Cut(rest, "var objections")
-	for _, part := range []string{declines, undone} {
-		seen := map[string]bool{}
-		for _, codes := range regexp.MustCompile("(?s)`([^`]+)`").FindAllStringSubmatch(part, -1) {
-			for _, code := range strings.Fields(codes[1]) {
-				require.False(t, seen[code], "%s stands twice", code)
-				seen[code] = true
-				require.Contains(t, known.String()+ours, "`"+code+"`")
-			}
-		}
-		require.Greater(t, len(seen), 20)
-	}
+	require.Contains(t, casetext.ExplainDecline(i18n.Locale{}, "stripe", "4051", ""), "4051", "another provider's code")
 	v := i18n.Locale{}
-	require.Contains(t, casetext.ExplainDecline(v, "insufficient_funds", "Your card has insufficient funds."), "not enough money")
-	require.Equal(t, `The provider says: “No such thing” (E7).`, casetext.ExplainDecline(v, "E7", "No such thing"))
-	require.Equal(t, `The provider says: “E7”.`, casetext.ExplainDecline(v, "E7", ""))
-	require.Empty(t, casetext.ExplainDecline(v, "", ""))
-	require.Contains(t, casetext.ExplainRefundFailure(v, "NOT_ENOUGH", ""), "Top it up")
+	require.Contains(t, casetext.ExplainDecline(v, "", "insufficient_funds", "Your card has insufficient funds."), "not enough money")
+	require.Equal(t, `The provider says: “No such thing” (E7).`, casetext.ExplainDecline(v, "", "E7", "No such thing"))
+	require.Equal(t, `The provider says: “E7”.`, casetext.ExplainDecline(v, "", "E7", ""))
+	require.Empty(t, casetext.ExplainDecline(v, "", "", ""))
+	require.Contains(t, casetext.ExplainRefundFailure(v, "", "NOT_ENOUGH", ""), "Top it up")
 	for l := range i18n.Languages {
 		seen := map[string]bool{}
 		for _, provider := range []string{"alipay", "wechat", "stripe", "2c2p"} {

@@ -6,34 +6,23 @@ import (
 	"cmp"
 
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/providers"
 )
 
-// providers have the names that people know them by, and where a merchant logs in.
-var providers = map[string]struct {
-	name, portal i18n.Text
-	address      string // empty: not known
-}{
-	"alipay": {i18n.Text{"Alipay", "支付宝"}, i18n.Text{"Alipay's merchant platform", "支付宝商家平台"}, "https://b.alipay.com"},
-	"wechat": {i18n.Text{"WeChat Pay", "微信支付"}, i18n.Text{"WeChat Pay's merchant platform", "微信支付商户平台"}, "https://pay.weixin.qq.com"},
-	"stripe": {i18n.Text{"Stripe", "Stripe"}, i18n.Text{"Stripe's dashboard", "Stripe 管理平台"}, "https://dashboard.stripe.com"},
-	"2c2p":   {i18n.Text{"2C2P", "2C2P"}, i18n.Text{"2C2P's merchant portal", "2C2P 商户后台"}, ""},
+// ProviderName is a provider's display name, or else its name in the API.
+func ProviderName(locale i18n.Locale, provider string) string {
+	fallback := i18n.Text{"the payment provider", "支付渠道"}
+	return cmp.Or(providers.Describe(provider).DisplayName[locale.Language], provider, fallback[locale.Language])
 }
 
-// Providers are the ids of the providers that have a name.
-func Providers() []string { return []string{"alipay", "wechat", "stripe", "2c2p"} }
-
-// ProviderName is a provider's name; of one that is not known, what it is called in the settings.
-func ProviderName(locale i18n.Locale, id string) string {
-	if known, ok := providers[id]; ok {
-		return known.name[locale.Language]
-	}
-	return cmp.Or(id, i18n.Text{"the payment provider", "支付渠道"}[locale.Language])
+// PortalName names the site where a merchant logs in at a provider.
+func PortalName(locale i18n.Locale, provider string) string {
+	fallback := i18n.Text{"the provider's merchant portal", "支付渠道的商户后台"}
+	return cmp.Or(providers.Describe(provider).Portal, fallback)[locale.Language]
 }
 
-// PortalName is where a merchant logs in at a provider.
-func PortalName(locale i18n.Locale, id string) string {
-	if known, ok := providers[id]; ok {
-		return known.portal[locale.Language]
-	}
-	return i18n.Text{"the provider's merchant portal", "支付渠道的商户后台"}[locale.Language]
+// RefundArrival says when a buyer receives a refund.
+func RefundArrival(locale i18n.Locale, provider string) string {
+	fallback := i18n.Text{"When the buyer sees it depends on the buyer's bank.", "到账时间取决于买家的银行。"}
+	return cmp.Or(providers.Describe(provider).RefundArrival, fallback)[locale.Language]
 }

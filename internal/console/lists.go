@@ -11,6 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/providers"
 )
 
 // pageRows is how many rows a page of a list has.
@@ -55,7 +56,7 @@ func (c *Console) list(what string) func(*visit) error {
 		asked, own := v.r.URL.Query(), lists[what]
 		body := listBody{
 			What: what, State: asked.Get("state"), Provider: asked.Get("provider"), Day: asked.Get("day"),
-			States: own.states, Providers: casetext.Providers(),
+			States: own.states, Providers: providers.Names(),
 		}
 		query := operator.Query{State: body.State, Provider: body.Provider, After: asked.Get("after"), Limit: pageRows}
 		var err error
@@ -134,13 +135,13 @@ func readRefunds(v *visit, query operator.Query, body *listBody) (string, error)
 	return page.Next, err
 }
 
-func (b *listBody) add(locale i18n.Locale, lines []operator.PaymentLine, why func(locale i18n.Locale, code, message string) string) {
+func (b *listBody) add(locale i18n.Locale, lines []operator.PaymentLine, why func(locale i18n.Locale, provider, code, message string) string) {
 	for _, m := range lines {
 		row := listRow{
 			OrderID: m.OrderID, State: m.Status, Provider: m.Provider, TradeNo: known(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
 		}
 		if m.Status == "failed" {
-			row.Why = why(locale, known(m.FailureCode), known(m.FailureMessage))
+			row.Why = why(locale, m.Provider, known(m.FailureCode), known(m.FailureMessage))
 		}
 		b.Rows = append(b.Rows, row)
 	}

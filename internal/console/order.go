@@ -139,7 +139,7 @@ func (v *visit) refunded(order operator.Order, refund operator.Movement) *timeli
 		if refund.FailureMessage != nil {
 			message = *refund.FailureMessage
 		}
-		return &timeline.Line{Mood: timeline.Bad, Text: v.sentences(v.text("refunded_failed", amount), casetext.ExplainRefundFailure(locale, code, message))}
+		return &timeline.Line{Mood: timeline.Bad, Text: v.sentences(v.text("refunded_failed", amount), casetext.ExplainRefundFailure(locale, charge.Provider, code, message))}
 	case "pending":
 		return &timeline.Line{Mood: timeline.Waiting, Text: v.text("refunded_pending", amount, provider)}
 	default:

@@ -316,8 +316,8 @@ var texts = map[string]text{
 	"search_label":                       {"Any number of a payment", "任意付款编号"},
 	"search_placeholder":                 {"Order, payment or refund number", "订单号、交易号或退款单号"},
 	"search_hint": {
-		"Paste any number: your order's, Alipay's, WeChat Pay's, Stripe's or 2C2P's. A whole line with the number in it works too.",
-		"粘贴任意编号：商户订单号，或支付宝、微信支付、Stripe、2C2P 的交易号。整行文本也可以。",
+		"Paste any number: your order's or the payment provider's. A whole line with the number in it works too.",
+		"粘贴任意编号：商户订单号，或支付渠道的交易号。整行文本也可以。",
 	},
 	"start_todo":  {"Waiting for you", "等待您处理"},
 	"start_more":  {"See everything that is to do", "查看全部待处理事项"},

@@ -9,33 +9,21 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/providers"
 )
 
-var settingNames = regexp.MustCompile(`"(PAYONCE_[A-Z0-9_]+)"`)
-
-// Each setting of a provider stands on its page, in both languages.
 func TestEverySettingIsDocumented(t *testing.T) {
 	t.Parallel()
-	files, err := filepath.Glob("*.go")
-	require.NoError(t, err)
-	documented := 0
-	for _, file := range files {
-		source, err := os.ReadFile(file)
-		require.NoError(t, err)
-		for _, name := range settingNames.FindAllStringSubmatch(string(source), -1) {
-			if strings.HasSuffix(file, "_test.go") {
-				continue
+	for _, d := range providers.All() {
+		for _, page := range []string{d.Name + ".md", d.Name + ".zh-CN.md"} {
+			text, err := os.ReadFile("../../docs/psp/" + page)
+			require.NoError(t, err)
+			for _, setting := range d.Settings {
+				require.Regexp(t, "`"+providers.Variable(d.Name, setting.Key)+"(_FILE)?`", string(text), page)
 			}
-			provider := strings.ToLower(strings.Split(name[1], "_")[1])
-			for _, page := range []string{provider + ".md", provider + ".zh-CN.md"} {
-				text, err := os.ReadFile("../../docs/psp/" + page)
-				require.NoError(t, err)
-				require.Regexp(t, "`"+name[1]+"(_FILE)?`", string(text), page)
-			}
-			documented++
 		}
 	}
-	require.Greater(t, documented, 20)
 }
 
 var (

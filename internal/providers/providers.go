@@ -1,87 +1,113 @@
-// Package providers registers the payment service providers: a new one is one
-// folder below internal/providers/psp and one entry here.
+// Package providers is the registry of payment service providers.
 package providers
 
 import (
+	"errors"
 	"fmt"
+	"maps"
 	"net/http"
-	"strconv"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/payonce/payonce/internal/config/secret"
+	"github.com/payonce/payonce/internal/providers/alipay"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/providers/stripe"
+	"github.com/payonce/payonce/internal/providers/twoctwop"
+	"github.com/payonce/payonce/internal/providers/wechat"
 )
 
-// registration is what the program has to know of a provider.
-type registration struct {
-	// variable is the environment variable that says that the provider is used;
-	// so does a secret's variable with _FILE.
-	variable string
-	// fromEnvironment configures it; docs/psp lists the variables.
-	fromEnvironment func(env Environment, client *http.Client) (psp.Provider, error)
+var registry = []psp.Descriptor{
+	alipay.Descriptor,
+	wechat.Descriptor,
+	twoctwop.Descriptor,
+	stripe.Descriptor,
 }
 
-var registry = []registration{
-	alipayGateway,
-	wechatPay,
-	twoCTwoP,
-	stripePayments,
+// All lists the registered providers.
+func All() []psp.Descriptor { return slices.Clone(registry) }
+
+// Names lists their names in the API.
+func Names() []string {
+	names := make([]string, len(registry))
+	for i, d := range registry {
+		names[i] = d.Name
+	}
+	return names
+}
+
+// Describe finds a provider by name. One that is not registered has only its name and
+// UTC, so that its stored data can still be shown.
+func Describe(name string) psp.Descriptor {
+	for _, d := range registry {
+		if d.Name == name {
+			return d
+		}
+	}
+	return psp.Descriptor{Name: name, Zone: time.UTC}
 }
 
 // Environment reads a variable; os.Getenv is one.
 type Environment func(name string) string
 
-// secret reads a secret that is needed: NAME, or the file that NAME_FILE names.
-func (env Environment) secret(name string) (string, error) {
-	value, given, err := secret.Read(env, name)
-	if err != nil {
-		return "", err
-	}
-	if !given {
-		return "", fmt.Errorf("%s or %s%s is needed", name, name, secret.FileSuffix)
-	}
-	return value, nil
-}
+// Variable is the environment variable of a provider's setting.
+func Variable(provider, key string) string { return strings.ToUpper("payonce_" + provider + "_" + key) }
 
-// optional is secret for what may be left out.
-func (env Environment) optional(name string) (string, error) {
-	value, _, err := secret.Read(env, name)
-	return value, err
-}
+// ErrNoneConfigured means that the environment enables no provider.
+var ErrNoneConfigured = errors.New("no payment provider is configured")
 
-// flag is false where the variable is not set.
-func (env Environment) flag(name string) (bool, error) {
-	text := env(name)
-	if text == "" {
-		return false, nil
-	}
-	set, err := strconv.ParseBool(text)
-	if err != nil {
-		return false, fmt.Errorf("%s is %.20q and neither true nor false", name, text)
-	}
-	return set, nil
-}
-
-// Configured makes the providers that the environment configures. They call
-// through client, or http.DefaultClient when it is nil. There must be at least
-// one: a server that can charge nobody is a mistake that had better show at start.
+// Configured builds the providers that the environment enables, at least one. They call
+// through client, or http.DefaultClient if it is nil.
 func Configured(env Environment, client *http.Client) ([]psp.Provider, error) {
-	var providers []psp.Provider
+	var configured []psp.Provider
 	var variables []string
-	for _, r := range registry {
-		variables = append(variables, r.variable)
-		if env(r.variable) == "" && env(r.variable+secret.FileSuffix) == "" {
+	for _, d := range registry {
+		settings := &psp.Settings{Lookup: env, Name: func(key string) string { return Variable(d.Name, key) }}
+		enabling := settings.Name(d.Settings[0].Key)
+		variables = append(variables, enabling)
+		if env(enabling) == "" && env(enabling+secret.FileSuffix) == "" {
 			continue
 		}
-		provider, err := r.fromEnvironment(env, client)
+		provider, err := build(d, settings, client)
 		if err != nil {
-			return nil, fmt.Errorf("%w\ndocs/psp has a page on the settings of each provider", err)
+			return nil, err
 		}
-		providers = append(providers, provider)
+		configured = append(configured, provider)
 	}
-	if len(providers) == 0 {
-		return nil, fmt.Errorf("no payment provider is configured: set one of %s and what docs/psp lists for it, "+
-			"or try `payonce dev`, which brings its own simulator", strings.Join(variables, ", "))
+	if len(configured) == 0 {
+		return nil, fmt.Errorf("%w: set one of %s and what docs/psp lists for it, "+
+			"or try `payonce dev`, which brings its own simulator", ErrNoneConfigured, strings.Join(variables, ", "))
 	}
-	return providers, nil
+	return configured, nil
+}
+
+// FromMap builds a provider from lower-case keys such as mch_id and private_key_file.
+// An unknown provider or key is an error.
+func FromMap(name string, values map[string]string, client *http.Client) (psp.Provider, error) {
+	d := Describe(name)
+	if d.New == nil {
+		return nil, fmt.Errorf("unknown provider %q: use one of %s", name, strings.Join(Names(), ", "))
+	}
+	var known []string
+	for _, setting := range d.Settings {
+		known = append(known, setting.Keys()...)
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if !slices.Contains(known, key) {
+			return nil, fmt.Errorf("unknown setting %.40q: %s has %s", key, name, strings.Join(known, ", "))
+		}
+	}
+	return build(d, &psp.Settings{
+		Name:   func(key string) string { return key },
+		Lookup: func(key string) string { return values[key] },
+	}, client)
+}
+
+func build(d psp.Descriptor, settings *psp.Settings, client *http.Client) (psp.Provider, error) {
+	provider, err := d.New(settings, client)
+	if err != nil {
+		return nil, fmt.Errorf("%w\ndocs/psp has a page on the settings of each provider", err)
+	}
+	return provider, nil
 }

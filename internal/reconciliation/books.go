@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/statements"
 )
 
@@ -115,7 +116,7 @@ func end(ctx context.Context, tx pgx.Tx, provider string, funds bool, days []tim
 	}
 	const sql = `SELECT payments.statement_end(p_provider => $1::text, p_funds => $2::boolean, p_days => $3::date[],
        p_whole => $4::boolean, p_zone => $5::text)`
-	_, err := tx.Exec(ctx, sql, provider, funds, days, !whole.IsZero(), statements.Zone(provider).String())
+	_, err := tx.Exec(ctx, sql, provider, funds, days, !whole.IsZero(), providers.Describe(provider).Zone.String())
 	if err == nil {
 		err = tx.Commit(ctx)
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
-	"github.com/payonce/payonce/internal/statements"
 )
 
 // published is how long after a day's end its statement is asked for: Alipay and
@@ -56,7 +56,7 @@ func (b *Books) Fetch(ctx context.Context, all []psp.Provider, day time.Time) ([
 }
 
 func (b *Books) due(ctx context.Context, provider string, funds bool, now time.Time) ([]time.Time, error) {
-	last := now.Add(-published).In(statements.Zone(provider)).AddDate(0, 0, -1)
+	last := now.Add(-published).In(providers.Describe(provider).Zone).AddDate(0, 0, -1)
 	rows, err := b.DB.Query(ctx, "SELECT payments.statement_due(p_provider => $1::text, p_funds => $2::boolean, p_last => $3::date)",
 		provider, funds, last.Format(time.DateOnly))
 	if err != nil {

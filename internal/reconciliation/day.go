@@ -10,6 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/statements"
 )
 
@@ -56,7 +57,7 @@ SELECT s.day, s.provider, s.currency, s.kind, s.ours, s.entries, s.amount, s.fee
 	}, func() error {
 		if n := len(days); n == 0 || !days[n-1].Day.Equal(row.day) || days[n-1].Provider != row.provider || days[n-1].Currency != row.currency {
 			days = append(days, Day{
-				Day: row.day, Provider: row.provider, Zone: statements.Zone(row.provider).String(), Currency: row.currency,
+				Day: row.day, Provider: row.provider, Zone: providers.Describe(row.provider).Zone.String(), Currency: row.currency,
 			})
 		}
 		return days[len(days)-1].add(statements.Kind(row.kind), row.ours, Sum{row.entries, row.amount}, statements.Amount(row.fee), row.known)

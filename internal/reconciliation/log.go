@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/statements"
 )
 
@@ -33,15 +34,13 @@ type Movement struct {
 	Booked bool
 }
 
-// counted are the providers that may have moved money.
-var counted = []string{"alipay", "wechat", "stripe", "2c2p"}
-
 // Log hands over all money that moved on some days, each movement once, the oldest
 // first.
 func (b *Books) Log(ctx context.Context, first, last time.Time, each func(Movement) error) error {
+	counted := providers.Names()
 	zones := make([]string, len(counted))
 	for i, provider := range counted {
-		zones[i] = statements.Zone(provider).String()
+		zones[i] = providers.Describe(provider).Zone.String()
 	}
 	rows, err := b.DB.Query(ctx, `
 SELECT l.day, l.provider, l.at, l.kind, l.order_id, l.movement_id, l.number, l.trade_no, l.refund_no, l.currency,

@@ -55,16 +55,6 @@ var (
 	bangkok = time.FixedZone("Asia/Bangkok", 7*60*60)
 )
 
-// Zone is where a provider counts days; UTC for one that is not known.
-func Zone(provider string) *time.Location {
-	for _, r := range append([]*report{settlement}, reports...) {
-		if r.provider == provider {
-			return r.zone
-		}
-	}
-	return time.UTC
-}
-
 var reports = []*report{alipayTrades, alipayFunds, wechatTrades, wechatFunds, stripeActivity, stripePayouts}
 
 // columnNames are all names that a column of any report has.

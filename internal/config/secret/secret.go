@@ -24,15 +24,20 @@ const maxFile = 64 << 10
 // around it. given tells whether one of them is set: an empty variable is not.
 // No error tells anything of the secret.
 func Read(env func(name string) string, name string) (value string, given bool, err error) {
-	value, path := env(name), env(name+FileSuffix)
+	return ReadEither(env, name, name+FileSuffix)
+}
+
+// ReadEither is Read with an explicit name for the setting that holds the path.
+func ReadEither(env func(name string) string, name, pathName string) (value string, given bool, err error) {
+	value, path := env(name), env(pathName)
 	switch {
 	case value != "" && path != "":
-		return "", true, fmt.Errorf("%s and %s%s are both set: unset one of them", name, name, FileSuffix)
+		return "", true, fmt.Errorf("%s and %s are both set: unset one of them", name, pathName)
 	case path == "":
 		return value, value != "", nil
 	}
 	if value, err = readFile(path); err != nil {
-		return "", true, fmt.Errorf("%s%s: %w", name, FileSuffix, err)
+		return "", true, fmt.Errorf("%s: %w", pathName, err)
 	}
 	return value, true, nil
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/reconciliation"
-	"github.com/payonce/payonce/internal/statements"
 )
 
 // Statement is what a provider's statements say in one currency.
@@ -60,7 +59,7 @@ func (p *performance) closeBooks(ctx context.Context) ([]Statement, error) {
 func days(provider string, began time.Time) []time.Time {
 	var found []time.Time
 	for _, at := range []time.Time{began, time.Now()} {
-		year, month, date := at.In(statements.Zone(provider)).Date()
+		year, month, date := at.In(providers.Describe(provider).Zone).Date()
 		if day := time.Date(year, month, date, 0, 0, 0, 0, time.UTC); !slices.ContainsFunc(found, day.Equal) {
 			found = append(found, day)
 		}

@@ -148,7 +148,7 @@ func (t teller) unpaid() (Line, i18n.Text) {
 		return Line{last.UpdatedAt, t.Format(isInDoubt, t.facts(last)), Waiting}, doWait
 	case "failed":
 		facts = t.facts(last)
-		facts["why"] = casetext.ExplainDecline(t.Locale, value(last.FailureCode), value(last.FailureMessage))
+		facts["why"] = casetext.ExplainDecline(t.Locale, last.Provider, value(last.FailureCode), value(last.FailureMessage))
 		return Line{last.UpdatedAt, t.Format(isFailed, facts), Bad}, doRetry
 	}
 	return Line{t.order.UpdatedAt, t.Format(isUntried, facts), Waiting}, doPay
@@ -166,12 +166,17 @@ func (t teller) movement(id string) (operator.Movement, bool) {
 	return operator.Movement{}, false
 }
 
+// providerOf returns the provider of a charge, or of the charge that a refund belongs to.
+func (t teller) providerOf(m operator.Movement) string {
+	if charge, ok := t.movement(m.ChargeID); ok {
+		return charge.Provider
+	}
+	return m.Provider
+}
+
 // facts are those of a charge or a refund.
 func (t teller) facts(m operator.Movement) i18n.Facts {
-	provider := m.Provider
-	if charge, ok := t.movement(m.ChargeID); ok {
-		provider = charge.Provider
-	}
+	provider := t.providerOf(m)
 	return i18n.Facts{"amount": t.Money(m.Amount, m.Currency), "provider": casetext.ProviderName(t.Locale, provider), "day": t.Day(m.UpdatedAt)}
 }
 

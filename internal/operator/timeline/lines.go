@@ -153,8 +153,8 @@ func (t teller) factsOf(event operator.Event) i18n.Facts {
 	if code == value(movement.FailureCode) {
 		message = value(movement.FailureMessage)
 	}
-	if facts["why"] = casetext.ExplainDecline(t.Locale, code, message); movement.RefundID != "" {
-		facts["why"] = casetext.ExplainRefundFailure(t.Locale, code, message)
+	if facts["why"] = casetext.ExplainDecline(t.Locale, t.providerOf(movement), code, message); movement.RefundID != "" {
+		facts["why"] = casetext.ExplainRefundFailure(t.Locale, t.providerOf(movement), code, message)
 	}
 	if kind := text("kind"); kind != "" {
 		facts["title"] = casetext.Describe(t.Locale, casetext.Case{Kind: kind}).Title

@@ -1,0 +1,36 @@
+package psp
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/payonce/payonce/internal/i18n"
+)
+
+// Descriptor is everything that the rest of payonce knows about a provider, apart from
+// its adapter. No other product code lists providers or branches on their names.
+type Descriptor struct {
+	// Name is the provider's name in the API.
+	Name string
+	// DisplayName is its name for people, and Portal the name of its merchant portal.
+	DisplayName, Portal i18n.Text
+	// PortalURL is empty if merchants have no common address.
+	PortalURL string
+	// Zone is the time zone of its statement days. PostgreSQL must know its name.
+	Zone *time.Location
+
+	// Settings are all that New reads. Giving the first one enables the provider.
+	Settings []Setting
+	// New builds the adapter of one account. A nil client is http.DefaultClient.
+	New func(settings *Settings, client *http.Client) (Provider, error)
+
+	// Declines and RefundFailures list the provider's failure codes by their meaning.
+	Declines       map[DeclineReason][]string
+	RefundFailures map[RefundFailure][]string
+	// RefundArrival says when a buyer receives a refund. It is optional.
+	RefundArrival i18n.Text
+	// SilentPortalRefunds means that no webhook reports a refund made in the portal.
+	SilentPortalRefunds bool
+	// HoldsUndeliveredRefunds means that the adapter can report Result.Undelivered.
+	HoldsUndeliveredRefunds bool
+}

@@ -1,0 +1,50 @@
+package psp
+
+// DeclineReason is the provider-neutral meaning of a failed charge's code.
+type DeclineReason int
+
+// The reasons why a charge fails. Package casetext explains each.
+const (
+	DeclineInsufficientFunds DeclineReason = iota
+	DeclineBuyerLimit
+	DeclineExpiredCard
+	DeclineCardDetails
+	DeclineWrongPIN
+	DeclinePINAttempts
+	DeclineAuthentication
+	DeclineByIssuer
+	DeclineFraud
+	DeclineUnsupportedMethod
+	DeclineBuyerAccount
+	DeclineRisk
+	DeclinePaymentCode
+	DeclineCancelled
+	DeclineTimeout
+	DeclineClosed
+	DeclineSelfPayment
+	DeclineOtherBuyer
+	DeclineAmount
+	DeclineMerchantAccount
+	DeclineIssuerUnavailable
+	DeclineDuplicate
+	DeclineTestMode
+	DeclineByOperator
+)
+
+// RefundFailure is the provider-neutral meaning of a failed refund's code.
+type RefundFailure int
+
+// The reasons why a refund fails. Package casetext explains each.
+const (
+	RefundInsufficientBalance RefundFailure = iota
+	RefundExpiredCard
+	RefundLostCard
+	RefundBuyerAccount
+	RefundTooLate
+	RefundAlreadyMade
+	RefundTooLarge
+	RefundFullOnly
+	RefundDisputed
+	RefundNotAllowed
+	RefundRejectedByOperator
+)
