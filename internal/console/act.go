@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/payments"
 )
@@ -100,25 +101,25 @@ func (v *visit) keyPage(status int, scope, name string, form endForm, problems [
 
 // problems says what is wrong with a form; moves tells that its key started a
 // charge or a refund.
-func (f endForm) problems(l language, moves bool) []endProblem {
+func (f endForm) problems(l i18n.Language, moves bool) []endProblem {
 	var found []endProblem
 	switch f.What {
 	case "release":
 	case string(operator.Moved), string(operator.Refused):
 		if !moves {
-			found = append(found, endProblem{"what", l.text("end_need_what")})
+			found = append(found, endProblem{"what", translate(l, "end_need_what")})
 		}
 	default:
-		found = append(found, endProblem{"what", l.text("end_need_what")})
+		found = append(found, endProblem{"what", translate(l, "end_need_what")})
 	}
 	if utf8.RuneCountInString(f.TradeNo) > maxSearch || utf8.RuneCountInString(f.Code) > maxSearch {
-		found = append(found, endProblem{"trade_no", l.text("end_long")})
+		found = append(found, endProblem{"trade_no", translate(l, "end_long")})
 	}
 	if n := utf8.RuneCountInString(f.Reason); n < 1 || n > 1000 {
-		found = append(found, endProblem{"reason", l.text("end_need_reason")})
+		found = append(found, endProblem{"reason", translate(l, "end_need_reason")})
 	}
 	if !f.Confirmed {
-		found = append(found, endProblem{"confirm", l.text("end_need_confirm")})
+		found = append(found, endProblem{"confirm", translate(l, "end_need_confirm")})
 	}
 	return found
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/internal/httpserver"
+	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
@@ -61,7 +62,7 @@ type Console struct {
 	// logins has the sessions of each password.
 	logins   []*sessions
 	throttle *throttle
-	pages    [languages]pages
+	pages    [i18n.Languages]pages
 	assets   map[string]asset
 	cross    *http.CrossOriginProtection
 	handler  http.Handler
@@ -91,7 +92,7 @@ func New(ctx context.Context, options Options) (*Console, error) {
 	if c.assets, err = readAssets(); err != nil {
 		return nil, err
 	}
-	for l := range languages {
+	for l := range i18n.Languages {
 		if c.pages[l], err = parsePages(l, c.assets); err != nil {
 			return nil, err
 		}

@@ -55,7 +55,7 @@ func (c *Console) logIn(v *visit) error {
 	}
 	from := c.Access.client(v.r)
 	if wait := c.throttle.attempt(from, now); wait > 0 {
-		form.Problem = v.text("login_throttled", v.language.period(wait+time.Second))
+		form.Problem = v.text("login_throttled", formatPeriod(v.language, wait+time.Second))
 		return v.loginPage(http.StatusTooManyRequests, form)
 	}
 	name, err := readName(form.Name)

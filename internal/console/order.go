@@ -149,7 +149,7 @@ func (v *visit) refunded(order operator.Order, refund operator.Movement) *timeli
 
 // sentences puts one behind the other.
 func (v *visit) sentences(one, another string) string {
-	if v.language == english {
+	if v.language == i18n.English {
 		return strings.TrimSpace(one + " " + another)
 	}
 	return one + another

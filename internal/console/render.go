@@ -29,7 +29,7 @@ import (
 // pages are the templates of one language by name.
 type pages map[string]*template.Template
 
-func parsePages(l language, assets map[string]asset) (pages, error) {
+func parsePages(l i18n.Language, assets map[string]asset) (pages, error) {
 	layout, err := template.New("layout").Funcs(functions(l, assets)).Funcs(voiced(i18n.Locale{})).Option("missingkey=error").
 		ParseFS(files, "pages/layout.html", "pages/parts.html")
 	if err != nil {
@@ -71,14 +71,14 @@ func (p pages) render(out io.Writer, name string, locale i18n.Locale, content pa
 var errNoText = errors.New("there is no such text")
 
 // functions are what the templates of a language may call.
-func functions(l language, assets map[string]asset) template.FuncMap {
+func functions(l i18n.Language, assets map[string]asset) template.FuncMap {
 	return template.FuncMap{
-		"lang": l.tag,
+		"lang": l.Tag,
 		"t": func(name string, args ...any) (string, error) {
 			if _, ok := texts[name]; !ok {
 				return "", fmt.Errorf("%w: %s", errNoText, name)
 			}
-			return l.text(name, args...), nil
+			return translate(l, name, args...), nil
 		},
 		// named is the text for a value from the database; one without a text
 		// is shown as it is.
@@ -88,18 +88,18 @@ func functions(l language, assets map[string]asset) template.FuncMap {
 			}
 			return value
 		},
-		"other":   func() string { return l.other().tag() },
+		"other":   func() string { return l.Other().Tag() },
 		"asset":   func(name string) string { return Root + "/assets/" + name + "?v=" + assets[name].version },
 		"known":   known,
 		"decimal": money.Money.Decimal,
 		"facts":   operator.Facts,
 		"instant": func(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") },
-		"ago":     func(t, now time.Time) string { return l.text("ago", l.period(now.Sub(t))) },
+		"ago":     func(t, now time.Time) string { return translate(l, "ago", formatPeriod(l, now.Sub(t))) },
 		"until": func(t, now time.Time) string {
 			if !t.After(now) {
-				return l.text("due_now")
+				return translate(l, "due_now")
 			}
-			return l.text("in", l.period(t.Sub(now)))
+			return translate(l, "in", formatPeriod(l, t.Sub(now)))
 		},
 		"left":      func(t, now time.Time) int64 { return max(0, int64(t.Sub(now)/time.Second)) },
 		"orderURL":  orderURL,

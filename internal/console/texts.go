@@ -1,8 +1,10 @@
 package console
 
+import "github.com/payonce/payonce/internal/i18n"
+
 // texts are all that the pages say. Those with a dot are looked up by a value
 // from the database: state.held, event.key_claimed.
-var texts = map[string]text{
+var texts = map[string]i18n.Text{
 	"console":        {"payonce console", "payonce 控制台"},
 	"skip":           {"Skip to the content", "跳到正文"},
 	"navigation":     {"Pages", "页面"},

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/i18n"
 )
 
 // Every text is in both languages, takes the same arguments in both, and is
@@ -38,9 +40,9 @@ func TestTexts(t *testing.T) {
 		if !strings.Contains(name, ".") {
 			require.True(t, used[name], "text %s is not used", name)
 		}
-		for l := range languages {
+		for l := range i18n.Languages {
 			require.NotEmpty(t, text[l], name)
-			require.Len(t, verb.FindAllString(text[l], -1), len(verb.FindAllString(text[english], -1)), name)
+			require.Len(t, verb.FindAllString(text[l], -1), len(verb.FindAllString(text[i18n.English], -1)), name)
 		}
 	}
 	for _, name := range regexp.MustCompile(`(?:\{\{-? ?t|[( ]t|text\(|fail\([^,]+,|refusal\{[^,]+,) ?"([^"]+)"`).FindAllStringSubmatch(source.String(), -1) {
@@ -90,10 +92,10 @@ func TestEveryEventHasAText(t *testing.T) {
 
 func TestText(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, "立即向 Stripe 查询", chinese.text("ask", "Stripe"))
-	require.Equal(t, "立即向支付宝查询", chinese.text("ask", "支付宝"))
-	require.Equal(t, "Nobody knows yet whether B made the refund of A. Do not refund again: we keep asking, and you can ask now.", english.text("open.refund_in_doubt", "A", "B"))
-	require.Equal(t, "没有找到“{a} 茶%s”。", chinese.text("search_nothing", "{a} 茶%s"), "what was typed stays as it is")
+	require.Equal(t, "立即向 Stripe 查询", translate(i18n.Chinese, "ask", "Stripe"))
+	require.Equal(t, "立即向支付宝查询", translate(i18n.Chinese, "ask", "支付宝"))
+	require.Equal(t, "Nobody knows yet whether B made the refund of A. Do not refund again: we keep asking, and you can ask now.", translate(i18n.English, "open.refund_in_doubt", "A", "B"))
+	require.Equal(t, "没有找到“{a} 茶%s”。", translate(i18n.Chinese, "search_nothing", "{a} 茶%s"), "what was typed stays as it is")
 }
 
 func TestPeriod(t *testing.T) {
@@ -102,9 +104,9 @@ func TestPeriod(t *testing.T) {
 		-time.Second: "0 s", 1500 * time.Millisecond: "2 s", 119 * time.Second: "119 s", 2 * time.Minute: "2 min",
 		3 * time.Hour: "3 h", 47 * time.Hour: "47 h", 48 * time.Hour: "2 d",
 	} {
-		require.Equal(t, want, english.period(d))
+		require.Equal(t, want, formatPeriod(i18n.English, d))
 	}
-	require.Equal(t, "3 小时", chinese.period(3*time.Hour))
+	require.Equal(t, "3 小时", formatPeriod(i18n.Chinese, 3*time.Hour))
 }
 
 func TestThrottle(t *testing.T) {

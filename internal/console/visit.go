@@ -39,7 +39,7 @@ type visit struct {
 	*Console
 	w        http.ResponseWriter
 	r        *http.Request
-	language language
+	language i18n.Language
 	// zone is whose clock the pages show.
 	zone *time.Location
 	// person is who it is; empty before the login. acts tells that the person may refund
@@ -113,7 +113,7 @@ func (c *Console) operators(serve func(*visit) error) http.HandlerFunc {
 
 // locale tells things in the visitor's language and by the visitor's clock.
 func (v *visit) locale() i18n.Locale {
-	return i18n.Locale{Language: i18n.Language(v.language), Zone: v.zone}
+	return i18n.Locale{Language: v.language, Zone: v.zone}
 }
 
 // chooseZone is the browser's time zone, or else UTC.
@@ -218,7 +218,7 @@ func (v *visit) render(status int, name, title string, body any) error {
 		return err
 	}
 	v.w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	v.w.Header().Set("Content-Language", v.language.tag())
+	v.w.Header().Set("Content-Language", v.language.Tag())
 	v.w.Header().Add("Vary", "Accept-Language, Cookie")
 	v.w.WriteHeader(status)
 	_, _ = out.WriteTo(v.w)

@@ -12,16 +12,6 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// Language is one that things are told in.
-type Language int
-
-// The languages.
-const (
-	English Language = iota
-	Chinese
-	Languages
-)
-
 // Text is one text in both languages, English first. {name} stands for a fact, and
 // [what is in brackets] is left out where one of its facts is not known.
 type Text [Languages]string
@@ -53,19 +43,24 @@ func (l Locale) Format(text Text, facts Facts) string {
 		}
 		return part[1 : len(part)-1]
 	})
+	return substitute(known, named, func(name string) string { return facts[name[1:len(name)-1]] })
+}
+
+// substitute replaces placeholders, with a space between Chinese and other scripts.
+func substitute(text string, placeholders *regexp.Regexp, value func(placeholder string) string) string {
 	var said strings.Builder
 	from := 0
-	for _, at := range named.FindAllStringIndex(known, -1) {
-		said.WriteString(known[from:at[0]])
-		fact := facts[known[at[0]+1:at[1]-1]]
+	for _, at := range placeholders.FindAllStringIndex(text, -1) {
+		said.WriteString(text[from:at[0]])
+		fact := value(text[at[0]:at[1]])
 		before, _ := utf8.DecodeLastRuneInString(said.String())
 		first, _ := utf8.DecodeRuneInString(fact)
 		last, _ := utf8.DecodeLastRuneInString(fact)
-		after, _ := utf8.DecodeRuneInString(known[at[1]:])
+		after, _ := utf8.DecodeRuneInString(text[at[1]:])
 		said.WriteString(gap(before, first) + fact + gap(last, after))
 		from = at[1]
 	}
-	said.WriteString(known[from:])
+	said.WriteString(text[from:])
 	return said.String()
 }
 
