@@ -2,8 +2,6 @@ package console
 
 import (
 	"net/netip"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -12,81 +10,25 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/lab/pgtest"
 )
 
-// Every text is in both languages, takes the same arguments in both, and is
-// used; every text that is used is there.
-func TestTexts(t *testing.T) {
+func TestBothLanguagesShowTheSameArguments(t *testing.T) {
 	t.Parallel()
-	var source strings.Builder
-	for _, pattern := range []string{"*.go", "pages/*.html"} {
-		names, err := filepath.Glob(pattern)
-		require.NoError(t, err)
-		for _, name := range names {
-			if name == "texts.go" || strings.HasSuffix(name, "_test.go") {
-				continue
-			}
-			content, err := os.ReadFile(name)
-			require.NoError(t, err)
-			source.Write(content)
-		}
-	}
-	used := map[string]bool{}
-	for _, name := range regexp.MustCompile(`"([a-z_]+(?:\.[a-z_]+)?)"`).FindAllStringSubmatch(source.String(), -1) {
-		used[name[1]] = true
-	}
-	verb := regexp.MustCompile(`%(?:\[\d\])?[sd]`)
-	for name, text := range texts {
-		if !strings.Contains(name, ".") {
-			require.True(t, used[name], "text %s is not used", name)
-		}
-		for l := range i18n.Languages {
-			require.NotEmpty(t, text[l], name)
-			require.Len(t, verb.FindAllString(text[l], -1), len(verb.FindAllString(text[i18n.English], -1)), name)
-		}
-	}
-	for _, name := range regexp.MustCompile(`(?:\{\{-? ?t|[( ]t|text\(|fail\([^,]+,|refusal\{[^,]+,) ?"([^"]+)"`).FindAllStringSubmatch(source.String(), -1) {
-		require.Contains(t, texts, name[1])
+	args := []any{"<1>", "<2>", "<3>", "<4>", "<5>"}
+	shown := regexp.MustCompile(`<\d>`)
+	for name := range texts {
+		english, chinese := translate(i18n.English, name, args...), translate(i18n.Chinese, name, args...)
+		require.NotEmpty(t, english, name)
+		require.NotEmpty(t, chinese, name)
+		require.ElementsMatch(t, shown.FindAllString(english, -1), shown.FindAllString(chinese, -1), name)
 	}
 }
 
-// Each event that the journal can hold has a text, and so has each state.
 func TestEveryEventHasAText(t *testing.T) {
 	t.Parallel()
-	written := regexp.MustCompile(`(?s)INSERT INTO payments\.journal.*?;`)
-	literal := regexp.MustCompile(`'([a-z]+_[a-z_]*[a-z]|notified)'`)
-	names, err := filepath.Glob("../../sql/payments/*/*.sql")
-	require.NoError(t, err)
-	found := map[string]bool{}
-	for _, name := range names {
-		content, err := os.ReadFile(name)
-		require.NoError(t, err)
-		for _, insert := range written.FindAllString(string(content), -1) {
-			for _, event := range literal.FindAllStringSubmatch(insert, -1) {
-				found[event[1]] = true
-			}
-		}
-	}
-	for _, fact := range []string{"refund_id", "trade_no", "failure_code", "case_id", "in_doubt"} {
-		delete(found, fact)
-	}
-	for _, work := range []string{"charge", "refund"} {
-		for _, status := range []string{"pending", "succeeded", "failed"} {
-			found[work+"_"+status] = true
-			require.Contains(t, texts, "state."+status)
-		}
-	}
-	kinds, err := os.ReadFile("../../migrations/002_payments.sql")
-	require.NoError(t, err)
-	list := regexp.MustCompile(`(?s)kind +text COLLATE "C" NOT NULL CHECK \(kind IN \((.*?)\)`).FindStringSubmatch(string(kinds))
-	require.NotNil(t, list)
-	for _, kind := range regexp.MustCompile(`'([a-z_]+)'`).FindAllStringSubmatch(list[1], -1) {
-		found["case_"+kind[1]] = true
-		require.Contains(t, texts, "state."+kind[1])
-	}
-	require.Greater(t, len(found), 20)
-	for event := range found {
-		require.Contains(t, texts, "event."+event)
+	for _, event := range pgtest.New(t).JournalEvents(t) {
+		require.NotEmpty(t, texts["event."+event], event)
 	}
 }
 

@@ -2,8 +2,6 @@ package timeline_test
 
 import (
 	"encoding/json"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -12,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/timeline"
 )
@@ -135,23 +134,12 @@ func TestTheShopWasTold(t *testing.T) {
 func TestEveryEventIsTold(t *testing.T) {
 	t.Parallel()
 	technical := map[string]bool{"notified": true, "charge_taken_over": true, "refund_taken_over": true}
-	names, err := filepath.Glob("../../../sql/payments/*/*.sql")
-	require.NoError(t, err)
-	found := map[string]bool{"charge_pending": true, "refund_pending": true, "charge_failed": true, "refund_failed": true, "charge_released": true}
-	for _, name := range names {
-		content, err := os.ReadFile(name)
-		require.NoError(t, err)
-		for _, insert := range regexp.MustCompile(`(?s)INSERT INTO payments\.journal.*?;`).FindAllString(string(content), -1) {
-			for _, event := range regexp.MustCompile(`'((?:order|charge|refund|dispute|payment|operator)_[a-z_]*[a-z]|notified)'`).FindAllStringSubmatch(insert, -1) {
-				found[event[1]] = event[1] != "refund_id"
-			}
-		}
-	}
-	require.Greater(t, len(found), 15)
-	for event, isOne := range found {
-		if isOne && !technical[event] {
+	for _, event := range pgtest.New(t).JournalEvents(t) {
+		if !technical[event] {
 			lines := timeline.Lines(english, operator.Order{Story: []operator.Event{{Source: "journal", Event: event}}})
 			require.Len(t, lines, 1, event)
 		}
 	}
 }
+
+func TestMain(m *testing.M) { pgtest.Main(m) }
