@@ -36,6 +36,89 @@ linters:
           deny:
             - pkg: github.com/payonce/payonce/internal/lab
               desc: the product does not import the lab
+        # The layers, from the top: entry points, services, core, adapters, base.
+        # A package imports lower layers and its own subtree. Base packages may import each other.
+        # Only commands import an entry point.
+        entry:
+          files:
+            - "**/internal/**"
+            - "!**/internal/lab/**"
+            - "!**/bench/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/payonce/payonce/internal/api, desc: entry point}
+            - {pkg: github.com/payonce/payonce/internal/console, desc: entry point}
+            - {pkg: github.com/payonce/payonce/internal/proxy, desc: entry point}
+        # Only entry points import a service.
+        services:
+          files:
+            - "**/internal/**"
+            - "!**/internal/lab/**"
+            - "!**/bench/**"
+            - "!**/internal/{api,console,proxy,operator/timeline}/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/payonce/payonce/internal/doctor, desc: service layer}
+            - {pkg: github.com/payonce/payonce/internal/operator, desc: service layer}
+            - {pkg: github.com/payonce/payonce/internal/outbox, desc: service layer}
+            - {pkg: github.com/payonce/payonce/internal/reconciliation, desc: service layer}
+        # Only entry points and services import the core.
+        core:
+          files:
+            - "**/internal/{casetext,httpserver,guard,providers}/**"
+            - "**/internal/{clock,config,csvexport,database,i18n,money,statements,telemetry,version}/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/payonce/payonce/internal/payments, desc: core layer}
+        # The same for the rest of the core.
+        core-helpers:
+          files:
+            - "**/internal/{casetext,httpserver,payments,guard,providers}/**"
+            - "**/internal/{clock,config,csvexport,database,i18n,money,statements,telemetry,version}/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/payonce/payonce/internal/casetext, desc: core layer}
+            - {pkg: github.com/payonce/payonce/internal/httpserver, desc: core layer}
+        # Base packages and providers do not know the guard.
+        guard:
+          files:
+            - "**/internal/providers/**"
+            - "**/internal/{clock,config,csvexport,database,i18n,money,statements,telemetry,version}/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/payonce/payonce/internal/guard, desc: adapter layer}
+        # The proxy, the guard and base packages work without payments.
+        payment-free:
+          files:
+            - "**/internal/{proxy,guard}/**"
+            - "**/internal/{clock,config,csvexport,database,i18n,money,statements,telemetry,version}/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/payonce/payonce/internal/payments, desc: needs payments}
+            - {pkg: github.com/payonce/payonce/internal/providers, desc: needs payments}
+        # Only the registry imports a provider.
+        registry:
+          list-mode: lax
+          allow: [github.com/payonce/payonce/internal/providers/psp]
+          files:
+            - "**/internal/**"
+            - "!**/internal/lab/**"
+            - "!**/bench/**"
+            - "**/cmd/payonce/*.go"
+            - "!**/internal/providers/providers.go"
+            - "!$test"
+          deny:
+            - {pkg: github.com/payonce/payonce/internal/providers/, desc: use the registry}
+        # Only installers and the doctor know the migrations.
+        migrations:
+          files:
+            - "**/internal/**"
+            - "!**/internal/lab/**"
+            - "!**/bench/**"
+            - "!**/internal/{doctor,guard/guardsql}/**"
+            - "!$test"
+          deny:
+            - {pkg: github.com/payonce/payonce/migrations, desc: installers only}
     nolintlint:
       require-explanation: true
       require-specific: true
