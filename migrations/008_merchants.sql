@@ -16,6 +16,9 @@ DROP FUNCTION IF EXISTS payments.get_charge_row(text, text);
 -- The install creates it again, for all columns.
 DROP TRIGGER IF EXISTS journal_is_append_only ON payments.journal;
 
+-- Their results gain a column, which CREATE OR REPLACE refuses.
+DROP FUNCTION IF EXISTS payments.get_order(text, text), payments.list_orders(text, timestamptz, timestamptz, text, text, text, int);
+
 -- A column's collation cannot change while a view reads it, and released servers need the views' row types.
 DO $do$
 DECLARE

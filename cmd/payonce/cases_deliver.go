@@ -69,7 +69,7 @@ func (b *byHand) deliver(cmd *cobra.Command, desk *operator.Desk, id int64, fiel
 		return exitError{exitRefused, fmt.Errorf("nothing was changed: case %d is no open case of a refund that did not arrive", id)}
 	}
 	refundID, _ := found[0].Detail["refund_id"].(string)
-	order, err := desk.Order(cmd.Context(), found[0].OrderID)
+	order, err := desk.Order(cmd.Context(), found[0].Merchant, found[0].OrderID)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (b *byHand) deliver(cmd *cobra.Command, desk *operator.Desk, id int64, fiel
 		return exitError{exitRefused, fmt.Errorf("nothing was changed: the provider answers %s %s", told.Code, told.Message)}
 	}
 	// What became of it is asked soon, and who had it sent on is journalled with that.
-	_, err = desk.MakeDue(cmd.Context(), "", refundID, b.operation.Actor)
+	_, err = desk.MakeDue(cmd.Context(), order, "", refundID, b.operation.Actor)
 	_, errPrint := fmt.Fprintf(cmd.OutOrStdout(), "refund %s is on its way (%s)\n", refundID, told.Verdict)
 	return errors.Join(err, errPrint)
 }

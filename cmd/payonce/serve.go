@@ -113,7 +113,7 @@ func (s *settings) serve(
 	var running sync.WaitGroup
 	running.Go(func() { guard.Purge(background, pool, s.purgeEvery, log) })
 	if s.outboxURL != "" {
-		running.Go(func() { outbox.Deliver(background, pool, receiver, log) })
+		running.Go(func() { outbox.NewSender(pool, outbox.Endpoints{"": receiver}, nil, log).Run(background) })
 	}
 	running.Go(func() { reconciler.Run(background) })
 	running.Go(func() { closing.Run(background, all, log) })

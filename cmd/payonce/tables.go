@@ -112,7 +112,7 @@ func printKeys(out io.Writer, keys []operator.Key, limit int, asJSON bool) error
 
 // printCases says what to do about each case, or who has settled it.
 func printCases(out io.Writer, cases []operator.Case, limit int, asJSON bool) error {
-	return list[operator.Case]{"cases", "first", "CASE\tORDER\tOPENED\tANSWER UNTIL\tWHAT HAPPENED\tWHAT TO DO", func(c operator.Case) []string {
+	return list[operator.Case]{"cases", "first", "CASE\tORDER\tOPENED\tANSWER UNTIL\tWHAT HAPPENED\tWHAT TO DO\tMERCHANT", func(c operator.Case) []string {
 		advice := adviceOn(c)
 		todo := advice.ToDo
 		if c.ResolvedAt != nil {
@@ -121,7 +121,7 @@ func printCases(out io.Writer, cases []operator.Case, limit int, asJSON bool) er
 		if c.ResolvedBy != nil {
 			todo += fmt.Sprintf(" by %s: %s", *c.ResolvedBy, pointed(c.Reason))
 		}
-		return []string{strconv.FormatInt(c.ID, 10), c.OrderID, at(c.OpenedAt), atOrDash(c.RespondBy), advice.Title, todo}
+		return []string{strconv.FormatInt(c.ID, 10), c.OrderID, at(c.OpenedAt), atOrDash(c.RespondBy), advice.Title, todo, orDash(c.Merchant)}
 	}}.print(out, cases, limit, asJSON)
 }
 

@@ -75,7 +75,7 @@ func TestDisputeFF50(t *testing.T) {
 		require.Equal(t, "paid", h.orderStatus(order))
 	}
 	require.Equal(t, http.StatusCreated, h.post("/v1/refunds", "r-again", refundBody("order-won", "", 300)).status, "what was won can be refunded")
-	require.Equal(t, 4, h.sum(`SELECT count(*) FROM payments.claim_outbox() WHERE kind LIKE 'dispute%' AND payload ->> 'reason' = 'fraudulent'
+	require.Equal(t, 4, h.sum(`SELECT count(*) FROM payments.outbox, to_jsonb(snapshot) AS payload WHERE kind LIKE 'dispute%' AND payload ->> 'reason' = 'fraudulent'
 		AND (payload ->> 'amount')::int = 1000 AND payload ? 'charge_id' AND payload ? 'dispute_id' AND payload ? 'respond_by'`))
 }
 

@@ -77,7 +77,7 @@ func TestFF28_TwoEqualPartialRefunds(t *testing.T) {
 			require.Equal(t, http.StatusCreated, last.status, last.body)
 			require.Equal(t, "refunded", h.orderStatus("order-1"))
 			require.Equal(t, 3, h.sum("SELECT count(*) FROM payments.outbox WHERE withdrawn_at IS NULL AND kind = 'refund_notice'"))
-			require.Equal(t, 1000, h.sum(`SELECT sum((payload ->> 'amount')::int) FROM payments.claim_outbox()
+			require.Equal(t, 1000, h.sum(`SELECT sum((payload ->> 'amount')::int) FROM payments.outbox, to_jsonb(snapshot) AS payload
 				WHERE kind = 'refund_notice' AND payload ->> 'refund_id' = reference`), "what buyers are told")
 		})
 	}

@@ -19,15 +19,19 @@ func (c *Console) ask(v *visit) error {
 	if (chargeID == "") == (refundID == "") || orderID == "" || !valid(chargeID+refundID+orderID) {
 		return refusal{http.StatusBadRequest, "error.bad_form"}
 	}
-	asked, err := c.desk.MakeDue(ctx, chargeID, refundID, v.person)
+	order, err := c.desk.Order(ctx, v.merchant(), orderID)
+	if err != nil {
+		return v.noOrder(orderID, err)
+	}
+	asked, err := c.desk.MakeDue(ctx, order, chargeID, refundID, v.person)
 	if err != nil {
 		return err
 	}
 	c.Log.InfoContext(ctx, "asking the provider by hand", "operator", v.person, "order_id", orderID,
 		"charge_id", chargeID, "refund_id", refundID, "outcome", asked)
-	back := orderURL(orderID)
+	back := orderURL(order.Merchant, orderID)
 	if refundID != "" {
-		back = refundedURL(orderID, refundID) // which tells what became of it
+		back = refundedURL(order, refundID) // which tells what became of it
 	}
 	if asked != operator.AskDue {
 		return v.say("asked_"+string(asked), back)

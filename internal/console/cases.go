@@ -89,5 +89,5 @@ func (c *Console) resolveCase(v *visit) error {
 	if orderID == "" { // not one of ours
 		return v.say("case_"+string(outcome), Root+"/cases")
 	}
-	return v.say("case_"+string(outcome), orderURL(orderID))
+	return v.say("case_"+string(outcome), orderURL(v.merchant(), orderID))
 }

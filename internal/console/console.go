@@ -123,6 +123,7 @@ func (c *Console) routes() http.Handler {
 	router.HandleFunc(Root+"/key", c.operators(c.key)).Methods(get...)
 	router.HandleFunc(Root+"/key", c.acting(c.endKey)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/ask", c.acting(c.ask)).Methods(http.MethodPost)
+	router.HandleFunc(Root+"/resend", c.acting(c.resend)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/case", c.acting(c.resolveCase)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/upkeep", c.operators(c.upkeep)).Methods(get...)
 	router.HandleFunc(Root+"/statements", c.operators(c.statements)).Methods(get...)

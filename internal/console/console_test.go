@@ -68,7 +68,7 @@ func TestAskAgain(t *testing.T) {
 
 	page = ann.submit(page, "/console/ask", nil)
 	require.Equal(t, http.StatusOK, page.status)
-	require.Equal(t, "/console/order?id=order-1", page.path)
+	require.Equal(t, "/console/order?id=order-1&merchant=shop", page.path)
 	require.Contains(t, page.text(), "The provider answered, and its answer is recorded.")
 	require.Contains(t, page.text(), "ann had Alipay asked again.")
 	require.Contains(t, page.text(), "actor ann")
@@ -240,7 +240,7 @@ func TestResolveACase(t *testing.T) {
 
 	for _, from := range []string{"/console/cases", "/console/order?id=order-1"} {
 		page = ann.submit(ann.get(from), "/console/case", url.Values{"reason": {"settled from " + from}})
-		require.Equal(t, "/console/order?id=order-1", page.path)
+		require.Equal(t, "/console/order?id=order-1&merchant=shop", page.path)
 		require.Contains(t, page.text(), "ann closed the case “Refund did not arrive”: settled from "+from)
 	}
 	require.Equal(t, "0", h.one(open))

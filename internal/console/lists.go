@@ -19,8 +19,8 @@ const pageRows = 50
 
 // listRow is an order, a payment or a refund in a list.
 type listRow struct {
-	OrderID, State, Provider, TradeNo, Currency string
-	Amount, Refunded                            int64
+	Merchant, OrderID, State, Provider, TradeNo, Currency string
+	Amount, Refunded                                      int64
 	// Why tells why it failed.
 	Why string
 	At  time.Time
@@ -29,12 +29,12 @@ type listRow struct {
 // listBody is a page of a list, and what it was filtered by.
 type listBody struct {
 	// What is listed; it names the page too.
-	What                 string
-	State, Provider, Day string
-	States, Providers    []string
-	Problem              string
-	Rows                 []listRow
-	Cases                []caseCard
+	What                           string
+	Merchant, State, Provider, Day string
+	States, Providers              []string
+	Problem                        string
+	Rows                           []listRow
+	Cases                          []caseCard
 	// Next, First and CSV are addresses; Next and First are empty where there is no such page.
 	Next, First, CSV string
 }
@@ -55,10 +55,10 @@ func (c *Console) list(what string) func(*visit) error {
 	return func(v *visit) error {
 		asked, own := v.r.URL.Query(), lists[what]
 		body := listBody{
-			What: what, State: asked.Get("state"), Provider: asked.Get("provider"), Day: asked.Get("day"),
+			What: what, Merchant: v.merchant(), State: asked.Get("state"), Provider: asked.Get("provider"), Day: asked.Get("day"),
 			States: own.states, Providers: providers.Names(),
 		}
-		query := operator.Query{State: body.State, Provider: body.Provider, After: asked.Get("after"), Limit: pageRows}
+		query := operator.Query{Merchant: body.Merchant, State: body.State, Provider: body.Provider, After: asked.Get("after"), Limit: pageRows}
 		var err error
 		if body.Day != "" {
 			query.From, query.Until, err = operator.Day(body.Day, v.zone)
@@ -90,7 +90,7 @@ func (c *Console) list(what string) func(*visit) error {
 // address is that of the same list with one thing more.
 func (b listBody) address(name, value string) string {
 	query := url.Values{}
-	for name, value := range map[string]string{"state": b.State, "provider": b.Provider, "day": b.Day, name: value} {
+	for name, value := range map[string]string{"merchant": b.Merchant, "state": b.State, "provider": b.Provider, "day": b.Day, name: value} {
 		if value != "" {
 			query.Set(name, value)
 		}
@@ -117,7 +117,7 @@ func readOrders(v *visit, query operator.Query, body *listBody) (string, error) 
 	page, err := v.desk.Orders(v.r.Context(), query)
 	for _, o := range page.Rows {
 		body.Rows = append(body.Rows, listRow{
-			OrderID: o.ID, State: o.Status, Provider: known(o.Provider), Amount: o.Amount, Refunded: o.Refunded, Currency: o.Currency, At: o.CreatedAt,
+			Merchant: o.Merchant, OrderID: o.ID, State: o.Status, Provider: known(o.Provider), Amount: o.Amount, Refunded: o.Refunded, Currency: o.Currency, At: o.CreatedAt,
 		})
 	}
 	return page.Next, err
@@ -138,7 +138,7 @@ func readRefunds(v *visit, query operator.Query, body *listBody) (string, error)
 func (b *listBody) add(locale i18n.Locale, lines []operator.PaymentLine, why func(locale i18n.Locale, provider, code, message string) string) {
 	for _, m := range lines {
 		row := listRow{
-			OrderID: m.OrderID, State: m.Status, Provider: m.Provider, TradeNo: known(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
+			Merchant: m.Merchant, OrderID: m.OrderID, State: m.Status, Provider: m.Provider, TradeNo: known(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
 		}
 		if m.Status == "failed" {
 			row.Why = why(locale, m.Provider, known(m.FailureCode), known(m.FailureMessage))

@@ -10,6 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/timeline"
+	"github.com/payonce/payonce/internal/outbox"
 )
 
 // orderBody is the page of an order: the answer first, then what to do, then why.
@@ -25,6 +26,7 @@ type orderBody struct {
 	// Refund is nil where nothing can go back, or the person may not refund.
 	Refund *refundForm
 	Days   []day
+	Events []outbox.Delivery
 }
 
 // day is a part of the time line.
@@ -41,11 +43,39 @@ func (c *Console) order(v *visit) error {
 	if !valid(id) {
 		return refusal{http.StatusNotFound, "error.not_found"}
 	}
-	order, err := c.desk.Order(v.r.Context(), id)
+	order, err := c.desk.Order(v.r.Context(), v.merchant(), id)
 	if err != nil {
 		return v.noOrder(id, err)
 	}
 	return v.orderPage(http.StatusOK, order, newRefundForm(order))
+}
+
+// merchant is the merchant that a link or form names; empty if it names none.
+func (v *visit) merchant() string {
+	name := v.form.Get("merchant")
+	if v.reads() {
+		name = v.r.URL.Query().Get("merchant")
+	}
+	if !valid(name) {
+		return "\uFFFD" // matches nothing
+	}
+	return name
+}
+
+// resend delivers a merchant webhook again.
+func (c *Console) resend(v *visit) error {
+	filter := outbox.Filter{Merchant: v.merchant(), OrderID: v.form.Get("order")}
+	if filter.OrderID == "" || !valid(filter.OrderID) {
+		return refusal{http.StatusBadRequest, "error.bad_form"}
+	}
+	back := orderURL(filter.Merchant, filter.OrderID)
+	switch err := outbox.Resend(v.r.Context(), c.Pool, filter, v.form.Get("event"), v.person); {
+	case errors.Is(err, outbox.ErrUnknownEvent), errors.Is(err, outbox.ErrWithdrawn):
+		return v.say("resend_refused", back)
+	case err != nil:
+		return err
+	}
+	return v.say("resend", back)
 }
 
 // noOrder answers where there is no order to show.
@@ -53,14 +83,21 @@ func (v *visit) noOrder(id string, err error) error {
 	if errors.Is(err, operator.ErrNotFound) {
 		return v.fail(http.StatusNotFound, "order_gone", id)
 	}
+	if ambiguous, ok := errors.AsType[*operator.AmbiguousError](err); ok {
+		return v.render(http.StatusMultipleChoices, "merchants", v.text("order_title", id), ambiguous)
+	}
 	return err
 }
 
 func (v *visit) orderPage(status int, order operator.Order, refund refundForm) error {
+	events, err := outbox.List(v.r.Context(), v.Pool, outbox.Filter{Merchant: order.Merchant, OrderID: order.ID}, outbox.MaxListed)
+	if err != nil {
+		return err
+	}
 	locale := v.locale()
 	body := orderBody{
 		Order: order, Answer: timeline.Answer(locale, order), Next: timeline.Next(locale, order), Days: days(locale, timeline.Lines(locale, order)),
-		Open: v.openWork(order),
+		Open: v.openWork(order), Events: events,
 	}
 	if v.acts && v.Refund != nil && refund.Left.Amount > 0 {
 		body.Refund = &refund

@@ -98,8 +98,9 @@ func (f *refundForm) check(v *visit) money.Money {
 
 // refundBody is the page that asks once more.
 type refundBody struct {
-	Form   refundForm
-	Amount money.Money
+	Merchant string
+	Form     refundForm
+	Amount   money.Money
 	// Provider gives the money back.
 	Provider, Arrival string
 	// All tells that nothing is left after it.
@@ -112,12 +113,12 @@ func (c *Console) askRefund(v *visit) error {
 	if err != nil {
 		return err
 	}
-	order, err := c.desk.Order(v.r.Context(), form.OrderID)
+	order, err := c.desk.Order(v.r.Context(), v.merchant(), form.OrderID)
 	if err != nil {
 		return v.noOrder(form.OrderID, err)
 	}
 	if _, made := refundOf(order, form.ID); made { // the browser's way back, after it was sent
-		v.redirect(refundedURL(order.ID, form.ID))
+		v.redirect(refundedURL(order, form.ID))
 		return nil
 	}
 	form.Left = refundable(order)
@@ -127,7 +128,7 @@ func (c *Console) askRefund(v *visit) error {
 	}
 	paid := chargeOf(order, *order.PaidChargeID)
 	return v.render(http.StatusOK, "refund", v.text("refund_confirm_title", v.locale().Money(amount.Amount, amount.Currency)), refundBody{
-		Form: form, Amount: amount, Provider: paid.Provider, Arrival: casetext.RefundArrival(v.locale(), paid.Provider), All: amount.Amount == form.Left.Amount,
+		Merchant: order.Merchant, Form: form, Amount: amount, Provider: paid.Provider, Arrival: casetext.RefundArrival(v.locale(), paid.Provider), All: amount.Amount == form.Left.Amount,
 	})
 }
 
@@ -138,7 +139,7 @@ func (c *Console) refund(v *visit) error {
 	if err != nil {
 		return err
 	}
-	order, err := c.desk.Order(ctx, form.OrderID)
+	order, err := c.desk.Order(ctx, v.merchant(), form.OrderID)
 	if err != nil {
 		return v.noOrder(form.OrderID, err)
 	}
@@ -151,7 +152,7 @@ func (c *Console) refund(v *visit) error {
 	if err != nil {
 		return err
 	}
-	if err := c.desk.NoteRefund(ctx, order.ID, form.ID, v.person, form.Reason); err != nil {
+	if err := c.desk.NoteRefund(ctx, order, form.ID, v.person, form.Reason); err != nil {
 		return err
 	}
 	hash := sha256.Sum256(body)
@@ -169,7 +170,7 @@ func (c *Console) refund(v *visit) error {
 		guard.Completed, guard.Replay, guard.Conflict, guard.Gone, payments.LeftInDoubt, payments.RefundExists,
 	}, result.Outcome) {
 		// Its own page tells what became of it, also while nobody knows.
-		v.redirect(refundedURL(order.ID, form.ID))
+		v.redirect(refundedURL(order, form.ID))
 		return nil
 	}
 	name := "refund_refused." + string(result.Outcome)
@@ -181,8 +182,8 @@ func (c *Console) refund(v *visit) error {
 	return v.orderPage(http.StatusConflict, order, form)
 }
 
-func refundedURL(orderID, refundID string) string {
-	return Root + "/order?" + url.Values{"id": {orderID}, "refund": {refundID}}.Encode()
+func refundedURL(order operator.Order, refundID string) string {
+	return orderURL(order.Merchant, order.ID) + "&refund=" + url.QueryEscape(refundID)
 }
 
 // chargeOf finds a charge of an order.
@@ -197,7 +198,7 @@ func chargeOf(order operator.Order, id string) operator.Movement {
 
 func refundOf(order operator.Order, id string) (operator.Movement, bool) {
 	for _, refund := range order.Refunds {
-		if refund.RefundID == id {
+		if refund.RefundID == id && !refund.Superseded {
 			return refund, true
 		}
 	}

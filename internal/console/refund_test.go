@@ -31,7 +31,7 @@ func (v *visitor) fill(from answered, amount string) answered {
 	_, form, ok := strings.Cut(from.body, `action="/console/refund" method="get"`)
 	require.True(v.t, ok, "no refund form in %s", from.text())
 	query := url.Values{"amount": {amount}, "reason": {"broken"}}
-	for _, field := range fieldPattern.FindAllStringSubmatch(form, 2) {
+	for _, field := range fieldPattern.FindAllStringSubmatch(form, 3) {
 		query.Set(field[1], field[2])
 	}
 	return v.get("/console/refund?" + query.Encode())
@@ -57,7 +57,7 @@ func TestRefundOnce(t *testing.T) {
 		clicks.Go(func() {
 			page := ann.submit(confirm, "/console/refund", nil)
 			require.Equal(t, http.StatusOK, page.status)
-			require.Contains(t, page.path, "/console/order?id=order-1&refund=rf_")
+			require.Contains(t, page.path, "/console/order?id=order-1&merchant=shop&refund=rf_")
 		})
 	}
 	clicks.Wait()

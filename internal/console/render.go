@@ -108,8 +108,8 @@ func functions(l i18n.Language, assets map[string]asset) template.FuncMap {
 		"nowOf":     func(key *operator.Key) time.Time { return key.CreatedAt.Add(key.Age) },
 		"movements": movements,
 		"row":       func(it any, now time.Time) map[string]any { return map[string]any{"It": it, "Now": now} },
-		"asking": func(kind string, id any, order, provider, token string) map[string]any {
-			return map[string]any{"Kind": kind, "ID": id, "Order": order, "Provider": provider, "Token": token}
+		"asking": func(kind string, id any, merchant, order, provider, token string) map[string]any {
+			return map[string]any{"Kind": kind, "ID": id, "Merchant": merchant, "Order": order, "Provider": provider, "Token": token}
 		},
 		"pagesFor": func(whom string) []menuItem { return menu[whom] },
 	}
@@ -175,7 +175,13 @@ func movements(order operator.Order) []movementOf {
 	return all
 }
 
-func orderURL(id string) string { return Root + "/order?" + url.Values{"id": {id}}.Encode() }
+func orderURL(merchant, id string) string {
+	query := url.Values{"id": {id}}
+	if merchant != "" {
+		query.Set("merchant", merchant)
+	}
+	return Root + "/order?" + query.Encode()
+}
 
 func keyURL(scope, key string) string {
 	return Root + "/key?" + url.Values{"scope": {scope}, "key": {key}}.Encode()

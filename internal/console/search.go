@@ -37,12 +37,12 @@ func (c *Console) search(v *visit) error {
 		return err
 	}
 	for _, one := range found {
-		if !slices.ContainsFunc(body.Orders, func(o operator.Found) bool { return o.OrderID == one.OrderID }) {
+		if !slices.ContainsFunc(body.Orders, func(o operator.Found) bool { return o.OrderID == one.OrderID && known(o.Scope) == known(one.Scope) }) {
 			body.Orders = append(body.Orders, one)
 		}
 	}
 	if len(body.Orders) == 1 {
-		to := orderURL(found[0].OrderID)
+		to := orderURL(known(found[0].Scope), found[0].OrderID)
 		if found[0].Kind == "case" { // of an order that is not here
 			to = Root + "/cases#case-" + found[0].ID
 		}

@@ -274,7 +274,8 @@ SELECT payments.authenticate(sha256('key'));
 SELECT payments.get_order('m', $1);
 SELECT payments.get_movement('m', 'ch2_' || $1, 'charge');
 SELECT payments.list_orders('m');
-SELECT payments.outbox_delivered(e.order_id, e.kind, e.reference) FROM payments.claim_outbox() AS e`
+SELECT payments.record_delivery(m, e ->> 'order_id', e ->> 'kind', e ->> 'reference', 1, true, 'HTTP 200')
+  FROM unnest(payments.list_due_merchants()) AS m, generate_series(20, 23) AS n, jsonb_array_elements(payments.claim_events(m, false, n)) AS e`
 
 // Nothing that serves a request scans a table, however small, and so none keeps
 // a plan that would.
@@ -305,7 +306,7 @@ func TestPaymentsNeverScan(t *testing.T) {
 		                 (SELECT count(*) FROM payments.refunds WHERE status = 'succeeded'),
 		                 (SELECT string_agg(DISTINCT kind, ',') FROM payments.cases),
 		                 (SELECT count(*) FROM payments.outbox WHERE delivered_at IS NOT NULL))`).Scan(&answers))
-	require.Equal(t, "closed,partially_refunded,pending 14 unknown_order 28", answers, "the calls did what they are for")
+	require.Equal(t, "closed,partially_refunded,pending 14 unknown_order 35", answers, "the calls did what they are for")
 
 	run(t, owner, "ALTER FUNCTION payments.get_order RESET enable_seqscan")
 	var types []string

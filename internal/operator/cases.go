@@ -30,8 +30,8 @@ type Case struct {
 
 // CaseFilter says which cases to list; an empty field is no condition.
 type CaseFilter struct {
-	ID            int64
-	Kind, OrderID string
+	ID                      int64
+	Merchant, Kind, OrderID string
 	// State is open or resolved.
 	State     string
 	OlderThan time.Duration
@@ -50,7 +50,7 @@ func (d *Desk) Cases(ctx context.Context, f CaseFilter) ([]Case, error) {
 	if !d.payments {
 		return nil, nil
 	}
-	found, _, err := ask[Case](ctx, d, listCasesSQL, Query{State: f.State, Limit: f.Limit}, f.Kind, f.ID, f.OrderID, f.OlderThan)
+	found, _, err := ask[Case](ctx, d, listCasesSQL, Query{Merchant: f.Merchant, State: f.State, Limit: f.Limit}, f.Kind, f.ID, f.OrderID, f.OlderThan)
 	return found, doing("list the cases", err)
 }
 
@@ -84,10 +84,11 @@ func (d *Desk) ResolveCase(ctx context.Context, id int64, actor, reason string) 
 
 // NoteRefund journals that actor gives money back by hand, and why, before it is done.
 // Doing so again for the same refund changes nothing.
-func (d *Desk) NoteRefund(ctx context.Context, orderID, refundID, actor, reason string) error {
+func (d *Desk) NoteRefund(ctx context.Context, order Order, refundID, actor, reason string) error {
 	var none any
 	err := d.db.QueryRow(ctx, `
-		SELECT payments.operator_refund(p_order_id => $1::text, p_refund_id => $2::text, p_actor => $3::text, p_reason => nullif($4::text, ''))::text`,
-		orderID, refundID, actor, reason).Scan(&none)
+		SELECT payments.operator_refund(p_order_id => $1::text, p_refund_id => $2::text, p_actor => $3::text, p_reason => nullif($4::text, ''),
+		       p_merchant => $5::text)::text`,
+		order.ID, refundID, actor, reason, order.Merchant).Scan(&none)
 	return doing("note who gives the money back", err)
 }

@@ -41,7 +41,7 @@ func TestCasesOfOne(t *testing.T) {
 		"small at one provider": {Merchant: "small", Provider: "stripe"}, "open at one provider": {Provider: "stripe", State: "open"},
 	} {
 		want := listed(t, conn, `
-			SELECT case_id::text FROM payments.cases AS c JOIN payments.orders AS o USING (order_id)
+			SELECT case_id::text FROM payments.cases AS c JOIN payments.orders AS o USING (order_id, merchant)
 			 WHERE ($1::text = '' OR merchant = $1) AND ($2::text = '' OR (resolved_at IS NULL) = ($2 = 'open')) AND ($3::text = '' OR detail ->> 'provider' = $3)
 			   AND opened_at >= coalesce($4::timestamptz, '-infinity') AND opened_at < coalesce($5::timestamptz, 'infinity')
 			 ORDER BY resolved_at DESC NULLS FIRST, coalesce((detail ->> 'respond_by')::timestamptz, 'infinity'), opened_at, case_id`, q)

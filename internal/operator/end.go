@@ -139,12 +139,12 @@ func (d *Desk) end(
 		return Ended{Outcome: guard.Completed}, nil
 	}
 	ended := Ended{Outcome: taken.Outcome, OrderID: taken.Movement.OrderID, ID: taken.Movement.ID}
-	order, err := d.Order(ctx, ended.OrderID)
+	order, err := d.Order(ctx, taken.Holder.Scope, ended.OrderID)
 	if err != nil {
 		return ended, err
 	}
 	for _, m := range append(order.Charges, order.Refunds...) {
-		if m.ID() == ended.ID {
+		if m.ID() == ended.ID && !m.Superseded {
 			ended.Status = payments.Status(m.Status)
 		}
 	}

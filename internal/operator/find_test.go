@@ -137,10 +137,10 @@ func TestOrder(t *testing.T) {
 	require.NoError(t, err)
 	desk := deskOf(t, db)
 	for range 2 {
-		require.NoError(t, desk.NoteRefund(t.Context(), "Order-1", "refund-77", "ann", "broken cup"))
+		require.NoError(t, desk.NoteRefund(t.Context(), operator.Order{Merchant: "shop", ID: "Order-1"}, "refund-77", "ann", "broken cup"))
 	}
-	require.ErrorContains(t, desk.NoteRefund(t.Context(), "Order-1", "refund-78", " ", ""), "p_actor")
-	order, err := desk.Order(t.Context(), "Order-1")
+	require.ErrorContains(t, desk.NoteRefund(t.Context(), operator.Order{Merchant: "shop", ID: "Order-1"}, "refund-78", " ", ""), "p_actor")
+	order, err := desk.Order(t.Context(), "", "Order-1")
 	require.NoError(t, err)
 	require.EqualValues(t, 34, order.Refunded)
 	require.Len(t, order.Disputes, 1)

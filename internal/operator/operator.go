@@ -119,9 +119,10 @@ func Facts(detail map[string]any) []Fact {
 // KeyStory is a key with what is known of it. Key is nil when it was released
 // or purged and only its traces are left.
 type KeyStory struct {
-	Key    *Key     `json:"key"`
-	Orders []string `json:"orders"`
-	Story  []Event  `json:"story"`
+	Key      *Key     `json:"key"`
+	Merchant string   `json:"merchant,omitempty"`
+	Orders   []string `json:"orders"`
+	Story    []Event  `json:"story"`
 }
 
 // Key tells the story of one key, or ErrNotFound.
@@ -141,7 +142,13 @@ func (d *Desk) Key(ctx context.Context, scope, key string) (KeyStory, error) {
 	if story.Orders, err = d.ordersOf(ctx, scope, key); err != nil {
 		return story, err
 	}
-	if story.Story, err = d.keyEvents(ctx, scope, key, story.Orders); err != nil {
+	if len(story.Orders) > 0 {
+		err := d.pool.QueryRow(ctx, `SELECT coalesce(payments.operator_key_merchant(p_scope => $1, p_key => $2), '')`, scope, key).Scan(&story.Merchant)
+		if err != nil {
+			return story, doing("find the key's merchant", err)
+		}
+	}
+	if story.Story, err = d.keyEvents(ctx, scope, key, story.Merchant, story.Orders); err != nil {
 		return story, err
 	}
 	if story.Key == nil && len(story.Story) == 0 {
@@ -187,16 +194,16 @@ SELECT e.at, e.source, e.event, e.subject, e.detail
 const keyOrdersSQL = `
 SELECT e.at, e.source, e.event, e.subject, e.detail
   FROM pg_catalog.unnest($1::text[]) AS o (order_id)
- CROSS JOIN LATERAL payments.order_story(p_order_id => o.order_id) AS e
+ CROSS JOIN LATERAL payments.order_story(p_order_id => o.order_id, p_merchant => nullif($2::text, '')) AS e
  WHERE e.source <> 'key' AND pg_catalog.left(e.event, 9) <> 'operator_'
  ORDER BY e.at`
 
-func (d *Desk) keyEvents(ctx context.Context, scope, key string, orders []string) ([]Event, error) {
+func (d *Desk) keyEvents(ctx context.Context, scope, key, merchant string, orders []string) ([]Event, error) {
 	events, err := d.events(ctx, keyEventsSQL, scope, key)
 	if err != nil || len(orders) == 0 {
 		return events, err
 	}
-	others, err := d.events(ctx, keyOrdersSQL, orders)
+	others, err := d.events(ctx, keyOrdersSQL, orders, merchant)
 	return merge(events, others), err
 }
 
@@ -245,8 +252,9 @@ type Order struct {
 		Quantity int64  `json:"quantity"`
 		Stock    string `json:"stock"`
 	} `json:"items"`
-	Charges []Movement `json:"charges"`
-	Refunds []Movement `json:"refunds"`
+	Metadata map[string]string `json:"metadata,omitempty"`
+	Charges  []Movement        `json:"charges"`
+	Refunds  []Movement        `json:"refunds"`
 	// Disputes are of the buyers' banks: one that has succeeded is lost.
 	Disputes []Movement `json:"disputes"`
 	Cases    []Case     `json:"cases"`
@@ -264,6 +272,9 @@ type Movement struct {
 	Attempt        int     `json:"attempt,omitempty"`
 	Status         string  `json:"status"`
 	TradeNo        *string `json:"trade_no"`
+	// Superseded marks a refund attempt that another attempt has replaced.
+	Superseded bool              `json:"superseded,omitempty"`
+	Metadata   map[string]string `json:"metadata,omitempty"`
 	// FailureKind is refused, unsent, closed or returned.
 	FailureKind    *string    `json:"failure_kind"`
 	FailureCode    *string    `json:"failure_code"`
@@ -282,14 +293,38 @@ func (m Movement) ID() string {
 	return m.ChargeID
 }
 
-// Order shows one order of any merchant, or ErrNotFound.
-func (d *Desk) Order(ctx context.Context, id string) (Order, error) {
+// AmbiguousError reports that several merchants use an order ID.
+type AmbiguousError struct {
+	OrderID   string
+	Merchants []string
+}
+
+func (e *AmbiguousError) Error() string {
+	return fmt.Sprintf("%d merchants have an order %q, such as %q", len(e.Merchants), e.OrderID, e.Merchants[:min(len(e.Merchants), 10)])
+}
+
+// Order returns an order, or ErrNotFound. The merchant may be empty unless that gives an AmbiguousError.
+func (d *Desk) Order(ctx context.Context, merchant, id string) (Order, error) {
 	var order Order
 	if !d.payments {
 		return order, ErrNoPayments
 	}
+	if merchant == "" {
+		var owners []string
+		if err := d.pool.QueryRow(ctx, `SELECT payments.operator_merchants(p_order_id => $1)`, id).Scan(&owners); err != nil {
+			return order, doing("look the order up", err)
+		}
+		switch len(owners) {
+		case 0:
+			return order, ErrNotFound
+		case 1:
+			merchant = owners[0]
+		default:
+			return order, &AmbiguousError{OrderID: id, Merchants: owners}
+		}
+	}
 	var document []byte
-	if err := d.pool.QueryRow(ctx, `SELECT payments.operator_order(p_order_id => $1)`, id).Scan(&document); err != nil {
+	if err := d.pool.QueryRow(ctx, `SELECT payments.operator_order(p_merchant => $1, p_order_id => $2)`, merchant, id).Scan(&document); err != nil {
 		return order, doing("look the order up", err)
 	}
 	if document == nil {

@@ -21,10 +21,10 @@ SELECT payments.apply_notification(p_provider => 'stripe', p_event_key => 'webho
 // manyNotified makes as many pages of the journal and of cases as a large shop has.
 const manyNotified = `
 INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
-SELECT 'shop', 'order-' || i, 'ch_' || i, 'notified', jsonb_build_object('provider', 'stripe', 'event', 'paid', 'key', 'webhook:stripe:evt_many' || i), now()
+SELECT '', 'order-' || i, 'ch_' || i, 'notified', jsonb_build_object('provider', 'stripe', 'event', 'paid', 'key', 'webhook:stripe:evt_many' || i), now()
   FROM generate_series(1, 100000) AS i;
 INSERT INTO payments.cases (merchant, kind, order_id, event_key, detail, opened_at)
-SELECT 'shop', 'second_payment', 'order-' || i, 'webhook:stripe:evt_many' || i, '{}', now() FROM generate_series(1, 50000) AS i;
+SELECT '', 'second_payment', 'order-' || i, 'webhook:stripe:evt_many' || i, '{}', now() FROM generate_series(1, 50000) AS i;
 ANALYZE payments.journal, payments.cases`
 
 // TestOrdersOfNotification: which order a notification was about is known without

@@ -110,11 +110,12 @@ const (
 
 // MakeDue makes the inquiry about a charge or a refund (the other id is empty)
 // due now; who wanted it is journalled.
-func (d *Desk) MakeDue(ctx context.Context, chargeID, refundID, actor string) (Asked, error) {
+func (d *Desk) MakeDue(ctx context.Context, order Order, chargeID, refundID, actor string) (Asked, error) {
 	var asked string
 	err := d.db.QueryRow(ctx, `
-		SELECT payments.operator_ask(p_charge_id => nullif($1::text, ''), p_refund_id => nullif($2::text, ''), p_actor => $3::text)`,
-		chargeID, refundID, actor).Scan(&asked)
+		SELECT payments.operator_ask(p_charge_id => nullif($1::text, ''), p_refund_id => nullif($2::text, ''), p_actor => $3::text,
+		       p_merchant => $4::text, p_order_id => $5::text)`,
+		chargeID, refundID, actor, order.Merchant, order.ID).Scan(&asked)
 	if err != nil {
 		return "", doing(fmt.Sprintf("make the inquiry about %s%s due", chargeID, refundID), err)
 	}

@@ -48,14 +48,14 @@ func TestCasesAreTold(t *testing.T) {
 	db := pgtest.New(t)
 	owner := db.Conn(t)
 	open := func(kind, orderID, event, detail string) {
-		_, err := owner.Exec(t.Context(), "SELECT payments.open_case('shop', $1, $2, NULL, $3, $4)", kind, orderID, event, detail)
+		_, err := owner.Exec(t.Context(), "SELECT payments.open_case(CASE $1 WHEN 'dispute' THEN 'shop' ELSE '' END, $1, $2, NULL, $3, $4)", kind, orderID, event, detail)
 		require.NoError(t, err)
 	}
+	write(t, owner, "order-1")
 	for range 2 {
 		open("dispute", "order-1", "dp_1", `{"provider":"stripe","amount":9007199254740993,"respond_by":"2031-02-03T04:05:00+00:00"}`)
 		open("unknown_order", "of another shop", "t1", `{"provider":"alipay","amount":500,"currency":"CNY","trade_no":"t1"}`)
 	}
-	write(t, owner, "order-1")
 
 	var mu sync.Mutex
 	released, got := true, map[string]told{}
@@ -80,17 +80,10 @@ func TestCasesAreTold(t *testing.T) {
 		return n
 	}
 
-	var asReleased int
-	require.NoError(t, pool.QueryRow(t.Context(), "SELECT count(*) FILTER (WHERE kind = 'case_opened') FROM payments.claim_outbox(p_batch => 20)").
-		Scan(&asReleased))
-	require.Zero(t, asReleased, "a released server would send it without words")
-	_, err = owner.Exec(t.Context(), "UPDATE payments.outbox SET due_at = now(), attempts = 0")
-	require.NoError(t, err)
-
 	ctx, cancel := context.WithCancel(t.Context())
 	var delivering sync.WaitGroup
 	delivering.Go(func() {
-		outbox.Deliver(ctx, pool, to(t, receiver.URL, oldSecret+" "+newSecret), slog.New(slog.DiscardHandler))
+		outbox.NewSender(pool, outbox.Endpoints{"": to(t, receiver.URL, oldSecret+" "+newSecret)}, nil, slog.New(slog.DiscardHandler)).Run(ctx)
 	})
 	defer delivering.Wait()
 	defer cancel()

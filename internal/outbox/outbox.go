@@ -1,71 +1,92 @@
-// Package outbox delivers what a customer shall see, such as an order's
-// confirmation, to a configured HTTP endpoint: at least once, each with an id
-// that the receiver drops a second delivery by.
+// Package outbox gives merchants their events: as webhooks, delivered at least once, and as a feed.
 package outbox
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
-	"net/url"
+	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-	"golang.org/x/sync/errgroup"
+
+	"github.com/payonce/payonce/internal/database/postgres"
 )
 
 const (
-	claimSQL = `SELECT order_id, kind, reference, payload FROM payments.claim_outbox(p_batch => $1::int, p_cases => true)`
-	doneSQL  = `SELECT payments.outbox_delivered(p_order_id => $1::text, p_kind => $2::text, p_reference => $3::text)`
-
-	batch       = 20
+	// workers is how many requests a merchant gets at once. A request gives up its worker
+	// after slowAfter, so orders on which an endpoint hangs do not hold up the others.
+	workers     = 20
+	slowAfter   = time.Second
 	pollEvery   = time.Second
-	sendTimeout = 8 * time.Second // below the 10 s after which an effect may be claimed again
+	sendTimeout = 8 * time.Second // below the 10 s after which an event may be claimed again
+	callTimeout = 10 * time.Second
+
+	listDueSQL = `SELECT payments.list_due_merchants()`
+	claimSQL   = `SELECT payments.claim_events(p_merchant => $1::text, p_listed => $2::boolean, p_limit => $3::int)`
 )
 
-// effect is one entry of the outbox as its receiver gets it; its fields stand in
-// the order of the claimed columns.
-type effect struct {
-	OrderID   string          `json:"order_id"`
-	Kind      string          `json:"kind"`
-	Reference string          `json:"reference,omitempty"`
-	Payload   json.RawMessage `json:"payload"`
+type recordParams struct {
+	Merchant   string `sql:"p_merchant,text"`
+	OrderID    string `sql:"p_order_id,text"`
+	Kind       string `sql:"p_kind,text"`
+	Reference  string `sql:"p_reference,text"`
+	Occurrence int    `sql:"p_occurrence,int"`
+	Delivered  bool   `sql:"p_delivered,boolean"`
+	Result     string `sql:"p_result,text"`
 }
 
-// id is equal for deliveries of one effect, and for no other effect, also after
-// the database was restored from a backup. It is printable ASCII without spaces.
-func (e effect) id() string {
-	return e.Kind + ":" + url.PathEscape(cmp.Or(e.Reference, e.OrderID))
+var recordDelivery = postgres.Named[recordParams](`SELECT payments.record_delivery(...)`)
+
+// Endpoints has the receiver of each listed merchant, and under "" that of all others.
+// A merchant with the zero Receiver gets no webhooks.
+type Endpoints map[string]Receiver
+
+// Sender delivers webhooks. Several servers may run one at the same time.
+type Sender struct {
+	db        postgres.Storing
+	calls     chan struct{} // leaves connections for the API
+	client    *http.Client
+	endpoints atomic.Pointer[Endpoints]
+	log       *slog.Logger
 }
 
-// newClient follows no redirect: what a customer bought goes to the configured
-// receiver and to no address that it names, such as one inside our network.
-func newClient() *http.Client {
-	return &http.Client{
-		Timeout:       sendTimeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+// NewSender creates a Sender. A nil transport is the default one.
+func NewSender(pool *pgxpool.Pool, endpoints Endpoints, transport http.RoundTripper, log *slog.Logger) *Sender {
+	s := &Sender{
+		db: postgres.Storing{DB: pool}, calls: make(chan struct{}, max(2, pool.Config().MaxConns/2)), log: log,
+		client: &http.Client{
+			Transport: transport, Timeout: sendTimeout,
+			// A redirect could point into our own network.
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
 	}
+	s.SetEndpoints(endpoints)
+	return s
 }
 
-// Deliver posts due effects to a receiver until ctx ends. Several servers may do so
-// at once. What the receiver does not answer with a 2xx comes back later.
-func Deliver(ctx context.Context, pool *pgxpool.Pool, receiver Receiver, log *slog.Logger) {
-	client := newClient()
+// SetEndpoints replaces the endpoints for all later attempts.
+func (s *Sender) SetEndpoints(endpoints Endpoints) { s.endpoints.Store(&endpoints) }
+
+// Run delivers events until ctx ends. When idle, it makes one database call a second.
+func (s *Sender) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	var draining sync.Map
 	for {
-		delivered, err := deliverBatch(ctx, pool, client, receiver, log)
-		if err != nil && ctx.Err() == nil {
-			log.ErrorContext(ctx, "could not fetch or mark messages to the shop, will retry", "error", err)
-		}
-		if delivered == batch {
-			continue
+		var merchants []string
+		s.logFailure(ctx, s.call(ctx, &merchants, listDueSQL))
+		for _, merchant := range merchants {
+			if _, busy := draining.LoadOrStore(merchant, true); !busy {
+				running.Go(func() {
+					defer draining.Delete(merchant)
+					s.drain(ctx, merchant, &running)
+				})
+			}
 		}
 		select {
 		case <-ctx.Done():
@@ -75,75 +96,101 @@ func Deliver(ctx context.Context, pool *pgxpool.Pool, receiver Receiver, log *sl
 	}
 }
 
-// deliverBatch posts the effects side by side: one after the other, the last would
-// be claimed again, by another server, before it was its turn.
-func deliverBatch(
-	ctx context.Context, pool *pgxpool.Pool, client *http.Client, receiver Receiver, log *slog.Logger,
-) (int, error) {
-	rows, err := pool.Query(ctx, claimSQL, batch)
-	if err != nil {
-		return 0, fmt.Errorf("fetch messages for the shop: %w", err)
+// drain keeps a merchant's workers busy until nothing is due.
+func (s *Sender) drain(ctx context.Context, merchant string, running *sync.WaitGroup) {
+	released := make(chan struct{}, workers)
+	for free := workers; ; {
+		receiver, rows, err := s.claim(ctx, merchant, free)
+		s.logFailure(ctx, err)
+		if free -= len(rows); free == workers {
+			return
+		}
+		for _, row := range rows {
+			running.Go(func() {
+				release := sync.OnceFunc(func() { released <- struct{}{} })
+				defer release()
+				slow := time.AfterFunc(slowAfter, release)
+				result := s.send(ctx, receiver, row)
+				slow.Stop() // a slow database is no reason to claim more
+				s.logFailure(ctx, s.record(ctx, result))
+			})
+		}
+		for range max(1, len(released)) {
+			<-released
+			free++
+		}
 	}
-	effects, err := pgx.CollectRows(rows, pgx.RowToStructByPos[effect])
-	if err != nil {
-		return 0, fmt.Errorf("fetch messages for the shop: %w", err)
-	}
-	var delivered atomic.Int64
-	var posts errgroup.Group
-	for _, e := range effects {
-		posts.Go(func() error {
-			if err := post(ctx, client, receiver, e); err != nil {
-				log.WarnContext(ctx, "delivery failed, will retry", "id", e.id(), "kind", e.Kind, "order_id", e.OrderID, "error", err)
-				return nil
-			}
-			if _, err := pool.Exec(ctx, doneSQL, e.OrderID, e.Kind, e.Reference); err != nil {
-				return fmt.Errorf("mark message %s as delivered: %w", e.id(), err)
-			}
-			delivered.Add(1)
-			return nil
-		})
-	}
-	err = posts.Wait()
-	return int(delivered.Load()), err
 }
 
-func post(ctx context.Context, client *http.Client, receiver Receiver, e effect) error {
-	if e.Kind == caseOpened {
-		told, err := inWords(e.Payload)
-		if err != nil {
-			return err
+// DeliverDue sends the due events one by one and returns when none is left.
+func (s *Sender) DeliverDue(ctx context.Context) error {
+	var merchants []string
+	err := s.call(ctx, &merchants, listDueSQL)
+	for _, merchant := range merchants {
+		for {
+			receiver, rows, failed := s.claim(ctx, merchant, 1)
+			if err = errors.Join(err, failed); len(rows) == 0 {
+				break
+			}
+			err = errors.Join(err, s.record(ctx, s.send(ctx, receiver, rows[0])))
 		}
-		e.Payload = told
 	}
-	body, err := json.Marshal(struct {
-		ID string `json:"id"`
-		effect
-	}{e.id(), e})
+	return err
+}
+
+func (s *Sender) claim(ctx context.Context, merchant string, limit int) (Receiver, []eventRow, error) {
+	endpoints := *s.endpoints.Load()
+	receiver, listed := endpoints[merchant]
+	if !listed {
+		receiver = endpoints[""]
+	}
+	if receiver.address == "" {
+		return receiver, nil, nil
+	}
+	var rows []eventRow
+	if err := s.call(ctx, &rows, claimSQL, merchant, listed, limit); err != nil {
+		return receiver, nil, err
+	}
+	return receiver, rows, nil
+}
+
+func (s *Sender) send(ctx context.Context, receiver Receiver, row eventRow) recordParams {
+	var status int
+	event, err := row.event()
+	if err == nil {
+		status, err = receiver.post(ctx, s.client, event)
+	}
+	result := recordParams{
+		Merchant: row.Merchant, OrderID: row.OrderID, Kind: row.Kind, Reference: row.Reference, Occurrence: row.Occurrence,
+		Delivered: status/100 == 2, Result: "HTTP " + strconv.Itoa(status),
+	}
 	if err != nil {
-		return fmt.Errorf("encode the message: %w", err)
+		result.Result = err.Error()
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, receiver.address, bytes.NewReader(body))
-	if err != nil {
-		return fmt.Errorf("make the request: %w", err)
+	if !result.Delivered {
+		s.log.WarnContext(ctx, "delivery failed, will retry",
+			"id", event.ID, "merchant", row.Merchant, "kind", row.Kind, "order_id", row.OrderID, "error", result.Result)
 	}
-	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("Idempotency-Key", e.id())
-	if err := receiver.sign(request.Header, e.id(), body); err != nil {
-		return err
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		// url.Error tells the address, and a receiver's may hold a token.
-		var failed *url.Error
-		if errors.As(err, &failed) {
-			err = failed.Err
-		}
-		return fmt.Errorf("post the message to %s: %w", request.URL.Host, err)
-	}
-	defer func() { _ = response.Body.Close() }()
-	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, 64<<10))
-	if response.StatusCode/100 != 2 {
-		return fmt.Errorf("the receiver answered %s", response.Status)
+	return result
+}
+
+func (s *Sender) record(ctx context.Context, result recordParams) error {
+	return s.call(ctx, new(bool), recordDelivery.SQL, recordDelivery.Args(result)...)
+}
+
+func (s *Sender) call(ctx context.Context, into any, sql string, args ...any) error {
+	s.calls <- struct{}{}
+	defer func() { <-s.calls }()
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if err := s.db.QueryRow(ctx, sql, args...).Scan(into); err != nil {
+		return fmt.Errorf("access the outbox: %w", err)
 	}
 	return nil
+}
+
+func (s *Sender) logFailure(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil {
+		s.log.ErrorContext(ctx, "could not fetch or mark messages to the shop, will retry", "error", err)
+	}
 }

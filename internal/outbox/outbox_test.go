@@ -109,7 +109,7 @@ func TestDeliversEachEffect(t *testing.T) {
 		require.NoError(t, err)
 		t.Cleanup(pool.Close)
 		servers.Go(func() {
-			outbox.Deliver(ctx, pool, to(t, receiver.URL, oldSecret+" "+newSecret), slog.New(slog.DiscardHandler))
+			outbox.NewSender(pool, outbox.Endpoints{"": to(t, receiver.URL, oldSecret+" "+newSecret)}, nil, slog.New(slog.DiscardHandler)).Run(ctx)
 		})
 	}
 	require.Eventually(t, func() bool {
@@ -156,7 +156,9 @@ func TestSlowReceiverGetsEachEffectOnce(t *testing.T) {
 		pool, err := pgxpool.New(ctx, db.AppURL)
 		require.NoError(t, err)
 		t.Cleanup(pool.Close)
-		servers.Go(func() { outbox.Deliver(ctx, pool, to(t, receiver.URL, ""), slog.New(slog.DiscardHandler)) })
+		servers.Go(func() {
+			outbox.NewSender(pool, outbox.Endpoints{"": to(t, receiver.URL, "")}, nil, slog.New(slog.DiscardHandler)).Run(ctx)
+		})
 	}
 	require.Eventually(t, func() bool {
 		var left int
@@ -197,8 +199,7 @@ func TestRedirectOfTheReceiverIsNotFollowed(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var delivering sync.WaitGroup
 		delivering.Go(func() {
-			outbox.Deliver(ctx, pool, to(t, strings.Replace(address, "//", "//user:hush-password@", 1)+"/effects?token=hush-token", ""),
-				slog.New(slog.NewJSONHandler(log, nil)))
+			outbox.NewSender(pool, outbox.Endpoints{"": to(t, strings.Replace(address, "//", "//user:hush-password@", 1)+"/effects?token=hush-token", "")}, nil, slog.New(slog.NewJSONHandler(log, nil))).Run(ctx)
 		})
 		require.Eventually(t, func() bool { return strings.Contains(log.String(), "delivery failed") }, time.Minute, 5*time.Millisecond)
 		cancel()

@@ -1,8 +1,12 @@
 package outbox
 
 import (
+	"bytes"
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -41,6 +45,33 @@ func NewReceiver(address, secrets string) (Receiver, error) {
 // minSecret is the length of whsec_ and 24 bytes in base64, the least that Standard
 // Webhooks takes.
 const minSecret = len("whsec_") + 32
+
+// post sends an event and returns the HTTP status. An error never contains the URL, which may hold a token.
+func (r Receiver) post(ctx context.Context, client *http.Client, event Event) (int, error) {
+	body, err := json.Marshal(event)
+	if err != nil {
+		return 0, fmt.Errorf("encode the event: %w", err)
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.address, bytes.NewReader(body))
+	if err != nil {
+		return 0, errors.New("invalid webhook URL")
+	}
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Idempotency-Key", event.ID)
+	if err := r.sign(request.Header, event.ID, body); err != nil {
+		return 0, err
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		if failed, ok := errors.AsType[*url.Error](err); ok {
+			err = failed.Err
+		}
+		return 0, fmt.Errorf("post to %s: %w", request.URL.Host, err)
+	}
+	defer func() { _ = response.Body.Close() }()
+	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, 64<<10))
+	return response.StatusCode, nil
+}
 
 // sign adds the headers of Standard Webhooks. The id may have no full stop there,
 // since one stands between the signed parts.

@@ -17,4 +17,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.set_stock(text, bigint) IS
-'Sets the pieces of a sku that are there, reserved ones included. Fails when more are reserved than that.';
+'Sets the shared pieces of a sku that are there, reserved ones included. Fails when more are reserved than that.';

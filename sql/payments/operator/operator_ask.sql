@@ -3,7 +3,7 @@
 --
 -- Locks, in this order: the order, its charge or refund. The key is only read:
 -- the reconciler claims it.
-CREATE OR REPLACE FUNCTION payments.operator_ask(p_charge_id text, p_refund_id text, p_actor text)
+CREATE OR REPLACE FUNCTION payments.operator_ask(p_charge_id text, p_refund_id text, p_actor text, p_merchant text DEFAULT NULL, p_order_id text DEFAULT NULL)
 RETURNS text
 LANGUAGE plpgsql
 VOLATILE
@@ -23,7 +23,8 @@ BEGIN
     END IF;
     SELECT w.* INTO v_work
       FROM payments.movements AS w
-     WHERE w.movement_id = coalesce(p_charge_id, p_refund_id)
+     WHERE (w.movement_id = coalesce(p_charge_id, p_refund_id) OR w.order_id = p_order_id AND w.retry_of = p_refund_id)
+       AND coalesce(w.merchant = p_merchant, w.account = '') AND NOT w.superseded
        AND w.kind = CASE WHEN p_charge_id IS NULL THEN 'refund' ELSE 'charge' END;
     IF NOT FOUND THEN
         RETURN 'gone';
@@ -33,11 +34,11 @@ BEGIN
         RETURN 'held';
     END IF;
 
-    PERFORM FROM payments.orders AS o WHERE o.order_id = v_work.order_id FOR NO KEY UPDATE;
+    PERFORM FROM payments.orders AS o WHERE o.merchant = v_work.merchant AND o.order_id = v_work.order_id FOR NO KEY UPDATE;
     v_now := clock_timestamp();
     UPDATE payments.movements AS m
        SET due_at = least(m.due_at, v_now)
-     WHERE m.order_id = v_work.order_id AND m.movement_id = v_work.movement_id AND m.due_at IS NOT NULL;
+     WHERE m.merchant = v_work.merchant AND m.order_id = v_work.order_id AND m.movement_id = v_work.movement_id AND m.due_at IS NOT NULL;
     IF NOT FOUND THEN
         RETURN 'ended';
     END IF;
@@ -48,10 +49,10 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.operator_ask(text, text, text) IS
+COMMENT ON FUNCTION payments.operator_ask(text, text, text, text, text) IS
 'For operators: makes the inquiry about a charge or a refund (one of the two is null) due now, journalled as operator_ask with
-p_actor. Returns:
-  due    claim_due_charge or claim_due_refund takes it next.
+p_actor. p_order_id finds the later attempts of a refund. A null p_merchant means the shared account. Returns:
+  due    the reconciler takes it next.
   held   a holder is at work; nothing changed.
   ended  it has its end, nothing is left to ask; nothing changed.
   gone   there is no such charge or refund.

@@ -23,7 +23,7 @@ BEGIN
         SELECT m.movement_id, m.merchant, m.idempotency_key
           FROM scopes AS s
           JOIN guard.idempotency_keys AS k ON k.scope = s.scope AND k.key = ANY (p_keys)
-          JOIN payments.movements AS m ON m.order_id = substring(encode(k.response_body, 'escape') FROM '"order_id":"([^"\\]+)"')
+          JOIN payments.movements AS m ON m.merchant = k.scope AND m.order_id = substring(encode(k.response_body, 'escape') FROM '"order_id":"([^"\\]+)"')
         UNION ALL
         SELECT m.movement_id, m.merchant, m.idempotency_key FROM payments.movements AS m WHERE m.due_at IS NOT NULL
         UNION ALL

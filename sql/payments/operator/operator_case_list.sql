@@ -27,7 +27,6 @@ DECLARE
     v_resolved timestamptz := (p_after ->> 'resolved_at')::timestamptz;
     v_due      timestamptz := coalesce((p_after ->> 'due_at')::timestamptz, 'infinity');
     v_opened   timestamptz := (p_after ->> 'opened_at')::timestamptz;
-    v_orders   text[];
     v_rows     jsonb;
     v_next     jsonb;
 BEGIN
@@ -40,12 +39,7 @@ BEGIN
     IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 100000 THEN
         RAISE EXCEPTION 'p_limit must be 1 to 100000' USING ERRCODE = 'IK014';
     END IF;
-    -- A case does not know its merchant: the few orders of a small one lead to its cases.
-    IF p_merchant IS NOT NULL THEN
-        v_orders := ARRAY(SELECT o.order_id FROM payments.orders AS o WHERE o.merchant = p_merchant LIMIT c_read);
-        v_orders := CASE WHEN cardinality(v_orders) < c_read THEN v_orders END;
-    END IF;
-    IF p_provider IS NULL AND (p_merchant IS NULL OR v_orders IS NOT NULL) THEN
+    IF p_provider IS NULL THEN
         v_read := p_limit;
     END IF;
     WITH looked AS NOT MATERIALIZED (
@@ -55,7 +49,7 @@ BEGIN
          WHERE (p_case_id IS NULL OR s.case_id = p_case_id)
            AND (p_kind IS NULL OR s.kind = p_kind)
            AND (p_order_id IS NULL OR s.order_id = p_order_id)
-           AND (v_orders IS NULL OR s.order_id = ANY (v_orders))
+           AND (p_merchant IS NULL OR s.merchant = p_merchant)
            AND (p_state IS NULL OR p_state = 'open' AND s.resolved_at IS NULL OR p_state = 'resolved' AND s.resolved_at IS NOT NULL)
            AND (p_older_than IS NULL OR s.opened_at <= v_now - p_older_than)
            AND (p_from IS NULL OR s.opened_at >= p_from)
@@ -66,13 +60,13 @@ BEGIN
          ORDER BY s.resolved_at DESC NULLS FIRST, coalesce(d.due_at, 'infinity'), s.opened_at, s.case_id
          LIMIT v_read
     ), found AS (
-        SELECT s.case_id, s.kind, s.order_id, o.order_id IS NOT NULL AS order_known, o.merchant, coalesce(s.detail ->> 'currency', o.currency) AS currency,
+        SELECT s.case_id, s.kind, s.order_id, o.order_id IS NOT NULL AS order_known, coalesce(o.merchant, nullif(s.merchant, '')) AS merchant,
+               coalesce(s.detail ->> 'currency', o.currency) AS currency,
                coalesce(s.detail ->> 'provider', m.provider) AS provider, s.detail, s.due_at, s.opened_at, s.resolved_at, s.resolved_by, s.reason
           FROM looked AS s
-          LEFT JOIN payments.orders AS o ON o.order_id = s.order_id
-          LEFT JOIN payments.movements AS m ON m.movement_id = s.charge_id
-         WHERE (p_merchant IS NULL OR o.merchant = p_merchant)
-           AND (p_provider IS NULL OR coalesce(s.detail ->> 'provider', m.provider) = p_provider)
+          LEFT JOIN payments.orders AS o ON o.order_id = s.order_id AND (o.merchant = s.merchant OR s.merchant = '' AND NOT o.listed)
+          LEFT JOIN payments.movements AS m ON m.merchant = s.merchant AND m.movement_id = s.charge_id
+         WHERE (p_provider IS NULL OR coalesce(s.detail ->> 'provider', m.provider) = p_provider)
          ORDER BY s.resolved_at DESC NULLS FIRST, coalesce(s.due_at, 'infinity'), s.opened_at, s.case_id
          LIMIT p_limit
     )
@@ -94,5 +88,5 @@ COMMENT ON FUNCTION payments.operator_case_list(bigint, text, text, text, interv
 'For operators: p_limit cases (1 to 100000) as "rows": the open ones, first those that are due first, then the oldest; then the
 resolved ones, the newest first. p_state is open or resolved, p_older_than the time since a case was opened, p_from and p_until bound
 when it was; null is no condition. order_known tells whether the order is one of ours. "next" is p_after for the page that follows,
-null on the last one: a page of one merchant or provider may have few rows or none, and others follow. Raises IK014 for
+null on the last one: a page of one provider may have few rows or none, and others follow. Raises IK014 for
 arguments out of range.';

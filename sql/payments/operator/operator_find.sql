@@ -41,17 +41,21 @@ BEGIN
     END IF;
 
     RETURN QUERY
-    SELECT s.kind, s.id, s.order_id, s.scope, s.key, s.provider, s.trade_no, s.status, s.amount, s.currency, s.at
+    SELECT s.kind, s.id, s.order_id, s.scope, s.key, s.provider, s.trade_no, s.status::text, s.amount::bigint, s.currency, s.at
       FROM (SELECT 1, 'order', o.order_id, o.order_id, o.merchant, NULL, NULL, NULL, NULL, o.status, o.amount, o.currency, o.created_at
               FROM payments.orders AS o
              WHERE o.order_id = ANY (v_ids)
             UNION ALL
-            SELECT 2, m.kind, m.movement_id, m.order_id, m.merchant, m.idempotency_key, m.provider, m.number, m.trade_no, m.status, m.amount,
+            SELECT 2, m.kind, coalesce(m.retry_of, m.movement_id), m.order_id, m.merchant, m.idempotency_key, m.provider, m.number, m.trade_no, m.status, m.amount,
                    m.currency, m.created_at
               FROM payments.movements AS m
              WHERE m.movement_id = ANY (v_ids)
+               -- Another merchant's refund may have the ID of the one that was found.
+               AND ARRAY[lower(m.movement_id), lower(m.number), lower(m.trade_no), lower(m.idempotency_key)] && v_all
             UNION ALL
-            SELECT 3, 'case', t.case_id::text, t.order_id, NULL, NULL, NULL, NULL, t.detail ->> 'trade_no', t.kind, NULL, NULL, t.opened_at
+            SELECT 3, 'case', t.case_id::text, t.order_id,
+                   coalesce(nullif(t.merchant, ''), (SELECT o.merchant FROM payments.orders AS o WHERE o.order_id = t.order_id AND NOT o.listed)),
+                   NULL, NULL, NULL, t.detail ->> 'trade_no', t.kind, NULL, NULL, t.opened_at
               FROM payments.cases AS t
              WHERE (t.order_id = ANY (v_all) OR lower(t.detail ->> 'trade_no') COLLATE "C" = ANY (v_all)) AND t.resolved_at IS NULL
            ) AS s (place, kind, id, order_id, scope, key, provider, number, trade_no, status, amount, currency, at)

@@ -23,9 +23,9 @@ SET enable_seqscan = off
 AS $function$
 BEGIN
     RETURN QUERY
-    SELECT s.kind, s.id, s.order_id, s.scope, s.key, s.provider, s.amount, s.currency, s.status, s.failure_code, s.since,
+    SELECT s.kind, s.id, s.order_id, s.scope, s.key, s.provider, s.amount::bigint, s.currency, s.status::text, s.failure_code, s.since,
            s.due_at, s.inquiries
-      FROM (SELECT m.kind, m.movement_id, m.order_id, m.merchant, m.idempotency_key, m.provider, m.amount, m.currency,
+      FROM (SELECT m.kind, coalesce(m.retry_of, m.movement_id), m.order_id, m.merchant, m.idempotency_key, m.provider, m.amount, m.currency,
                    m.status, m.failure_code, m.created_at, m.due_at, m.inquiries
               FROM payments.movements AS m
              WHERE m.due_at IS NOT NULL AND m.status IN ('processing', 'in_doubt')

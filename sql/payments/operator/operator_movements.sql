@@ -45,7 +45,7 @@ BEGIN
     IF p_merchant IS NOT NULL AND c_read > (
         SELECT count(*) FROM (SELECT FROM payments.orders AS o WHERE o.merchant = p_merchant LIMIT c_read) AS f)
     THEN
-        v_of := format('SELECT m.* FROM payments.orders AS o JOIN payments.movements AS m ON m.order_id = o.order_id WHERE o.merchant = %L OFFSET 0', p_merchant);
+        v_of := format('SELECT m.* FROM payments.orders AS o JOIN payments.movements AS m ON m.merchant = o.merchant AND m.order_id = o.order_id WHERE o.merchant = %L OFFSET 0', p_merchant);
     ELSIF p_status IN ('processing', 'pending', 'in_doubt') AND c_read > (
         SELECT count(*) FROM (SELECT FROM payments.movements AS m WHERE m.due_at IS NOT NULL LIMIT c_read) AS f)
     THEN
@@ -72,7 +72,7 @@ BEGIN
 
     EXECUTE format($query$
         SELECT jsonb_agg(to_jsonb(r.*))
-          FROM (SELECT m.movement_id AS id, m.order_id, m.merchant, m.status, m.provider, m.method,
+          FROM (SELECT coalesce(m.retry_of, m.movement_id) AS id, m.movement_id, m.order_id, m.merchant, m.status, m.provider, m.method,
                        m.amount, m.currency, m.number, m.trade_no, m.of_id AS charge_id, m.failure_kind, m.failure_code, m.failure_message,
                        m.created_at, m.updated_at
                   FROM (%s) AS m
@@ -82,7 +82,7 @@ BEGIN
                  LIMIT $5) AS r
         $query$, v_of, v_key, v_order) INTO v_rows USING p_kind, p_merchant, p_status, p_provider, p_limit;
     IF jsonb_array_length(v_rows) = p_limit THEN
-        v_last := jsonb_build_object('at', v_rows -> -1 -> 'created_at', 'id', v_rows -> -1 -> 'id');
+        v_last := jsonb_build_object('at', v_rows -> -1 -> 'created_at', 'id', v_rows -> -1 -> 'movement_id');
     END IF;
     RETURN jsonb_build_object('rows', coalesce(v_rows, '[]'), 'next', v_last);
 END;

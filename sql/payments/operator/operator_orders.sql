@@ -50,7 +50,7 @@ BEGIN
         WHEN p_merchant IS NOT NULL THEN format('o.merchant = %L', p_merchant) END;
     v_all := v_where IS NULL;
     v_where := coalesce(v_where, c_apart);
-    v_of := format('SELECT o.*, o.created_at AS at, o.order_id AS key FROM payments.orders AS o
+    v_of := format('SELECT o.*, o.created_at AS at, o.order_id || chr(1) || o.merchant AS key FROM payments.orders AS o
                      WHERE %s AND o.created_at >= $1 AND o.created_at < $2', v_where);
     EXECUTE format('SELECT o.created_at FROM payments.orders AS o WHERE %s AND o.created_at >= $1 AND o.created_at < $2
                      ORDER BY o.created_at DESC OFFSET %s LIMIT 1', v_where, v_read) INTO v_last USING v_from, v_until;
@@ -58,7 +58,7 @@ BEGIN
         v_of := v_of || $query$ UNION ALL
             SELECT o.*, coalesce(payments.charge_time(p_charge_id => m.movement_id), o.created_at), m.movement_id
               FROM payments.movements AS m
-              JOIN payments.orders AS o ON o.order_id = m.order_id AND o.plain AND o.refunded = 0
+              JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id AND o.plain AND o.refunded = 0
              WHERE m.kind = 'charge' AND m.movement_id >= payments.charge_id_at(p_at => $1)
                AND m.movement_id < payments.charge_id_at(p_at => $2 + interval '1 millisecond')
             $query$;
@@ -73,11 +73,11 @@ BEGIN
         SELECT jsonb_agg(to_jsonb(r.*))
           FROM (SELECT o.at, o.key, o.order_id, o.merchant, o.status, o.amount, o.currency, o.refunded, m.provider, o.created_at, o.updated_at
                   FROM (%s) AS o
-                  LEFT JOIN payments.movements AS m ON m.movement_id = coalesce(o.paid_charge_id, o.open_charge_id)
+                  LEFT JOIN payments.movements AS m ON m.merchant = o.merchant AND m.movement_id = coalesce(o.paid_charge_id, o.open_charge_id)
                  WHERE o.at >= $1 AND o.at < $2 AND ($3 IS NULL OR (o.at, o.key) < (($3 ->> 'at')::timestamptz, $3 ->> 'key'))
                    AND ($4 IS NULL OR o.merchant = $4) AND ($5 IS NULL OR o.status = $5)
                    AND ($6 IS NULL OR EXISTS (
-                       SELECT FROM payments.movements AS c WHERE c.order_id = o.order_id AND c.kind = 'charge' AND c.provider = $6))
+                       SELECT FROM payments.movements AS c WHERE c.merchant = o.merchant AND c.order_id = o.order_id AND c.kind = 'charge' AND c.provider = $6))
                  ORDER BY o.at DESC, o.key DESC
                  LIMIT $7) AS r
         $query$, v_of) INTO v_rows USING coalesce(v_last, v_from), v_until, p_after, p_merchant, p_status, p_provider, p_limit;

@@ -18,7 +18,7 @@ BEGIN
         RETURN QUERY
         SELECT DISTINCT m.order_id
           FROM payments.operator_begun_by(p_keys => ARRAY[p_key], p_scope => p_scope) AS b
-          JOIN payments.movements AS m ON m.movement_id = b.b;
+          JOIN payments.movements AS m ON m.merchant = p_scope AND m.movement_id = b.b;
         RETURN;
     END IF;
     RETURN QUERY
@@ -34,7 +34,7 @@ BEGIN
     RETURN QUERY
     SELECT j.order_id
       FROM payments.movements AS m
-      JOIN payments.journal AS j ON j.order_id = m.order_id AND j.event = 'notified' AND j.detail ->> 'key' = p_key
+      JOIN payments.journal AS j ON j.merchant = m.merchant AND j.order_id = m.order_id AND j.event = 'notified' AND j.detail ->> 'key' = p_key
      WHERE m.movement_id IN (
            SELECT t.movement_id FROM payments.movements AS t WHERE t.trade_no COLLATE "C" = ANY (v_parts)
            UNION ALL

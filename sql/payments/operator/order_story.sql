@@ -1,6 +1,6 @@
 -- Everything that the tables know of an order, in the order in which it
 -- happened. A replay, a conflict and a mismatch write nothing and are not here.
-CREATE OR REPLACE FUNCTION payments.order_story(p_order_id text)
+CREATE OR REPLACE FUNCTION payments.order_story(p_order_id text, p_merchant text DEFAULT NULL)
 RETURNS TABLE (
     at      timestamptz,
     source  text,
@@ -13,14 +13,13 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
+DECLARE
+    v_merchant text := coalesce(p_merchant, (SELECT o.merchant FROM payments.orders AS o WHERE o.order_id = p_order_id AND NOT o.listed), '');
 BEGIN
     RETURN QUERY
     WITH started AS (
-        SELECT c.merchant AS scope, c.idempotency_key AS key, c.charge_id AS id
-          FROM payments.charges AS c WHERE c.order_id = p_order_id
-        UNION ALL
-        SELECT r.merchant, r.idempotency_key, r.refund_id
-          FROM payments.refunds AS r WHERE r.order_id = p_order_id
+        SELECT m.merchant AS scope, m.idempotency_key AS key, coalesce(m.retry_of, m.movement_id) AS id
+          FROM payments.movements AS m WHERE m.merchant = v_merchant AND m.order_id = p_order_id AND m.kind <> 'dispute'
     ), used AS (
         SELECT s.scope, s.key, string_agg(s.id, ', ' ORDER BY s.id) AS ids FROM started AS s GROUP BY s.scope, s.key
     ), keys AS (
@@ -28,12 +27,12 @@ BEGIN
     )
     SELECT s.at, s.source, s.event, s.subject, s.detail
       FROM (SELECT 1, j.entry_id, j.at, 'journal', j.event, coalesce(j.detail ->> 'refund_id', j.charge_id, j.order_id), j.detail
-              FROM payments.journal AS j WHERE j.order_id = p_order_id
+              FROM payments.journal AS j WHERE j.merchant = v_merchant AND j.order_id = p_order_id
             UNION ALL
             -- The journal has none for a charge, which says it itself.
             SELECT 1, 0, m.created_at, 'journal', 'charge_started', m.movement_id,
                    jsonb_build_object('provider', m.provider, 'number', m.number, 'attempt', m.attempt)
-              FROM payments.movements AS m WHERE m.order_id = p_order_id AND m.kind = 'charge' AND m.number IS NOT NULL
+              FROM payments.movements AS m WHERE m.merchant = v_merchant AND m.order_id = p_order_id AND m.kind = 'charge' AND m.number IS NOT NULL
             UNION ALL
             SELECT 0, 0, k.created_at, 'key', 'key_claimed', k.ids,
                    jsonb_build_object('scope', k.scope, 'key', k.key, 'request', k.request_path)
@@ -50,16 +49,17 @@ BEGIN
               FROM keys AS k WHERE k.state = 'in_doubt'
             UNION ALL
             SELECT 2, 0, e.created_at, 'outbox', e.kind || '_written', e.reference, '{}'::jsonb
-              FROM payments.outbox AS e WHERE e.order_id = p_order_id
+              FROM payments.outbox AS e WHERE e.merchant = v_merchant AND e.order_id = p_order_id
             UNION ALL
             SELECT 3, 0, e.delivered_at, 'outbox', e.kind || '_delivered', e.reference,
                    jsonb_build_object('attempts', e.attempts)
-              FROM payments.outbox AS e WHERE e.order_id = p_order_id AND e.delivered_at IS NOT NULL
+              FROM payments.outbox AS e WHERE e.merchant = v_merchant AND e.order_id = p_order_id AND e.delivered_at IS NOT NULL
            ) AS s (place, entry, at, source, event, subject, detail)
      ORDER BY s.at, s.place, s.entry;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.order_story(text) IS
+COMMENT ON FUNCTION payments.order_story(text, text) IS
 'For operators: what happened to an order, oldest first: its journal, the claims and stored responses of its keys as far as
-they are not purged, and its effects. source is journal, key or outbox; subject names the charge or refund.';
+they are not purged, and its effects. source is journal, key or outbox; subject names the charge or refund.
+p_merchant is as in operator_order.';

@@ -14,7 +14,9 @@ CREATE OR REPLACE FUNCTION payments.create_order(
     p_response_body    bytea,
     p_ttl              interval DEFAULT '24 hours',
     p_expires_at       timestamptz DEFAULT NULL,
-    p_scope            text DEFAULT NULL
+    p_scope            text DEFAULT NULL,
+    p_listed           boolean DEFAULT false,
+    p_metadata         jsonb DEFAULT NULL
 )
 RETURNS guard.result
 LANGUAGE plpgsql
@@ -39,8 +41,9 @@ BEGIN
     END IF;
 
     v_now := clock_timestamp();
-    INSERT INTO payments.orders (order_id, merchant, amount, currency, status, expires_at, ends, due_at, created_at, updated_at)
-    VALUES (p_order_id, p_merchant, p_amount, p_currency, 'pending', p_expires_at, p_expires_at IS NOT NULL, p_expires_at, v_now, v_now)
+    INSERT INTO payments.orders (order_id, merchant, amount, currency, status, expires_at, ends, due_at, created_at, updated_at, listed, metadata)
+    VALUES (p_order_id, p_merchant, p_amount, p_currency, 'pending', p_expires_at, p_expires_at IS NOT NULL, p_expires_at, v_now, v_now,
+            p_listed, p_metadata)
     ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         PERFORM guard.release(p_scope => v_scope, p_key => p_key, p_fence => v_claim.fence);
@@ -62,7 +65,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.create_order(text, text, text, bytea, text, bigint, text, payments.order_item[], int, jsonb,
-                                          bytea, interval, timestamptz, text) IS
+                                          bytea, interval, timestamptz, text, boolean, jsonb) IS
 'Claims the key, stores the order and completes the key with the given response, in one transaction. One row; outcomes:
 those of guard.claim and guard.complete, and order_taken (the order id exists; the key is free again). p_expires_at:
-when the order closes if it is not paid; null: never, as long as nobody tries to.';
+when the order closes if it is not paid; null: never, as long as nobody tries to. p_listed: as in payments.orders.';

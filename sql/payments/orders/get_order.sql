@@ -12,7 +12,8 @@ RETURNS TABLE (
     open_charge_id text,
     expires_at     timestamptz,
     cancelled_at   timestamptz,
-    disputed       bigint
+    disputed       bigint,
+    metadata       jsonb
 )
 LANGUAGE plpgsql
 VOLATILE
@@ -22,15 +23,16 @@ SET enable_seqscan = off
 AS $function$
 BEGIN
     RETURN QUERY
-    SELECT o.order_id, o.amount, o.currency, o.status, o.paid_charge_id, o.created_at, o.updated_at, o.refunded, o.open_charge_id,
+    SELECT o.order_id, o.amount::bigint, o.currency, o.status::text, o.paid_charge_id, o.created_at, o.updated_at, o.refunded, o.open_charge_id,
            o.expires_at, o.cancelled_at,
            coalesce((SELECT sum(m.amount) FROM payments.movements AS m
-                      WHERE m.order_id = o.order_id AND m.of_id = o.paid_charge_id AND m.kind = 'dispute'
-                        AND m.status IN ('pending', 'succeeded')), 0)::bigint
+                      WHERE m.merchant = o.merchant AND m.order_id = o.order_id AND m.of_id = o.paid_charge_id AND m.kind = 'dispute'
+                        AND m.status IN ('pending', 'succeeded')), 0)::bigint,
+           o.metadata
       FROM payments.orders AS o
      WHERE o.order_id = p_order_id AND o.merchant = p_merchant;
     IF current_setting('synchronous_standby_names') <> '' AND EXISTS (
-        SELECT FROM payments.orders AS o WHERE o.order_id = p_order_id AND o.status NOT IN ('pending', 'processing'))
+        SELECT 1 FROM payments.orders AS o WHERE o.order_id = p_order_id AND o.merchant = p_merchant AND o.status NOT IN ('pending', 'processing'))
     THEN -- see guard.claim
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;

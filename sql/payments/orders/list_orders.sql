@@ -20,7 +20,8 @@ RETURNS TABLE (
     open_charge_id text,
     expires_at     timestamptz,
     cancelled_at   timestamptz,
-    disputed       bigint
+    disputed       bigint,
+    metadata       jsonb
 )
 LANGUAGE plpgsql
 STABLE
@@ -33,18 +34,19 @@ BEGIN
         RAISE EXCEPTION 'p_limit must be 1 to 1000' USING ERRCODE = 'IK101';
     END IF;
     RETURN QUERY
-    SELECT o.order_id, o.amount, o.currency, o.status, o.paid_charge_id, o.created_at, o.updated_at, o.refunded, o.open_charge_id,
+    SELECT o.order_id, o.amount::bigint, o.currency, o.status::text, o.paid_charge_id, o.created_at, o.updated_at, o.refunded, o.open_charge_id,
            o.expires_at, o.cancelled_at,
            coalesce((SELECT sum(m.amount) FROM payments.movements AS m
-                      WHERE m.order_id = o.order_id AND m.of_id = o.paid_charge_id AND m.kind = 'dispute'
-                        AND m.status IN ('pending', 'succeeded')), 0)::bigint
+                      WHERE m.merchant = o.merchant AND m.order_id = o.order_id AND m.of_id = o.paid_charge_id AND m.kind = 'dispute'
+                        AND m.status IN ('pending', 'succeeded')), 0)::bigint,
+           o.metadata
       FROM payments.orders AS o
      WHERE o.merchant = p_merchant
        AND o.created_at >= coalesce(p_from, '-infinity') AND o.created_at <= coalesce(p_before, 'infinity')
        AND (p_before IS NULL OR o.created_at < p_before OR o.order_id < p_before_id)
        AND (p_status IS NULL OR o.status = p_status)
        AND (p_provider IS NULL OR EXISTS (
-           SELECT FROM payments.movements AS m WHERE m.order_id = o.order_id AND m.kind = 'charge' AND m.provider = p_provider))
+           SELECT 1 FROM payments.movements AS m WHERE m.merchant = o.merchant AND m.order_id = o.order_id AND m.kind = 'charge' AND m.provider = p_provider))
      ORDER BY o.created_at DESC, o.order_id DESC
      LIMIT p_limit;
 END;

@@ -1,0 +1,76 @@
+package outbox
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// Event is the body of a webhook, and an entry of the feed.
+type Event struct {
+	ID        string          `json:"id"`
+	OrderID   string          `json:"order_id"`
+	Kind      string          `json:"kind"`
+	Reference string          `json:"reference,omitempty"`
+	Payload   json.RawMessage `json:"payload"`
+	Merchant  string          `json:"merchant"`
+	CreatedAt time.Time       `json:"created_at"`
+	// Sequence increases within an order. It follows the clock, because a counter would repeat after a restore.
+	Sequence    int64             `json:"sequence"`
+	OrderStatus string            `json:"order_status,omitempty"`
+	Metadata    map[string]string `json:"metadata,omitempty"`
+	WithdrawnAt time.Time         `json:"withdrawn_at,omitzero"`
+}
+
+// eventRow is the result of payments.describe_event.
+type eventRow struct {
+	Merchant      string            `json:"merchant"`
+	OrderID       string            `json:"order_id"`
+	Kind          string            `json:"kind"`
+	Reference     string            `json:"reference"`
+	Occurrence    int               `json:"occurrence"`
+	RetryOf       string            `json:"retry_of"`
+	RefundAttempt int               `json:"refund_attempt"`
+	Listed        bool              `json:"listed"`
+	Snapshot      json.RawMessage   `json:"snapshot"`
+	OrderStatus   string            `json:"order_status"`
+	Metadata      map[string]string `json:"metadata"`
+	CreatedAt     time.Time         `json:"created_at"`
+	Position      int64             `json:"feed_position"`
+	WithdrawnAt   time.Time         `json:"withdrawn_at"`
+	DeliveredAt   time.Time         `json:"delivered_at"`
+	DueAt         time.Time         `json:"due_at"`
+	Attempts      int               `json:"attempts"`
+	LastAttemptAt *time.Time        `json:"last_attempt_at"`
+	LastResult    string            `json:"last_result"`
+}
+
+// id is derived from what the event is about, so it is the same after a restore. It is
+// printable ASCII without spaces. PathEscape escapes both separators, "/" and "#".
+func (r eventRow) id() string {
+	subject := url.PathEscape(cmp.Or(r.RetryOf, r.Reference, r.OrderID))
+	if r.Listed {
+		subject = url.PathEscape(r.Merchant) + "/" + subject
+	}
+	if r.RefundAttempt > 1 || r.Occurrence > 1 {
+		subject += "#" + strconv.Itoa(r.RefundAttempt)
+	}
+	if r.Occurrence > 1 {
+		subject += "-" + strconv.Itoa(r.Occurrence)
+	}
+	return r.Kind + ":" + subject
+}
+
+func (r eventRow) event() (event Event, err error) {
+	event = Event{
+		ID: r.id(), OrderID: r.OrderID, Kind: r.Kind, Reference: cmp.Or(r.RetryOf, r.Reference), Payload: r.Snapshot,
+		Merchant: r.Merchant, CreatedAt: r.CreatedAt.UTC(), Sequence: r.CreatedAt.UnixMicro(), OrderStatus: r.OrderStatus,
+		Metadata: r.Metadata, WithdrawnAt: r.WithdrawnAt.UTC(),
+	}
+	if r.Kind == caseOpened {
+		event.Payload, err = inWords(r.Snapshot)
+	}
+	return event, err
+}

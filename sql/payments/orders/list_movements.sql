@@ -1,0 +1,71 @@
+-- Lists a merchant's charges, refunds or disputes, newest first.
+--
+-- No index has movements by merchant, because every charge would pay for it. A small merchant's are
+-- found through its orders. Otherwise charges come from the primary key, whose IDs grow with time and
+-- which includes the merchant, and the other kinds from movements_apart.
+CREATE OR REPLACE FUNCTION payments.list_movements(
+    p_merchant  text,
+    p_kind      text,
+    p_order_id  text,
+    p_before    timestamptz,
+    p_before_id text,
+    p_limit     int
+)
+RETURNS jsonb
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET jit = off
+SET plan_cache_mode = force_custom_plan
+AS $function$
+DECLARE
+    c_small     CONSTANT int := 2000;
+    v_before    timestamptz := coalesce(p_before, 'infinity');
+    v_before_id text := coalesce(p_before_id, 'ch_~');
+    v_orders    text[] := ARRAY[p_order_id];
+    v_ids       text[];
+BEGIN
+    IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 1000 THEN
+        RAISE EXCEPTION 'p_limit must be 1 to 1000' USING ERRCODE = 'IK101';
+    END IF;
+    IF p_order_id IS NULL THEN
+        v_orders := ARRAY(SELECT o.order_id FROM payments.orders AS o WHERE o.merchant = p_merchant ORDER BY o.created_at LIMIT c_small);
+    END IF;
+    IF cardinality(v_orders) < c_small THEN
+        v_ids := ARRAY(
+            SELECT m.movement_id FROM payments.movements AS m
+             WHERE m.merchant = p_merchant AND m.order_id = ANY (v_orders) AND m.kind = p_kind AND NOT m.superseded
+               AND CASE WHEN m.kind = 'charge' THEN m.movement_id < v_before_id ELSE (m.created_at, m.movement_id) < (v_before, v_before_id) END
+             ORDER BY CASE WHEN m.kind <> 'charge' THEN m.created_at END DESC, m.movement_id DESC
+             LIMIT p_limit);
+    ELSIF p_kind = 'charge' THEN
+        v_ids := ARRAY(
+            SELECT m.movement_id FROM payments.movements AS m
+             WHERE m.merchant = p_merchant AND m.kind = 'charge' AND m.movement_id >= 'ch_' AND m.movement_id < v_before_id
+             ORDER BY m.movement_id DESC
+             LIMIT p_limit);
+    ELSE
+        v_ids := ARRAY(
+            SELECT m.movement_id FROM payments.movements AS m
+             WHERE m.merchant = p_merchant AND m.kind <> 'charge' AND m.kind COLLATE "C" = p_kind AND NOT m.superseded
+               AND (m.created_at, m.movement_id) < (v_before, v_before_id)
+             ORDER BY m.created_at DESC, m.movement_id DESC
+             LIMIT p_limit);
+    END IF;
+    IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+        PERFORM pg_logical_emit_message(true, 'payonce', '');
+    END IF;
+    RETURN (SELECT coalesce(jsonb_agg(jsonb_build_object('movement', m.*, 'dispute', (
+                       SELECT c.detail FROM payments.cases AS c
+                        WHERE p_kind = 'dispute' AND c.merchant = m.merchant AND c.kind = 'dispute' AND c.order_id = m.order_id
+                          AND c.event_key = m.trade_no)) ORDER BY array_position(v_ids, m.movement_id)), '[]')
+              FROM payments.movements AS m
+             WHERE m.merchant = p_merchant AND m.movement_id = ANY (v_ids));
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.list_movements(text, text, text, timestamptz, text, int) IS
+'Returns up to p_limit movements of one kind as a JSON array, of one order unless p_order_id is null. For the next page, pass the
+created_at and movement_id of the last one as p_before and p_before_id.';

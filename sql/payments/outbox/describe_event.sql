@@ -1,0 +1,35 @@
+-- Adds to an outbox row what is not stored with it because it never changes, and a case's resolution.
+CREATE OR REPLACE FUNCTION payments.describe_event(p_event payments.outbox)
+RETURNS jsonb
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_payload jsonb := p_event.snapshot;
+    v_status  text := p_event.order_status;
+    v_order   payments.orders;
+    v_retry   payments.movements;
+BEGIN
+    SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_event.merchant AND o.order_id = p_event.order_id;
+    IF v_payload IS NULL THEN
+        v_payload := payments.build_payload(p_merchant => p_event.merchant, p_order_id => p_event.order_id, p_kind => p_event.kind,
+                                            p_reference => p_event.reference);
+        v_status := CASE p_event.kind WHEN 'order_confirmation' THEN 'paid' WHEN 'order_closed' THEN 'closed' ELSE v_order.status END;
+    END IF;
+    IF p_event.kind = 'case_opened' THEN
+        v_payload := v_payload || jsonb_build_object('resolved_at', (
+            SELECT c.resolved_at FROM payments.cases AS c WHERE c.merchant = p_event.merchant AND c.case_id = (v_payload ->> 'case_id')::bigint));
+    ELSIF p_event.kind IN ('refund_notice', 'refund_failed') THEN
+        SELECT * INTO v_retry
+          FROM payments.movements AS m WHERE m.merchant = p_event.merchant AND m.movement_id = p_event.reference AND m.retry_of IS NOT NULL;
+    END IF;
+    RETURN to_jsonb(p_event) || jsonb_build_object(
+        'snapshot', v_payload, 'order_status', v_status, 'metadata', v_order.metadata, 'listed', coalesce(v_order.listed, p_event.merchant <> ''),
+        'retry_of', v_retry.retry_of, 'refund_attempt', coalesce(v_retry.attempt, 1));
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.describe_event(payments.outbox) IS
+'Internal: an outbox row as JSON, with everything that its webhook needs.';

@@ -1,0 +1,61 @@
+-- Reads a merchant's event feed.
+--
+-- Writers assign no position, because they commit in any order. Readers number the committed events,
+-- one reader at a time, so a late commit gets a position after every cursor issued so far. Positions
+-- follow the clock and use no sequence or transaction ID, so a restore or a move does not reuse them.
+--
+-- Locks: the merchant's feed (advisory), then the events that it numbers.
+CREATE OR REPLACE FUNCTION payments.list_events(p_merchant text, p_after bigint, p_limit int)
+RETURNS jsonb
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    c_max_skew CONSTANT bigint := 86400000000; -- a day, in microseconds
+    v_clock    bigint := (extract(epoch FROM clock_timestamp()) * 1000000)::bigint;
+    v_after    bigint := p_after;
+    v_position bigint;
+    v_event    payments.outbox;
+    v_events   jsonb[] := ARRAY[]::jsonb[];
+BEGIN
+    IF (p_limit BETWEEN 1 AND 1000 AND p_after >= 0) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_limit must be 1 to 1000, and p_after at least 0' USING ERRCODE = 'IK101';
+    END IF;
+    PERFORM pg_advisory_xact_lock(962817355, hashtext(p_merchant));
+    -- An unknown position was lost in a restore. Go back far enough for a server whose clock is behind.
+    IF NOT EXISTS (SELECT 1 FROM payments.outbox AS e WHERE e.merchant = p_merchant AND e.feed_position = p_after) THEN
+        v_after := least(p_after, v_clock) - c_max_skew;
+    END IF;
+
+    SELECT greatest(v_clock, max(e.feed_position)) INTO v_position FROM payments.outbox AS e WHERE e.merchant = p_merchant;
+    FOR v_event IN
+        SELECT n.* FROM payments.outbox AS n
+         WHERE n.merchant = p_merchant AND n.feed_position IS NULL
+         ORDER BY n.feed_position, n.created_at
+         LIMIT p_limit
+    LOOP
+        v_position := v_position + 1;
+        UPDATE payments.outbox AS e
+           SET feed_position = v_position
+         WHERE e.merchant = p_merchant AND e.order_id = v_event.order_id AND e.kind = v_event.kind AND e.reference = v_event.reference
+           AND e.occurrence = v_event.occurrence;
+    END LOOP;
+
+    FOR v_event IN
+        SELECT e.* FROM payments.outbox AS e WHERE e.merchant = p_merchant AND e.feed_position > v_after ORDER BY e.feed_position LIMIT p_limit
+    LOOP
+        v_events := v_events || payments.describe_event(p_event => v_event);
+    END LOOP;
+    IF FOUND AND current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+        PERFORM pg_logical_emit_message(true, 'payonce', '');
+    END IF;
+    RETURN to_jsonb(v_events);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.list_events(text, bigint, int) IS
+'Returns up to p_limit events after the feed position p_after, as a JSON array; 0 is the start. After a restore it may repeat events.';
