@@ -35,7 +35,7 @@ func TestCasesList(t *testing.T) {
 	twoCases(t, conn)
 	text, code = command(t, "", "cases", "list", "--database-url", db.URL)
 	require.Zero(t, code, text)
-	require.Regexp(t, `(?m)^CASE +ORDER +OPENED +ANSWER UNTIL +WHAT HAPPENED +WHAT TO DO$`, text)
+	require.Regexp(t, `(?m)^CASE +ORDER +OPENED +ANSWER UNTIL +WHAT HAPPENED +WHAT TO DO +MERCHANT$`, text)
 	require.Regexp(t, `(?ms)^2 +order-1 .*^1 +nobodys +\S+Z +- +Payment without an order +\S[^\n]* refund the payment T9 `, text)
 
 	for filters, want := range map[string][]int64{
