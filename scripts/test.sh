@@ -32,6 +32,8 @@ slow)
     files=() packages=()
     while read -r file; do files+=("$file") packages+=("${file%/*}"); done <<<"$added"
     names=$(sed -nE 's/^func ((Test|Fuzz|Example)[^(]*)\(.*/\1/p' "${files[@]}" | paste -s -d '|' -)
+    export PAYONCE_TEST_PROGRAM=$PWD/bin/test/payonce
+    go build -buildvcs=false -o "$PAYONCE_TEST_PROGRAM" ./cmd/payonce
     run_tests -tags slow -run "^($names)\$" "${packages[@]}"
     ;;
 race)

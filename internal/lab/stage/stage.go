@@ -151,9 +151,13 @@ func Folder(given string) (dir string, remove func() error, err error) {
 
 // Build compiles the payonce program into dir and returns its path. It needs
 // the Go toolchain, and this module's folder as the current one or above it.
+// scripts/test.sh links the program once for all tests, and names it in PAYONCE_TEST_PROGRAM.
 func Build(ctx context.Context, dir string) (string, error) {
+	if built := os.Getenv("PAYONCE_TEST_PROGRAM"); built != "" {
+		return built, nil
+	}
 	path := filepath.Join(dir, "payonce")
-	build := exec.CommandContext(ctx, "go", "build", "-o", path, "github.com/payonce/payonce/cmd/payonce") //nolint:gosec // our own program
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", path, "github.com/payonce/payonce/cmd/payonce") //nolint:gosec // our own program
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build payonce: %w\n%s", err, output)
 	}

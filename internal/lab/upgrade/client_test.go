@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -16,23 +17,64 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-var buildReleased = sync.OnceValues(func() (string, error) { return BuildReleased(context.Background()) })
-
-// released is the folder with the programs of the released version.
-func released(t *testing.T) string {
-	t.Helper()
-	dir, err := buildReleased()
-	require.NoError(t, err)
-	return dir
+func forEachRelease(t *testing.T, test func(*testing.T, Release)) {
+	t.Parallel()
+	for _, release := range Releases {
+		t.Run(release.Name(), func(t *testing.T) {
+			t.Parallel()
+			test(t, release)
+		})
+	}
 }
+
+// building keeps parallel tests from compiling the same release.
+var building sync.Mutex
+
+func releasedProgram(t *testing.T, release Release) string {
+	t.Helper()
+	building.Lock()
+	defer building.Unlock()
+	dir, err := release.Build(t.Context())
+	require.NoError(t, err)
+	return filepath.Join(dir, "payonce")
+}
+
+func runCommand(t *testing.T, db *pgtest.DB, program string, args ...string) string {
+	t.Helper()
+	output, err := exec.CommandContext(t.Context(), program, append(args, "--database-url", db.URL)...).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	return string(output)
+}
+
+func startServer(t *testing.T, options stage.ServerOptions) *stage.Server {
+	t.Helper()
+	server, err := stage.NewServer(t.Context(), options)
+	require.NoError(t, err)
+	t.Cleanup(server.Kill)
+	require.NoError(t, server.Start(t.Context()))
+	return server
+}
+
+func queryStrings(t *testing.T, conn *pgx.Conn, sql string) []string {
+	t.Helper()
+	rows, err := conn.Query(t.Context(), sql)
+	require.NoError(t, err)
+	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	require.NoError(t, err)
+	return found
+}
+
+var simulatorKeys = sync.OnceValues(pspsim.NewKeys)
 
 var worth = regexp.MustCompile(`(?m)^.*("level":"(ERROR|WARN)"|panic).*$`)
 

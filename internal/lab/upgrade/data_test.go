@@ -6,8 +6,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"os"
-	"os/exec"
-	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,35 +19,25 @@ import (
 	"github.com/payonce/payonce/internal/lab/stage"
 )
 
-// states are what the released database has to have for its test to mean
-// something: each state that its tables know.
-const states = `
+// statesSQL lists the states that a released dump holds.
+const statesSQL = `
 SELECT 'order ' || status FROM payments.orders
-UNION SELECT concat_ws(' ', 'charge', status, failure_kind) FROM payments.charges
-UNION SELECT concat_ws(' ', 'refund', status, failure_kind) FROM payments.refunds
 UNION SELECT 'case ' || kind || CASE WHEN resolved_at IS NULL THEN '' ELSE ' resolved' END FROM payments.cases
 UNION SELECT 'key ' || CASE WHEN completed_at IS NULL THEN 'open' ELSE 'completed' END FROM guard.idempotency_keys
 UNION SELECT 'notification' FROM guard.idempotency_keys WHERE scope = 'webhook'
 UNION SELECT 'stock ' || stock FROM payments.order_items
 UNION SELECT 'message ' || CASE WHEN delivered_at IS NULL THEN 'waiting' ELSE 'delivered' END FROM payments.outbox
 UNION SELECT 'api key ' || CASE WHEN revoked_at IS NULL THEN 'in use' ELSE 'revoked' END FROM payments.api_keys
-UNION SELECT 'ended by a person: ' || action FROM guard.operator_log`
+UNION SELECT 'ended by a person: ' || action FROM guard.operator_log `
 
-// TestReleasedData opens the database that the released version wrote, and goes on
-// with what was under way in it.
-func TestReleasedData(t *testing.T) {
-	t.Parallel()
-	db := pgtest.Empty(t)
-	conn := db.Conn(t)
-	dump, err := os.ReadFile(recordedDump)
-	require.NoError(t, err)
-	_, err = conn.Exec(t.Context(), string(dump))
-	require.NoError(t, err)
-	rows, err := conn.Query(t.Context(), states)
-	require.NoError(t, err)
-	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	require.NoError(t, err)
-	require.ElementsMatch(t, []string{
+// waitingWebhooksSQL lists the ids of the merchant webhooks that a released dump has yet to deliver.
+const waitingWebhooksSQL = `
+SELECT kind || ':' || coalesce(nullif(reference, ''), order_id) FROM payments.outbox WHERE delivered_at IS NULL`
+
+// requireEveryState checks that a dump has what its upgrade test needs to mean something.
+func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
+	t.Helper()
+	want := []string{
 		"order pending", "order processing", "order paid", "order partially_refunded", "order refunded", "order closed",
 		"charge processing", "charge pending", "charge succeeded", "charge failed refused", "charge failed unsent", "charge in_doubt",
 		"refund processing", "refund pending", "refund succeeded", "refund failed refused", "refund failed unsent",
@@ -57,20 +46,62 @@ func TestReleasedData(t *testing.T) {
 		"case paid_after_close", "case refund_undelivered", "case refund_failed resolved",
 		"key open", "key completed", "notification", "stock free", "stock reserved", "stock taken",
 		"message waiting", "message delivered", "api key in use", "api key revoked", "ended by a person: release",
-	}, found)
+	}
+	more := `UNION SELECT concat_ws(' ', 'charge', status, failure_kind) FROM payments.charges
+		UNION SELECT concat_ws(' ', 'refund', status, failure_kind) FROM payments.refunds`
+	if release.Schema >= 7 {
+		more = `UNION SELECT concat_ws(' ', kind, status, failure_kind) FROM payments.movements
+			UNION SELECT concat_ws(' ', provider, kind, status) FROM payments.movements
+			UNION SELECT provider || ' statement' FROM payments.statement_lines`
+		want = append(want, "charge failed closed", "stripe dispute pending", "stripe dispute succeeded", "stripe dispute failed")
+		want = append(want, queryStrings(t, conn, "SELECT 'case ' || k FROM unnest(payments.case_kinds()) AS k WHERE k <> 'refund_failed'")...)
+		for provider := range currencies {
+			for _, state := range []string{
+				"charge processing", "charge pending", "charge in_doubt", "refund processing", "refund in_doubt", "refund failed", "statement",
+			} {
+				want = append(want, provider+" "+state)
+			}
+		}
+	}
+	found := queryStrings(t, conn, statesSQL+more)
+	require.Empty(t, slices.DeleteFunc(want, func(state string) bool { return slices.Contains(found, state) }), "missing in the dump")
+}
+
+// readContents lists stored facts that no migration may change.
+func readContents(t *testing.T, release Release, conn *pgx.Conn) []string {
+	t.Helper()
+	sql := `SELECT (order_id, merchant, amount, currency, status, paid_charge_id)::text FROM payments.orders
+		UNION ALL SELECT (order_id, sku, quantity, stock)::text FROM payments.order_items
+		UNION ALL SELECT (order_id, event, at)::text FROM payments.journal
+		UNION ALL SELECT (case_id, kind, order_id, resolved_at)::text FROM payments.cases
+		UNION ALL SELECT (scope, key, fence, md5(response_body))::text FROM guard.idempotency_keys`
+	if release.Schema >= 7 {
+		sql += ` UNION ALL SELECT (order_id, kind, provider, number, trade_no, amount)::text FROM payments.movements
+			UNION ALL SELECT (day, provider, kind, amount, fee, difference)::text FROM payments.statement_lines
+			UNION ALL SELECT (day, provider, currency, kind, entries, amount)::text FROM payments.statement_sums`
+	}
+	return queryStrings(t, conn, sql)
+}
+
+// TestReleasedData upgrades the database that each release wrote, and continues the work in it.
+func TestReleasedData(t *testing.T) { forEachRelease(t, upgradeDump) }
+
+func upgradeDump(t *testing.T, release Release) {
+	db := pgtest.Empty(t)
+	conn := db.Conn(t)
+	require.NoError(t, release.Restore(t.Context(), conn))
+	requireEveryState(t, release, conn)
+	contents, waiting := readContents(t, release, conn), queryStrings(t, conn, waitingWebhooksSQL)
+	openCases := queryStrings(t, conn, "SELECT kind FROM payments.cases WHERE resolved_at IS NULL")
 
 	dir := folder(t)
 	program, err := stage.Build(t.Context(), dir)
 	require.NoError(t, err)
-	run := func(args ...string) string {
-		t.Helper()
-		output, err := exec.CommandContext(t.Context(), program, append(args, "--database-url", db.URL)...).CombinedOutput()
-		require.NoError(t, err, "%s", output)
-		return string(output)
-	}
-	require.Contains(t, run("migrate"), "(was 3)")
+	runCommand(t, db, program, "migrate")
+	require.ElementsMatch(t, contents, readContents(t, release, db.Conn(t)))
+	require.Len(t, openCases, strings.Count(runCommand(t, db, program, "cases", "list", "--json"), "\n"))
 
-	keys, err := pspsim.NewKeys()
+	keys, err := simulatorKeys()
 	require.NoError(t, err)
 	simulator, err := stage.NewSimulator(t.Context(), keys, "http://127.0.0.1:1")
 	require.NoError(t, err)
@@ -78,33 +109,17 @@ func TestReleasedData(t *testing.T) {
 	mailbox, err := stage.NewMailbox(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(mailbox.Close)
-	serve := func(name, program string, db *pgtest.DB) string {
-		t.Helper()
-		server, err := stage.NewServer(t.Context(), stage.ServerOptions{
-			Binary: program, Dir: dir, Name: name, Args: []string{"serve", "--outbox-url", mailbox.URL()},
-			Environment: append(simulator.Environment("http://127.0.0.1:1"), "PAYONCE_DATABASE_URL="+db.AppURL),
-		})
+	calls := recorded(t, release)
+	// This simulator knows no recorded trades. It learns two, under their recorded references.
+	for _, order := range []string{"in-doubt", "parted"} {
+		_, err := simulator.Pay(pspsim.Payment{Provider: "wechat", OutTradeNo: order, Amount: 1000, Currency: "CNY"})
 		require.NoError(t, err)
-		t.Cleanup(server.Kill)
-		require.NoError(t, server.Start(t.Context()))
-		return server.URL()
-	}
-	calls := recorded(t)
-	// The simulator of today knows no trades of then. It learns two from a released
-	// server with a database of its own, and their buyers pay.
-	other, releasedProgram := pgtest.Empty(t), filepath.Join(released(t), "payonce")
-	output, err := exec.CommandContext(t.Context(), releasedProgram, "migrate", "--database-url", other.URL).CombinedOutput()
-	require.NoError(t, err, "%s", output)
-	_, err = other.Conn(t).Exec(t.Context(), "SELECT payments.create_api_key(sha256($1), 'shop')", []byte(apiKey))
-	require.NoError(t, err)
-	elsewhere := serve("elsewhere", releasedProgram, other)
-	for _, key := range []string{"charge-in-doubt", "charge-parted"} {
-		got, err := calls[key].send(t.Context(), elsewhere)
-		require.NoError(t, err)
-		require.Equal(t, http.StatusCreated, got.Status, got.Body)
 	}
 
-	server := serve("server", program, db)
+	server := startServer(t, stage.ServerOptions{
+		Binary: program, Dir: dir, Name: "server", Args: []string{"serve", "--outbox-url", mailbox.URL()},
+		Environment: append(simulator.Environment("http://127.0.0.1:1"), "PAYONCE_DATABASE_URL="+db.AppURL),
+	}).URL()
 	for key, c := range calls {
 		if c.Answer.Status == 0 { // it had none
 			continue
@@ -120,7 +135,7 @@ func TestReleasedData(t *testing.T) {
 	for key, c := range map[string]call{
 		"what was in doubt":      calls["charge-in-doubt"],
 		"what its server left":   calls["charge-running"],
-		"a paid order, refunded": {Method: http.MethodPost, Path: "/v1/refunds", Key: "later", Body: refundBody("parted", "parted-2", 200)},
+		"a paid order, refunded": refundCall("parted", "parted-2", 200),
 		"a new order":            {Method: http.MethodPost, Path: "/v1/charges", Key: "new", Body: strings.ReplaceAll(calls["charge-parted"].Body, "parted", "brand-new")},
 	} {
 		require.Eventually(t, func() bool {
@@ -138,14 +153,13 @@ func TestReleasedData(t *testing.T) {
 		}
 	}
 	require.Equal(t, 1, charged, "it was asked about, not charged again")
-	require.Eventually(t, func() bool { return len(mailbox.Mails()) >= 10 }, time.Minute, 50*time.Millisecond, "messages that waited")
-	require.Equal(t, 7, strings.Count(run("cases", "list", "--json"), "\n"), "open cases")
+	require.Eventually(t, func() bool { return len(mailbox.Mails()) >= len(waiting) }, time.Minute, 50*time.Millisecond, "messages that waited")
 }
 
 // recorded are the requests that the released version answered, by key or path.
-func recorded(t *testing.T) map[string]call {
+func recorded(t *testing.T, release Release) map[string]call {
 	t.Helper()
-	content, err := os.ReadFile(recordedAnswers)
+	content, err := os.ReadFile(release.file("json"))
 	require.NoError(t, err)
 	var calls []call
 	require.NoError(t, json.Unmarshal(content, &calls))

@@ -1,4 +1,4 @@
-//go:build slow
+//go:build slow && manual
 
 package upgrade
 
@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var largeOrders = flag.Int("orders", 0, "how many paid orders TestLargeInstallation migrates; 0: it is skipped")
+var largeOrders = flag.Int("orders", 10_000, "how many paid orders TestLargeInstallation migrates")
 
 // fill stores paid orders as schema version 3 has them, each with its key and the
 // response under it, its charge, journal and message. One in 20 was refunded, one in
@@ -48,12 +48,9 @@ SELECT 'old-' || n, 'order_confirmation', now(), now(), now() FROM generate_seri
 
 // TestLargeInstallation measures what an upgrade costs those who pay meanwhile:
 //
-//	go test ./internal/lab/upgrade -run TestLargeInstallation -orders 1000000 -timeout 1h -v
+//	go test -tags slow,manual ./internal/lab/upgrade -run TestLargeInstallation -orders 1000000 -timeout 1h -v
 func TestLargeInstallation(t *testing.T) {
-	if *largeOrders == 0 {
-		t.Skip("only with -orders")
-	}
-	r := startReleased(t)
+	r := startReleased(t, Releases[0])
 	// What was at its provider when the tables changed may have to be asked about.
 	r.again = append(r.again, http.StatusGatewayTimeout)
 	conn := r.db.Conn(t)
@@ -76,7 +73,7 @@ func TestLargeInstallation(t *testing.T) {
 	locked := make(chan time.Duration)
 	go func() { locked <- longestRead(migrating, r.db.Pool(t)) }()
 	began := time.Now()
-	r.command(r.newer, "migrate")
+	runCommand(t, r.db, r.newer, "migrate")
 	took := time.Since(began)
 	migrated()
 	kept, held := 0, <-locked

@@ -3,16 +3,15 @@
 package upgrade
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,28 +24,29 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
+	"github.com/payonce/payonce/internal/providers"
 )
 
-// recordedPromises lists, one a line, what programs that were written against the
-// released version depend on. TestRecord asks the released program for it,
-// TestPromises asks this one the same. Additions are free.
-const recordedPromises = "testdata/promises.txt"
+// TestPromises checks that this version still has every public name of each release.
+// Additions are free.
+func TestPromises(t *testing.T) { forEachRelease(t, checkPromises) }
 
-func TestPromises(t *testing.T) {
-	t.Parallel()
-	dir := folder(t)
-	program, err := stage.Build(t.Context(), dir)
+func checkPromises(t *testing.T, release Release) {
+	program, err := stage.Build(t.Context(), folder(t))
 	require.NoError(t, err)
-	kept := promises(t, program, "../../..")
+	kept := promises(t, release, program)
+	reads := findVariables(t, program)
 
-	content, err := os.ReadFile(recordedPromises)
+	content, err := os.ReadFile(release.file("txt"))
 	require.NoError(t, err)
 	promised := strings.Split(strings.TrimSpace(string(content)), "\n")
 	require.Greater(t, len(promised), 1000)
 	var broken []string
 	for _, promise := range promised {
+		if name, ok := strings.CutPrefix(promise, "environment "); ok && reads(name) {
+			continue
+		}
 		if !slices.Contains(kept, promise) {
 			broken = append(broken, promise)
 		}
@@ -59,25 +59,21 @@ type facts map[string]bool
 
 func (f facts) add(format string, values ...any) { f[fmt.Sprintf(format, values...)] = true }
 
-// promises asks a payonce, made of these sources, for all that others depend on.
-func promises(t *testing.T, program, sources string) []string {
+// promises asks a payonce, on the data of a release, for all that others depend on.
+func promises(t *testing.T, release Release, program string) []string {
 	t.Helper()
 	f := facts{}
 	f.commands(t, program, "")
-	f.environment(t, sources)
 
 	db := pgtest.Empty(t)
 	conn := db.Conn(t)
-	dump, err := os.ReadFile(recordedDump)
-	require.NoError(t, err)
-	_, err = conn.Exec(t.Context(), string(dump))
-	require.NoError(t, err)
-	output, err := exec.CommandContext(t.Context(), program, "migrate", "--database-url", db.URL).CombinedOutput()
-	require.NoError(t, err, "%s", output)
+	require.NoError(t, release.Restore(t.Context(), conn))
+	waiting := queryStrings(t, conn, waitingWebhooksSQL)
+	runCommand(t, db, program, "migrate")
 	f.functions(t, conn)
 	f.outcomes(t, db.AppConn(t))
 	f.objects(t, program, db.URL)
-	f.server(t, program, db.AppURL)
+	f.server(t, program, db.AppURL, recorded(t, release), waiting)
 	return slices.Sorted(maps.Keys(f))
 }
 
@@ -117,28 +113,21 @@ func (f facts) commands(t *testing.T, program, path string) {
 	}
 }
 
-var (
-	variable = regexp.MustCompile("[\"`](PAYONCE_[A-Z0-9_]+)")
-	notOurs  = regexp.MustCompile(`^PAYONCE_(TEST_|SIM_|PURGE_ROWS|POSTGRES_)`) // of tests and tools
-)
-
-// environment lists the variables that have no flag; every flag has one.
-func (f facts) environment(t *testing.T, sources string) {
+// findVariables reports whether the program reads an environment variable that has
+// no flag: a provider looks it up, or the compiled program has its name.
+func findVariables(t *testing.T, program string) func(name string) bool {
 	t.Helper()
-	require.NoError(t, fs.WalkDir(os.DirFS(sources), ".", func(path string, _ fs.DirEntry, err error) error {
-		product := strings.HasPrefix(path, "cmd/payonce") || strings.HasPrefix(path, "internal/") && !strings.HasPrefix(path, "internal/lab")
-		if err != nil || !product || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
-			return err
-		}
-		content, err := os.ReadFile(filepath.Join(sources, path))
-		for _, name := range variable.FindAllStringSubmatch(string(content), -1) {
-			flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name[1], "PAYONCE_"), "_", "-"))
-			if !notOurs.MatchString(name[1]) && !f["flag payonce serve --"+flag+" string"] {
-				f.add("environment %s", name[1])
-			}
-		}
-		return err
-	}))
+	keys, err := simulatorKeys()
+	require.NoError(t, err)
+	read, environment := map[string]bool{}, keys.Environment("http://127.0.0.1:1", "http://127.0.0.1:1")
+	_, err = providers.Configured(func(name string) string {
+		read[name] = true
+		return environment[name]
+	}, nil)
+	require.NoError(t, err)
+	compiled, err := os.ReadFile(program)
+	require.NoError(t, err)
+	return func(name string) bool { return read[name] || bytes.Contains(compiled, []byte(name)) }
 }
 
 // functionsSQL lists the functions of schema guard as their callers see them.
@@ -165,11 +154,7 @@ SELECT format('sqlstate %s %s', s.sqlstate, s.name) FROM guard.sqlstates() AS s`
 
 func (f facts) functions(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
-	rows, err := conn.Query(t.Context(), functionsSQL)
-	require.NoError(t, err)
-	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	require.NoError(t, err)
-	for _, fact := range found {
+	for _, fact := range queryStrings(t, conn, functionsSQL) {
 		f[fact] = true
 	}
 }
@@ -238,9 +223,13 @@ func (f facts) objects(t *testing.T, program, url string) {
 	for _, command := range []string{
 		"version", "doctor", "apikey list", "keys list", "keys list --state in_doubt", "keys show shop charge-in-doubt",
 		"keys show shop charge-given-up", "keys show shop charge-paid-wechat", "orders show parted", "orders show running",
-		"orders show sold-out", "cases list", "cases list --state resolved",
+		"orders show sold-out", "cases list", "cases list --state resolved", "orders list", "payments list", "refunds list", "find parted",
+		"orders show dispute_open", "statement show 2026-12-25", "statement log --from 2026-12-01 --to 2026-12-31",
 	} {
 		args := append(strings.Fields(command), "--json")
+		if args[0] == "statement" {
+			args[len(args)-1] = "--format=json"
+		}
 		if command != "version" {
 			args = append(args, "--database-url", url)
 		}
@@ -284,20 +273,21 @@ var (
 )
 
 // server lists what a server answers, counts and tells merchants.
-func (f facts) server(t *testing.T, program, url string) {
+func (f facts) server(t *testing.T, program, url string, calls map[string]call, waiting []string) {
 	t.Helper()
-	keys, err := pspsim.NewKeys()
+	keys, err := simulatorKeys()
 	require.NoError(t, err)
 	simulator, err := stage.NewSimulator(t.Context(), keys, "http://127.0.0.1:1")
 	require.NoError(t, err)
 	t.Cleanup(simulator.Close)
 	var receiving sync.Mutex
+	waiting = append(waiting, "order_confirmation:counted")
 	told := map[string]bool{}
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		receiving.Lock()
 		defer receiving.Unlock()
 		var message map[string]any
-		if json.NewDecoder(r.Body).Decode(&message) != nil {
+		if json.NewDecoder(r.Body).Decode(&message) != nil || !slices.Contains(waiting, r.Header.Get("Idempotency-Key")) {
 			return
 		}
 		kind := fmt.Sprintf("message %v ", message["kind"])
@@ -308,17 +298,13 @@ func (f facts) server(t *testing.T, program, url string) {
 	t.Cleanup(receiver.Close)
 	dir := folder(t)
 	start := func(name string, args ...string) string {
-		server, err := stage.NewServer(t.Context(), stage.ServerOptions{
+		return startServer(t, stage.ServerOptions{
 			Binary: program, Dir: dir, Name: name, Args: args,
 			Environment: append(simulator.Environment("http://127.0.0.1:1"), "PAYONCE_DATABASE_URL="+url, "PAYONCE_OUTBOX_URL="+receiver.URL),
-		})
-		require.NoError(t, err)
-		t.Cleanup(server.Kill)
-		require.NoError(t, server.Start(t.Context()), "%s", name)
-		return server.URL()
+		}).URL()
 	}
 	server := start("server", "serve")
-	for _, c := range append(slices.Collect(maps.Values(recorded(t))),
+	for _, c := range append(slices.Collect(maps.Values(calls)),
 		call{Method: http.MethodPost, Path: "/webhooks/stripe", Body: "{}"},
 		call{Method: http.MethodPost, Path: "/v1/charges", Key: "counted", Answer: answer{Status: http.StatusCreated}, Body: `{"order_id":"counted",
 			"provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"USD","subject":"Tea"}`}) {
@@ -330,7 +316,7 @@ func (f facts) server(t *testing.T, program, url string) {
 	require.Eventually(t, func() bool {
 		receiving.Lock()
 		defer receiving.Unlock()
-		return len(told) >= 10
+		return len(told) == len(waiting)
 	}, time.Minute, 50*time.Millisecond)
 	receiver.Close()
 

@@ -1,21 +1,21 @@
-//go:build slow
+//go:build slow && manual
 
 package upgrade
 
 import (
-	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/database/cluster/freeport"
@@ -24,250 +24,237 @@ import (
 	"github.com/payonce/payonce/internal/lab/stage"
 )
 
-var record = flag.Bool("record", false, "make testdata/ anew with the released version, instead of testing")
-
-// Where the released version's database stands, and what its clients were told.
-const (
-	recordedDump    = "testdata/schema3.sql"
-	recordedAnswers = "testdata/schema3.json"
-)
-
-// recorder drives the released server against the released simulator.
+// recorder drives the newest release's server against that release's simulator.
 type recorder struct {
-	t                 *testing.T
-	server, simulator string
-	db                *pgtest.DB
-	calls             []call
+	scenario
+	program string
+	db      *pgtest.DB
+	conn    *pgx.Conn
 }
 
-// TestRecord is no test but the way in which testdata/ was made:
-//
-//	go test ./internal/lab/upgrade -run TestRecord -record
-func TestRecord(t *testing.T) {
-	if !*record {
-		t.Skip("only with -record")
-	}
-	dir := folder(t)
-	program := filepath.Join(released(t), "payonce")
-	r := &recorder{t: t, db: pgtest.Empty(t)}
-	r.command(program, "migrate")
-
-	// Unpaid until the buyer is told to pay. It makes the keys of both sides.
-	address, err := freeport.Address(t.Context())
-	require.NoError(t, err)
-	r.simulator = "http://" + address
-	serverAddress, err := freeport.Address(t.Context())
-	require.NoError(t, err)
-	keysDir := filepath.Join(dir, "keys")
-	simulator := exec.CommandContext(t.Context(), filepath.Join(released(t), "pspsim"), "--buyer", "manual", "--listen", address,
-		"--keys-dir", keysDir, "--notify-url", "http://"+serverAddress)
-	require.NoError(t, simulator.Start())
-	t.Cleanup(func() { _ = simulator.Process.Kill(); _ = simulator.Wait() })
-	require.Eventually(t, func() bool {
-		_, err := call{Method: http.MethodGet, Path: "/healthz"}.send(t.Context(), r.simulator)
-		return err == nil
-	}, time.Minute, 50*time.Millisecond)
-	keys, err := pspsim.LoadOrCreateKeys(keysDir)
-	require.NoError(t, err)
-
-	options := stage.ServerOptions{
-		Binary: program, Dir: dir, Name: "server", Address: serverAddress,
-		// What was stored now is still there in ten years.
-		Args:        []string{"serve", "--key-ttl", "87000h", "--event-ttl", "87000h"},
-		Environment: []string{"PAYONCE_DATABASE_URL=" + r.db.AppURL},
-	}
-	for name, value := range keys.Environment(r.simulator, "http://"+serverAddress) {
-		options.Environment = append(options.Environment, name+"="+value)
-	}
-	server, err := stage.NewServer(t.Context(), options)
-	require.NoError(t, err)
-	t.Cleanup(server.Kill)
-	r.server = server.URL()
-	r.sql(`SELECT payments.create_api_key(sha256('` + apiKey + `'), 'shop', 'in use');
+// TestRecordData writes the dump and the responses of the newest release. Use the
+// oldest supported PostgreSQL. The records of older releases never change.
+func TestRecordData(t *testing.T) {
+	release := Releases[len(Releases)-1]
+	r := &recorder{scenario: scenario{t: t}, program: releasedProgram(t, release), db: pgtest.Empty(t)}
+	r.conn = r.db.Conn(t)
+	runCommand(t, r.db, r.program, "migrate")
+	r.exec(`SELECT payments.create_api_key(sha256('` + apiKey + `'), 'shop', 'in use');
 		SELECT payments.create_api_key(sha256('sk_revoked'), 'shop', 'old');
 		SELECT payments.revoke_api_key(left(encode(sha256('sk_revoked'), 'hex'), 16));
 		SELECT payments.set_stock('tea', 100), payments.set_stock('rare', 1)`)
-	require.NoError(t, server.Start(t.Context()))
-	r.live()
-	r.command(program, "keys", "release", "shop", "charge-given-up", "--actor", "ann", "--reason", "the buyer gave up", "--yes")
-	server.Kill()
+	runCommand(t, r.db, r.program, "apikey", "create", "--merchant", "other", "--may", "read")
+	server := r.start()
+	r.makeFinishedWork()
+	r.makeStatements()
+	r.makeCases()
+	r.crashWithWorkInFlight(server)
+	runCommand(t, r.db, r.program, "keys", "release", "shop", "charge-given-up", "--actor", "ann", "--reason", "the buyer gave up", "--yes")
 
 	dump, err := exec.CommandContext(t.Context(), "pg_dump", "--inserts", "--no-owner", "--dbname="+r.db.URL).Output()
 	require.NoError(t, err)
-	dump = regexp.MustCompile(`(?m)^\\.*\n`).ReplaceAll(dump, nil) // a command of psql
-	require.NoError(t, os.WriteFile(recordedDump, dump, 0o600))
-	answers, err := json.MarshalIndent(r.calls, "", " ")
+	dump = regexp.MustCompile(`(?m)^\\.*\n`).ReplaceAll(dump, nil) // psql commands
+	require.NoError(t, os.WriteFile(release.file("sql"), dump, 0o600))
+	responses, err := json.MarshalIndent(r.calls, "", " ")
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(recordedAnswers, append(answers, '\n'), 0o600))
-	kept := promises(t, program, filepath.Join(released(t), "sources"))
-	require.NoError(t, os.WriteFile(recordedPromises, []byte(strings.Join(kept, "\n")+"\n"), 0o600))
+	require.NoError(t, os.WriteFile(release.file("json"), append(responses, '\n'), 0o600))
 }
 
-func (r *recorder) command(program string, args ...string) {
-	r.t.Helper()
-	output, err := exec.CommandContext(r.t.Context(), program, append(args, "--database-url", r.db.URL)...).CombinedOutput()
-	require.NoError(r.t, err, "%s", output)
+// TestRecordNames writes the public names of the newest release. It needs the
+// embedded dump, so run it in a second `go test`, after TestRecordData.
+func TestRecordNames(t *testing.T) {
+	release := Releases[len(Releases)-1]
+	program := releasedProgram(t, release)
+	names := promises(t, release, program)
+	variables, err := exec.CommandContext(t.Context(), "git", "-C", "../../..", "grep", "-ohE", `"PAYONCE_[A-Z0-9_]*[A-Z0-9]"`,
+		release.Commit, "--", "cmd/payonce", "internal", ":!internal/lab", ":!*_test.go").Output()
+	require.NoError(t, err)
+	for _, name := range strings.Fields(string(variables)) {
+		names = append(names, "environment "+strings.Trim(name, `"`))
+	}
+	slices.Sort(names)
+	require.NoError(t, os.WriteFile(release.file("txt"), []byte(strings.Join(slices.Compact(names), "\n")+"\n"), 0o600))
 }
 
-func (r *recorder) sql(sql string) {
+func (r *recorder) start() *stage.Server {
+	t, dir := r.t, folder(r.t)
+	simulatorAddress, err := freeport.Address(t.Context())
+	require.NoError(t, err)
+	address, err := freeport.Address(t.Context())
+	require.NoError(t, err)
+	r.simulator, r.server = "http://"+simulatorAddress, "http://"+address
+	keys, err := pspsim.LoadOrCreateKeys(filepath.Join(dir, "keys"))
+	require.NoError(t, err)
+	environment := []string{"PAYONCE_DATABASE_URL=" + r.db.AppURL}
+	for name, value := range keys.Environment(r.simulator, r.server) {
+		environment = append(environment, name+"="+value)
+		t.Setenv(name, value) // for `payonce statement`
+	}
+	startServer(t, stage.ServerOptions{
+		Binary: filepath.Join(filepath.Dir(r.program), "pspsim"), Dir: dir, Name: "simulator", Address: simulatorAddress,
+		Args: []string{"--buyer", string(pspsim.BuyerAtOnce), "--keys-dir", filepath.Join(dir, "keys"), "--notify-url", r.server},
+	})
+	const tenYears = "87000h" // nothing in the record expires while tests use it
+	return startServer(t, stage.ServerOptions{
+		Binary: r.program, Dir: dir, Name: "server", Address: address, Environment: environment,
+		Args: []string{"serve", "--key-ttl", tenYears, "--event-ttl", tenYears, "--checkout-time", tenYears},
+	})
+}
+
+func (r *recorder) exec(sql string) {
 	r.t.Helper()
-	_, err := r.db.Conn(r.t).Exec(r.t.Context(), sql)
+	_, err := r.conn.Exec(r.t.Context(), sql)
 	require.NoError(r.t, err, sql)
 }
 
-// post sends a request and keeps what came of it.
-func (r *recorder) post(path, key string, want int, body string, values ...any) {
+func (r *recorder) awaitMovements(condition string, want int) {
 	r.t.Helper()
-	c := call{Method: http.MethodPost, Path: path, Key: key, Body: fmt.Sprintf(body, values...)}
-	var err error
-	c.Answer, err = c.send(r.t.Context(), r.server)
-	require.NoError(r.t, err)
-	require.Equal(r.t, want, c.Answer.Status, "%s %s: %s", path, key, c.Answer.Body)
-	if want >= http.StatusInternalServerError { // not stored: the next one may have another
-		c.Answer = answer{}
-	}
-	r.calls = append(r.calls, c)
+	require.Eventually(r.t, func() bool {
+		var found int
+		err := r.conn.QueryRow(r.t.Context(), "SELECT count(*) FROM payments.movements WHERE "+condition).Scan(&found)
+		return err == nil && found == want
+	}, time.Minute, 50*time.Millisecond, condition)
 }
 
-// control tells the simulator what happens next.
-func (r *recorder) control(path, body string, values ...any) {
-	r.t.Helper()
-	got, err := call{Method: http.MethodPost, Path: path, Body: fmt.Sprintf(body, values...)}.send(r.t.Context(), r.simulator)
+func (r *recorder) createOrder(order, sku string) {
+	r.send(call{Method: http.MethodPost, Path: "/v1/orders", Key: "order-" + order, Body: fmt.Sprintf(
+		`{"order_id":%q,"amount":1000,"currency":"CNY","items":[{"sku":%q,"quantity":1}]}`, order, sku)}, http.StatusCreated)
+}
+
+func (r *recorder) holdBuyer(order string) {
+	got, err := call{Method: http.MethodPut, Path: "/buyer", Body: `{"buyer":"waits","orders":"` + order + `"}`}.send(r.t.Context(), r.simulator)
 	require.NoError(r.t, err)
 	require.Equal(r.t, http.StatusOK, got.Status, got.Body)
 }
 
-// await waits until an order is what its buyer made it.
-func (r *recorder) await(order, status string) {
-	r.t.Helper()
-	require.Eventually(r.t, func() bool {
-		got, err := call{Method: http.MethodGet, Path: "/v1/orders/" + order}.send(r.t.Context(), r.server)
-		return err == nil && strings.Contains(got.Body, `"status":"`+status+`"`)
-	}, time.Minute, 50*time.Millisecond, "%s is not %s", order, status)
+func (r *recorder) actAsBuyer(provider, order, action string) {
+	r.control("/buyer", `{"provider":%q,"out_trade_no":%q,"action":%q}`, provider, order, action)
 }
 
-func (r *recorder) charge(order, provider string, want int) {
-	r.t.Helper()
-	currency, method := "CNY", ""
-	if provider == "stripe" {
-		currency, method = "USD", `"payment_method":"pm_card_visa",`
-	}
-	r.post("/v1/charges", "charge-"+order, want,
-		`{"order_id":%q,"provider":%q,%s"amount":1000,"currency":%q,"subject":"Tea"}`, order, provider, method, currency)
-}
-
-func (r *recorder) refund(order, refund string, amount, want int) {
-	r.t.Helper()
-	r.post("/v1/refunds", "refund-"+refund, want, "%s", refundBody(order, refund, amount))
-}
-
-func refundBody(order, refund string, amount int) string {
-	return fmt.Sprintf(`{"order_id":%q,"refund_id":%q,"amount":%d}`, order, refund, amount)
-}
-
-// pay charges an order and has its buyer pay.
-func (r *recorder) pay(order, provider string) {
-	r.t.Helper()
-	r.charge(order, provider, http.StatusCreated)
-	r.control("/buyer", `{"provider":%q,"out_trade_no":%q,"action":"pay"}`, provider, order)
-	r.await(order, "paid")
-}
-
-// live brings orders, charges, refunds, keys, notifications and cases into every state.
-func (r *recorder) live() {
-	const fault = `{"provider":%q,"op":%q,"fault":%q,"times":%d}`
-	r.post("/v1/orders", "order-new", 201, `{"order_id":"new","amount":1000,"currency":"CNY","items":[{"sku":"tea","quantity":2}]}`)
-	r.post("/v1/orders", "order-waiting", 201, `{"order_id":"waiting","amount":1000,"currency":"CNY","items":[{"sku":"tea","quantity":3}]}`)
-	r.post("/v1/orders", "order-sold-out", 201, `{"order_id":"sold-out","amount":1000,"currency":"CNY","items":[{"sku":"rare","quantity":1}]}`)
+func (r *recorder) makeFinishedWork() {
+	r.createOrder("new", "tea")
+	r.createOrder("sold-out", "rare")
 	for _, order := range []string{"sold-out", "closed"} {
-		r.charge(order, "alipay", 201)
-		r.control("/buyer", `{"provider":"alipay","out_trade_no":%q,"action":"cancel"}`, order)
-		r.await(order, "closed")
+		r.holdBuyer(order)
+		r.send(chargeCall(order, "wechat"), http.StatusCreated)
+		r.poll(call{Method: http.MethodPost, Path: "/v1/orders/" + order + "/cancel", Key: "cancel-" + order}, http.StatusOK, `"closed"`)
 	}
-	r.post("/v1/orders", "order-stocked", 201, `{"order_id":"stocked","amount":1000,"currency":"CNY","items":[{"sku":"rare","quantity":1}]}`)
+	r.createOrder("stocked", "rare")
 	r.pay("stocked", "wechat")
-	r.charge("waiting", "wechat", 201)
-	for _, provider := range []string{"alipay", "wechat", "stripe"} {
-		r.pay("paid-"+provider, provider)
-	}
+	r.pay("paid-wechat", "wechat")
 	r.pay("parted", "wechat")
-	r.refund("parted", "parted-1", 300, 201)
-	r.await("parted", "partially_refunded")
-	r.pay("repaid", "stripe")
-	r.refund("repaid", "repaid-1", 1000, 201)
-	r.await("repaid", "refunded")
-	r.pay("returned", "stripe")
-	r.refund("returned", "returned-1", 1000, 201)
-	r.await("returned", "refunded")
-	r.control("/faults", fault, "stripe", "charge", "decline", 1)
-	r.charge("declined", "stripe", 402)
-	r.control("/faults", fault, "wechat", "charge", "error_before", 1)
-	r.charge("unsent", "wechat", 503)
+	r.send(refundCall("parted", "parted-1", 300), http.StatusCreated)
+	r.poll(orderCall("parted"), http.StatusOK, "partially_refunded")
+	for _, order := range []string{"repaid", "returned"} {
+		r.pay(order, "stripe")
+		r.send(refundCall(order, order+"-1", 1000), http.StatusCreated)
+	}
+	r.armFault("stripe", "charge", "decline", 1)
+	r.send(chargeCall("declined", "stripe"), http.StatusPaymentRequired)
+	r.armFault("wechat", "charge", "error_before", 1)
+	r.send(chargeCall("unsent", "wechat"), http.StatusServiceUnavailable)
+	r.armFault("wechat", "refund", "decline", 1)
+	r.send(refundCall("paid-wechat", "refused-1", 300), http.StatusPaymentRequired)
 
-	r.pay("refusing", "wechat")
-	r.control("/faults", fault, "wechat", "refund", "decline", 1)
-	r.refund("refusing", "refusing-1", 300, 402)
-	r.control("/faults", fault, "wechat", "query", "drop_after", 100)
-	r.control("/faults", fault, "wechat", "charge", "drop_after", 2)
-	r.charge("in-doubt", "wechat", 504)
-	r.charge("given-up", "wechat", 504)
+	for i, order := range []string{"dispute_open", "dispute_won", "dispute_lost"} {
+		r.pay(order, "stripe")
+		r.actAsBuyer("stripe", order, "dispute")
+		r.awaitMovements("kind = 'dispute'", i+1)
+	}
+	r.actAsBuyer("stripe", "dispute_won", "dispute_won")
+	r.actAsBuyer("stripe", "dispute_lost", "dispute_lost")
+	r.awaitMovements("kind = 'dispute' AND status IN ('succeeded', 'failed')", 2)
+	r.pay("warned", "stripe")
+	r.actAsBuyer("stripe", "warned", "fraud_warning")
+	for _, order := range []string{"new", "closed", "paid-wechat", "parted", "repaid", "dispute_open", "dispute_won", "dispute_lost"} {
+		r.send(orderCall(order), http.StatusOK)
+	}
+}
 
-	// The ends of refunds that no provider can be made to leave open, as a server
-	// stores them.
-	for refund, end := range map[string]string{
-		"pending-1": "finish_refund('shop', 'refund-pending-1', b.fence, 'pending-1', 'pending', 't1', NULL, NULL, 201, '{}', '{}')",
-		"unsent-1":  "release_refund('shop', 'refund-unsent-1', b.fence, 'unsent-1', 'SYSTEM_ERROR', 'not sent')",
-		"unclear-1": "abandon_refund('shop', 'refund-unclear-1', b.fence, 'unclear-1', 'timeout', 'no answer')",
+// makeStatements imports three days from each provider, with discrepancies of each kind.
+func (r *recorder) makeStatements() {
+	for difference, provider := range map[string]string{
+		"missing": "wechat", "amount": "alipay", "fee": "wechat", "refund_missing": "alipay", "disputed": "2c2p", "refunded": "stripe",
 	} {
-		order := "paid-wechat"
-		if refund == "unsent-1" {
-			order = "paid-alipay"
+		order := "differs" + strings.ReplaceAll(difference, "_", "")
+		r.pay(order, provider)
+		if difference == "refund_missing" {
+			r.send(refundCall(order, order+"1", 300), http.StatusCreated)
 		}
-		r.sql(fmt.Sprintf(`SELECT payments.%s FROM payments.begin_refund('shop', 'refund-%s', 'POST /v1/refunds', sha256('%s'),
-			'%s', '%[2]s', '%[2]s', 300, p_ttl => '87000 hours') AS b`, end, refund, refundBody(order, refund, 300), order))
+		r.control("/differences", `{"provider":%q,"out_trade_no":%q,"difference":%q}`, provider, order, difference)
 	}
-
-	// What providers tell late, twice, or of nothing that is here.
-	notify := func(provider, event, what string) {
-		r.sql(fmt.Sprintf("SELECT payments.apply_notification('%s', 'webhook:%[1]s:%s', %s)", provider, event, what))
+	for _, order := range []string{"unsent", "stocked", "another-program"} {
+		r.control("/payments", `{"provider":"alipay","out_trade_no":%q,"amount":1000,"currency":"CNY"}`, order)
 	}
-	trade := func(order string) string {
-		return "(SELECT trade_no FROM payments.charges WHERE order_id = '" + order + "')"
-	}
-	notify("wechat", "second", "'paid', 'paid-wechat', 't2', 1000, 'CNY', NULL, NULL, NULL, NULL")
-	notify("wechat", "other-amount", "'paid', 'waiting', 't3', 999, 'CNY', NULL, NULL, NULL, NULL")
-	notify("wechat", "unknown", "'paid', 'nowhere', 't4', 1000, 'CNY', NULL, NULL, NULL, NULL")
-	notify("alipay", "unknown", "'paid', 'new', 't5', 1000, 'CNY', NULL, NULL, NULL, NULL")
-	notify("alipay", "late", "'paid', 'sold-out', "+trade("sold-out")+", 1000, 'CNY', NULL, NULL, NULL, NULL")
-	notify("wechat", "undelivered", "'refund_undelivered', 'stocked', "+trade("stocked")+", 1000, 'CNY', 'stocked-1', 500, NULL, 'ABNORMAL'")
-	notify("stripe", "failed", "'refund_failed', 'returned', "+trade("returned")+", 1000, 'USD', 'returned-1', 1000, NULL, 'failed'")
-	r.sql(`SELECT payments.operator_resolve_case((SELECT max(case_id) FROM payments.cases), 'ann', 'sent by bank transfer');
-		SELECT payments.outbox_delivered('stocked', 'order_confirmation', '')`)
-
-	// The server dies while these two are at their provider.
-	r.pay("dying", "stripe")
-	r.control("/faults", `{"provider":"stripe","op":"refund","fault":"delay","delay_ms":600000}`)
-	r.control("/faults", `{"provider":"stripe","op":"charge","fault":"delay","delay_ms":600000}`)
-	for _, c := range []call{
-		{Path: "/v1/charges", Key: "charge-running", Body: `{"order_id":"running","provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"USD","subject":"Tea"}`},
-		{Path: "/v1/refunds", Key: "refund-dying-1", Body: `{"order_id":"dying","refund_id":"dying-1","amount":300}`},
-	} {
-		c.Method = http.MethodPost
-		r.calls = append(r.calls, c)
-		go func() { _, _ = c.send(context.WithoutCancel(r.t.Context()), r.server) }()
-	}
-	for _, order := range []string{"new", "paid-wechat", "paid-alipay", "paid-stripe", "parted", "repaid", "closed"} {
-		c := call{Method: http.MethodGet, Path: "/v1/orders/" + order}
-		var err error
-		c.Answer, err = c.send(r.t.Context(), r.server)
+	r.control("/clock", `{"pass":"120h"}`)
+	for days := range 3 {
+		day := time.Now().UTC().AddDate(0, 0, days).Format(time.DateOnly)
+		got, err := call{Method: http.MethodGet, Path: "/statements/2c2p/" + day + "/SGD"}.send(r.t.Context(), r.simulator)
 		require.NoError(r.t, err)
-		r.calls = append(r.calls, c)
+		file := filepath.Join(r.t.TempDir(), "settlement.csv")
+		require.NoError(r.t, os.WriteFile(file, []byte(got.Body), 0o600))
+		for _, args := range [][]string{{"statement"}, {"statement", "import", file}} {
+			command := exec.CommandContext(r.t.Context(), r.program, append(args, "--day", day, "--fees", "wechat=0.6%", "--database-url", r.db.URL)...)
+			output, _ := command.CombinedOutput()
+			require.Contains(r.t, []int{0, 2}, command.ProcessState.ExitCode(), "%s", output) // 2: discrepancies
+		}
 	}
-	conn := r.db.Conn(r.t)
-	require.Eventually(r.t, func() bool {
-		var begun int
-		err := conn.QueryRow(r.t.Context(), `SELECT (SELECT count(*) FROM payments.charges WHERE status = 'processing')
-			+ (SELECT count(*) FROM payments.refunds WHERE status = 'processing')`).Scan(&begun)
-		return err == nil && begun == 2
-	}, time.Minute, 50*time.Millisecond)
+}
+
+// makeCases applies, as a server would, webhooks that the simulator does not send.
+func (r *recorder) makeCases() {
+	r.holdBuyer("waiting")
+	r.createOrder("waiting", "tea")
+	r.send(chargeCall("waiting", "wechat"), http.StatusCreated)
+	trade := func(order string) string {
+		return "'" + order + "', (SELECT trade_no FROM payments.movements WHERE kind = 'charge' AND order_id = '" + order + "')"
+	}
+	for i, event := range [][2]string{
+		{"wechat", "'paid', 'paid-wechat', 't1', 1000, 'CNY', NULL, NULL, NULL, NULL"},
+		{"wechat", "'paid', 'waiting', 't2', 999, 'CNY', NULL, NULL, NULL, NULL"},
+		{"wechat", "'paid', 'waiting', 't3', 1000, 'CNY', NULL, NULL, NULL, NULL, p_paid_at => now() - interval '1 day'"},
+		{"wechat", "'paid', 'nowhere', 't4', 1000, 'CNY', NULL, NULL, NULL, NULL"},
+		{"alipay", "'paid', 'new', 't5', 1000, 'CNY', NULL, NULL, NULL, NULL"},
+		{"wechat", "'paid', 'sold-out', 't6', 1000, 'CNY', NULL, NULL, NULL, NULL"},
+		{"wechat", "'refund_undelivered', " + trade("stocked") + ", 1000, 'CNY', 'stocked-1', 500, NULL, 'ABNORMAL'"},
+		{"stripe", "'refund_failed', " + trade("returned") + ", 1000, 'USD', 'returned-1', 1000, NULL, 'failed'"},
+	} {
+		r.exec(fmt.Sprintf("SELECT payments.apply_notification('%s', 'webhook:%[1]s:%d', %s)", event[0], i, event[1]))
+	}
+	r.exec(`SELECT payments.operator_resolve_case((SELECT max(case_id) FROM payments.cases), 'ann', 'sent by bank transfer');
+		SELECT payments.outbox_delivered('stocked', 'order_confirmation', '')`)
+}
+
+// crashWithWorkInFlight leaves charges and refunds in flight at every provider.
+func (r *recorder) crashWithWorkInFlight(server *stage.Server) {
+	running := []call{}
+	for provider := range currencies {
+		r.leaveFailedRefund(provider)
+		r.pay("paid"+provider, provider)
+		r.pay("dying"+provider, provider)
+		r.send(chargeCall("waiting"+provider, provider), http.StatusCreated)
+		order := "running" + strings.TrimPrefix(provider, "stripe")
+		running = append(running, chargeCall(order, provider), refundCall("dying"+provider, "dying"+provider+"1", 300))
+	}
+	// From here on webhooks fail, so that none resolves what is in doubt.
+	r.exec("ALTER FUNCTION payments.apply_event RENAME TO apply_event_off")
+	defer r.exec("ALTER FUNCTION payments.apply_event_off RENAME TO apply_event")
+	for provider := range currencies {
+		r.leaveInDoubt(provider, "paid"+provider, "paid"+provider+"1")
+	}
+	r.armFault("wechat", "charge", "drop_after", 2)
+	r.send(chargeCall("in-doubt", "wechat"), http.StatusGatewayTimeout)
+	r.send(chargeCall("given-up", "wechat"), http.StatusGatewayTimeout)
+
+	for provider := range currencies {
+		for _, op := range []string{"charge", "refund"} {
+			r.control("/faults", `{"provider":%q,"op":%q,"fault":"delay","delay_ms":600000}`, provider, op)
+		}
+	}
+	for _, c := range running {
+		r.calls = append(r.calls, c)
+		go func() { _, _ = c.send(r.t.Context(), r.server) }()
+	}
+	r.awaitMovements("status = 'processing'", len(running))
+	server.Kill()
 }

@@ -2,26 +2,58 @@ package upgrade
 
 import (
 	"context"
+	"embed"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"github.com/jackc/pgx/v5"
 )
 
-// Released is the commit of the released version, with schema version 3.
-const Released = "b4d9b509b5f6905448aed9d93ae8b8b4f673d336"
+// Release is a released version. Its record in testdata is a database dump (.sql),
+// the responses that its clients got (.json) and its public names (.txt).
+type Release struct {
+	Commit string
+	Schema int
+}
 
-// BuildReleased compiles the programs of the released version and returns their
-// folder, which stays for the next time. It needs git with that commit, the Go
-// toolchain, and this module's folder as the current one or above it.
-func BuildReleased(ctx context.Context) (string, error) {
+// Releases lists the released versions, oldest first.
+var Releases = []Release{
+	{Commit: "b4d9b509b5f6905448aed9d93ae8b8b4f673d336", Schema: 3},
+	{Commit: "c2cc03c442d0bed3d216122b59bafd5679818f30", Schema: 7},
+}
+
+//go:embed testdata/*.sql
+var dumps embed.FS
+
+// Name identifies the release in file and test names.
+func (r Release) Name() string { return fmt.Sprintf("schema%d", r.Schema) }
+
+func (r Release) file(extension string) string { return "testdata/" + r.Name() + "." + extension }
+
+// Restore loads the release's dump into an empty database.
+func (r Release) Restore(ctx context.Context, conn *pgx.Conn) error {
+	dump, err := dumps.ReadFile(r.file("sql"))
+	if err == nil {
+		_, err = conn.Exec(ctx, string(dump))
+	}
+	if err != nil {
+		return fmt.Errorf("restore the dump of %s: %w", r.Name(), err)
+	}
+	return nil
+}
+
+// Build compiles the release's programs and returns their folder, which is cached.
+// It needs Go, and the current folder in a git clone that has the commit.
+func (r Release) Build(ctx context.Context) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", fmt.Errorf("find a folder for the released version: %w", err)
 	}
-	dir := filepath.Join(cache, "payonce", "released-"+Released[:12])
+	dir := filepath.Join(cache, "payonce", "released-"+r.Commit[:12])
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
 	}
@@ -32,7 +64,7 @@ func BuildReleased(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("make a folder for the released version: %w", err)
 	}
-	err = build(ctx, building)
+	err = r.build(ctx, building)
 	if err == nil {
 		err = os.Rename(building, dir)
 	}
@@ -42,14 +74,14 @@ func BuildReleased(ctx context.Context) (string, error) {
 	return dir, errors.Join(err, os.RemoveAll(building))
 }
 
-func build(ctx context.Context, dir string) error {
+func (r Release) build(ctx context.Context, dir string) error {
 	root, err := exec.CommandContext(ctx, "git", "rev-parse", "--show-toplevel").Output()
 	if err != nil {
 		return fmt.Errorf("find the repository: %w", err)
 	}
 	archive := filepath.Join(dir, "sources.tar")
 	for _, step := range [][]string{
-		{"git", "-C", strings.TrimSpace(string(root)), "archive", "--prefix", "sources/", "--output", archive, Released},
+		{"git", "-C", strings.TrimSpace(string(root)), "archive", "--prefix", "sources/", "--output", archive, r.Commit},
 		{"tar", "-x", "-f", archive, "-C", dir},
 		{"go", "-C", filepath.Join(dir, "sources"), "build", "-buildvcs=false", "-o", dir + string(filepath.Separator), "./cmd/..."},
 	} {

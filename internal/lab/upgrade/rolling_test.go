@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -20,20 +18,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
+	"github.com/payonce/payonce/migrations"
 )
 
 var (
-	rollFor = flag.Duration("for", 8*time.Second, "how long TestRollingRestart charges while servers are replaced")
+	rollFor = flag.Duration("for", 4*time.Second, "how long TestRollingRestart charges while servers are replaced")
 	clients = flag.Int("clients", 4, "how many clients charge in TestRollingRestart")
 )
 
 // Two servers of the released version charge while this one migrates their
 // database and replaces them one by one.
-func TestRollingRestart(t *testing.T) {
-	t.Parallel()
-	r := startReleased(t)
+func TestRollingRestart(t *testing.T) { forEachRelease(t, rollingRestart) }
+
+func rollingRestart(t *testing.T, release Release) {
+	r := startReleased(t, release)
 	shopping, close := context.WithCancel(t.Context())
 	defer close()
 	var everybody sync.WaitGroup
@@ -41,13 +40,15 @@ func TestRollingRestart(t *testing.T) {
 		everybody.Go(func() { r.shop(t.Context(), shopping, i) })
 	}
 	time.Sleep(*rollFor / 4)
-	t.Log(r.command(r.newer, "migrate"))
+	t.Log(runCommand(t, r.db, r.newer, "migrate"))
 	migrated := r.answers.Load()
 	time.Sleep(*rollFor / 4)
 	require.Eventually(t, func() bool { return r.answers.Load() > migrated }, time.Minute, time.Millisecond, "the released version goes on")
 	for i := range r.running {
 		require.NoError(t, r.running[i].Stop())
-		require.ErrorContains(t, r.start(i, r.released), "a newer payonce has migrated the database")
+		if release.Schema < int(migrations.Newest) {
+			require.ErrorContains(t, r.start(i, r.released), "a newer payonce has migrated the database")
+		}
 		require.NoError(t, r.start(i, r.newer))
 		time.Sleep(*rollFor / 8)
 	}
@@ -94,21 +95,21 @@ type rolling struct {
 }
 
 // startReleased starts two servers of the released version.
-func startReleased(t *testing.T) *rolling {
+func startReleased(t *testing.T, release Release) *rolling {
 	t.Helper()
 	dir := folder(t)
 	r := &rolling{
-		t: t, db: pgtest.Empty(t), released: filepath.Join(released(t), "payonce"), options: make([]stage.ServerOptions, 2),
+		t: t, db: pgtest.Empty(t), released: releasedProgram(t, release), options: make([]stage.ServerOptions, 2),
 		again: []int{http.StatusServiceUnavailable, http.StatusConflict},
 	}
 	var err error
 	r.newer, err = stage.Build(t.Context(), dir)
 	require.NoError(t, err)
-	require.Contains(t, r.command(r.released, "migrate"), "schema version 3 ")
+	require.Contains(t, runCommand(t, r.db, r.released, "migrate"), fmt.Sprintf("schema version %d ", release.Schema))
 	_, err = r.db.Conn(t).Exec(t.Context(), "SELECT payments.create_api_key(sha256($1), 'shop')", []byte(apiKey))
 	require.NoError(t, err)
 
-	keys, err := pspsim.NewKeys()
+	keys, err := simulatorKeys()
 	require.NoError(t, err)
 	for i := range r.options {
 		r.options[i] = stage.ServerOptions{Binary: r.released, Args: []string{"serve"}, Dir: dir, Name: "server-" + strconv.Itoa(i)}
@@ -125,14 +126,6 @@ func startReleased(t *testing.T) *rolling {
 		require.NoError(t, r.start(i, r.released))
 	}
 	return r
-}
-
-// command runs a payonce on the database.
-func (r *rolling) command(program string, args ...string) string {
-	r.t.Helper()
-	output, err := exec.CommandContext(r.t.Context(), program, append(args, "--database-url", r.db.URL)...).CombinedOutput()
-	require.NoError(r.t, err, "%s", output)
-	return string(output)
 }
 
 // start starts a program in the place of a server.

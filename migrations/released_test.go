@@ -1,0 +1,46 @@
+package migrations_test
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/lab/upgrade"
+	"github.com/payonce/payonce/migrations"
+)
+
+func TestReleasedMigrationsAreFrozen(t *testing.T) {
+	t.Parallel()
+	frozen := map[string]string{
+		"001_guard.sql":       "032d764431d0617a",
+		"002_payments.sql":    "dce385887143062e",
+		"003_functions.sql":   "38a2dc16b6312b6d",
+		"004_api_key_use.sql": "d3e7cbc8a4028d89",
+		"005_movements.sql":   "19c73eb8651c2c68",
+		"006_statements.sql":  "98b61f92a9ef0090",
+		"007_for_people.sql":  "88c86d7533f01e00",
+	}
+	require.Len(t, frozen, upgrade.Releases[len(upgrade.Releases)-1].Schema)
+	for name, sum := range frozen {
+		content, err := fs.ReadFile(migrations.Files, name)
+		require.NoError(t, err)
+		require.Equal(t, sum, fmt.Sprintf("%.8x", sha256.Sum256(content)), "%s is released: add a migration instead", name)
+	}
+}
+
+func TestUpgradedSchemaEqualsNewSchema(t *testing.T) {
+	t.Parallel()
+	want := migrateAndDescribe(t, pgtest.Empty(t))
+	for _, release := range upgrade.Releases {
+		t.Run(release.Name(), func(t *testing.T) {
+			db := pgtest.Empty(t)
+			require.NoError(t, release.Restore(t.Context(), db.Conn(t)))
+			require.Equal(t, strings.Split(want, "\n"), strings.Split(migrateAndDescribe(t, db), "\n"))
+		})
+	}
+}
