@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -52,10 +53,19 @@ var description = sync.OnceValues(func() (described, error) {
 
 // conforming fails the test when the API answers what openapi.yaml does not
 // say, or does what a request asks that openapi.yaml would not have.
+//
+// Exchanges are validated when the test ends. All tests share one slow validator, so
+// validating in the handler would hold a response behind other tests' requests.
 func conforming(t testing.TB, next http.Handler) http.Handler {
 	t.Helper()
 	document, err := description()
 	require.NoError(t, err)
+	var checks sync.Map // by exchange, so that identical ones are validated once
+	t.Cleanup(func() {
+		for _, check := range checks.Range {
+			check.(func())()
+		}
+	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var body bytes.Buffer
 		asked := r.Clone(r.Context())
@@ -63,11 +73,30 @@ func conforming(t testing.TB, next http.Handler) http.Handler {
 		answer := &recorded{ResponseWriter: w}
 		next.ServeHTTP(answer, r)
 		asked.Body = io.NopCloser(&body)
-		if wrong := document.check(asked, answer); wrong != nil {
-			t.Errorf("%s %s, answered %d: not as openapi.yaml has it: %v\nheader: %v\nbody: %s",
-				r.Method, r.URL.Path, answer.status, wrong, w.Header(), answer.body.String())
-		}
+		answer.ResponseWriter = httptest.NewRecorder() // w ends with this call
+		header := w.Header().Clone()
+		maps.Copy(answer.Header(), header)
+		header.Del("X-Request-Id")
+		checks.Store(fmt.Sprint(asked.Method, asked.URL, asked.Header, &body, answer.status, header, &answer.body), func() {
+			if wrong := document.check(asked, answer); wrong != nil {
+				t.Errorf("%s %s, answered %d: not as openapi.yaml has it: %v\nheader: %v\nbody: %s",
+					asked.Method, asked.URL.Path, answer.status, wrong, answer.Header(), answer.body.String())
+			}
+		})
 	})
+}
+
+// A webhook is acknowledged even while another test occupies the validator.
+func TestResponsesDoNotWaitForValidation(t *testing.T) {
+	h := setup(t)
+	require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)
+	document, err := description()
+	require.NoError(t, err)
+	document.turn.Lock()
+	defer document.turn.Unlock()
+	for _, response := range h.notify("order-1", "paid", 2, true) {
+		require.True(t, response.accepted(), "%+v", response)
+	}
 }
 
 func (d described) check(r *http.Request, answer *recorded) error {
