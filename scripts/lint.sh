@@ -12,6 +12,11 @@ files() { git ls-files --cached --others --exclude-standard "$@"; }
 echo "shell: shellcheck"
 git grep --untracked -nE '^#!.*sh$' | sed -n 's/:1:.*//p' | xargs shellcheck
 
+echo "Markdown: cited tests"
+cited=$(git grep --untracked -ohE '\b(Test|Fuzz)[A-Z][A-Za-z0-9_]+`' -- '*.md' | tr -d '`' | sort -u)
+missing=$(git grep --untracked -ohE '^func (Test|Fuzz)[A-Za-z0-9_]+' -- '*_test.go' | cut -c 6- | sort -u | comm -13 - <(echo "$cited"))
+[ -z "$missing" ] || { echo "the docs cite tests that do not exist: $missing" >&2 && exit 1; }
+
 echo "Python: mypy"
 for file in $(files '*.py'); do # one by one, since some have the same name
     mypy --check-untyped-defs --ignore-missing-imports --cache-dir "$work/mypy" --no-error-summary "$file"

@@ -15,7 +15,7 @@ concurrency:
   cancel-in-progress: ${{ github.ref != 'refs/heads/main' }}
 
 jobs:
-  lint:
+  vuln:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
@@ -25,22 +25,19 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: make lint
       - run: make vuln
 
   test:
     name: test on PostgreSQL ${{ matrix.postgresql }}
     runs-on: ubuntu-24.04
     container: debian:bookworm
-    timeout-minutes: 60
+    timeout-minutes: 20
     strategy:
       fail-fast: false
       matrix:
         postgresql: ["15", "16", "17", "18"]
     env:
       DEBIAN_FRONTEND: noninteractive
-      PAYONCE_POSTGRES_VERSION: ${{ matrix.postgresql }}
-      PAYONCE_TEST_SOURCE: local
     steps:
       - name: Packages, and PostgreSQL's own repository of them
         run: |
@@ -48,39 +45,47 @@ jobs:
           apt-get install -y -qq --no-install-recommends \
             ca-certificates curl gcc git libc6-dev make procps postgresql-common
           /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y
+          apt-get install -y -qq --no-install-recommends postgresql-${{ matrix.postgresql }}
           git config --global --add safe.directory '*'
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the upgrade tests build the released version
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
       - run: make test
 
-  play:
-    name: benchmark and quick start
+  checks:
+    name: ${{ matrix.steps }}
     runs-on: ubuntu-24.04
-    container: debian:bookworm
+    container:
+      image: debian:bookworm
+      options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined # one test mounts a small tmpfs
     timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        steps: [lint cross, slow, race, bench quickstart]
     env:
       DEBIAN_FRONTEND: noninteractive
-      PAYONCE_TEST_SOURCE: local
     steps:
       - name: Packages
         run: |
           apt-get update -qq
-          apt-get install -y -qq --no-install-recommends ca-certificates curl gcc git libc6-dev make procps
+          apt-get install -y -qq --no-install-recommends ca-certificates git
           git config --global --add safe.directory '*'
       - uses: actions/checkout@v4
         with:
+          fetch-depth: 0 # the upgrade tests build the released versions
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: scripts/install-test-needs.sh
-      - run: make bench-quick
-      - run: make quickstart
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - run: .ci/run ${{ matrix.steps }}
 
   containers:
     runs-on: ubuntu-24.04
@@ -92,5 +97,4 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: make image
-      - run: scripts/compose-check.sh
+      - run: .ci/run docker

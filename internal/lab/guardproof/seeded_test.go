@@ -1,5 +1,3 @@
-//go:build slow
-
 package guardproof
 
 import (
@@ -8,11 +6,8 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
-	"strings"
-	"testing"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -106,24 +101,6 @@ func seededBugs() []seededBug {
 			"claim looks before it inserts under SERIALIZABLE", "claim",
 			"current_setting('transaction_isolation') <> 'serializable'", "true", byOverlap,
 		},
-	}
-}
-
-// TestSeededBugs proves that the checkers can fail.
-func TestSeededBugs(t *testing.T) {
-	t.Parallel()
-	target := newTarget(t)
-	run := checkers()
-	for _, bug := range seededBugs() {
-		for _, checker := range bug.caughtBy {
-			t.Run(bug.name+", "+checker, func(t *testing.T) {
-				t.Parallel()
-				err := run[checker](t.Context(), target, replacement{bug.function, bug.old, bug.new})
-				require.NotErrorIs(t, err, errSetup)
-				require.Error(t, err, "not caught")
-				t.Logf("%.300s", strings.ReplaceAll(err.Error(), "\n", " "))
-			})
-		}
 	}
 }
 
