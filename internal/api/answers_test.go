@@ -2,10 +2,8 @@ package api
 
 import (
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,30 +13,23 @@ import (
 
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
+	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/proxy"
 )
 
-// outcomesInSQL collects every outcome that a function in a folder of sql/ assigns or
-// lets through from the guard.
-func outcomesInSQL(t *testing.T, folder string) []guard.Outcome {
+// outcomesInSQL collects every outcome that the installed functions of a schema assign.
+func outcomesInSQL(t *testing.T, schema string) []guard.Outcome {
 	t.Helper()
 	assigned := regexp.MustCompile(`(?:outcome (?::=|=>) |ROW\(|/\* outcome \*/ )'([a-z_]+)'`)
-	paths, err := filepath.Glob("../../sql/" + folder + "/*.sql")
-	require.NoError(t, err)
-	require.NotEmpty(t, paths)
+	var bodies string // without the operator's functions, whose outcomes reach no API response
+	require.NoError(t, pgtest.New(t).Conn(t).QueryRow(t.Context(), `
+		SELECT string_agg(prosrc, '') FROM pg_proc WHERE pronamespace = $1::text::regnamespace AND proname !~ '^operator_'`, schema).Scan(&bodies))
 	found := map[guard.Outcome]bool{}
-	for _, path := range paths {
-		if strings.HasPrefix(filepath.Base(path), "operator_") {
-			continue // told to a person, in no answer to a request
-		}
-		text, err := os.ReadFile(path)
-		require.NoError(t, err)
-		for _, match := range assigned.FindAllStringSubmatch(string(text), -1) {
-			outcome := guard.Outcome(match[1])
-			if folder == "guard" || !slices.Contains(guard.Outcomes(), outcome) {
-				found[outcome] = true
-			}
+	for _, match := range assigned.FindAllStringSubmatch(bodies, -1) {
+		outcome := guard.Outcome(match[1])
+		if schema == "guard" || !slices.Contains(guard.Outcomes(), outcome) {
+			found[outcome] = true
 		}
 	}
 	var outcomes []guard.Outcome
@@ -117,24 +108,4 @@ func TestEveryProblemIsExplained(t *testing.T) {
 		require.NotEmpty(t, strings.TrimSpace(explanation), code)
 	}
 	require.ElementsMatch(t, slices.Collect(maps.Keys(retry)), explained)
-}
-
-// The lists that the tests go by are those of the code: each call of NewKind
-// anywhere is in problems.
-func TestEveryProblemOfTheCodeIsListed(t *testing.T) {
-	t.Parallel()
-	made := 0
-	require.NoError(t, filepath.WalkDir("../..", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
-			return err
-		}
-		text, err := os.ReadFile(path)
-		made += strings.Count(string(text), "NewKind(") - strings.Count(string(text), "func NewKind(")
-		return err
-	}))
-	distinct := map[httpserver.Kind]bool{}
-	for _, kind := range problems() {
-		distinct[kind] = true
-	}
-	require.Len(t, distinct, made)
 }

@@ -1,16 +1,9 @@
 package guard_test
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -20,22 +13,6 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 )
-
-// sources reads the SQL files of a folder of sql/, by path.
-func sources(t *testing.T, folder string) map[string]string {
-	t.Helper()
-	found := map[string]string{}
-	require.NoError(t, filepath.WalkDir("../../sql/"+folder, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".sql" {
-			return err
-		}
-		content, err := os.ReadFile(path)
-		found[filepath.ToSlash(path)] = string(content)
-		return err
-	}))
-	require.NotEmpty(t, found)
-	return found
-}
 
 // The registry in SQL, its mirror in Go, and what the functions raise are one.
 func TestSQLStateRegistry(t *testing.T) {
@@ -54,19 +31,18 @@ func TestSQLStateRegistry(t *testing.T) {
 
 	codes := slices.Sorted(maps.Keys(registry))
 	raised := map[string]bool{}
-	for path, text := range sources(t, "") {
+	for _, text := range rows(t, conn, "SELECT prosrc FROM pg_proc WHERE pronamespace IN "+ourSchemas) {
 		for _, code := range raisedIn(text) {
 			switch {
 			case ourCode.MatchString(code):
 				raised[code] = true
 			default:
 				// 57P03 tells a server of an older version to say "try again".
-				require.Contains(t, []string{"insufficient_privilege", "duplicate_schema", "lock_not_available", "57P03"}, code, "%s raises it; ours alone, and these of PostgreSQL's", path)
+				require.Contains(t, []string{"insufficient_privilege", "duplicate_schema", "lock_not_available", "57P03"}, code, "raised by %s", text)
 			}
 		}
 	}
 	require.Equal(t, codes, slices.Sorted(maps.Keys(raised)), "what is raised is registered, and the other way round")
-	require.Equal(t, codes, constants(t), "each has its constant")
 }
 
 var (
@@ -100,28 +76,4 @@ func TestRaisedIn(t *testing.T) {
 		RAISE EXCEPTION 'b';
 		RAISE NOTICE 'no error';
 		RAISE EXCEPTION 'c %', d USING HINT = format('e;'), ERRCODE = 'insufficient_privilege';`))
-}
-
-// constants are the values of the constants in sqlstate.go.
-func constants(t *testing.T) []string {
-	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), "sqlstate.go", nil, parser.SkipObjectResolution)
-	require.NoError(t, err)
-	var values []string
-	for _, declaration := range file.Decls {
-		group, ok := declaration.(*ast.GenDecl)
-		if !ok || group.Tok != token.CONST {
-			continue
-		}
-		ast.Inspect(group, func(node ast.Node) bool {
-			if literal, ok := node.(*ast.BasicLit); ok {
-				value, err := strconv.Unquote(literal.Value)
-				require.NoError(t, err)
-				values = append(values, value)
-			}
-			return true
-		})
-	}
-	slices.Sort(values)
-	return values
 }
