@@ -90,12 +90,18 @@ func (s *scenario) pay(order, provider string) string {
 
 // leaveFailedRefund makes a refund that a released server records as failed, after a
 // system error and "not found". The provider then applies it without a webhook.
+// It returns the retry of that refund_id, under a new key.
 func (s *scenario) leaveFailedRefund(provider string) call {
 	s.t.Helper()
 	order := "late" + provider
 	s.pay(order, provider)
-	s.armFault(provider, "refund", "error_before", 1)
-	refund := s.send(refundCall(order, order+"1", 300), http.StatusServiceUnavailable)
+	fault, status := "error_before", http.StatusServiceUnavailable
+	if provider == "alipay" { // its system error counts as a failure only after a minute; a rejection does at once
+		fault, status = "decline", http.StatusPaymentRequired
+	}
+	s.armFault(provider, "refund", fault, 1)
+	refund := s.send(refundCall(order, order+"1", 300), status)
+	refund.Key += "-again"
 	s.control("/refunds", `{"provider":%q,"out_trade_no":%q,"refund_no":%q,"amount":300}`, provider, order, order+"1")
 	return refund
 }
