@@ -223,7 +223,7 @@ func (f facts) objects(t *testing.T, program, url string) {
 	for _, command := range []string{
 		"version", "doctor", "apikey list", "keys list", "keys list --state in_doubt", "keys show shop charge-in-doubt",
 		"keys show shop charge-given-up", "keys show shop charge-paid-wechat", "orders show parted", "orders show running",
-		"orders show sold-out", "cases list", "cases list --state resolved", "orders list", "payments list", "refunds list", "find parted",
+		"orders show sold-out", "cases list", "cases list --state resolved", "orders list", "payments list", "refunds list", "orders find parted",
 		"orders show dispute_open", "statement show 2026-12-25", "statement log --from 2026-12-01 --to 2026-12-31",
 	} {
 		args := append(strings.Fields(command), "--json")

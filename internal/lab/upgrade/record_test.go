@@ -236,9 +236,11 @@ func (r *recorder) crashWithWorkInFlight(server *stage.Server) {
 		order := "running" + strings.TrimPrefix(provider, "stripe")
 		running = append(running, chargeCall(order, provider), refundCall("dying"+provider, "dying"+provider+"1", 300))
 	}
+	r.pay("refunding", "wechat")
 	// From here on webhooks fail, so that none resolves what is in doubt.
 	r.exec("ALTER FUNCTION payments.apply_event RENAME TO apply_event_off")
 	defer r.exec("ALTER FUNCTION payments.apply_event_off RENAME TO apply_event")
+	r.send(refundCall("refunding", "pending-1", 300), http.StatusCreated)
 	for provider := range currencies {
 		r.leaveInDoubt(provider, "paid"+provider, "paid"+provider+"1")
 	}

@@ -81,6 +81,7 @@ type rolling struct {
 	simulator       *stage.Simulator
 	released, newer string // programs
 	options         []stage.ServerOptions
+	environment     []string // overrides the simulator's settings
 	running         []*stage.Server
 
 	servers       []string
@@ -132,6 +133,7 @@ func startReleased(t *testing.T, release Release) *rolling {
 func (r *rolling) start(i int, program string) error {
 	r.options[i].Binary = program
 	r.options[i].Environment = append(r.simulator.Environment(r.servers[i]), "PAYONCE_DATABASE_URL="+r.db.AppURL)
+	r.options[i].Environment = append(r.options[i].Environment, r.environment...)
 	var err error
 	r.running[i], err = stage.NewServer(r.t.Context(), r.options[i])
 	require.NoError(r.t, err)

@@ -89,8 +89,7 @@ func (s *scenario) pay(order, provider string) string {
 }
 
 // leaveFailedRefund makes a refund that a released server records as failed, after a
-// system error and "not found". The provider then applies it without a webhook.
-// It returns the retry of that refund_id, under a new key.
+// system error and "not found". It returns the retry of that refund_id, under a new key.
 func (s *scenario) leaveFailedRefund(provider string) call {
 	s.t.Helper()
 	order := "late" + provider
@@ -102,7 +101,6 @@ func (s *scenario) leaveFailedRefund(provider string) call {
 	s.armFault(provider, "refund", fault, 1)
 	refund := s.send(refundCall(order, order+"1", 300), status)
 	refund.Key += "-again"
-	s.control("/refunds", `{"provider":%q,"out_trade_no":%q,"refund_no":%q,"amount":300}`, provider, order, order+"1")
 	return refund
 }
 
