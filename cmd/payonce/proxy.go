@@ -12,12 +12,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/proxy"
 	"github.com/payonce/payonce/internal/version"
+	"github.com/payonce/payonce/migrations"
 )
 
 // proxySettings are what only the proxy needs to know.
@@ -37,7 +39,7 @@ func newProxy() *cobra.Command {
 		Short: "Put the guard in front of any HTTP service",
 		Long: `Runs in front of an HTTP service, which you need not change. A request that may
 change something needs an Idempotency-Key: the first with a key reaches the
-service, each retry gets the stored answer. docs/proxy.md has the routes file.
+service, each retry gets the stored response. docs/proxy.md has the routes file.
 
   payonce proxy --upstream http://127.0.0.1:9000 --listen 127.0.0.1:8080`,
 		Args: cobra.NoArgs,
@@ -89,7 +91,7 @@ func (s *proxySettings) proxy(
 		return err
 	}
 	defer stopDatabase()
-	if err := s.checkSchema(ctx, databaseURL); err != nil {
+	if err := s.checkGuard(ctx, databaseURL); err != nil {
 		return err
 	}
 	pool, err := s.openPool(ctx, databaseURL, guard.Rehearse, guard.Statements()...)
@@ -137,6 +139,23 @@ func (s *proxySettings) proxy(
 		Protocols: protocols,
 	}
 	return s.runServer(ctx, listener, server, stopping{drain: handler.Drain, halt: handler.Halt})
+}
+
+// checkGuard accepts a database that has only the guard, as well as a migrated one.
+func (s *proxySettings) checkGuard(ctx context.Context, databaseURL string) error {
+	if s.autoMigrate {
+		return s.checkSchema(ctx, databaseURL)
+	}
+	return withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
+		migrated, _, err := migrations.Versions(ctx, conn)
+		if err != nil {
+			return err
+		}
+		if migrated > 0 {
+			return s.checkSchema(ctx, databaseURL)
+		}
+		return guard.CheckInstalled(ctx, conn)
+	})
 }
 
 func (s *proxySettings) config() (proxy.Config, error) {

@@ -165,10 +165,14 @@ func fromText(text string) string {
 
 // readBody reads a request's body, so that it can be fingerprinted and sent.
 func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, *httpserver.Problem) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
+	var body []byte
+	var err error
+	if r.ContentLength <= limit {
+		body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
+	}
 	var tooLarge *http.MaxBytesError
 	switch {
-	case errors.As(err, &tooLarge):
+	case r.ContentLength > limit, errors.As(err, &tooLarge):
 		refused := httpserver.BodyTooLarge.Detail(fmt.Sprintf("At most %d bytes.", limit))
 		return nil, &refused
 	case err != nil:

@@ -1,0 +1,21 @@
+package guard_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/lab/pgtest"
+)
+
+func TestCheckInstalled(t *testing.T) {
+	t.Parallel()
+	conn := pgtest.Empty(t).Conn(t)
+	for _, step := range []string{"CREATE SCHEMA guard", "CREATE FUNCTION guard.version() RETURNS int RETURN 3", "CREATE OR REPLACE FUNCTION guard.version() RETURNS int RETURN 99"} {
+		require.ErrorContains(t, guard.CheckInstalled(t.Context(), conn), "payonce sql")
+		_, err := conn.Exec(t.Context(), step)
+		require.NoError(t, err)
+	}
+	require.NoError(t, guard.CheckInstalled(t.Context(), conn))
+}
