@@ -147,7 +147,7 @@ linters:
         text: G(101|107|115|122|204|30[1246]|40[14]|505|602|70[23])
       # The middleware replays what its shop answered, and the shop calls the provider that its settings name.
       - linters: [gosec]
-        path: examples/(middleware|checkout)/
+        path: (clients/go|examples/checkout)/
         text: G70[45]
       # Its cookie is Secure wherever the shop has TLS, which a shop on one's own machine has not.
       # The client_secret of a payment is made for the buyer's browser.

@@ -66,8 +66,9 @@ fmt: ## Format the Go code
 lint: tools ## Check the sources of every language and the GitHub workflow
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-ed:"; echo "$$unformatted"; exit 1; fi
 	@scripts/golangci-lint.sh $(GOLANGCI_LINT_VERSION) run --build-tags $(TEST_TAGS) ./...
-	@cd examples/middleware/nethttp && ../../../scripts/golangci-lint.sh $(GOLANGCI_LINT_VERSION) run ./...
+	@cd clients/go && ../../scripts/golangci-lint.sh $(GOLANGCI_LINT_VERSION) run ./...
 	@scripts/lint.sh
+	@clients/lint.sh
 	go run github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION) .github/workflows/*.yml
 
 .PHONY: vet-cross

@@ -39,6 +39,7 @@ func experiments() []experiment {
 		{"growth", "tables of ten thousand to ten million keys; one key that all want", measureGrowth, false},
 		{"purge", "a million expired keys purged while claims go on; a week's bloat", measurePurge, false},
 		{"ceiling", "claims a second at saturation against pgbench's own INSERTs", measureCeiling, false},
+		{"clients", "what each package adds to a request; needs Python, Node.js and Java, so only with --only clients", measureClients, true},
 		{"lists", "what people ask for, of ten million orders; minutes to make them, so only with --only lists", measureLists, true},
 	}
 }

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-files() { git ls-files --cached --others --exclude-standard "$@"; }
+files() { git ls-files --cached --others --exclude-standard "$@" ':!clients' ':!examples/middleware'; } # those have clients/lint.sh
 
 echo "shell: shellcheck"
 git grep --untracked -nE '^#!.*sh$' | sed -n 's/:1:.*//p' | xargs shellcheck
@@ -47,6 +47,6 @@ echo "JavaScript: tsc"
 # Every element of a page has a dataset; the checker knows it of HTML's alone.
 echo 'interface Element { dataset: DOMStringMap }' >"$work/page.d.ts"
 mapfile -t browser < <(files 'internal/console/*.js' 'examples/checkout/*.js' | sed "s|^|$PWD/|")
-mapfile -t node < <(files 'examples/*.js' ':!examples/middleware' ':!examples/checkout' | sed "s|^|$PWD/|")
+mapfile -t node < <(files 'examples/*.js' ':!examples/checkout' | sed "s|^|$PWD/|")
 types '"types": [], "lib": ["es2022", "dom", "dom.iterable"]' "$work/page.d.ts" "${browser[@]}"
 types '"types": ["node"], "module": "commonjs"' "${node[@]}"

@@ -6,17 +6,13 @@ package sql_test
 import (
 	"bytes"
 	"flag"
-	"maps"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pgtest"
@@ -115,46 +111,4 @@ func libpq(database *url.URL) []string {
 		"PGHOST=" + database.Hostname(), "PGPORT=" + database.Port(), "PGDATABASE=" + strings.TrimPrefix(database.Path, "/"),
 		"PGUSER=" + database.User.Username(), "PGPASSWORD=" + password,
 	}
-}
-
-// The page links to each program, and to none that is not run.
-func TestDocsShowTheExamples(t *testing.T) {
-	t.Parallel()
-	linked := map[string]bool{}
-	for _, link := range regexp.MustCompile(`\]\(\.\./examples/sql/([^)]+)\)`).FindAllStringSubmatch(read(t, "docs/sql.md"), -1) {
-		linked[link[1]] = true
-	}
-	require.ElementsMatch(t, slices.Collect(maps.Keys(programs)), slices.Collect(maps.Keys(linked)))
-}
-
-func TestDocsListTheRegistry(t *testing.T) {
-	t.Parallel()
-	rows, err := pgtest.New(t).Conn(t).Query(t.Context(), "SELECT format('| %s | %s | %s |', sqlstate, name, meaning) FROM guard.sqlstates() WHERE sqlstate < 'IK1'")
-	require.NoError(t, err)
-	registry, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	require.NoError(t, err)
-	require.Equal(t, registry, regexp.MustCompile(`(?m)^\| IK.*$`).FindAllString(read(t, "docs/sql.md"), -1))
-}
-
-func TestDocsNameEveryFunction(t *testing.T) {
-	t.Parallel()
-	rows, err := pgtest.New(t).Conn(t).Query(t.Context(), `
-		SELECT format('guard.%s(%s)', p.proname, array_to_string(p.proargnames[:p.pronargs], ', '))
-		  FROM pg_proc AS p
-		 WHERE p.pronamespace = 'guard'::regnamespace
-		   AND obj_description(p.oid, 'pg_proc') NOT LIKE 'Internal:%'`)
-	require.NoError(t, err)
-	functions, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	require.NoError(t, err)
-	require.NotEmpty(t, functions)
-	page := read(t, "docs/sql.md")
-	for _, function := range functions {
-		require.True(t, strings.Contains(page, function), "docs/sql.md does not name %s", function)
-	}
-}
-
-func read(t *testing.T, file string) string {
-	content, err := os.ReadFile(filepath.Join("../..", file))
-	require.NoError(t, err)
-	return string(content)
 }

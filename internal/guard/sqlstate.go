@@ -17,6 +17,8 @@ const (
 	PgCronMissing       = "IK012"
 	CitusMissing        = "IK013"
 	InvalidOperation    = "IK014"
+	ScopeShared         = "IK015"
+	InvalidTransaction  = "IK016"
 	InvalidCharge       = "IK101"
 	JournalIsAppendOnly = "IK102"
 	OrderHasCharges     = "IK103"
@@ -40,6 +42,8 @@ func SQLStates() map[string]string {
 		PgCronMissing:       "pg_cron_missing",
 		CitusMissing:        "citus_missing",
 		InvalidOperation:    "invalid_operation",
+		ScopeShared:         "scope_shared",
+		InvalidTransaction:  "invalid_transaction",
 		InvalidCharge:       "invalid_charge",
 		JournalIsAppendOnly: "journal_is_append_only",
 		OrderHasCharges:     "order_has_charges",

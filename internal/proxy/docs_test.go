@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"os"
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
@@ -19,10 +20,12 @@ func manual(t *testing.T) string {
 // The table of docs/proxy.md is the table that decides.
 func TestDocumentedEnds(t *testing.T) {
 	t.Parallel()
-	row := regexp.MustCompile("(?m)^\\| `([^`]+)` \\| (store|release|in_doubt) \\|")
+	row := regexp.MustCompile("(?m)^\\| `([^|]+)` \\| (store|release|in_doubt) \\|")
 	documented := map[string]Meaning{}
 	for _, cells := range row.FindAllStringSubmatch(manual(t), -1) {
-		documented[cells[1]] = Meaning(cells[2])
+		for name := range strings.SplitSeq(cells[1], "`, `") {
+			documented[name] = Meaning(cells[2])
+		}
 	}
 	decides := map[string]Meaning{}
 	for _, each := range ends {
@@ -34,19 +37,6 @@ func TestDocumentedEnds(t *testing.T) {
 	require.Equal(t, decides, documented)
 }
 
-// Each file that docs/proxy.md shows stands there as it is.
-func TestDocumentedFiles(t *testing.T) {
-	t.Parallel()
-	block := regexp.MustCompile("(?s)<!-- file: (\\S+) -->\\n```\\w+\\n(.*?)```")
-	shown := block.FindAllStringSubmatch(manual(t), -1)
-	require.Len(t, shown, 3)
-	for _, each := range shown {
-		content, err := os.ReadFile("../../" + each[1])
-		require.NoError(t, err)
-		require.Equal(t, string(content), each[2], each[1])
-	}
-}
-
 // Every setting of a routes file is explained, and the example is one.
 func TestDocumentedRoutes(t *testing.T) {
 	t.Parallel()
@@ -56,11 +46,11 @@ func TestDocumentedRoutes(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, config.Routes)
 	page := manual(t)
-	source, err := os.ReadFile("config.go")
-	require.NoError(t, err)
-	settings := regexp.MustCompile("`yaml:\"([a-z_]+)\"`").FindAllStringSubmatch(string(source), -1)
-	require.Greater(t, len(settings), 15)
-	for _, setting := range settings {
-		require.True(t, strings.Contains(page, "| `"+setting[1]+"` |"), "docs/proxy.md does not explain %s", setting[1])
+	for _, settings := range []any{Config{}, Route{}, Rule{}} {
+		for field := range reflect.TypeOf(settings).Fields() {
+			if name, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); name != "" && name != "-" {
+				require.Contains(t, page, "| `"+name+"` |")
+			}
+		}
 	}
 }

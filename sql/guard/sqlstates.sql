@@ -23,6 +23,8 @@ BEGIN
         ('IK012', 'pg_cron_missing', 'pg_cron is not in this database; the hint says what to do'),
         ('IK013', 'citus_missing', 'Citus is not in this database; the hint says what to do'),
         ('IK014', 'invalid_operation', 'a parameter of an operator''s function is out of range'),
+        ('IK015', 'scope_shared', 'the key given to once belongs to a request'),
+        ('IK016', 'invalid_transaction', 'the transaction state is not none, open or ended'),
         ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
         ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
         ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),

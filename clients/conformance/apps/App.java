@@ -1,0 +1,184 @@
+import jakarta.servlet.Filter;
+import jakarta.servlet.MultipartConfigElement;
+import jakarta.servlet.ServletException;
+import jakarta.servlet.http.HttpServlet;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.OutputStream;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.time.Duration;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.zip.GZIPOutputStream;
+import org.apache.catalina.Context;
+import org.apache.catalina.Wrapper;
+import org.apache.catalina.startup.Tomcat;
+import org.apache.tomcat.dbcp.dbcp2.BasicDataSource;
+import org.apache.tomcat.util.descriptor.web.FilterDef;
+import org.apache.tomcat.util.descriptor.web.FilterMap;
+
+/** The conformance app in Tomcat. ../README.md describes its routes. */
+public class App {
+    static final BasicDataSource CLAIMS = newPool(), ORDERS = newPool();
+    static Context context;
+
+    interface Handler {
+        void handle(HttpServletRequest request, HttpServletResponse response) throws Exception;
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        System.setProperty("http.keepAlive", "false");
+        Tomcat tomcat = new Tomcat();
+        tomcat.setBaseDir(System.getProperty("java.io.tmpdir") + "/" + System.getenv("PORT"));
+        tomcat.setPort(Integer.parseInt(System.getenv("PORT")));
+        tomcat.getConnector().setProperty("address", "127.0.0.1");
+        tomcat.getConnector().setProperty("compression", "on");
+        context = tomcat.addContext("", null);
+        filter("/*", (request, out, chain) -> {
+            HttpServletResponse response = (HttpServletResponse) out;
+            response.setHeader("Access-Control-Allow-Origin", "*");
+            if (((HttpServletRequest) request).getHeader("Authorization") == null) {
+                response.sendError(401);
+            } else {
+                chain.doFilter(request, response);
+            }
+        });
+        IdempotencyGuard guard = post("/charges", App::charge);
+        post("/short-lease", App::charge).lease = Duration.ofSeconds(1);
+        post("/recovering", App::charge).recovers = true;
+        post("/orders", App::charge).transaction = ORDERS;
+        post("/held", (request, response) -> {
+            String order = field(request.getReader().readLine(), "order_id");
+            callProvider("POST", order);
+            try (Connection tx = ORDERS.getConnection()) {
+                IdempotencyGuard.Claim.of(request).hold(tx);
+                insert(tx, order);
+                tx.commit();
+            }
+            response.setStatus(201);
+        }).recovers = true;
+        serve("/messages", (request, response) -> {
+            String order = field(request.getReader().readLine(), "order_id");
+            try (Connection tx = ORDERS.getConnection()) {
+                if (guard.once(tx, "queue", order, Duration.ofDays(1))) {
+                    insert(tx, order);
+                    callProvider("POST", order);
+                }
+                tx.commit();
+            }
+            response.setStatus(204);
+        });
+        post("/echo", (request, response) -> {
+            boolean gzip = "gzip".equals(request.getParameter("tag"));
+            response.setContentType("application/octet-stream");
+            response.setHeader(gzip ? "Content-Encoding" : "ETag", request.getParameter("tag"));
+            try (OutputStream out = gzip ? new GZIPOutputStream(response.getOutputStream()) : response.getOutputStream()) {
+                request.getInputStream().transferTo(out);
+            }
+        });
+        post("/uploads", (request, response) -> request.getPart("file").getInputStream().transferTo(response.getOutputStream()));
+        Handler capture = (request, response) -> response.setStatus(204);
+        post("/capture", capture);
+        post("/unscoped", capture);
+        serve("/unguarded", capture);
+        tomcat.start();
+        tomcat.getServer().await();
+    }
+
+    static void charge(HttpServletRequest request, HttpServletResponse response) throws Exception {
+        String body = request.getReader().readLine(), order = field(body, "order_id");
+        IdempotencyGuard.Claim claim = IdempotencyGuard.Claim.of(request);
+        if (request.getRequestURI().equals("/orders")) {
+            insert(claim.tx(), order);
+        }
+        int status = claim.recovered && callProvider("GET", order) == 200 ? 201 : callProvider("POST", order + "?" + claim.downstreamKey);
+        if (status == 503) {
+            claim.release();
+        }
+        if (status != 201) {
+            response.sendError(status, "declined");
+            return;
+        }
+        String json = "{\"order_id\":\"%s\",\"padding\":\"%s\"}".formatted(order, ".".repeat(Integer.parseInt("0" + field(body, "padding"))));
+        response.setStatus(201);
+        response.setHeader("Location", "/" + order);
+        response.setHeader("Content-Disposition", "attachment");
+        response.setHeader("Set-Cookie", "seen=yes");
+        response.setContentType("application/json");
+        response.setContentLength(json.length());
+        response.getWriter().print(field(body, "then").equals("break") ? "{" : json);
+        if (!field(body, "then").isEmpty()) {
+            throw new IllegalStateException("after the response");
+        }
+    }
+
+    static int callProvider(String method, String path) throws Exception {
+        HttpURLConnection call = (HttpURLConnection) URI.create("http://" + System.getenv("PROVIDER") + "/" + path).toURL().openConnection();
+        call.setRequestMethod(method);
+        if (call.getResponseCode() == 500) {
+            throw new IllegalStateException("the provider failed");
+        }
+        return call.getResponseCode();
+    }
+
+    static void insert(Connection tx, String order) throws Exception {
+        try (PreparedStatement statement = tx.prepareStatement("INSERT INTO orders VALUES (?)")) {
+            statement.setString(1, order);
+            statement.execute();
+        }
+    }
+
+    static String field(String json, String name) {
+        Matcher found = Pattern.compile("\"" + name + "\":\"?([^\",}]+)").matcher(json);
+        return found.find() ? found.group(1) : "";
+    }
+
+    static IdempotencyGuard post(String path, Handler handler) {
+        Function<HttpServletRequest, String> scope = request -> path.equals("/unscoped") ? null : request.getHeader("Authorization");
+        IdempotencyGuard guard = System.getenv("LEGACY") == null ? IdempotencyGuard.scoped(CLAIMS, scope) : new IdempotencyGuard(CLAIMS, scope);
+        guard.schema = System.getenv("SCHEMA");
+        filter(path, guard);
+        serve(path, handler);
+        return guard;
+    }
+
+    static void filter(String path, Filter filter) {
+        FilterDef definition = new FilterDef();
+        definition.setFilterName(path);
+        definition.setFilter(filter);
+        context.addFilterDef(definition);
+        FilterMap map = new FilterMap();
+        map.setFilterName(path);
+        map.addURLPattern(path);
+        context.addFilterMap(map);
+    }
+
+    static void serve(String path, Handler handler) {
+        Wrapper servlet = Tomcat.addServlet(context, path, new HttpServlet() {
+            @Override protected void doPost(HttpServletRequest request, HttpServletResponse response) throws ServletException {
+                try {
+                    handler.handle(request, response);
+                } catch (Exception e) {
+                    throw new ServletException(e);
+                }
+            }
+        });
+        servlet.setMultipartConfigElement(new MultipartConfigElement(""));
+        servlet.addMapping(path);
+    }
+
+    static BasicDataSource newPool() {
+        URI database = URI.create(System.getenv("DATABASE_URL"));
+        String[] account = database.getUserInfo().split(":");
+        BasicDataSource pool = new BasicDataSource();
+        pool.setUrl("jdbc:postgresql://" + database.getHost() + ":" + database.getPort() + database.getPath() + "?prepareThreshold=0");
+        pool.setUsername(account[0]);
+        pool.setPassword(account[1]);
+        pool.setDefaultAutoCommit(false);
+        return pool;
+    }
+}

@@ -1,0 +1,81 @@
+'use strict'
+// The conformance app in Express. ../README.md describes its routes.
+
+const { gzipSync } = require('node:zlib')
+const { DATABASE_URL: connectionString, SCHEMA: schema, EXPRESS = 'express', LEGACY, PROVIDER, PORT } = process.env
+const express = require(EXPRESS)
+const { Guard } = require('payonce')
+const { Pool } = require('pg')
+const idempotencyGuard = require('../../../examples/middleware/express/idempotency-guard')
+
+const guard = new Guard({ connectionString, schema })
+const pool = new Pool({ connectionString, max: 1 })
+const knex = require('knex')({ client: 'pg', connection: connectionString })
+const app = express().use(require('cors')(), require('compression')())
+const lookUp = (req, res, next) => setImmediate(next)
+const authenticate = [lookUp, (req, res, next) => {
+  req.user = req.get('Authorization')
+  return req.user ? next() : res.sendStatus(401)
+}]
+const forwardErrors = (handler) => (req, res, next) => Promise.resolve(handler(req, res, next)).catch(next)
+
+// With Express 5 the guard sees a parsed body; otherwise it runs before the parser.
+if (!LEGACY && EXPRESS === 'express') app.use(['/charges', '/orders', '/capture', '/unguarded'], express.json())
+
+function post (path, handler, options = {}, parser = express.json()) {
+  options = { scope: (req) => req.user, ...options }
+  const guarded = LEGACY ? idempotencyGuard({ pool, schema, ...options }) : guard.express(options)
+  app.post(path, authenticate, guarded, lookUp, parser, forwardErrors(handler))
+}
+
+async function callProvider (method, order, key = '') {
+  const { status } = await fetch(`http://${PROVIDER}/${order}?${key}`, { method, redirect: 'manual' })
+  if (status === 500) throw new Error('the provider failed')
+  return status
+}
+
+async function charge (req, res, next) {
+  const { order_id: order, padding = 0, then } = req.body ?? {}
+  if (!order) return res.sendStatus(422)
+  const done = req.claim.recovered && await callProvider('GET', order) === 200
+  const status = done ? 201 : await callProvider('POST', order, req.claim.downstreamKey)
+  if (status === 503) req.claim.release()
+  if (status !== 201) throw Object.assign(new Error('declined'), { status })
+  if (then === 'head') return res.writeHead(201, 'Created').end(order)
+  res.status(201).location(`/${order}`).attachment().cookie('seen', 'yes')
+  if (then === 'file') return res.sendFile('app.js', { root: __dirname })
+  if (then === 'break') res.write('{')
+  else res.json({ order_id: order, padding: '.'.repeat(padding) })
+  if (then === 'next') next()
+  else if (then) throw new Error('after the response')
+}
+
+const insert = (tx, req) => tx.query('INSERT INTO orders VALUES ($1)', [req.body.order_id])
+const capture = (req, res) => res.sendStatus(204)
+
+post('/charges', charge)
+post('/short-lease', charge, { lease: 1 })
+post('/recovering', charge, { recovers: true })
+post('/orders', (req, res) => insert(req.claim.tx, req).then(() => charge(req, res)), { transaction: true })
+post('/held', async (req, res) => {
+  await callProvider('POST', req.body.order_id)
+  await knex.transaction((tx) => req.claim.hold(tx).then(() => tx('orders').insert({ order_id: req.body.order_id })))
+  res.status(201).json(req.body)
+}, { recovers: true })
+post('/echo', (req, res) => {
+  if (req.query.tag === 'gzip') return res.set('Content-Encoding', 'gzip').send(gzipSync(req.body))
+  if (req.query.tag) res.set('ETag', req.query.tag.replace('\0', '')) // Node.js itself rejects U+0000
+  res.send(Buffer.isBuffer(req.body) ? req.body : Buffer.alloc(0))
+}, {}, express.raw({ type: () => true, limit: '2mb' }))
+post('/uploads', (req, res) => res.send(req.file.buffer), {}, require('multer')().single('file'))
+post('/capture', capture)
+post('/unscoped', capture, { scope: () => null })
+post('/undefined', capture, { scope: (req) => req.account?.id })
+app.post('/unguarded', authenticate, lookUp, express.json(), forwardErrors(capture))
+app.post('/messages', express.json(), forwardErrors(async (req, res) => {
+  await guard.once({ scope: 'queue', key: req.body.order_id }, (tx) => insert(tx, req).then(() => callProvider('POST', req.body.order_id)))
+  res.sendStatus(204)
+}))
+app.use((req, res) => res.sendStatus(404))
+app.use((error, req, res, next) => res.headersSent ? next(error) : res.status(error.status ?? 500).json({ error: error.message }))
+app.listen(Number(PORT), '127.0.0.1')

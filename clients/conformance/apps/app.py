@@ -1,0 +1,171 @@
+"""The conformance app in FastAPI. ../README.md describes its routes."""
+
+from __future__ import annotations
+
+import asyncio
+import gzip
+import os
+from collections.abc import AsyncIterator, Callable
+from http.client import HTTPConnection
+from typing import Any
+
+from fastapi import BackgroundTasks, Depends, FastAPI, HTTPException, Request, Response, UploadFile
+from fastapi.middleware.cors import CORSMiddleware
+from fastapi.middleware.gzip import GZipMiddleware
+from fastapi.responses import JSONResponse
+from idempotency_guard import Claim, IdempotencyGuard
+from payonce import Guard, once
+from payonce._database import Database
+from payonce._transaction import enter, fetch
+from pydantic import BaseModel
+
+SCHEMA, DRIVER, LEGACY = os.environ["SCHEMA"], os.environ.get("DRIVER", "psycopg"), bool(os.environ.get("LEGACY"))
+PLAIN_URL = os.environ["DATABASE_URL"].split("?")[0]
+URL = f"postgresql+{DRIVER}:" + PLAIN_URL.split(":", 1)[1]
+CLAIM: Any = Depends(Claim.of) if LEGACY else None
+app = FastAPI()
+guard = Guard(URL, schema=SCHEMA)
+begin: Any = Database(URL, SCHEMA).begin
+if ORM := os.environ.get("SQLALCHEMY"):
+    from sqlalchemy import create_engine
+    from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+    from sqlalchemy.orm import sessionmaker
+
+    begin = (sessionmaker(create_engine(URL)) if ORM == "sync" else sessionmaker(create_async_engine(URL), class_=AsyncSession)).begin
+
+app.add_middleware(GZipMiddleware)
+if not LEGACY:
+    guard.attach(app)
+elif DRIVER == "asyncpg":
+    import asyncpg
+
+    pool: Any = asyncpg.create_pool(PLAIN_URL, min_size=0, statement_cache_size=0)
+else:
+    from psycopg_pool import AsyncConnectionPool
+
+    pool = AsyncConnectionPool(PLAIN_URL, open=False)
+
+
+async def authenticate(request: Request) -> str:
+    if "authorization" not in request.headers:
+        raise HTTPException(401)
+    return request.headers["authorization"]
+
+
+def post(path: str, **options: Any) -> Callable[[Any], Any]:
+    async def identify(request: Request) -> str | None:
+        return request.headers.get("authorization") if request.url.path == path != "/unscoped" else None
+
+    def register(handler: Any) -> Any:
+        guarded = handler
+        if not LEGACY:
+            guarded = guard.route(scope=identify if path == "/unscoped" else Depends(authenticate), **options)(handler)
+        elif "transaction" not in options:
+            app.add_middleware(IdempotencyGuard, pool=pool, scope=identify, schema=SCHEMA, **options)
+        app.post(path, status_code=201, dependencies=[Depends(authenticate)])(guarded)
+        return handler
+
+    return register
+
+
+def call_provider(method: str, order: str, key: str = "") -> int:
+    connection = HTTPConnection(os.environ["PROVIDER"])
+    connection.request(method, f"/{order}?{key}")
+    status = connection.getresponse().status
+    connection.close()
+    if status == 500:
+        raise RuntimeError("the provider failed")
+    return status
+
+
+async def insert(tx: Any, order: str) -> None:
+    await fetch(tx, "INSERT INTO orders VALUES ($1::text) RETURNING 1", (order,))
+
+
+async def fail_to_commit() -> AsyncIterator[None]:
+    yield
+    raise RuntimeError("the commit failed")
+
+
+class Order(BaseModel):
+    order_id: str
+    padding: int = 0
+    then: str = ""
+
+
+@post("/charges")
+@post("/short-lease", lease=1)
+@post("/recovering", recovers=True)
+def charge(order: Order, response: Response, tasks: BackgroundTasks, claim: Claim = CLAIM) -> dict[str, str]:
+    done = claim.recovered and call_provider("GET", order.order_id) == 200
+    status = 201 if done else call_provider("POST", order.order_id, claim.downstream_key)
+    if status == 503:
+        claim.release()
+    if status != 201:
+        raise HTTPException(status)
+    if order.then == "fail":
+        tasks.add_task(int, "not a number")
+    if order.then == "mail":
+        tasks.add_task(call_provider, "POST", "mail-" + order.order_id)
+    response.headers.update({"Location": "/" + order.order_id, "Content-Disposition": "attachment", "Set-Cookie": "seen=yes"})
+    return {"order_id": order.order_id, "padding": "." * order.padding}
+
+
+@post("/orders", transaction=begin if ORM else True)
+async def create_order(order: Order, response: Response, tasks: BackgroundTasks, claim: Claim = CLAIM) -> Any:
+    await insert(claim.tx, order.order_id)
+    return await asyncio.to_thread(charge, order, response, tasks, claim)
+
+
+@post("/held", recovers=True)
+async def create_held_order(order: Order, claim: Claim = CLAIM) -> Order:
+    await asyncio.to_thread(call_provider, "POST", order.order_id)
+    async with enter(begin()) as tx:
+        await claim.hold(tx)
+        await insert(tx, order.order_id)
+    return order
+
+
+@app.post("/messages", status_code=204)
+async def consume(order: Order) -> Response:
+    async with enter(begin()) as tx:
+        if await once(tx, "queue", order.order_id, schema=SCHEMA):
+            await insert(tx, order.order_id)
+            await asyncio.to_thread(call_provider, "POST", order.order_id)
+    return Response(status_code=204)
+
+
+@post("/session")
+async def use_session(session: None = Depends(fail_to_commit)) -> str:
+    return "saved"
+
+
+@post("/echo")
+async def echo(request: Request, tag: str = "") -> Response:
+    if tag == "gzip":
+        return Response(gzip.compress(await request.body()), headers={"Content-Encoding": "gzip"})
+    return Response(await request.body(), headers={"ETag": tag} if tag else {}, media_type="application/octet-stream")
+
+
+@post("/uploads")
+async def upload(file: UploadFile) -> Response:
+    return Response(await file.read())
+
+
+@post("/capture")
+@post("/unscoped")
+async def capture() -> Response:
+    return Response(status_code=204)
+
+
+@app.post("/unguarded", dependencies=[Depends(authenticate)])
+async def capture_unguarded() -> Response:
+    return Response(status_code=204)
+
+
+@app.exception_handler(Exception)
+async def handle_error(request: Request, error: Exception) -> Response:
+    return JSONResponse({"error": str(error)}, 500)
+
+
+app.add_middleware(CORSMiddleware, allow_origins=["*"])

@@ -1,0 +1,177 @@
+// Command app is the conformance app in Go, with chi. ../../README.md describes its routes.
+// With UPSTREAM set it has no guard, for `payonce proxy`.
+package main
+
+import (
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/go-chi/chi/v5"
+	"github.com/go-chi/chi/v5/middleware"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/clients/go/guard"
+	idempotency "github.com/payonce/payonce/examples/middleware/nethttp"
+)
+
+var isUpstream = os.Getenv("UPSTREAM") != ""
+
+func main() {
+	config := must(pgxpool.ParseConfig(os.Getenv("DATABASE_URL")))
+	g := must(guard.NewWithConfig(context.Background(), config, os.Getenv("SCHEMA")))
+	config.ConnConfig.OnNotice = idempotency.OnNotice
+	pool := must(pgxpool.NewWithConfig(context.Background(), config))
+	router := chi.NewRouter()
+	router.Use(middleware.Recoverer, middleware.SetHeader("Access-Control-Allow-Origin", "*"), middleware.Compress(1), authenticate)
+	wrap := func(handler http.HandlerFunc, legacy idempotency.Guard, options ...guard.Option) http.Handler {
+		legacy.Pool, legacy.Scope, legacy.Schema = pool, identify, os.Getenv("SCHEMA")
+		switch {
+		case isUpstream:
+			return handler
+		case os.Getenv("LEGACY") != "":
+			return legacy.Wrap(handler)
+		}
+		return g.Middleware(identify, options...)(handler)
+	}
+	for path, handler := range map[string]http.HandlerFunc{"/charges": charge, "/echo": echo, "/uploads": upload, "/capture": capture, "/unscoped": capture} {
+		router.Handle(path, wrap(handler, idempotency.Guard{}))
+	}
+	router.Handle("/short-lease", wrap(charge, idempotency.Guard{Lease: time.Second}, guard.Lease(time.Second)))
+	router.Handle("/recovering", wrap(charge, idempotency.Guard{Recovers: true}, guard.Recovers()))
+	router.Handle("/orders", wrap(charge, idempotency.Guard{}, guard.Transaction()))
+	router.Handle("/held", wrap(func(w http.ResponseWriter, r *http.Request) {
+		id := readOrder(r).ID
+		callProvider(r.Context(), http.MethodPost, id)
+		check(pgx.BeginFunc(r.Context(), pool, func(tx pgx.Tx) error {
+			check(guard.Of(r).Hold(r.Context(), tx))
+			return insert(r.Context(), tx, id)
+		}))
+		w.WriteHeader(http.StatusCreated)
+	}, idempotency.Guard{Recovers: true}, guard.Recovers()))
+	router.With(middleware.Timeout(time.Millisecond)).Handle("/deadline",
+		wrap(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, idempotency.Guard{}))
+	router.Post("/unguarded", capture)
+	router.Post("/messages", func(w http.ResponseWriter, r *http.Request) {
+		ctx, id := r.Context(), readOrder(r).ID
+		must(g.Once(ctx, "queue", id, time.Hour, func(tx pgx.Tx) error {
+			defer callProvider(ctx, http.MethodPost, id)
+			return insert(ctx, tx, id)
+		}))
+		w.WriteHeader(http.StatusNoContent)
+	})
+	check((&http.Server{Addr: "127.0.0.1:" + os.Getenv("PORT"), Handler: router, ReadHeaderTimeout: time.Minute}).ListenAndServe())
+}
+
+func authenticate(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") == "" {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+func identify(r *http.Request) string {
+	if r.URL.Path == "/unscoped" {
+		return ""
+	}
+	return r.Header.Get("Authorization")
+}
+
+type order struct {
+	ID      string `json:"order_id"`
+	Padding int    `json:"padding"`
+	Then    string `json:"then"`
+}
+
+func readOrder(r *http.Request) (o order) {
+	check(json.NewDecoder(r.Body).Decode(&o))
+	return o
+}
+
+func charge(w http.ResponseWriter, r *http.Request) {
+	o := readOrder(r)
+	claim := &idempotency.Claim{Recovered: r.Header.Get("Idempotency-Recovered") != "", DownstreamKey: r.Header.Get("Idempotency-Downstream-Key")}
+	if !isUpstream {
+		claim = idempotency.Of(r)
+	}
+	if claim.Tx != nil {
+		check(insert(r.Context(), claim.Tx, o.ID))
+	}
+	status := http.StatusCreated
+	if !claim.Recovered || callProvider(r.Context(), http.MethodGet, o.ID) != http.StatusOK {
+		status = callProvider(r.Context(), http.MethodPost, o.ID+"?"+claim.DownstreamKey)
+	}
+	if status == http.StatusServiceUnavailable {
+		claim.Release()
+		w.Header().Set("Retry-After", "1")
+	}
+	for name, value := range map[string]string{
+		"Location": "/" + o.ID, "Content-Disposition": "attachment", "Set-Cookie": "seen=yes", "Content-Type": "application/json",
+	} {
+		w.Header().Set(name, value)
+	}
+	w.WriteHeader(status)
+	w.(http.Flusher).Flush()
+	if o.Then == "break" {
+		panic(http.ErrAbortHandler)
+	}
+	check(json.NewEncoder(w).Encode(map[string]string{"order_id": o.ID, "padding": strings.Repeat(".", o.Padding)}))
+	if o.Then != "" {
+		panic("after the response")
+	}
+}
+
+func echo(w http.ResponseWriter, r *http.Request) {
+	body, tag := must(io.ReadAll(r.Body)), r.URL.Query().Get("tag")
+	w.Header().Set("Content-Type", "application/octet-stream")
+	if tag == "gzip" {
+		w.Header().Set("Content-Encoding", tag)
+		packed := gzip.NewWriter(w)
+		must(packed.Write(body))
+		check(packed.Close())
+		return
+	}
+	w.Header().Set("ETag", tag)
+	must(w.Write(body))
+}
+
+func upload(w http.ResponseWriter, r *http.Request) {
+	must(io.Copy(w, must(must(r.MultipartReader()).NextPart())))
+}
+
+func capture(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }
+
+func insert(ctx context.Context, tx pgx.Tx, id string) error {
+	_, err := tx.Exec(ctx, "INSERT INTO orders VALUES ($1)", pgx.QueryExecModeExec, id)
+	return err
+}
+
+func callProvider(ctx context.Context, method, path string) int {
+	response, err := http.DefaultTransport.RoundTrip(must(http.NewRequestWithContext(ctx, method, "http://"+os.Getenv("PROVIDER")+"/"+path, nil)))
+	check(err)
+	check(response.Body.Close())
+	if response.StatusCode == http.StatusInternalServerError {
+		panic("the provider failed")
+	}
+	return response.StatusCode
+}
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}

@@ -1,0 +1,166 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/httpserver"
+)
+
+var client = http.Client{
+	Timeout:       5 * time.Minute,
+	Transport:     &http.Transport{DisableKeepAlives: true},
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+}
+
+// request is a POST by Alice from a browser. id is its key and its order.
+type request struct {
+	id, path, body string
+	header         http.Header
+	chunked        bool
+}
+
+// newRequest makes a request for a new order. fields are more members of its JSON.
+func newRequest(path string, fields ...string) request {
+	id := uuid.NewString()
+	return request{
+		id: id, path: path, body: "{" + strings.Join(append(fields, `"order_id":"`+id+`"`), ",") + "}",
+		header: http.Header{"Idempotency-Key": {id}, "Authorization": {alice}, "Content-Type": {"application/json"}, "Origin": {"https://shop.example"}},
+	}
+}
+
+func (r request) with(name string, values ...string) request {
+	r.header = r.header.Clone()
+	r.header[name] = values
+	return r
+}
+
+func (r request) withBody(body string) request {
+	r.body = body
+	return r
+}
+
+func (r request) withPath(path string) request {
+	r.path = path
+	return r
+}
+
+func (r request) withFile(boundary, content string) request {
+	return r.with("Content-Type", "multipart/form-data; boundary="+boundary).withBody(fmt.Sprintf(
+		"--%s\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a.txt\"\r\n\r\n%s\r\n--%[1]s--\r\n", boundary, content))
+}
+
+// response has status 0 and the error as its body if the connection failed.
+type response struct {
+	status  int
+	header  http.Header
+	body    string
+	problem httpserver.Problem
+}
+
+// summary is the status, the problem code and whether it is a replay: "201 replay".
+func (r response) summary() string {
+	text := strings.TrimSpace(fmt.Sprint(r.status, " ", r.problem.Code))
+	if r.header.Get("Idempotency-Replayed") == "true" {
+		text += " replay"
+	}
+	return text
+}
+
+func (r response) expect(t *testing.T, summaries ...string) response {
+	t.Helper()
+	require.Contains(t, summaries, r.summary(), "%.300s", r.body)
+	return r
+}
+
+func (s *target) sendOnce(ctx context.Context, r request) response {
+	var body io.Reader = strings.NewReader(r.body)
+	if r.chunked {
+		body = io.MultiReader(body)
+	}
+	outgoing, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.Address+r.path, body)
+	if err != nil {
+		return response{body: err.Error()}
+	}
+	outgoing.Header = r.header
+	incoming, err := client.Do(outgoing)
+	if err != nil {
+		return response{body: err.Error()}
+	}
+	defer func() { _ = incoming.Body.Close() }()
+	content, err := io.ReadAll(incoming.Body)
+	got := response{status: incoming.StatusCode, header: incoming.Header, body: string(content)}
+	if err == nil && got.header.Get("Content-Type") == "application/problem+json" {
+		err = json.Unmarshal(content, &got.problem)
+	}
+	if err != nil {
+		return response{body: err.Error()}
+	}
+	return got
+}
+
+// send retries as a client should: on a busy machine any claim may time out.
+func (s *target) send(ctx context.Context, r request) response {
+	return s.sendWhile(ctx, r, "key_in_progress")
+}
+
+func (s *target) sendWhile(ctx context.Context, r request, codes ...string) response {
+	codes = append(codes, "database_unavailable", "server_busy")
+	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+		if got := s.sendOnce(ctx, r); !slices.Contains(codes, got.problem.Code) || time.Now().After(deadline) {
+			return got
+		}
+	}
+}
+
+// expect sends a request once for each summary and returns the last response.
+func (s *target) expect(t *testing.T, r request, summaries ...string) (got response) {
+	t.Helper()
+	for _, summary := range summaries {
+		got = s.send(t.Context(), r).expect(t, summary)
+	}
+	return got
+}
+
+// sendPaused returns when the handler waits for the provider. finish lets it continue.
+func (s *target) sendPaused(ctx context.Context, t *testing.T, r request) (finish func() response) {
+	t.Helper()
+	resume, result := s.psp.pause(t, r.id), make(chan response, 1)
+	go func() { result <- s.send(ctx, r) }()
+	await(t, "the provider is called", func() bool {
+		if len(result) > 0 {
+			require.Fail(t, "the handler did not run", "%v", <-result)
+		}
+		return len(s.psp.charges(r.id)) > 0
+	})
+	return func() response {
+		resume()
+		return <-result
+	}
+}
+
+// sendRaw writes a request's head and then rest, which includes the empty line.
+func (s *target) sendRaw(t *testing.T, r request, rest string) net.Conn {
+	conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", s.Address)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
+	var head strings.Builder
+	require.NoError(t, r.header.Write(&head))
+	_, err = fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: shop\r\n%s%s", r.path, &head, rest)
+	require.NoError(t, err)
+	return conn
+}

@@ -1,0 +1,118 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/clientapps"
+	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/lab/stage"
+)
+
+func listTargets() []*target {
+	asyncpg := "DRIVER=asyncpg"
+	return []*target{
+		{name: "proxy", runtime: "proxy"},
+		{name: "go", runtime: "go", pooled: true},
+		{name: "go-legacy", runtime: "go", legacy: true},
+		{name: "express5", runtime: "node"},
+		{name: "express4", runtime: "node", pooled: true, env: []string{"EXPRESS=express4"}},
+		{name: "express5-legacy", runtime: "node", legacy: true},
+		{name: "java", runtime: "java", pooled: true},
+		{name: "java-legacy", runtime: "java", legacy: true},
+		{name: "python-asyncpg", runtime: "python", pooled: true, env: []string{asyncpg}},
+		{name: "python-psycopg-sqlalchemy", runtime: "python", env: []string{"SQLALCHEMY=sync"}},
+		{name: "python-asyncpg-legacy", runtime: "python", legacy: true, env: []string{asyncpg, "SQLALCHEMY=async"}},
+		{name: "debian-psycopg", runtime: "debian-python", pooled: true},
+		{name: "debian-asyncpg-sqlalchemy", runtime: "debian-python", env: []string{asyncpg, "SQLALCHEMY=async"}},
+		{name: "debian-psycopg-legacy", runtime: "debian-python", legacy: true},
+	}
+}
+
+func TestConformance(t *testing.T) {
+	t.Parallel()
+	root, builds := findRoot(t), map[string]func() ([]string, error){}
+	for _, s := range listTargets() {
+		dir := t.TempDir()
+		builds[s.runtime] = sync.OnceValues(func() ([]string, error) {
+			if s.isProxy() {
+				program, err := stage.Build(t.Context(), dir)
+				return []string{program, "proxy"}, err
+			}
+			return clientapps.Build(t.Context(), root, dir, s.runtime)
+		})
+	}
+	// Targets mostly wait, so four run at once. Each has a server to itself, to restart it.
+	servers := make(chan *pgtest.Instance, 4)
+	for range cap(servers) {
+		servers <- nil
+	}
+	var running sync.WaitGroup
+	for _, s := range listTargets() {
+		running.Go(func() {
+			t.Run(s.name, func(sub *testing.T) {
+				server := <-servers
+				sub.Cleanup(func() { servers <- server })
+				if server == nil {
+					server = pgtest.Server(t, pgtest.WithSetting("synchronous_standby_names", "absent"), pgtest.WithSetting("synchronous_commit", "local"))
+				}
+				s.setUp(sub, server, func(runtime string) []string {
+					command, err := builds[runtime]()
+					require.NoError(sub, err)
+					return command
+				})
+				runScenarios(sub, s, server)
+			})
+		})
+	}
+	running.Wait()
+}
+
+func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
+	isPackage, isPython := !s.isProxy(), strings.HasSuffix(s.runtime, "python")
+	for _, scenario := range []struct {
+		name    string
+		applies bool
+		run     func(*testing.T, *target)
+	}{
+		{"replay", true, checkReplay},
+		{"exact bytes", true, checkBytes},
+		{"scopes", true, checkScopes},
+		{"key syntax", true, checkKeys},
+		{"reused key", true, checkReusedKey},
+		{"statuses", true, checkStatuses},
+		{"uploads and forms", true, checkUploads},
+		{"compression", true, checkCompression},
+		{"limits", true, checkLimits},
+		{"error after the response", true, checkLateError},
+		{"broken response", !isPython, checkBrokenResponse},
+		{"parallel requests", true, checkParallel},
+		{"disconnect", true, checkDisconnect},
+		{"lease extension", true, checkExtension},
+		{"released keys", isPackage, checkReleasedKeys},
+		{"U+0000 in a header", isPackage, checkZeroInHeader},
+		{"transaction", s.hasTransactions(), checkTransaction},
+		{"once", isPackage, checkOnce},
+		{"FastAPI", isPython, checkFastAPI},
+		{"Express", s.runtime == "node", checkExpress},
+		{"context deadline", s.runtime == "go", checkDeadline},
+		{"claim in an open transaction", isPackage, checkOpenClaim},
+		{"locked table", true, checkLockedTable},
+		{"late claim", isPackage && !s.legacy, checkLateClaim},
+		{"permanent error", true, checkPermanentError},
+		{"cancelled standby wait", true, checkStandby},
+		{"stall and kill", true, checkStallAndKill},
+		{"database restart", true, func(t *testing.T, s *target) { checkRestart(t, s, server) }},
+	} {
+		if scenario.applies {
+			t.Run(scenario.name, func(t *testing.T) { scenario.run(t, s) })
+		}
+	}
+}
+
+func (s *target) hasTransactions() bool { return !s.isProxy() && !s.legacy }

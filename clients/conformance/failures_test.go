@@ -1,0 +1,227 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pgtest"
+)
+
+// sendFifty counts the summaries of fifty parallel copies of a request.
+func sendFifty(t *testing.T, s *target, r request) map[string]int {
+	results, counts := make(chan response), map[string]int{}
+	for range 50 {
+		go func() { results <- s.send(t.Context(), r) }()
+	}
+	for range 50 {
+		counts[(<-results).summary()]++
+	}
+	return counts
+}
+
+func checkParallel(t *testing.T, s *target) {
+	r := newRequest("/charges")
+	require.Equal(t, map[string]int{"201": 1, "201 replay": 49}, sendFifty(t, s, r))
+	require.Len(t, s.psp.charges(r.id), 1)
+}
+
+func checkTransaction(t *testing.T, s *target) {
+	r := newRequest("/orders")
+	require.Equal(t, map[string]int{"201": 1, "201 replay": 49}, sendFifty(t, s, r))
+	require.Equal(t, 1, s.countOrders(t, r.id))
+
+	for _, status := range []int{500, 307} {
+		r = newRequest("/orders")
+		s.psp.respondWith(r.id, status)
+		s.expect(t, r, strconv.Itoa(status))
+		require.Zero(t, s.countOrders(t, r.id)+s.countKeys(t, r.id), "a rollback leaves nothing for an operator")
+		s.expect(t, r, "201", "201 replay")
+		require.Equal(t, 1, s.countOrders(t, r.id))
+	}
+
+	r = newRequest("/orders")
+	s.psp.respondWith(r.id, 402)
+	s.expect(t, r, "402", "402 replay")
+	require.Zero(t, s.countOrders(t, r.id))
+
+	r = newRequest("/orders").withBody(`{"order_id":"invalid"}`) // its commit fails
+	got := s.expect(t, r, "500 internal_error")
+	checkProblem(t, s, got)
+	require.Empty(t, got.header.Get("Location"))
+	require.Zero(t, s.countKeys(t, r.id))
+}
+
+func checkOnce(t *testing.T, s *target) {
+	r := newRequest("/messages")
+	s.psp.respondWith(r.id, 500)
+	s.expect(t, r, "500")
+	require.Zero(t, s.countOrders(t, r.id))
+	sendFifty(t, s, r) // under REPEATABLE READ the losers fail, and a queue delivers again
+	s.expect(t, r, "204", "204")
+	require.Equal(t, 1, s.countOrders(t, r.id))
+}
+
+func disconnectAndRetry(t *testing.T, s *target, r request) response {
+	ctx, disconnect := context.WithCancel(t.Context())
+	finish := s.sendPaused(ctx, t, r)
+	disconnect()
+	s.sendWhile(t.Context(), r).expect(t, "409 key_in_progress")
+	finish()
+	return s.expect(t, r, "201 replay")
+}
+
+func checkDisconnect(t *testing.T, s *target) {
+	disconnectAndRetry(t, s, newRequest("/charges"))
+	// From the middle of the body until some time after the claim.
+	for step := range 10 {
+		r := newRequest("/charges")
+		conn := s.sendRaw(t, r, fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(r.body), r.body[:min(len(r.body), 9+100*step)]))
+		time.Sleep(time.Duration(step*step) * 50 * time.Microsecond)
+		require.NoError(t, conn.Close())
+		s.send(t.Context(), r).expect(t, "201", "201 replay")
+		require.Len(t, s.psp.charges(r.id), 1)
+	}
+}
+
+func checkExtension(t *testing.T, s *target) {
+	r := newRequest("/short-lease")
+	finish := s.sendPaused(t.Context(), t, r)
+	await(t, "the lease is extended", func() bool {
+		return s.count(t, "guard.idempotency_keys WHERE key = $1 AND lease_until > locked_at + '1.6 s'", r.id) == 1
+	})
+	finish().expect(t, "201")
+}
+
+func checkOpenClaim(t *testing.T, s *target) {
+	r := newRequest("/charges")
+	unlock := s.lock(t, "SELECT guard.claim($1, $2, 'POST /charges', sha256(''))", alice, r.id)
+	s.sendWhile(t.Context(), r).expect(t, "409 key_in_progress")
+	unlock()
+	s.expect(t, r, "201")
+}
+
+func checkLockedTable(t *testing.T, s *target) {
+	r := newRequest("/charges")
+	unlock := s.lock(t, "LOCK guard.idempotency_keys")
+	checkProblem(t, s, s.sendOnce(t.Context(), r).expect(t, "503 database_unavailable"))
+	unlock()
+	s.expect(t, r, "201")
+	require.Len(t, s.psp.charges(r.id), 1)
+}
+
+// checkLateClaim lets a claim commit after its request has timed out.
+func checkLateClaim(t *testing.T, s *target) {
+	r := newRequest("/charges")
+	unlock := s.lock(t, "SELECT pg_advisory_xact_lock(hashtext($1))", "claim "+r.id)
+	s.sendOnce(t.Context(), r).expect(t, "503 database_unavailable")
+	unlock()
+	s.expect(t, r, "201")
+}
+
+func checkPermanentError(t *testing.T, s *target) {
+	s.exec(t, "REVOKE EXECUTE ON FUNCTION guard.claim, guard.begin_request FROM payonce_app")
+	defer s.exec(t, "GRANT EXECUTE ON FUNCTION guard.claim, guard.begin_request TO payonce_app")
+	checkProblem(t, s, s.expect(t, newRequest("/charges"), "500 internal_error"))
+}
+
+// cancelStandbyWait makes the next INSERT or UPDATE of a key commit without the standby.
+func cancelStandbyWait(t *testing.T, s *target, key, operation string, send func() response) response {
+	s.exec(t, "INSERT INTO standby_waits VALUES ($1, $2)", key, operation)
+	result := make(chan response, 1)
+	go func() { result <- send() }()
+	await(t, "the commit waits for the standby", func() bool {
+		responded := len(result) > 0
+		return s.count(t, "(SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep') AS c") > 0 || responded
+	})
+	s.exec(t, "DELETE FROM standby_waits")
+	return <-result
+}
+
+func checkStandby(t *testing.T, s *target) {
+	r := newRequest("/charges")
+	cancelStandbyWait(t, s, r.id, "INSERT", func() response { return s.sendOnce(t.Context(), r) }).expect(t, "503 database_unavailable")
+	require.Empty(t, s.psp.charges(r.id))
+	got := cancelStandbyWait(t, s, r.id, "UPDATE", s.sendPaused(t.Context(), t, r))
+	if s.isProxy() { // it repeats the call, which succeeds
+		got.expect(t, "201", "201 replay")
+	} else {
+		got.expect(t, "500 outcome_unknown")
+	}
+	s.expect(t, r, "201 replay")
+}
+
+func checkStallAndKill(t *testing.T, s *target) {
+	victim := s.start(t)
+	// stall freezes the victim past its lease while another instance gets the retry.
+	stall := func(r request, retry string) response {
+		finish := victim.sendPaused(t.Context(), t, r)
+		require.NoError(t, victim.Process.Signal(syscall.SIGSTOP))
+		s.expireLease(t, r.id)
+		s.expect(t, r, retry)
+		require.NoError(t, victim.Process.Signal(syscall.SIGCONT))
+		return finish()
+	}
+	r := newRequest("/charges")
+	stall(r, "409 outcome_unknown").expect(t, "201")
+	s.expect(t, r, "201 replay")
+	if !s.isProxy() {
+		r = newRequest("/held")
+		stall(r, "201").expect(t, "500", "201 replay")
+		require.Equal(t, 1, s.countOrders(t, r.id))
+	}
+
+	var orders []request
+	var resumes []func()
+	if s.hasTransactions() {
+		stalled, committed, working := newRequest("/orders"), newRequest("/orders"), newRequest("/orders")
+		stall(stalled, "201").expect(t, "201 replay")
+		victim.expect(t, committed, "201")
+		victim.sendPaused(t.Context(), t, working)
+		orders = append(orders, stalled, committed, working)
+	}
+	plain, recovering := newRequest("/charges"), newRequest("/recovering")
+	victim.sendPaused(t.Context(), t, plain)
+	victim.sendPaused(t.Context(), t, recovering)
+	if s.hasTransactions() {
+		for _, step := range []string{"write", "store", "commit", "claim"} {
+			r := newRequest("/orders")
+			orders = append(orders, r)
+			resumes = append(resumes, s.pauseStep(t, step, r.id, func() { go victim.send(t.Context(), r) }))
+		}
+	}
+	victim.Kill()
+	for _, resume := range resumes {
+		resume()
+	}
+	await(t, "the victim's statements have ended", func() bool { return s.count(t, "pg_locks WHERE locktype = 'advisory'") == 0 })
+	for _, r := range orders {
+		s.expireLease(t, r.id)
+		s.send(t.Context(), r).expect(t, "201", "201 replay")
+		require.Equal(t, 1, s.countOrders(t, r.id))
+	}
+	for summary, r := range map[string]request{"409 outcome_unknown": plain, "201": recovering} {
+		s.expireLease(t, r.id)
+		s.expect(t, r, summary)
+		require.Len(t, s.psp.charges(r.id), 1)
+	}
+}
+
+func checkRestart(t *testing.T, s *target, server *pgtest.Instance) {
+	r := newRequest("/charges")
+	finish := s.sendPaused(t.Context(), t, r)
+	server.Stop(t)
+	server.Restart(t)
+	finish().expect(t, "201")
+	s.expect(t, r, "201 replay")
+	if s.hasTransactions() {
+		s.expect(t, newRequest("/orders"), "201")
+	}
+}

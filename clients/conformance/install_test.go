@@ -1,0 +1,184 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/guard/guardsql"
+	"github.com/payonce/payonce/internal/lab/clientapps"
+	"github.com/payonce/payonce/internal/lab/pgtest"
+)
+
+// project is a user's empty folder and empty database.
+type project struct {
+	t   *testing.T
+	dir string
+	db  *pgtest.DB
+	env []string
+}
+
+func newProject(t *testing.T) *project {
+	root := findRoot(t)
+	conda, err := clientapps.FindPackages(t.Context(), root, "conda")
+	require.NoError(t, err)
+	modules, err := clientapps.FindPackages(t.Context(), root, "npm")
+	require.NoError(t, err)
+	p := &project{t: t, dir: t.TempDir() + "/shop", db: pgtest.Empty(t)}
+	require.NoError(t, os.Mkdir(p.dir, 0o700))
+	origin := t.TempDir()
+	p.env = []string{
+		"env", "ROOT=" + root, "CONDA=" + conda, "MODULES=" + modules, "ORIGIN=" + origin, "PATH=" + p.dir + "/venv/bin:" + os.Getenv("PATH"),
+		// The READMEs' URL leads to a local repository, and git may reach nothing else.
+		"GIT_ALLOW_PROTOCOL=file", "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://" + origin + ".insteadOf",
+		"GIT_CONFIG_VALUE_0=https://github.com/payonce/payonce", "GOPRIVATE=github.com/payonce",
+		// Python's dependencies come from conda-forge. pip reads the 0 as "no isolation".
+		"PIP_NO_INDEX=1", "PIP_NO_BUILD_ISOLATION=0", "PIP_NO_CACHE_DIR=1",
+		"npm_config_prefer_offline=true", "npm_config_audit=false", "npm_config_update_notifier=false",
+	}
+	return p
+}
+
+// publish makes the local repository, with uncommitted changes as one more commit.
+func (p *project) publish() {
+	p.run(`git clone -q --shared --no-checkout "$ROOT" "$ORIGIN"
+		cd "$ROOT"; export GIT_DIR=$ORIGIN/.git GIT_WORK_TREE=$ROOT
+		git read-tree HEAD; git add -A clients examples/middleware
+		git diff --cached --quiet || git -c user.name=test -c user.email=test@example.com commit -q --no-verify --no-gpg-sign -m Snapshot
+		git branch -f published; git symbolic-ref HEAD refs/heads/published`)
+}
+
+func (p *project) shell(script string) []string {
+	return slices.Concat(p.env, []string{"DATABASE_URL=" + p.db.URL, "sh", "-euc", `cd "$0"; ` + script, p.dir})
+}
+
+func (p *project) run(script string) string {
+	p.t.Helper()
+	output, err := clientapps.Run(p.t.Context(), p.dir, p.shell(script)...)
+	require.NoError(p.t, err, script)
+	return output
+}
+
+func (p *project) write(name, content string) {
+	path := filepath.Join(p.dir, name)
+	require.NoError(p.t, os.MkdirAll(filepath.Dir(path), 0o700))
+	require.NoError(p.t, os.WriteFile(path, []byte(content), 0o600))
+}
+
+// readBlock returns the first code block of a page that contains text.
+func (p *project) readBlock(page, text string) string {
+	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(readFile(p.t, "../../"+page), -1) {
+		if strings.Contains(block[1], text) {
+			return block[1]
+		}
+	}
+	require.Fail(p.t, "no such code block", "%s: %s", page, text)
+	return ""
+}
+
+// followReadme installs a package, then runs the README's app, with the manual's /orders if given.
+func (p *project) followReadme(language, file, orders, start string) {
+	t, page := p.t, "clients/"+language+"/README.md"
+	source := p.readBlock(page, " added\n")
+	require.LessOrEqual(t, strings.Count(source, " added\n"), 5)
+	p.publish()
+	p.run(p.readBlock(page, " install\n"))
+	p.write(file, source+orders)
+	app, err := clientapps.Start(t.Context(), p.shell(start), createLog(t))
+	require.NoError(t, err)
+	defer app.Kill()
+	s, r := &target{App: app}, newRequest("/charges").with("X-User", "alice").with("Idempotency-Key", "1").withBody(`{"amount": 5}`)
+	first := s.expect(t, r, "201")
+	curl := strings.Replace(p.readBlock(page, "curl"), "http://127.0.0.1:8000", "--retry 9 http://"+app.Address, 1)
+	require.Contains(t, p.run(curl), strings.TrimSpace(first.body))
+	s.expect(t, r.with("X-User", "bob"), "201")
+	if orders != "" {
+		p.run(`psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"`)
+		s.expect(t, newRequest("/orders").with("X-User", "alice"), "201", "201 replay")
+		require.Equal(t, "1", p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`))
+	}
+}
+
+// checkScript compares what a package prints with `payonce sql`.
+func (p *project) checkScript(command string) {
+	var script strings.Builder
+	require.NoError(p.t, guardsql.Print(&script, guardsql.Options{Schema: "other", NoTransaction: true}))
+	require.True(p.t, strings.TrimSpace(script.String()) == p.run(command+" sql --schema other"), "%s differs: run `make generate`", command)
+}
+
+// checkRecipe runs a migration on an empty database, and compares the functions with those that the package installed.
+func (p *project) checkRecipe(script string) {
+	const digest = `psql -XAtc "SELECT proname, md5(prosrc || obj_description(oid, 'pg_proc')) FROM pg_proc
+		WHERE pronamespace = 'guard'::regnamespace ORDER BY 1" "$DATABASE_URL"`
+	installed := p.run(digest)
+	p.db = pgtest.Empty(p.t)
+	p.run(script)
+	require.Equal(p.t, installed, p.run(digest))
+}
+
+func TestInstallPython(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.run(`"$CONDA/bin/python" -m venv --system-site-packages --without-pip venv
+		printf '#!/bin/sh\nexec python -m pip "$@"\n' >venv/bin/pip; chmod +x venv/bin/pip`)
+	p.followReadme("python", "main.py", p.readBlock("docs/middleware.md", "transaction=True"), "exec python -m uvicorn main:app")
+	p.run(`"$CONDA/bin/uv" pip install --python venv --target uv --no-cache --no-index --no-deps --no-build-isolation \
+		"payonce @ git+file://$ORIGIN#subdirectory=clients/python"`)
+	p.checkScript("PYTHONPATH=uv /usr/bin/python3 -m payonce")
+	p.run(`pip wheel --no-deps "$ROOT/clients/python"; pip install --no-deps --force-reinstall payonce-*.whl
+		test -f venv/lib/*/site-packages/payonce/py.typed
+		python -B -m unittest discover "$ROOT/clients/python/tests"
+		PYTHONPATH=uv /usr/bin/python3 -B -m unittest discover "$ROOT/clients/python/tests"`)
+
+	p.write("alembic.ini", "[alembic]\nscript_location = changes\n")
+	p.write("changes/versions/1.py", p.readBlock("docs/sql.md", "# Alembic")+"revision, down_revision = '1', None\n")
+	p.write("changes/env.py", `import os, sqlalchemy
+from alembic import context
+with sqlalchemy.create_engine("postgresql+psycopg:" + os.environ["DATABASE_URL"].split(":", 1)[1]).begin() as conn:
+    context.configure(connection=conn)
+    context.run_migrations()`)
+	p.checkRecipe("python -m alembic upgrade head")
+
+	p.write("store/migrations/__init__.py", "")
+	p.write("store/migrations/0001_guard.py", p.readBlock("docs/sql.md", "# Django"))
+	p.write("settings.py", `import os, psycopg
+options = psycopg.conninfo.conninfo_to_dict(os.environ["DATABASE_URL"])
+DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}}
+INSTALLED_APPS = ["store"]`)
+	p.checkRecipe(`export DJANGO_SETTINGS_MODULE=settings; python -m django migrate; python -c '
+import payonce
+from django.db import connection, transaction
+with transaction.atomic():
+    assert [payonce.once_sync(connection, "jobs", "1") for _ in "ab"] == [True, False]'`)
+}
+
+func TestInstallNode(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.run(`echo {} >package.json; npm install express@5.3.0`)
+	p.followReadme("node", "main.mjs", p.readBlock("docs/middleware.md", "transaction: true"), "exec node main.mjs")
+	p.run(`test -f node_modules/payonce/lib/types.d.ts; NODE_PATH=$MODULES node "$ROOT/clients/node/test/api.test.js"`)
+	p.write("pnpm/package.json", "{}")
+	p.run(`cd pnpm; "$MODULES/.bin/pnpm" add "git+file://$ORIGIN#path:clients/node"`)
+	p.checkScript("pnpm/node_modules/.bin/payonce-guard")
+	p.write("migrations/1.js", p.readBlock("docs/sql.md", "// Knex"))
+	p.checkRecipe(`NODE_PATH=$MODULES node -e '
+		const knex = require("knex")({ client: "pg", connection: process.env.DATABASE_URL })
+		knex.migrate.latest().finally(() => knex.destroy())'`)
+}
+
+func TestInstallGo(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.run("go mod init shop")
+	p.followReadme("go", "main.go", "", "go build; exec ./shop")
+	p.checkScript("go run github.com/payonce/payonce/clients/go/cmd/payonce-guard")
+	p.checkRecipe(`cd "$ROOT"; ` + p.readBlock("docs/sql.md", "-f clients/guard.sql"))
+}

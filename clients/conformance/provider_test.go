@@ -1,0 +1,63 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"sync"
+	"testing"
+)
+
+// provider is a payment provider that charges on every POST /ORDER?DOWNSTREAM_KEY.
+type provider struct {
+	mu    sync.Mutex
+	calls map[string][]string
+	next  sync.Map // order → func() int
+}
+
+func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	order := r.URL.Path[1:]
+	if r.Method == http.MethodGet {
+		if len(p.charges(order)) == 0 {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		return
+	}
+	p.mu.Lock()
+	p.calls[order] = append(p.calls[order], r.URL.RawQuery)
+	p.mu.Unlock()
+	status := http.StatusCreated
+	if next, ok := p.next.LoadAndDelete(order); ok {
+		status = next.(func() int)()
+	}
+	w.WriteHeader(status)
+}
+
+// charges returns the downstream key of each charge of an order.
+func (p *provider) charges(order string) []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.calls[order])
+}
+
+// respondWith sets the status of an order's next charge.
+func (p *provider) respondWith(order string, status int) {
+	p.next.Store(order, func() int { return status })
+}
+
+// pause delays the response to an order's next charge.
+func (p *provider) pause(t *testing.T, order string) (resume func()) {
+	paused, resume := context.WithCancel(t.Context())
+	p.next.Store(order, func() int {
+		<-paused.Done()
+		return http.StatusCreated
+	})
+	return resume
+}
+
+func (p *provider) awaitCharge(t *testing.T, order string) {
+	t.Helper()
+	await(t, "the provider is called", func() bool { return len(p.charges(order)) > 0 })
+}

@@ -1,0 +1,210 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"io"
+	"net"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/guard/guardsql"
+	"github.com/payonce/payonce/internal/lab/clientapps"
+	"github.com/payonce/payonce/internal/lab/pgtest"
+)
+
+func TestMain(m *testing.M) { pgtest.Main(m) }
+
+const (
+	alice    = "Bearer alice"
+	patience = 2 * time.Minute
+)
+
+const proxyRoutes = `
+defaults: {answer_limit: 1048576, timeout: 5m}
+routes:
+  - {path: /recovering, upstream_idempotent: true, ends: {"500": in_doubt}}
+  - {path: /short-lease, lease: 1s}
+  - {path: /unscoped, scope: "header:X-Account"}
+`
+
+// target is one way to run the guard, with a database that has nothing else of payonce.
+type target struct {
+	name, runtime string
+	env           []string
+	legacy        bool
+	// pooled adds PgBouncer and REPEATABLE READ, and renames the schema.
+	pooled bool
+
+	*clientapps.App
+	psp     *provider
+	db      *pgtest.DB
+	admin   *pgxpool.Pool
+	schema  string
+	command []string
+	log     *os.File
+}
+
+func (s *target) isProxy() bool { return s.runtime == "proxy" }
+
+func findRoot(t *testing.T) string {
+	root, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	return root
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(content)
+}
+
+func await(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); !done(); time.Sleep(50 * time.Millisecond) {
+		require.True(t, time.Now().Before(deadline), "waiting until: %s", what)
+	}
+}
+
+func createLog(t *testing.T) *os.File {
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		if text := readFile(t, log.Name()); t.Failed() {
+			t.Logf("end of the server's log:\n%s", text[max(0, len(text)-6000):])
+		}
+		require.NoError(t, log.Close())
+	})
+	return log
+}
+
+func (s *target) setUp(t *testing.T, server *pgtest.Instance, build func(runtime string) []string) {
+	s.db, s.schema, s.log = server.Empty(t), "guard", createLog(t)
+	var err error
+	s.admin, err = pgxpool.New(t.Context(), s.db.URL)
+	require.NoError(t, err)
+	t.Cleanup(s.admin.Close)
+	databaseURL := s.db.AppURL
+	if s.pooled {
+		s.schema = "payonce_guard"
+		s.exec(t, "ALTER ROLE payonce_test_app IN DATABASE "+s.admin.Config().ConnConfig.Database+" SET default_transaction_isolation = 'repeatable read'")
+		databaseURL = startPgBouncer(t, databaseURL)
+	}
+	var script strings.Builder
+	require.NoError(t, guardsql.Print(&script, guardsql.Options{Schema: s.schema}))
+	_, err = s.admin.Exec(t.Context(), script.String())
+	require.NoError(t, err)
+	s.exec(t, readFile(t, "setup.sql"))
+
+	s.psp = &provider{calls: map[string][]string{}}
+	psp := httptest.NewServer(s.psp)
+	t.Cleanup(psp.Close)
+	s.env = append(s.env, "DATABASE_URL="+databaseURL, "SCHEMA="+s.schema, "PROVIDER="+psp.Listener.Addr().String())
+	if s.legacy {
+		s.env = append(s.env, "LEGACY=1")
+	}
+	s.command = build(s.runtime)
+	if s.isProxy() {
+		upstream := &target{command: build("go"), env: append(s.env, "UPSTREAM=1"), log: s.log}
+		routes := filepath.Join(t.TempDir(), "routes.yaml")
+		require.NoError(t, os.WriteFile(routes, []byte(proxyRoutes), 0o600))
+		s.command = append(s.command, "--upstream", "http://"+upstream.start(t).Address, "--routes", routes, "--database-url", databaseURL)
+	}
+	s.App = s.start(t).App
+}
+
+// start returns another instance on the same database.
+func (s *target) start(t *testing.T) *target {
+	app, err := clientapps.Start(t.Context(), s.command, s.log, s.env...)
+	require.NoError(t, err)
+	t.Cleanup(app.Kill)
+	instance := *s
+	instance.App = app
+	return &instance
+}
+
+func (s *target) exec(t *testing.T, sql string, args ...any) {
+	t.Helper()
+	_, err := s.admin.Exec(t.Context(), strings.ReplaceAll(sql, "guard.", s.schema+"."), args...)
+	require.NoError(t, err)
+}
+
+func (s *target) count(t *testing.T, from string, args ...any) (n int) {
+	t.Helper()
+	require.NoError(t, s.admin.QueryRow(t.Context(), "SELECT count(*) FROM "+strings.ReplaceAll(from, "guard.", s.schema+"."), args...).Scan(&n))
+	return n
+}
+
+func (s *target) countOrders(t *testing.T, order string) int {
+	return s.count(t, "orders WHERE order_id = $1", order)
+}
+
+func (s *target) countKeys(t *testing.T, key string) int {
+	return s.count(t, "guard.idempotency_keys WHERE key = $1", key)
+}
+
+func (s *target) expireLease(t *testing.T, key string) {
+	s.exec(t, "UPDATE guard.idempotency_keys SET lease_until = locked_at WHERE key = $1", key)
+}
+
+// lock runs a statement in a transaction that stays open until unlock.
+func (s *target) lock(t *testing.T, sql string, args ...any) (unlock func()) {
+	tx, err := s.db.Conn(t).Begin(t.Context())
+	require.NoError(t, err)
+	_, err = tx.Exec(t.Context(), strings.ReplaceAll(sql, "guard.", s.schema+"."), args...)
+	require.NoError(t, err)
+	return func() { require.NoError(t, tx.Rollback(t.Context())) }
+}
+
+// pauseStep blocks a step of setup.sql, and returns once send's request has reached it.
+func (s *target) pauseStep(t *testing.T, step, order string, send func()) (resume func()) {
+	resume = s.lock(t, "SELECT pg_advisory_xact_lock(hashtext($1))", step+" "+order)
+	send()
+	await(t, "the request reaches "+step, func() bool {
+		return s.count(t, "pg_locks WHERE NOT granted AND objid::bigint = hashtext($1)::bigint & 4294967295", step+" "+order) > 0
+	})
+	return resume
+}
+
+// startPgBouncer returns a URL with a TCP port, which the JDBC driver needs.
+func startPgBouncer(t *testing.T, databaseURL string) string {
+	config, err := pgx.ParseConfig(databaseURL)
+	require.NoError(t, err)
+	pgtest.PgBouncer(t, config, "server_round_robin = 1\nserver_login_retry = 0.2\nignore_startup_parameters = extra_float_digits\n")
+	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = listener.Close() })
+	go func() {
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			server, err := (&net.Dialer{}).DialContext(t.Context(), "unix", filepath.Join(config.Host, ".s.PGSQL.6432"))
+			if err != nil {
+				_ = client.Close()
+				continue
+			}
+			for _, pair := range [][2]net.Conn{{client, server}, {server, client}} {
+				go func() {
+					_, _ = io.Copy(pair[0], pair[1])
+					_, _ = pair[0].Close(), pair[1].Close()
+				}()
+			}
+		}
+	}()
+	pooled, err := url.Parse(databaseURL)
+	require.NoError(t, err)
+	pooled.Host, pooled.RawQuery = listener.Addr().String(), "sslmode=disable"
+	return pooled.String()
+}

@@ -1,0 +1,48 @@
+// Command payonce-guard prints or installs the guard's SQL.
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/clients/go/guard"
+)
+
+func main() {
+	if err := run(context.Background(), os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, "payonce:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, args []string) error {
+	schema := flag.String("schema", "guard", "schema of the guard")
+	databaseURL := flag.String("database-url", "", "default: $DATABASE_URL")
+	if len(args) == 0 || args[0] != "sql" && args[0] != "install" || flag.CommandLine.Parse(args[1:]) != nil || flag.NArg() > 0 {
+		return errors.New("usage: payonce-guard sql|install [--schema NAME] [--database-url URL]")
+	}
+	script, err := guard.SQL(*schema)
+	if err != nil {
+		return err
+	}
+	if args[0] == "sql" {
+		_, err = fmt.Print(script)
+		return err
+	}
+	url := cmp.Or(*databaseURL, os.Getenv("DATABASE_URL"))
+	if url == "" {
+		return errors.New("install needs --database-url or DATABASE_URL")
+	}
+	conn, err := pgx.Connect(ctx, url)
+	if err != nil {
+		return err
+	}
+	_, err = conn.Exec(ctx, script)
+	return errors.Join(err, conn.Close(ctx))
+}

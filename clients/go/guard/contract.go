@@ -1,0 +1,48 @@
+package guard
+
+import (
+	_ "embed" // the install script and the contract
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+//go:embed guard.sql
+var script string
+
+//go:embed contract.json
+var contractJSON []byte
+
+// sharedContract holds the statements and error texts that all payonce packages share.
+type sharedContract struct {
+	SchemaPattern   *regexp.Regexp     `json:"schema_pattern"`
+	Transient       *regexp.Regexp     `json:"transient_sqlstates"`
+	StandbyWarnings []string           `json:"standby_warnings"`
+	StoredHeaders   []string           `json:"stored_headers"`
+	ProblemBase     string             `json:"problem_base"`
+	Problems        map[string]problem `json:"problems"`
+	Statements      map[string]string  `json:"statements"`
+}
+
+var contract = func() (parsed sharedContract) {
+	if err := json.Unmarshal(contractJSON, &parsed); err != nil {
+		panic(err) // it is embedded
+	}
+	return parsed
+}()
+
+var validSchema = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}$`)
+
+// SQL returns one statement that installs or upgrades the guard in a schema, usually
+// "guard". It is safe to run again.
+func SQL(schema string) (string, error) { return renameSchema(script, schema) }
+
+func renameSchema(text, schema string) (string, error) {
+	if !validSchema.MatchString(schema) || strings.HasPrefix(schema, "pg_") {
+		return "", fmt.Errorf("invalid schema %q: use lowercase letters, digits and underscores", schema)
+	}
+	return contract.SchemaPattern.ReplaceAllStringFunc(text, func(found string) string {
+		return strings.Replace(found, "guard", schema, 1)
+	}), nil
+}

@@ -1,0 +1,153 @@
+package guard
+
+import (
+	"bytes"
+	"compress/gzip"
+	"compress/zlib"
+	"encoding/json"
+	"io"
+	"maps"
+	"mime"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// recorder holds back a handler's response until it is stored.
+type recorder struct {
+	w      http.ResponseWriter
+	status int
+	header http.Header
+	body   []byte
+}
+
+func (c *recorder) Header() http.Header { return c.header }
+
+func (c *recorder) WriteHeader(status int) {
+	if c.status == 0 && status >= http.StatusOK {
+		c.status = status
+	}
+}
+
+func (c *recorder) Write(part []byte) (int, error) {
+	c.WriteHeader(http.StatusOK)
+	c.body = append(c.body, part...)
+	return len(part), nil
+}
+
+// Flush sends nothing yet.
+func (c *recorder) Flush() { c.WriteHeader(http.StatusOK) }
+
+func (c *recorder) SetWriteDeadline(deadline time.Time) error {
+	return http.NewResponseController(c.w).SetWriteDeadline(deadline)
+}
+
+func (c *recorder) SetReadDeadline(deadline time.Time) error {
+	return http.NewResponseController(c.w).SetReadDeadline(deadline)
+}
+
+// isComplete reports whether the response is whole although its handler did not return.
+func (c *recorder) isComplete() bool {
+	if length := c.header.Get("Content-Length"); length != "" {
+		return c.status != 0 && length == strconv.Itoa(len(c.body))
+	}
+	return c.status == http.StatusNoContent || strings.HasPrefix(c.header.Get("Content-Type"), "application/json") && json.Valid(c.body)
+}
+
+func (c *recorder) encodeHeaders(extra []string) string {
+	stored := map[string]string{}
+	for _, name := range slices.Concat(contract.StoredHeaders, extra) {
+		if values := c.header.Values(name); len(values) > 0 {
+			stored[name] = strings.ReplaceAll(strings.Join(values, ", "), "\x00", "")
+		}
+	}
+	if c.w.Header().Get("Content-Encoding") != "" { // an outer middleware is yet to compress
+		delete(stored, "Content-Encoding")
+	}
+	encoded, _ := json.Marshal(stored) // strings always encode
+	return string(encoded)
+}
+
+func (c *recorder) send() {
+	clear(c.w.Header())
+	maps.Copy(c.w.Header(), c.header)
+	c.w.WriteHeader(c.status)
+	_, _ = c.w.Write(c.body)
+}
+
+type problem struct {
+	Type       string `json:"type"`
+	Code       string `json:"code"`
+	Status     int    `json:"status"`
+	Title      string `json:"title"`
+	Detail     string `json:"detail"`
+	Retry      string `json:"retry"`
+	RetryAfter int    `json:"retry_after,omitempty"`
+}
+
+func (p problem) send(w http.ResponseWriter) {
+	if p.RetryAfter > 0 {
+		w.Header().Set("Retry-After", strconv.Itoa(p.RetryAfter))
+	}
+	p.Type, p.RetryAfter = contract.ProblemBase+p.Code, 0
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Cache-Control", "no-store")
+	w.WriteHeader(p.Status)
+	_ = json.NewEncoder(w).Encode(p)
+}
+
+// outcome is a replay or the name of a problem.
+type outcome struct {
+	name          string
+	status        int
+	headers, body []byte
+}
+
+func (o *outcome) targets(more ...any) []any {
+	return append([]any{&o.name, &o.status, &o.headers, &o.body}, more...)
+}
+
+func (o *outcome) send(w http.ResponseWriter, r *http.Request) {
+	var headers map[string]string
+	if o.name != "replay" || json.Unmarshal(o.headers, &headers) != nil {
+		known, ok := contract.Problems[o.name]
+		if !ok {
+			known = contract.Problems["failed"]
+		}
+		known.send(w)
+		return
+	}
+	var body io.Reader = bytes.NewReader(o.body)
+	if coding := headers["Content-Encoding"]; coding != "" && !accepts(r, coding) {
+		if plain, err := decompress(coding, o.body); err == nil {
+			body = plain
+			delete(headers, "Content-Encoding")
+		}
+	}
+	for name, value := range headers {
+		if !strings.HasPrefix(name, "Access-Control-") || w.Header().Get(name) == "" {
+			w.Header().Set(name, value)
+		}
+	}
+	w.Header().Set("Idempotency-Replayed", "true")
+	w.WriteHeader(o.status)
+	_, _ = io.Copy(w, body)
+}
+
+func decompress(coding string, body []byte) (io.Reader, error) {
+	if coding == "deflate" {
+		return zlib.NewReader(bytes.NewReader(body))
+	}
+	return gzip.NewReader(bytes.NewReader(body))
+}
+
+func accepts(r *http.Request, coding string) bool {
+	for offer := range strings.SplitSeq(r.Header.Get("Accept-Encoding"), ",") {
+		if name, parameters, err := mime.ParseMediaType(offer); err == nil && name == coding {
+			return parameters["q"] == "" || strings.Trim(parameters["q"], "0.") != ""
+		}
+	}
+	return false
+}

@@ -1,0 +1,2181 @@
+-- payonce: the guard alone, version 8.
+--
+-- Idempotency keys in PostgreSQL 15 or newer: claim a key before the work,
+-- store the response with it, replay that response to every retry. Nothing
+-- else of payonce is needed, and no extension.
+--
+-- Install:   psql -v ON_ERROR_STOP=1 -f this_file mydb
+-- Use:       GRANT payonce_app TO my_service;  then guard.claim, guard.complete
+--            (not needed where payonce sql --role my_service printed this file)
+-- Manual:    \x  and then  \df+ guard.*
+--
+-- Run it as the role that shall own schema guard. That role needs CREATE on the
+-- database, or an empty schema guard of its own; and CREATEROLE, unless role
+-- payonce_app exists already (CREATE ROLE payonce_app NOLOGIN). Where schema guard
+-- exists, everything is done as its owner, whoever runs the file.
+--
+-- All of it is one transaction. It may run again, it brings an older guard up
+-- to this version in place while traffic goes on, it keeps every key, and it
+-- refuses to replace a newer version.
+--
+-- Uninstall: SELECT guard.unschedule_purge();  -- where pg_cron runs the purge
+--            DROP SCHEMA guard CASCADE;        -- with every key and response
+--            DROP ROLE payonce_app;            -- when no other database uses it
+
+DO $payonce$
+DECLARE
+    c_names  CONSTANT text[] := ARRAY['role', 'client_min_messages', 'standard_conforming_strings', 'check_function_bodies', 'lock_timeout'];
+    v_before text[];
+BEGIN
+    FOR v_i IN 1..pg_catalog.cardinality(c_names) LOOP
+        v_before[v_i] := pg_catalog.current_setting(c_names[v_i]);
+    END LOOP;
+    PERFORM pg_catalog.set_config('client_min_messages', 'warning', true),
+            pg_catalog.set_config('standard_conforming_strings', 'on', true);
+    EXECUTE $install$
+-- Runs before tables and functions are made, in their transaction: refuses what is
+-- somebody else's, and notes what there is already for install.sql.
+DO $do$
+DECLARE
+    v_schema record;
+BEGIN
+    -- One install at a time: the lock that tern takes.
+    PERFORM pg_catalog.pg_advisory_xact_lock(9628173550095224);
+    FOR v_schema IN
+        SELECT n.nspname AS name
+          FROM pg_catalog.pg_namespace AS n
+         WHERE n.nspname = ANY (ARRAY['guard'])
+           AND pg_catalog.to_regclass(pg_catalog.format(
+                   '%I.%I', n.nspname, CASE n.nspname WHEN 'payments' THEN 'orders' ELSE 'idempotency_keys' END)) IS NULL
+           AND (EXISTS (SELECT FROM pg_catalog.pg_class AS c WHERE c.relnamespace = n.oid)
+                OR EXISTS (SELECT FROM pg_catalog.pg_proc AS p WHERE p.pronamespace = n.oid)
+                OR EXISTS (SELECT FROM pg_catalog.pg_type AS t WHERE t.typnamespace = n.oid))
+    LOOP
+        RAISE EXCEPTION 'schema % has objects, and none of payonce: it is somebody else''s, and nothing was changed', v_schema.name
+            USING ERRCODE = 'duplicate_schema',
+                  HINT = 'Give payonce a database of its own, or install the guard alone under another name: '
+                         'payonce sql --schema payonce_guard';
+    END LOOP;
+    PERFORM pg_catalog.set_config('payonce.had', coalesce((
+        SELECT pg_catalog.string_agg(o.oid::text, ' ')
+          FROM (SELECT n.oid, n.oid FROM pg_catalog.pg_namespace AS n
+                UNION ALL
+                SELECT p.oid, p.pronamespace FROM pg_catalog.pg_proc AS p
+                UNION ALL
+                SELECT c.oid, c.relnamespace FROM pg_catalog.pg_class AS c) AS o (oid, namespace)
+          JOIN pg_catalog.pg_namespace AS n ON n.oid = o.namespace
+         WHERE n.nspname = ANY (ARRAY['guard'])), ''), true);
+END;
+$do$;
+DO $do$
+DECLARE
+    v_owner     text;
+    v_installed int;
+BEGIN
+    -- Citus changes a distributed table only so.
+    PERFORM pg_catalog.set_config('citus.multi_shard_modify_mode', 'sequential', true);
+    IF pg_catalog.current_setting('server_version_num')::int < 150000 THEN
+        RAISE EXCEPTION 'the guard needs PostgreSQL 15 or newer, this is %',
+            pg_catalog.current_setting('server_version');
+    END IF;
+    IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
+        EXECUTE 'SELECT guard.version()' INTO v_installed;
+        IF v_installed > 8 THEN
+            RAISE EXCEPTION 'guard version % is installed, this file has the older version 8', v_installed
+                USING ERRCODE = 'object_not_in_prerequisite_state';
+        END IF;
+    END IF;
+    -- The functions run as their owner: a superuser who upgrades must not leave
+    -- some of them running as a superuser.
+    SELECT pg_catalog.pg_get_userbyid(n.nspowner) INTO v_owner
+      FROM pg_catalog.pg_namespace AS n
+     WHERE n.nspname = 'guard' AND pg_catalog.pg_get_userbyid(n.nspowner) <> current_user;
+    IF FOUND THEN
+        EXECUTE pg_catalog.format('SET LOCAL ROLE %I', v_owner);
+    END IF;
+END;
+$do$;
+
+-- The guard's schema, table, type and roles. Also printed by `payonce sql`, so
+-- every statement of a guard migration must be harmless when it runs again.
+--
+-- CREATE OR REPLACE FUNCTION changes neither a result nor a parameter's name: a
+-- later guard migration (NNN_guard_*.sql) drops such a function, and one that is
+-- no longer wanted, where it still is what it was.
+
+-- IF NOT EXISTS alone would ask for CREATE on the database even then.
+DO $do$
+BEGIN
+    IF pg_catalog.to_regnamespace('guard') IS NULL THEN
+        CREATE SCHEMA guard;
+    END IF;
+END;
+$do$;
+REVOKE ALL ON SCHEMA guard FROM PUBLIC;
+COMMENT ON SCHEMA guard IS
+    'Idempotency keys: claim, complete and replay, each in one round trip. Start with \df+ guard.*';
+
+-- Roles belong to the whole cluster: another database may be creating this one
+-- right now, hence two errors to ignore.
+DO $do$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = 'payonce_app') THEN
+        CREATE ROLE payonce_app NOLOGIN;
+    END IF;
+EXCEPTION
+    WHEN duplicate_object OR unique_violation THEN
+        NULL;
+    WHEN insufficient_privilege THEN
+        RAISE EXCEPTION 'role payonce_app does not exist and % may not create it', current_user
+            USING HINT = 'Ask an administrator to run: CREATE ROLE payonce_app NOLOGIN;',
+                  ERRCODE = 'insufficient_privilege';
+END;
+$do$;
+
+-- No CHECK constraints: PostgreSQL reads and compiles each of them anew for every
+-- statement, which took as long as the rest of a claim. The functions, which alone
+-- may write here, check their arguments, and the tests run with the constraints
+-- (docs/decisions/0001-no-check-constraints-on-hot-tables.md).
+-- COLLATE "C": an index in the order of the operating system's language loses keys
+-- when an update of that system changes the order, and a lost key charges twice
+-- (docs/decisions/0006-indexes-order-by-bytes.md).
+CREATE TABLE IF NOT EXISTS guard.idempotency_keys (
+    scope            text        COLLATE "C" NOT NULL,
+    key              text        COLLATE "C" NOT NULL,
+    request_path     text        NOT NULL,
+    request_hash     bytea       NOT NULL,
+    fence            bigint      NOT NULL,
+    response_status  int,
+    response_headers jsonb,
+    response_body    bytea,
+    locked_at        timestamptz NOT NULL,
+    lease_until      timestamptz NOT NULL,
+    completed_at     timestamptz,
+    created_at       timestamptz NOT NULL,
+    expires_at       timestamptz NOT NULL,
+    CONSTRAINT idempotency_keys_pkey PRIMARY KEY (scope, key)
+);
+
+-- A key is written when it is claimed and once more when it is completed: the
+-- free space keeps that second version on the same page, out of the index.
+-- Citus hands a whole query on to its workers, hence a statement of its own, and
+-- none where nothing changes.
+DO $do$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_class AS c
+                    WHERE c.oid = 'guard.idempotency_keys'::pg_catalog.regclass
+                      AND c.reloptions @> ARRAY['fillfactor=70', 'autovacuum_vacuum_scale_factor=0.02']) THEN
+        EXECUTE 'ALTER TABLE guard.idempotency_keys SET (fillfactor = 70, autovacuum_vacuum_scale_factor = 0.02)';
+    END IF;
+END;
+$do$;
+
+COMMENT ON TABLE guard.idempotency_keys IS
+    'One row per idempotency key. Read and written only by the functions of this schema.';
+COMMENT ON COLUMN guard.idempotency_keys.scope IS
+    'Who owns the key: the merchant for API calls, ''webhook'' for notifications. 1 to 255 characters.';
+COMMENT ON COLUMN guard.idempotency_keys.key IS
+    'The idempotency key as the client made it. 1 to 255 characters.';
+COMMENT ON COLUMN guard.idempotency_keys.request_path IS
+    'Method and path of the request, such as ''POST /v1/charges''. 1 to 2048 characters.';
+COMMENT ON COLUMN guard.idempotency_keys.request_hash IS
+    'SHA-256 of the raw request body, 32 bytes.';
+COMMENT ON COLUMN guard.idempotency_keys.fence IS
+    'Number of the newest claim. Starts at the claim''s time in microseconds since 1970 and grows by one '
+    'with each claim of the row, so that a key that was deleted and claimed again never repeats a fence.';
+COMMENT ON COLUMN guard.idempotency_keys.response_status IS
+    'HTTP status of the stored response, 100 to 599; null until completed.';
+COMMENT ON COLUMN guard.idempotency_keys.response_headers IS
+    'Stored response headers, a JSON object; null until completed.';
+COMMENT ON COLUMN guard.idempotency_keys.response_body IS
+    'Stored response body, byte for byte; null until completed.';
+COMMENT ON COLUMN guard.idempotency_keys.locked_at IS
+    'When the newest claim was made.';
+COMMENT ON COLUMN guard.idempotency_keys.lease_until IS
+    'Until when the newest claim is held; after that an equal request may take the work over.';
+COMMENT ON COLUMN guard.idempotency_keys.completed_at IS
+    'When the response was stored; null while the work is running or in doubt.';
+COMMENT ON COLUMN guard.idempotency_keys.created_at IS
+    'When the key was first claimed in its present life.';
+COMMENT ON COLUMN guard.idempotency_keys.expires_at IS
+    'End of the key''s life: from then on a claim starts anew, whether the row was purged or not.';
+
+CREATE TABLE IF NOT EXISTS guard.operator_log (
+    scope  text        COLLATE "C" NOT NULL,
+    key    text        COLLATE "C" NOT NULL,
+    fence  bigint      NOT NULL,
+    action text        NOT NULL,
+    actor  text        NOT NULL,
+    reason text        NOT NULL,
+    forced boolean     NOT NULL,
+    at     timestamptz NOT NULL,
+    CONSTRAINT operator_log_pkey PRIMARY KEY (scope, key, fence),
+    CONSTRAINT action_is_known CHECK (action IN ('release', 'resolve'))
+);
+COMMENT ON TABLE guard.operator_log IS
+    'Keys that a person ended: who, when and why. Outlives the keys; nothing deletes from it.';
+COMMENT ON COLUMN guard.operator_log.scope IS 'Who owns the key.';
+COMMENT ON COLUMN guard.operator_log.key IS 'The idempotency key.';
+COMMENT ON COLUMN guard.operator_log.fence IS 'The fence with which the person held the key.';
+COMMENT ON COLUMN guard.operator_log.action IS 'release: freed for a new attempt; resolve: ended with a response.';
+COMMENT ON COLUMN guard.operator_log.actor IS 'Who did it.';
+COMMENT ON COLUMN guard.operator_log.reason IS 'Why, in the actor''s words.';
+COMMENT ON COLUMN guard.operator_log.forced IS 'True when a holder was still at work.';
+COMMENT ON COLUMN guard.operator_log.at IS 'When the key was taken.';
+
+DO $do$
+BEGIN
+    IF pg_catalog.to_regtype('guard.result') IS NULL THEN
+        CREATE TYPE guard.result AS (
+            outcome          text,
+            fence            bigint,
+            recovered        boolean,
+            response_status  int,
+            response_headers jsonb,
+            response_body    bytea,
+            retry_after_ms   int
+        );
+    END IF;
+END;
+$do$;
+
+COMMENT ON TYPE guard.result IS
+    'What claim and complete answer: always one row.';
+COMMENT ON COLUMN guard.result.outcome IS
+    'claim: claimed, replay, conflict or mismatch. complete: completed, replay, conflict or gone.';
+COMMENT ON COLUMN guard.result.fence IS
+    'The claim''s number, to be handed to complete, release, extend and abandon; null unless claimed or completed.';
+COMMENT ON COLUMN guard.result.recovered IS
+    'True when an earlier claim of this key was never completed: its work is in doubt, ask before doing it again.';
+COMMENT ON COLUMN guard.result.response_status IS
+    'Stored HTTP status, with outcome replay or completed.';
+COMMENT ON COLUMN guard.result.response_headers IS
+    'Stored headers, with outcome replay or completed.';
+COMMENT ON COLUMN guard.result.response_body IS
+    'Stored body, with outcome replay or completed.';
+COMMENT ON COLUMN guard.result.retry_after_ms IS
+    'With outcome conflict: milliseconds to wait before asking again, 1 to 1000.';
+SET LOCAL check_function_bodies = off;
+-- Leaves the work in doubt: the lease ends, the key stays.
+-- Locks: the key's row. A stale fence changes nothing.
+CREATE OR REPLACE FUNCTION guard.abandon(p_scope text, p_key text, p_fence bigint)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_address tid;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        UPDATE guard.idempotency_keys AS k
+           SET lease_until = least(k.lease_until, v_now)
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+    ELSE
+        UPDATE guard.idempotency_keys AS k
+           SET lease_until = least(k.lease_until, v_now)
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = p_fence
+           AND k.completed_at IS NULL;
+    END IF;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
+'Ends the lease now and keeps the key: the work is in doubt, and the next equal request claims it with
+recovered = true. Returns false, and changes nothing, when the fence is stale or the key is completed or gone.
+Raises IK001, IK002, IK007 for arguments out of range.';
+
+-- Claims the key of an HTTP request, with the decisions that all middlewares share.
+-- Locks: as claim. The short lock_timeout keeps a blocked call from claiming the
+-- key long after its caller gave up.
+CREATE OR REPLACE FUNCTION guard.begin_request(
+    p_scope              text,
+    p_key                text,
+    p_target             text,
+    p_request_hash       bytea,
+    p_previous_hash      bytea DEFAULT NULL,
+    p_recovers           boolean DEFAULT false,
+    p_lease              interval DEFAULT '60 seconds',
+    p_ttl                interval DEFAULT '24 hours',
+    OUT outcome          text,
+    OUT fence            bigint,
+    OUT recovered        boolean,
+    OUT downstream_key   text,
+    OUT response_status  int,
+    OUT response_headers jsonb,
+    OUT response_body    bytea
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_path   text := guard.request_path(p_target);
+    v_claim  guard.result;
+    v_digest text;
+BEGIN
+    v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
+                           p_request_hash => p_request_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
+    IF v_claim.outcome = 'mismatch' AND p_previous_hash <> p_request_hash THEN
+        v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
+                               p_request_hash => p_previous_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
+    END IF;
+    outcome := v_claim.outcome;
+    recovered := v_claim.recovered;
+    response_status := v_claim.response_status;
+    response_headers := v_claim.response_headers;
+    response_body := v_claim.response_body;
+
+    IF recovered AND p_recovers IS NOT TRUE THEN
+        -- Nobody will use the new fence, so a holder that only stalled keeps its own.
+        -- Not so past the TTL, when the row may describe a different request.
+        UPDATE guard.idempotency_keys AS k
+           SET lease_until = k.locked_at,
+               fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
+         WHERE k.scope = p_scope AND k.key = p_key;
+        outcome := 'in_doubt';
+    ELSIF outcome = 'claimed' THEN
+        fence := v_claim.fence;
+        -- Providers remember this value: the formula must never change. UUID version 8.
+        v_digest := encode(sha256(convert_to(ARRAY[p_scope, p_key, v_path]::text, 'UTF8') || p_request_hash), 'hex');
+        downstream_key := (left(v_digest, 12) || '8' || substr(v_digest, 14, 3) || '8' || substr(v_digest, 18, 15))::uuid::text;
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval) IS
+'claim for HTTP middleware; end the request with finish_request. p_target is method, path and query, of any length.
+p_previous_hash also matches a stored key, for callers whose fingerprint has changed. The outcomes of claim, and:
+  in_doubt  an earlier attempt may have done the work, and p_recovers is false: respond with 409.
+downstream_key is a UUID that is the same for every attempt of this request. Raises 55P03 after 250 ms behind a lock.';
+
+-- Says which argument of a claim is out of range. Called when one may be, so that
+-- the usual arguments cost one expression.
+CREATE OR REPLACE FUNCTION guard.check_claim(
+    p_scope        text,
+    p_key          text,
+    p_request_path text,
+    p_request_hash bytea,
+    p_lease        interval,
+    p_ttl          interval
+)
+RETURNS void
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF p_scope IS NULL OR char_length(p_scope) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_scope must have 1 to 255 characters' USING ERRCODE = 'IK001';
+    END IF;
+    IF p_key IS NULL OR char_length(p_key) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_key must have 1 to 255 characters' USING ERRCODE = 'IK002';
+    END IF;
+    IF p_request_path IS NULL OR char_length(p_request_path) NOT BETWEEN 1 AND 2048 THEN
+        RAISE EXCEPTION 'p_request_path must have 1 to 2048 characters' USING ERRCODE = 'IK003';
+    END IF;
+    IF p_request_hash IS NULL OR octet_length(p_request_hash) <> 32 THEN
+        RAISE EXCEPTION 'p_request_hash must be a SHA-256, 32 bytes' USING ERRCODE = 'IK004';
+    END IF;
+    IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
+        RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
+    END IF;
+    -- PostgreSQL compares a month as 30 days, and adds a real one.
+    IF p_ttl IS NULL OR p_ttl < p_lease OR p_ttl > interval '3650 days'
+        OR timestamp 'epoch' + p_ttl > timestamp 'epoch' + interval '10 years'
+    THEN
+        RAISE EXCEPTION 'p_ttl must be at least p_lease and at most 3650 days' USING ERRCODE = 'IK006';
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.check_claim(text, text, text, bytea, interval, interval) IS
+'Internal: raises IK001 to IK006 for arguments that claim does not take.';
+
+-- The argument checks that complete, release, extend, abandon and hold share;
+-- complete calls it only when one has failed, to save the call.
+CREATE OR REPLACE FUNCTION guard.check_holder(p_scope text, p_key text, p_fence bigint)
+RETURNS void
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF p_scope IS NULL OR char_length(p_scope) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_scope must have 1 to 255 characters' USING ERRCODE = 'IK001';
+    END IF;
+    IF p_key IS NULL OR char_length(p_key) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_key must have 1 to 255 characters' USING ERRCODE = 'IK002';
+    END IF;
+    IF p_fence IS NULL THEN
+        RAISE EXCEPTION 'p_fence must be the number that claim gave' USING ERRCODE = 'IK007';
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.check_holder(text, text, bigint) IS
+'Internal: raises IK001, IK002 or IK007 when the arguments cannot name a claim.';
+
+-- Takes a key before the work is done, or tells why not.
+--
+-- Outcomes: claimed (do the work, then complete, release or abandon with this
+-- fence), replay (answer with the stored response), conflict (another holder
+-- is at work), mismatch (the key belongs to another request).
+-- Locks: the key's row, only with outcome claimed. The others write nothing.
+-- Standbys: a commit whose wait for the synchronous standby was cancelled can be
+-- read here and is lost by a failover. Where there is such a standby, what only
+-- reads leaves an empty message in the WAL, whose commit waits for all before it.
+-- So does every function here that answers by a row which it does not write.
+-- Waits: only for a caller that claims this key inside its own open
+-- transaction; bound that with lock_timeout.
+-- Plans: a session keeps the plan that it made when the table was small, hence
+-- enable_seqscan, here as in every function that looks for one key.
+CREATE OR REPLACE FUNCTION guard.claim(
+    p_scope        text,
+    p_key          text,
+    p_request_path text,
+    p_request_hash bytea,
+    p_lease        interval DEFAULT '60 seconds',
+    p_ttl          interval DEFAULT '24 hours'
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_row     guard.idempotency_keys;
+    v_now     timestamptz;
+    v_expired boolean;
+    v_same    boolean;
+    v_fence   bigint;
+    v_result  guard.result;
+    -- A look-up takes a predicate lock on a whole index page, so that under
+    -- SERIALIZABLE two new keys would collide; there the insert goes first.
+    v_look    boolean := current_setting('transaction_isolation') <> 'serializable';
+BEGIN
+    IF (p_lease > interval '0' AND p_lease <= interval '1 day' AND p_ttl >= p_lease AND p_ttl <= interval '3600 days') IS NOT TRUE THEN
+        PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                                  p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+    END IF;
+
+    -- Each turn without a result means that another transaction changed the
+    -- key between two statements of this one; the bound is never met in practice.
+    FOR v_turn IN 1..100 LOOP
+        v_now := clock_timestamp();
+
+        IF v_look THEN
+            SELECT * INTO v_row
+              FROM guard.idempotency_keys AS k
+             WHERE k.scope = p_scope AND k.key = p_key;
+
+            IF FOUND THEN
+                v_expired := v_row.expires_at <= v_now
+                    AND (v_row.completed_at IS NOT NULL OR v_row.lease_until <= v_now);
+                v_same := v_row.request_hash = p_request_hash AND v_row.request_path = p_request_path;
+                IF v_same AND NOT v_expired THEN
+                    IF v_row.completed_at IS NOT NULL THEN
+                        v_result.outcome := 'replay';
+                        v_result.response_status := v_row.response_status;
+                        v_result.response_headers := v_row.response_headers;
+                        v_result.response_body := v_row.response_body;
+                    ELSIF v_row.lease_until > v_now THEN
+                        v_result.outcome := 'conflict';
+                        v_result.retry_after_ms := guard.retry_after_ms(v_row.lease_until - v_now);
+                    END IF;
+                END IF;
+                IF v_result.outcome IS NULL THEN
+                    PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                                              p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+                    IF NOT v_same AND NOT v_expired THEN
+                        v_result.outcome := 'mismatch';
+                    END IF;
+                END IF;
+                IF v_result.outcome IS NOT NULL THEN
+                    v_result.recovered := false;
+                    IF current_setting('synchronous_standby_names') <> '' THEN
+                        PERFORM pg_logical_emit_message(true, 'payonce', '');
+                    END IF;
+                    RETURN v_result;
+                END IF;
+
+                -- The lease or the life is over: take the row over, unless it
+                -- changed since it was read.
+                UPDATE guard.idempotency_keys AS k
+                   SET request_path = p_request_path,
+                       request_hash = p_request_hash,
+                       fence = k.fence + 1,
+                       response_status = NULL,
+                       response_headers = NULL,
+                       response_body = NULL,
+                       locked_at = v_now,
+                       lease_until = v_now + p_lease,
+                       completed_at = NULL,
+                       created_at = CASE WHEN v_expired THEN v_now ELSE k.created_at END,
+                       expires_at = v_now + p_ttl
+                 WHERE k.scope = p_scope AND k.key = p_key
+                   AND k.fence = v_row.fence
+                   AND k.lease_until = v_row.lease_until
+                   AND k.expires_at = v_row.expires_at
+                   AND (k.completed_at IS NULL) = (v_row.completed_at IS NULL)
+                RETURNING k.fence INTO v_fence;
+
+                IF FOUND THEN
+                    v_result.recovered := v_row.completed_at IS NULL;
+                    EXIT;
+                END IF;
+                CONTINUE;
+            END IF;
+        END IF;
+
+        -- The request of a key that is there was checked then. Short texts are short in
+        -- characters, too; check_claim knows the limits.
+        IF ('' NOT IN (p_scope, p_key, p_request_path) AND octet_length(p_scope || p_key || p_request_path) <= 255
+            AND octet_length(p_request_hash) = 32) IS NOT TRUE
+        THEN
+            PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                                      p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+        END IF;
+        INSERT INTO guard.idempotency_keys AS k (
+            scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
+        VALUES (
+            p_scope, p_key, p_request_path, p_request_hash,
+            (date_part('epoch', v_now) * 1000000)::bigint,
+            v_now, v_now + p_lease, v_now, v_now + p_ttl)
+        ON CONFLICT (scope, key) DO NOTHING
+        RETURNING k.fence INTO v_fence;
+
+        IF FOUND THEN
+            v_result.recovered := false;
+            EXIT;
+        END IF;
+        v_look := true;
+    END LOOP;
+
+    IF v_fence IS NULL THEN
+        RAISE EXCEPTION 'the key changed hands 100 times during one claim; try again' USING ERRCODE = 'IK010';
+    END IF;
+    -- A write that waited for another transaction comes late, with part of the
+    -- lease gone: it counts from now on.
+    IF clock_timestamp() > v_now + p_lease / 10 THEN
+        PERFORM guard.extend(p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_lease => p_lease);
+    END IF;
+    v_result.outcome := 'claimed';
+    v_result.fence := v_fence;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.claim(text, text, text, bytea, interval, interval) IS
+'Takes an idempotency key before the work is done. Exactly one row:
+  claimed   do the work, then call complete, release or abandon with this fence. recovered = true: an earlier holder
+            never completed; its work is in doubt, so ask (the payment provider, say) before doing it again.
+  replay    already done: answer with response_status, response_headers, response_body.
+  conflict  another holder is at work: answer 409 and let the client come back after retry_after_ms.
+  mismatch  the key was used with another path or body: answer 422.
+p_lease (60 seconds; above 0, at most 1 day): how long the claim is held. p_ttl (24 hours; at least p_lease, at most 3650
+days): life of the key. Raises IK001 to IK006 for arguments out of range, IK010 under impossible contention.';
+
+-- Stores the response of the work; only the newest holder can.
+--
+-- Outcomes: completed; with a stale fence replay (the winner's response, or
+-- the holder's own when it completes twice), conflict (the new holder is still
+-- at work), gone (the key was released or purged).
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.complete(
+    p_scope   text,
+    p_key     text,
+    p_fence   bigint,
+    p_status  int,
+    p_headers jsonb,
+    p_body    bytea
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    c_utc     CONSTANT interval := interval '0'; -- faster than by its name
+    v_row     guard.idempotency_keys;
+    v_now     timestamptz := clock_timestamp();
+    v_address tid;
+    v_result  guard.result;
+BEGIN
+    IF p_status IS NULL OR p_status NOT BETWEEN 100 AND 599 THEN
+        RAISE EXCEPTION 'p_status must be an HTTP status, 100 to 599' USING ERRCODE = 'IK008';
+    END IF;
+    IF jsonb_typeof(p_headers) <> 'object' THEN
+        RAISE EXCEPTION 'p_headers must be a JSON object or null' USING ERRCODE = 'IK009';
+    END IF;
+
+    -- The response lives for the key's full time to live from now on: work
+    -- that outlasted the key must still be replayed to its client's retry. In UTC,
+    -- since in local time a day may have 25 hours, for which Citus refuses to add to
+    -- a column.
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        UPDATE guard.idempotency_keys AS k
+           SET response_status = p_status,
+               response_headers = coalesce(p_headers, '{}'),
+               response_body = coalesce(p_body, ''),
+               completed_at = v_now,
+               expires_at = (k.expires_at AT TIME ZONE c_utc + (v_now - k.locked_at)) AT TIME ZONE c_utc
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+    ELSE
+        UPDATE guard.idempotency_keys AS k
+           SET response_status = p_status,
+               response_headers = coalesce(p_headers, '{}'),
+               response_body = coalesce(p_body, ''),
+               completed_at = v_now,
+               expires_at = (k.expires_at AT TIME ZONE c_utc + (v_now - k.locked_at)) AT TIME ZONE c_utc
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = p_fence
+           AND k.completed_at IS NULL;
+    END IF;
+
+    IF FOUND THEN
+        v_result.outcome := 'completed';
+        v_result.fence := p_fence;
+        v_result.recovered := false;
+        v_result.response_status := p_status;
+        v_result.response_headers := coalesce(p_headers, '{}');
+        v_result.response_body := coalesce(p_body, '');
+        RETURN v_result;
+    END IF;
+
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+        PERFORM pg_logical_emit_message(true, 'payonce', '');
+    END IF;
+    v_result.recovered := false;
+    IF v_address = '(0,0)' THEN
+        v_result.outcome := 'gone';
+        RETURN v_result;
+    END IF;
+
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+
+    IF NOT FOUND THEN
+        v_result.outcome := 'gone';
+    ELSIF v_row.completed_at IS NULL THEN
+        v_result.outcome := 'conflict';
+        v_result.retry_after_ms := guard.retry_after_ms(v_row.lease_until - v_now);
+    ELSE
+        v_result.outcome := 'replay';
+        v_result.response_status := v_row.response_status;
+        v_result.response_headers := v_row.response_headers;
+        v_result.response_body := v_row.response_body;
+    END IF;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.complete(text, text, bigint, int, jsonb, bytea) IS
+'Stores the response under the key and ends the claim. p_fence is the number that claim gave. Exactly one row:
+  completed  stored; every retry gets this response.
+  replay     somebody else completed (or you did before): answer with the response in this row, not with your own.
+  conflict   your lease ran out and a new holder is at work: answer 409, do not answer with your own result.
+  gone       the key was released or purged after your lease: nothing is stored.
+p_headers is a JSON object or null, p_body any bytes or null (empty). The response lives for the claim''s p_ttl from
+now. Raises IK001, IK002, IK007, IK008, IK009 for arguments out of range.';
+
+-- Tells where pg_cron is, seen from this database.
+--
+-- pg_cron lives in one database of a cluster, the one that its setting
+-- cron.database_name names:
+-- https://github.com/citusdata/pg_cron#setting-up-pg_cron
+CREATE OR REPLACE FUNCTION guard.cron_place(OUT place text, OUT database text)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF EXISTS (SELECT FROM pg_extension AS e WHERE e.extname = 'pg_cron') THEN
+        place := 'here';
+        database := current_database()::text;
+        RETURN;
+    END IF;
+    -- A setting that stands in postgresql.conf while pg_cron is not loaded is
+    -- not in this view.
+    -- Nor is it for a role that may not read it (as pg_read_all_settings may),
+    -- but everybody sees where pg_cron's own process is. The user who made the
+    -- cluster, 10, runs it: nobody else's session can pass for it.
+    database := coalesce(
+        (SELECT s.setting FROM pg_settings AS s WHERE s.name = 'cron.database_name'),
+        (SELECT a.datname FROM pg_stat_activity AS a
+          WHERE a.application_name = 'pg_cron scheduler' AND a.usesysid = 10 LIMIT 1));
+    -- While that process starts, to be refused tells that pg_cron is loaded.
+    IF database IS NULL THEN
+        BEGIN
+            PERFORM current_setting('cron.database_name', true);
+        EXCEPTION
+            WHEN insufficient_privilege THEN
+                place := 'elsewhere';
+                RETURN;
+        END;
+    END IF;
+    place := CASE
+        WHEN database IS NULL THEN 'not_loaded'
+        WHEN database = current_database() THEN 'not_created'
+        ELSE 'elsewhere'
+    END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.cron_place() IS
+'Internal: place of pg_cron: here, elsewhere (in another database; the database is null while pg_cron starts and the owner
+of this schema may not read the setting, and may then be this one too), not_created (its database is this one, but CREATE
+EXTENSION has not run) or not_loaded (not in shared_preload_libraries).';
+
+-- Spreads the keys over the workers of a Citus cluster, and runs each call on
+-- the worker that holds its key. Citus: create_distributed_table and
+-- create_distributed_function in
+-- https://docs.citusdata.com/en/stable/develop/api_udf.html
+CREATE OR REPLACE FUNCTION guard.distribute(p_by text DEFAULT NULL)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    c_table    CONSTANT text := 'guard.idempotency_keys';
+    v_by       text;
+    v_function record;
+BEGIN
+    IF p_by NOT IN ('key', 'scope') THEN
+        RAISE EXCEPTION 'p_by must be key or scope, or null for what it is' USING ERRCODE = 'IK014';
+    END IF;
+    IF to_regprocedure('create_distributed_function(regprocedure, text, text, boolean)') IS NULL THEN
+        RAISE EXCEPTION 'Citus is not installed in database %: nothing is distributed', current_database()
+            USING ERRCODE = 'IK013',
+                  HINT = 'Install Citus 11 or newer on every node, set shared_preload_libraries = ''citus'', '
+                         'restart, and run in this database, on every node: CREATE EXTENSION citus;';
+    END IF;
+
+    -- Citus distributes functions after a table in one transaction only when
+    -- all of it goes over one connection to each worker.
+    PERFORM set_config('citus.multi_shard_modify_mode', 'sequential', true);
+
+    EXECUTE format('SELECT column_to_column_name(d.logicalrelid, d.partkey) FROM pg_dist_partition AS d'
+                   ' WHERE d.logicalrelid = %L::regclass', c_table)
+       INTO v_by;
+    IF v_by <> p_by THEN
+        RAISE EXCEPTION 'the keys are distributed by % already', v_by
+            USING ERRCODE = 'IK014',
+                  HINT = format('While nothing calls the guard, run SELECT undistribute_table(%L), then this again.', c_table);
+    END IF;
+    IF v_by IS NULL THEN
+        v_by := coalesce(p_by, 'key');
+        EXECUTE format('SELECT create_distributed_table(%L, %L, colocate_with => %L)', c_table, v_by, 'none');
+    END IF;
+
+    FOR v_function IN
+        SELECT p.oid::regprocedure AS signature, coalesce('p_key' = ANY (p.proargnames), false) AS by_key
+          FROM pg_proc AS p
+         WHERE p.pronamespace = 'guard'::regnamespace
+           AND p.prokind = 'f'
+           AND ('p_key' = ANY (p.proargnames) OR p.provolatile = 'i')
+           -- A person's calls can run on the coordinator, where their log is.
+           AND p.proname NOT LIKE 'operator\_%'
+         ORDER BY p.proname
+    LOOP
+        IF v_function.by_key THEN
+            EXECUTE format('SELECT create_distributed_function(%L, %L, %L)', v_function.signature, 'p_' || v_by, c_table);
+        ELSE
+            EXECUTE format('SELECT create_distributed_function(%L)', v_function.signature);
+        END IF;
+    END LOOP;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.distribute(text) IS
+'On a Citus cluster, to be called on the coordinator: distributes the table by p_by (key or scope; null: as it is, at first by
+key) and the functions likewise, so that claim and complete run on the worker that holds the key. Safe to call again. purge does not
+reach the shards; docs/sql.md says what does. Raises IK013 where Citus (11 or newer) is not installed in this database, IK014 for
+another p_by than key, scope or what it is distributed by.';
+
+-- Holds a claim longer.
+-- Locks: the key's row. A stale fence changes nothing.
+CREATE OR REPLACE FUNCTION guard.extend(p_scope text, p_key text, p_fence bigint, p_lease interval)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now     timestamptz;
+    v_address tid;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
+        RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
+    END IF;
+    -- Whatever there is to wait for, wait first: the lease counts from now on.
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        v_now := clock_timestamp();
+        UPDATE guard.idempotency_keys AS k
+           SET lease_until = v_now + p_lease
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+        RETURN FOUND;
+    END IF;
+    IF NOT guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence) THEN
+        RETURN false;
+    END IF;
+    v_now := clock_timestamp();
+    UPDATE guard.idempotency_keys AS k
+       SET lease_until = v_now + p_lease
+     WHERE k.scope = p_scope AND k.key = p_key;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
+'Makes the claim''s lease end p_lease (above 0, at most 1 day) from now. Also after the lease ran out, as long as nobody
+took the key over. Returns false, and changes nothing, when the fence is stale or the key is completed or gone: stop
+working then. Raises IK001, IK002, IK005, IK007 for arguments out of range.';
+
+-- Decides what a handler's response means for its key: store, release or leave in doubt.
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.finish_request(
+    p_scope        text,
+    p_key          text,
+    p_fence        bigint,
+    p_recovered    boolean,
+    p_target       text,
+    p_request_hash bytea,
+    p_status       int,
+    p_headers      jsonb,
+    p_body         bytea,
+    p_no_effect    boolean DEFAULT false,
+    p_transaction  text DEFAULT 'none',
+    p_recovers     boolean DEFAULT false,
+    p_store_408    boolean DEFAULT false,
+    p_ttl          interval DEFAULT '24 hours'
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_no_effect boolean := p_no_effect OR p_status IN (307, 308, 401, 425, 429);
+    v_final     boolean := NOT v_no_effect AND p_status < 500 AND (p_status <> 408 OR p_store_408);
+    v_success   boolean := v_final AND p_status < 400;
+    v_held      boolean;
+    v_row       guard.idempotency_keys;
+    v_result    guard.result;
+BEGIN
+    IF (p_transaction IN ('none', 'open', 'ended')) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_transaction must be none, open or ended' USING ERRCODE = 'IK016';
+    END IF;
+    IF p_transaction = 'open' AND v_success IS NOT TRUE THEN
+        v_result.outcome := 'failed';
+        RETURN v_result;
+    END IF;
+
+    -- A success is never stored apart from the rows that it reports.
+    IF v_final AND NOT (v_success AND p_transaction = 'ended') THEN
+        IF p_body IS NULL THEN
+            p_status := 409;
+            p_headers := jsonb_build_object('Content-Type', 'application/problem+json');
+            p_body := convert_to(jsonb_build_object(
+                'type', 'https://github.com/payonce/payonce/blob/main/docs/problems.md#answer_not_stored',
+                'title', 'The work was done; its answer was too large to be stored',
+                'detail', 'Only the first caller received the response. Look up the result instead of retrying.',
+                'status', p_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
+        END IF;
+        v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
+                                   p_status => p_status, p_headers => p_headers, p_body => p_body);
+        -- A late result is still the result: keep it unless another attempt is running.
+        IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
+            v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
+                                    p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
+            IF v_result.outcome = 'claimed' THEN
+                v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,
+                                           p_status => p_status, p_headers => p_headers, p_body => p_body);
+            END IF;
+        END IF;
+        IF v_result.outcome = 'completed' THEN
+            v_result.response_body := NULL; -- the caller has it
+            RETURN v_result;
+        END IF;
+        v_result := NULL;
+        v_held := false;
+    ELSIF v_no_effect AND NOT p_recovered OR p_transaction = 'ended' AND NOT p_recovers THEN
+        v_held := guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        v_result.outcome := 'released';
+    ELSE
+        v_held := guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        v_result.outcome := 'abandoned';
+    END IF;
+    IF v_final THEN
+        v_result.outcome := CASE WHEN v_held THEN 'failed' ELSE 'conflict' END;
+    END IF;
+
+    -- Another attempt may have won, or a commit that seemed lost went through.
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+    IF v_row.completed_at IS NOT NULL
+        AND (v_row.fence = p_fence OR v_row.request_hash = p_request_hash AND v_row.request_path = guard.request_path(p_target))
+    THEN
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+            PERFORM pg_logical_emit_message(true, 'payonce', '');
+        END IF;
+        v_result.outcome := CASE WHEN v_row.fence = p_fence THEN 'completed' ELSE 'replay' END;
+        v_result.response_status := v_row.response_status;
+        v_result.response_headers := v_row.response_headers;
+        v_result.response_body := v_row.response_body;
+    END IF;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval) IS
+'Ends a request that begin_request claimed. Safe to repeat. 307, 308, 401, 425, 429 and p_no_effect release the key; 5xx and
+408 (unless p_store_408) leave it in doubt; any other response is stored. A null p_body means too large to store. Outcomes:
+  completed, released, abandoned  send the handler''s response.
+  replay                          send the response in this row.
+  conflict                        another attempt took the key over: respond with 409.
+  failed                          the handler''s transaction did not commit: respond with 500.
+If the handler has a transaction, call this inside it with p_transaction = open, and commit only on completed. Otherwise, or
+if the commit fails, roll back and call again with ended. That releases the key after a failure, unless p_recovers is set.
+Raises IK016 for another p_transaction, and the errors of complete.';
+
+-- Fences a holder's own writes: call it first in the transaction that makes them.
+-- Locks: the key's row until the transaction ends, so that no takeover can
+-- slip in between the check and the writes.
+CREATE OR REPLACE FUNCTION guard.hold(p_scope text, p_key text, p_fence bigint)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        RETURN coalesce(guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence) <> '(0,0)', false);
+    END IF;
+    PERFORM
+       FROM guard.idempotency_keys AS k
+      WHERE k.scope = p_scope AND k.key = p_key
+        AND k.fence = p_fence
+        AND k.completed_at IS NULL
+        FOR NO KEY UPDATE;
+    IF FOUND THEN
+        RETURN true;
+    END IF;
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    RETURN false;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.hold(text, text, bigint) IS
+'True when the fence is the newest and the key is not completed; nobody can take the key over until the calling
+transaction ends. Call it before writing own results in the transaction that will complete, release or abandon.
+Returns false when the fence is stale or the key is completed or gone. Raises IK001, IK002, IK007.';
+
+-- Locks a holder's row and tells its address, for transactions above READ
+-- COMMITTED; complete, release, extend, abandon and hold use it only there.
+--
+-- SERIALIZABLE notes a look-up for the whole index page it fell on, so that
+-- transactions on different keys would fail each other with 40001. A unique
+-- check notes nothing, and an address names one row. It also sees the newest
+-- row: a claim committed after the transaction's snapshot is error 40001,
+-- where a look-up would report the key as gone.
+CREATE OR REPLACE FUNCTION guard.holder_row(p_scope text, p_key text, p_fence bigint)
+RETURNS tid
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_address tid;
+    v_created timestamptz;
+BEGIN
+    INSERT INTO guard.idempotency_keys AS k (
+        scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
+    VALUES (
+        p_scope, p_key, '-', decode(repeat('00', 32), 'hex'), p_fence,
+        '-infinity', '-infinity', '-infinity', '-infinity')
+    ON CONFLICT (scope, key) DO UPDATE
+       SET fence = k.fence
+     WHERE k.fence = p_fence
+       AND k.completed_at IS NULL
+    RETURNING k.ctid, k.created_at INTO v_address, v_created;
+
+    -- There was no such key: take back the row that stood for the question.
+    IF v_created = '-infinity' THEN
+        DELETE FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+        RETURN '(0,0)'::tid;
+    END IF;
+    RETURN v_address;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.holder_row(text, text, bigint) IS
+'Internal: address of the uncompleted row with this fence, locked; null when there is another row, (0,0) when none.';
+
+-- Shows one key to an operator, without the stored body.
+CREATE OR REPLACE FUNCTION guard.inspect(p_scope text, p_key text)
+RETURNS TABLE (
+    scope            text,
+    key              text,
+    state            text,
+    request_path     text,
+    request_hash     bytea,
+    fence            bigint,
+    response_status  int,
+    response_headers jsonb,
+    response_bytes   int,
+    locked_at        timestamptz,
+    lease_until      timestamptz,
+    completed_at     timestamptz,
+    created_at       timestamptz,
+    expires_at       timestamptz
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now timestamptz := clock_timestamp();
+BEGIN
+    RETURN QUERY
+    SELECT k.scope, k.key,
+           guard.state(p_completed_at => k.completed_at, p_lease_until => k.lease_until,
+                       p_expires_at => k.expires_at, p_now => v_now),
+           k.request_path, k.request_hash, k.fence, k.response_status, k.response_headers,
+           octet_length(k.response_body), k.locked_at, k.lease_until, k.completed_at, k.created_at, k.expires_at
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.inspect(text, text) IS
+'Shows one key, or no row: its state (held: a claim is running; in_doubt: the lease ended without a response;
+completed; expired: completed and past its life), claim, lease and the stored response without its body.';
+
+-- Tells whether somebody is at work under a key.
+CREATE OR REPLACE FUNCTION guard.is_held(p_scope text, p_key text)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now  timestamptz := clock_timestamp();
+    v_held boolean;
+BEGIN
+    SELECT k.completed_at IS NULL AND k.lease_until > v_now INTO v_held
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+    RETURN coalesce(v_held, false);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.is_held(text, text) IS
+'True while a claim of the key is running: not completed and within its lease.';
+
+-- Tells how to make the indexes that are not there. Claims need none of them:
+-- purge, stats and operator_list do, to be fast in a large table.
+--
+-- An index that is being made keeps claims waiting unless it is made
+-- CONCURRENTLY, which no function can do. So an install makes them where the table
+-- is small, and `payonce migrate` or a person makes them elsewhere.
+--
+-- The planner must take none of them in place of the primary key: the functions of one
+-- key never say response_status, which tells the same as completed_at, nor POSIX, which
+-- is another name of "C". They have no expressions, which PostgreSQL plans anew for each row.
+CREATE OR REPLACE FUNCTION guard.missing_indexes()
+RETURNS SETOF text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN QUERY
+    SELECT s.statement
+      FROM (VALUES
+               ('idempotency_keys_newest', '(created_at, scope COLLATE "POSIX")'),
+               ('idempotency_keys_open', '(created_at) WHERE response_status IS NULL'),
+               ('idempotency_keys_expiry', '(expires_at) WHERE response_status IS NOT NULL')
+           ) AS i (name, of),
+           LATERAL (SELECT (SELECT x.indisvalid
+                              FROM pg_index AS x
+                             WHERE x.indexrelid = to_regclass(format('guard.%I', i.name))) AS valid) AS v,
+           LATERAL (VALUES
+               -- One that could not be finished is in the way.
+               (v.valid IS FALSE, format('DROP INDEX CONCURRENTLY guard.%I', i.name)),
+               (v.valid IS NOT TRUE, format('CREATE INDEX CONCURRENTLY %I ON guard.idempotency_keys %s', i.name, i.of))
+           ) AS s (due, statement)
+     WHERE s.due;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.missing_indexes() IS
+'The statements, in order, that make the indexes of a large table which are not there yet. Each has to run outside a
+transaction, as the owner of the schema; claims go on meanwhile. No row when there is nothing to do.';
+
+-- De-duplicates a webhook, queue message or job inside the caller's transaction.
+-- Locks: the key's row, if the result is true. A concurrent duplicate waits for it.
+CREATE OR REPLACE FUNCTION guard.once(p_scope text, p_key text, p_ttl interval DEFAULT '30 days')
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_claim guard.result;
+BEGIN
+    v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => 'once', p_request_hash => sha256(''),
+                           p_lease => interval '1 second', p_ttl => p_ttl);
+    IF v_claim.outcome = 'replay' THEN
+        RETURN false;
+    END IF;
+    -- Returning false here would drop a message that was never processed.
+    IF v_claim.outcome <> 'claimed' OR v_claim.recovered THEN
+        RAISE EXCEPTION 'this key belongs to a request: give once a scope of its own' USING ERRCODE = 'IK015';
+    END IF;
+    PERFORM guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_claim.fence,
+                           p_status => 204, p_headers => NULL, p_body => NULL);
+    RETURN true;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.once(text, text, interval) IS
+'True the first time a key is seen, false for a duplicate within p_ttl (1 second to 3650 days). Call it in the transaction
+that does the work: a rollback forgets the key. Raises IK001, IK002, IK006, and IK015 if a request uses the key.';
+
+-- What people did to a key, oldest first.
+CREATE OR REPLACE FUNCTION guard.operator_history(p_scope text, p_key text)
+RETURNS TABLE (
+    at     timestamptz,
+    action text,
+    actor  text,
+    reason text,
+    forced boolean,
+    fence  bigint
+)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    RETURN QUERY
+    SELECT l.at, l.action, l.actor, l.reason, l.forced, l.fence
+      FROM guard.operator_log AS l
+     WHERE l.scope = p_scope AND l.key = p_key
+     ORDER BY l.fence;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_history(text, text) IS
+'For operators: who took this key over by hand, when and why, also after the key was released or purged.';
+
+-- Lists keys for a person, newest first, through the indexes of missing_indexes.
+CREATE OR REPLACE FUNCTION guard.operator_list(
+    p_scope      text DEFAULT NULL,
+    p_prefix     text DEFAULT NULL,
+    p_state      text DEFAULT NULL,
+    p_older_than interval DEFAULT NULL,
+    p_limit      int DEFAULT 100
+)
+RETURNS TABLE (
+    scope           text,
+    key             text,
+    state           text,
+    request_path    text,
+    fence           bigint,
+    response_status int,
+    created_at      timestamptz,
+    lease_until     timestamptz,
+    completed_at    timestamptz,
+    expires_at      timestamptz
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $function$
+-- The conditions are put together, so that each question gets a plan of its own.
+-- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
+DECLARE
+    -- So many keys of a scope or with a prefix are sorted; more are common enough to
+    -- be met soon among the newest.
+    c_few   CONSTANT int := 10000;
+    v_now   timestamptz := clock_timestamp();
+    v_where text := 'true';
+    v_few   text;
+    v_count bigint;
+BEGIN
+    IF p_state NOT IN ('held', 'in_doubt', 'completed', 'expired') THEN
+        RAISE EXCEPTION 'p_state must be held, in_doubt, completed or expired, or null for all' USING ERRCODE = 'IK014';
+    END IF;
+    IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 100000 THEN
+        RAISE EXCEPTION 'p_limit must be 1 to 100000' USING ERRCODE = 'IK014';
+    END IF;
+    IF p_scope IS NOT NULL THEN
+        v_where := v_where || format(' AND k.scope COLLATE "POSIX" = %L', p_scope);
+    END IF;
+    IF p_older_than IS NOT NULL THEN
+        v_where := v_where || format(' AND k.created_at <= %L', v_now - p_older_than);
+    END IF;
+    -- As guard.state has it, in terms that an index can answer.
+    v_where := v_where || CASE p_state
+        WHEN 'held' THEN format(' AND k.response_status IS NULL AND k.lease_until > %L', v_now)
+        WHEN 'in_doubt' THEN format(' AND k.response_status IS NULL AND k.lease_until <= %L', v_now)
+        WHEN 'completed' THEN format(' AND k.completed_at IS NOT NULL AND k.expires_at > %L', v_now)
+        WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L', v_now)
+        ELSE '' END;
+    IF p_prefix <> '' THEN
+        -- The primary key would be read from end to end for it.
+        v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
+    END IF;
+    IF p_scope IS NOT NULL OR p_prefix <> '' THEN
+        -- The primary key has them together in each scope, so it is asked scope by scope.
+        v_few := format($query$
+            WITH RECURSIVE scopes (scope) AS (
+                SELECT coalesce(%1$L, (SELECT min(k.scope) FROM guard.idempotency_keys AS k))
+                UNION ALL
+                SELECT (SELECT min(k.scope) FROM guard.idempotency_keys AS k WHERE k.scope > s.scope)
+                  FROM scopes AS s
+                 WHERE s.scope IS NOT NULL AND %1$L IS NULL)
+            SELECT k.*
+              FROM scopes AS s,
+                   LATERAL (SELECT k.{columns} FROM guard.idempotency_keys AS k
+                             WHERE k.scope = s.scope AND starts_with(k.key, %2$L) OFFSET 0) AS k
+            $query$, p_scope, coalesce(p_prefix, ''));
+        EXECUTE format('SELECT count(*) FROM (%s LIMIT %s) AS f', replace(v_few, '{columns}', 'key'), c_few) INTO v_count;
+        v_few := replace(v_few, '{columns}', '*');
+    END IF;
+
+    RETURN QUERY EXECUTE format($query$
+        SELECT k.scope, k.key,
+               guard.state(p_completed_at => k.completed_at, p_lease_until => k.lease_until,
+                           p_expires_at => k.expires_at, p_now => %L),
+               k.request_path, k.fence, k.response_status, k.created_at, k.lease_until, k.completed_at, k.expires_at
+          FROM (SELECT k.* FROM %s AS k WHERE %s ORDER BY %s LIMIT %s) AS k
+         ORDER BY k.created_at DESC, k.scope, k.key
+        $query$, v_now, CASE WHEN v_count < c_few THEN '(' || v_few || ')' ELSE 'guard.idempotency_keys' END, v_where,
+        CASE p_state WHEN 'expired' THEN 'k.expires_at DESC' ELSE 'k.created_at DESC, k.scope, k.key' END, p_limit);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_list(text, text, text, interval, int) IS
+'For operators: the newest p_limit keys (1 to 100000) of a scope, with a prefix, in a state (held, in_doubt, completed,
+expired: then those that expired last) and claimed longer ago than p_older_than; null is no condition. Raises IK014 for
+arguments out of range.';
+
+-- Takes an open key over for a person, who says how its work ended, and writes
+-- down who and why. Its holder's fence is stale from then on.
+-- Locks: the key's row, also when it only tells how that ended. Waits for a
+-- transaction that has it changed.
+CREATE OR REPLACE FUNCTION guard.operator_take(
+    p_scope     text,
+    p_key       text,
+    p_action    text,
+    p_actor     text,
+    p_reason    text,
+    p_force     boolean DEFAULT false,
+    p_lease     interval DEFAULT '60 seconds',
+    OUT outcome text,
+    OUT fence   bigint
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
+    v_now timestamptz;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
+    IF p_action IS NULL OR p_action NOT IN ('release', 'resolve') THEN
+        RAISE EXCEPTION 'p_action must be release or resolve' USING ERRCODE = 'IK014';
+    END IF;
+    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
+    END IF;
+    IF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
+        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
+    END IF;
+    IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
+        RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
+    END IF;
+
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key
+       FOR UPDATE;
+    IF NOT FOUND THEN
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+            PERFORM pg_logical_emit_message(true, 'payonce', '');
+        END IF;
+        outcome := 'gone';
+        RETURN;
+    END IF;
+    IF v_row.completed_at IS NOT NULL THEN
+        outcome := 'completed';
+        RETURN;
+    END IF;
+    v_now := clock_timestamp();
+    IF v_row.lease_until > v_now AND p_force IS NOT TRUE THEN
+        outcome := 'held';
+        RETURN;
+    END IF;
+
+    -- The response that is to come lives as long as the claim wanted.
+    UPDATE guard.idempotency_keys AS k
+       SET fence = k.fence + 1,
+           locked_at = v_now,
+           lease_until = v_now + p_lease,
+           expires_at = v_now + greatest(v_row.expires_at - v_row.locked_at, p_lease)
+     WHERE k.scope = p_scope AND k.key = p_key
+    RETURNING k.fence INTO fence;
+    INSERT INTO guard.operator_log AS l (scope, key, fence, action, actor, reason, forced, at)
+    VALUES (p_scope, p_key, fence, p_action, btrim(p_actor), btrim(p_reason), v_row.lease_until > v_now, v_now);
+    outcome := 'taken';
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_take(text, text, text, text, text, boolean, interval) IS
+'For operators: takes an open key over, to end it by hand with release, complete or abandon and this fence. One row:
+  taken      written to guard.operator_log with p_action (release or resolve), p_actor and p_reason.
+  held       somebody is at work and p_force is not true; nothing changed.
+  completed  it has its response already, which is what every retry gets; nothing changed.
+  gone       there is no such key.
+Raises IK001, IK002, IK005 or IK014 for arguments out of range.';
+
+-- Deletes keys past their life, a commit per batch.
+--
+-- A procedure that commits can be neither SECURITY DEFINER nor pin its
+-- search_path: it runs as its caller, names everything in full and leaves all
+-- that touches the table to purge_batch.
+CREATE OR REPLACE PROCEDURE guard.purge(
+    p_batch          int DEFAULT 100,
+    p_max_batches    int DEFAULT NULL,
+    p_in_doubt_grace interval DEFAULT '30 days',
+    p_share          float8 DEFAULT NULL
+)
+LANGUAGE plpgsql
+SECURITY INVOKER
+AS $procedure$
+DECLARE
+    -- It is behind when it would take longer than this to catch up by a share of
+    -- the time; then it works all the time, in batches of this size.
+    c_behind CONSTANT pg_catalog.interval := '1 minute'::pg_catalog.interval;
+    c_large  CONSTANT pg_catalog.int4 := 5000;
+    c_share  CONSTANT pg_catalog.float8 := 0.05::pg_catalog.float8;
+    v_behind pg_catalog.bool := false;
+    v_size   pg_catalog.int4;
+    v_left   pg_catalog.int8 := p_batch::pg_catalog.int8 OPERATOR(pg_catalog.*) p_max_batches;
+    v_from   pg_catalog.timestamptz := '-infinity'::pg_catalog.timestamptz;
+    v_batch  record;
+    v_began  pg_catalog.timestamptz := pg_catalog.clock_timestamp();
+    -- Where it was, and when, to tell how fast it comes nearer to the present.
+    v_mark   pg_catalog.timestamptz;
+    v_marked pg_catalog.timestamptz;
+    -- Whoever has a statement_timeout loses the statement, not what was committed: it ends in time by itself.
+    v_limit  pg_catalog.interval := pg_catalog.current_setting('statement_timeout')::pg_catalog.interval;
+    v_end    pg_catalog.timestamptz := pg_catalog.statement_timestamp() OPERATOR(pg_catalog.+) (CASE
+        WHEN v_limit OPERATOR(pg_catalog.>) '0'::pg_catalog.interval THEN v_limit OPERATOR(pg_catalog.*) 0.6::pg_catalog.float8
+        ELSE '100 years'::pg_catalog.interval END);
+    v_share  pg_catalog.float8;
+BEGIN
+    IF p_batch IS NULL OR p_batch OPERATOR(pg_catalog.<) 1 OR p_batch OPERATOR(pg_catalog.>) 100000 THEN
+        RAISE EXCEPTION 'p_batch must be 1 to 100000' USING ERRCODE = 'IK011';
+    END IF;
+    IF p_max_batches OPERATOR(pg_catalog.<) 1 THEN
+        RAISE EXCEPTION 'p_max_batches must be at least 1, or null for no bound' USING ERRCODE = 'IK011';
+    END IF;
+    IF p_in_doubt_grace IS NULL OR p_in_doubt_grace OPERATOR(pg_catalog.<) '0'::pg_catalog.interval THEN
+        RAISE EXCEPTION 'p_in_doubt_grace must not be negative' USING ERRCODE = 'IK011';
+    END IF;
+    IF NOT (p_share OPERATOR(pg_catalog.>) 0.0::pg_catalog.float8 AND p_share OPERATOR(pg_catalog.<=) 1.0::pg_catalog.float8) THEN
+        RAISE EXCEPTION 'p_share must be above 0 and at most 1, or null to let it choose' USING ERRCODE = 'IK011';
+    END IF;
+    -- Whatever the caller's default is: above READ COMMITTED a key that is
+    -- claimed at the wrong moment would end the purge with 40001.
+    COMMIT;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    LOOP
+        v_size := LEAST(CASE WHEN v_behind THEN GREATEST(p_batch, c_large) ELSE p_batch END, v_left)::pg_catalog.int4;
+        SELECT b.deleted, b.last INTO v_batch
+          FROM guard.purge_batch(p_batch => v_size, p_from => v_from, p_in_doubt_grace => p_in_doubt_grace) AS b;
+        COMMIT;
+        SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+        v_left := v_left OPERATOR(pg_catalog.-) v_batch.deleted;
+        EXIT WHEN v_batch.deleted OPERATOR(pg_catalog.<) v_size OR v_left OPERATOR(pg_catalog.<=) 0::pg_catalog.int8;
+        IF pg_catalog.clock_timestamp() OPERATOR(pg_catalog.>) v_end THEN
+            RAISE NOTICE 'stopped before statement_timeout (%) would end the purge; call it again for the rest', v_limit;
+            EXIT;
+        END IF;
+
+        -- Claims share the disk and the cores with this: it works for a share of
+        -- the time and rests for what is left, so that it is felt by few of them. A batch
+        -- that waited for the disk took long without work: no rest is above 5 seconds.
+        v_share := COALESCE(p_share, CASE WHEN v_behind THEN 1.0::pg_catalog.float8 ELSE c_share END);
+        IF v_share OPERATOR(pg_catalog.<) 1.0::pg_catalog.float8 THEN
+            PERFORM pg_catalog.pg_sleep(LEAST(
+                5.0::pg_catalog.float8,
+                pg_catalog.date_part('epoch', v_end OPERATOR(pg_catalog.-) pg_catalog.clock_timestamp()),
+                pg_catalog.date_part('epoch', pg_catalog.clock_timestamp() OPERATOR(pg_catalog.-) v_began)
+                OPERATOR(pg_catalog.*) (1.0::pg_catalog.float8 OPERATOR(pg_catalog.-) v_share) OPERATOR(pg_catalog./) v_share));
+        END IF;
+        v_began := pg_catalog.clock_timestamp();
+
+        CONTINUE WHEN v_batch.last IS NULL;
+        v_from := v_batch.last;
+        IF p_share IS NULL AND v_behind THEN
+            v_behind := v_from OPERATOR(pg_catalog.<) (v_began OPERATOR(pg_catalog.-) c_behind);
+        ELSIF p_share IS NULL AND v_marked IS NULL THEN
+            v_mark := v_from;
+            v_marked := v_began;
+        ELSIF p_share IS NULL AND v_began OPERATOR(pg_catalog.>) (v_marked OPERATOR(pg_catalog.+) '0.5 s'::pg_catalog.interval) THEN
+            -- What is left, against what a minute at this pace wins.
+            v_behind := (v_began OPERATOR(pg_catalog.-) v_from) OPERATOR(pg_catalog.>) (
+                c_behind OPERATOR(pg_catalog.*) (
+                    pg_catalog.date_part('epoch', v_from OPERATOR(pg_catalog.-) v_mark) OPERATOR(pg_catalog./)
+                    pg_catalog.date_part('epoch', v_began OPERATOR(pg_catalog.-) v_marked) OPERATOR(pg_catalog.-) 1.0::pg_catalog.float8));
+            v_mark := v_from;
+            v_marked := v_began;
+        END IF;
+    END LOOP;
+END;
+$procedure$;
+
+COMMENT ON PROCEDURE guard.purge(int, int, interval, float8) IS
+'Deletes keys past their life: completed ones at once, never-completed ones (evidence of work in doubt) only after a
+further p_in_doubt_grace, and never one whose lease is running. Commits after each batch of p_batch rows (100; 1 to 100000),
+skips rows that others have locked, so call it outside a transaction. p_max_batches bounds one call; null means all.
+p_share (above 0, at most 1): the share of the time that it works; it rests after each batch, for the sake of claims. null:
+a twentieth, and all the time, in batches of 5000, while that is not enough to catch up within a minute.
+Ends before a statement_timeout does. Housekeeping only: no answer of claim depends on it. Raises IK011 for arguments out of range.';
+
+-- Deletes keys past their life, the ones that expired first.
+--
+-- Each batch goes on from where the last one ended: the rows that it deleted are
+-- in the index still, and would have to be passed again.
+-- Locks: the deleted rows, until the caller commits; rows that somebody else
+-- has locked are skipped.
+CREATE OR REPLACE FUNCTION guard.purge_batch(
+    p_batch          int,
+    p_from           timestamptz,
+    p_in_doubt_grace interval,
+    OUT deleted      int,
+    OUT last         timestamptz
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now  timestamptz := clock_timestamp();
+    v_rows tid[];
+BEGIN
+    WITH due AS (
+        SELECT k.ctid AS address, k.expires_at
+          FROM guard.idempotency_keys AS k
+         WHERE k.response_status IS NOT NULL
+           AND k.expires_at >= p_from
+           AND k.expires_at <= v_now
+         ORDER BY k.expires_at
+         LIMIT p_batch
+           FOR UPDATE SKIP LOCKED
+    )
+    SELECT coalesce(array_agg(due.address), '{}'), max(due.expires_at) INTO v_rows, last
+      FROM due;
+    -- Work that nobody answered for is evidence, and is few.
+    IF cardinality(v_rows) < p_batch THEN
+        v_rows := v_rows || ARRAY(
+            SELECT k.ctid
+              FROM guard.idempotency_keys AS k
+             WHERE k.response_status IS NULL
+               AND k.expires_at <= v_now - p_in_doubt_grace AND k.lease_until <= v_now
+             LIMIT p_batch - cardinality(v_rows)
+               FOR UPDATE SKIP LOCKED);
+    END IF;
+    DELETE FROM guard.idempotency_keys AS k
+     WHERE k.ctid = ANY (v_rows);
+    deleted := cardinality(v_rows);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.purge_batch(int, timestamptz, interval) IS
+'Internal: one batch of the procedure purge. Deletes at most p_batch keys that expired at p_from or later, and says how many
+it deleted and when the last of them expired.';
+
+-- Tells how the scheduled purge fares. Reads pg_cron's whole run log: for
+-- operators and a once-a-minute metric, not for requests.
+CREATE OR REPLACE FUNCTION guard.purge_job()
+RETURNS TABLE (
+    extension    text,
+    database     text,
+    schedule     text,
+    active       boolean,
+    last_status  text,
+    last_message text,
+    last_run_at  timestamptz,
+    log_rows     bigint
+)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    SELECT c.place, c.database INTO extension, database FROM guard.cron_place() AS c;
+    IF extension = 'here' AND has_schema_privilege('cron', 'USAGE') THEN
+        EXECUTE format($query$
+            SELECT j.schedule, j.active, r.status, r.return_message, coalesce(r.end_time, r.start_time),
+                   (SELECT count(*)
+                      FROM cron.job_run_details AS d
+                      JOIN cron.job AS o ON o.jobid = d.jobid
+                     WHERE o.jobname IN (%1$L, %2$L) AND o.username = j.username)
+              FROM cron.job AS j
+              LEFT JOIN LATERAL (
+                   SELECT d.status, d.return_message, d.start_time, d.end_time
+                     FROM cron.job_run_details AS d
+                    WHERE d.jobid = j.jobid AND d.status IN ('succeeded', 'failed')
+                    ORDER BY d.runid DESC
+                    LIMIT 1) AS r ON true
+             WHERE j.jobname = %1$L AND j.username = current_user
+            $query$, 'payonce-purge', 'payonce-purge-log')
+           INTO schedule, active, last_status, last_message, last_run_at, log_rows;
+    END IF;
+    RETURN NEXT;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.purge_job() IS
+'One row about the job of schedule_purge. extension: here, elsewhere (pg_cron is in another database, where the job has
+to be looked for; database is null when the owner of this schema may not know which), not_created or not_loaded. schedule
+is null when there is no such job; active tells whether pg_cron runs it. last_status (succeeded or failed), last_message
+and last_run_at are of the newest finished run; before 1.6.3 pg_cron notes no time when it cannot connect. log_rows counts
+the rows that the two jobs have in pg_cron''s run log.';
+
+-- Gives an uncompleted key back: the work surely had no effect.
+-- Locks: the key's row. A stale fence changes nothing.
+CREATE OR REPLACE FUNCTION guard.release(p_scope text, p_key text, p_fence bigint)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_address tid;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        DELETE FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+    ELSE
+        DELETE FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = p_fence
+           AND k.completed_at IS NULL;
+    END IF;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.release(text, text, bigint) IS
+'Deletes the key, so that a retry starts anew. Only for work that surely had no effect; when in doubt call abandon.
+Returns false, and changes nothing, when the fence is stale or the key is completed or gone.
+Raises IK001, IK002, IK007 for arguments out of range.';
+
+-- Fits a request's method, path and query into the key's row.
+CREATE OR REPLACE FUNCTION guard.request_path(p_target text)
+RETURNS text
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF char_length(p_target) > 2048 THEN
+        -- decode is immutable and convert_to is not; chr(92) is the backslash.
+        RETURN 'sha256:' || encode(sha256(decode(replace(p_target, chr(92), repeat(chr(92), 2)), 'escape')), 'hex');
+    END IF;
+    RETURN p_target;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.request_path(text) IS
+'Internal: the target itself, or its hash if it is longer than claim accepts.';
+
+-- A holder usually ends long before its lease does, so a client is asked to
+-- come back after a second at the latest.
+CREATE OR REPLACE FUNCTION guard.retry_after_ms(p_lease_left interval)
+RETURNS int
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN least(greatest(ceil(extract(epoch FROM p_lease_left) * 1000), 1), 1000)::int;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.retry_after_ms(interval) IS
+'Internal: milliseconds after which a client in conflict should ask again, 1 to 1000, given what is left of the lease.';
+
+-- Lets pg_cron run purge, and trim its own log of those runs.
+--
+-- The job belongs to the owner of this schema, whoever calls. Statements about
+-- schema cron are dynamic: the extension may come later, or never.
+CREATE OR REPLACE FUNCTION guard.schedule_purge(p_schedule text DEFAULT '0 3 * * *')
+RETURNS bigint
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+-- It cannot tell that the dynamic statements write.
+-- @plpgsql_check_options: performance_warnings = off
+DECLARE
+    -- Two jobs, since purge commits and so has to be a statement of its own.
+    -- Before 1.6.3 pg_cron noted no time for a run that could not connect;
+    -- those rows are bounded by their number.
+    c_trim     CONSTANT text :=
+        'DELETE FROM cron.job_run_details AS d USING cron.job AS j '
+        'WHERE j.jobid = d.jobid AND j.jobname LIKE ''payonce-purge%'' '
+        'AND (coalesce(d.end_time, d.start_time) < now() - interval ''7 days'' '
+        'OR (d.start_time IS NULL AND d.status = ''failed'' '
+        'AND d.runid < (SELECT max(r.runid) - 10000 FROM cron.job_run_details AS r)))';
+    c_trim_at  CONSTANT text := '17 4 * * *';
+    v_place    text;
+    v_database text;
+    v_job      bigint;
+BEGIN
+    IF p_schedule IS NULL OR p_schedule = '' THEN
+        RAISE EXCEPTION 'p_schedule must be a cron schedule' USING ERRCODE = 'IK011';
+    END IF;
+
+    SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
+    CASE v_place
+        WHEN 'elsewhere' THEN
+            -- Job names are unique for each user of the whole cluster, so the
+            -- name tells databases apart. Only a superuser may schedule for
+            -- another role, and a job of a superuser's own would run the owner's
+            -- code as a superuser: whoever it is becomes the owner first.
+            RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
+                USING ERRCODE = 'IK012',
+                      HINT = concat_ws(E'\n',
+                          coalesce(
+                              'Run in database ' || quote_ident(v_database) || ', as an administrator:',
+                              format('Where cron.database_name is %s, run CREATE EXTENSION pg_cron here. Otherwise '
+                                     'run in the database that it names, as an administrator:', current_database())),
+                          (SELECT format('ALTER ROLE %I LOGIN;', current_user)
+                             FROM pg_roles AS r WHERE r.rolname = current_user AND NOT r.rolcanlogin),
+                          format('GRANT USAGE ON SCHEMA cron TO %I;', current_user),
+                          format('GRANT EXECUTE ON FUNCTION cron.schedule_in_database TO %I;', current_user),
+                          format('SET ROLE %I;', current_user),
+                          format('SELECT cron.schedule_in_database(%L, %L, %L, %L);',
+                                 'payonce-purge-' || current_database(), p_schedule, 'CALL guard.purge()',
+                                 current_database()),
+                          format('SELECT cron.schedule(%L, %L, %L);', 'payonce-purge-log', c_trim_at, c_trim),
+                          'RESET ROLE;');
+        WHEN 'not_created' THEN
+            RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
+                USING ERRCODE = 'IK012', HINT = 'Run here, as an administrator: CREATE EXTENSION pg_cron;';
+        WHEN 'not_loaded' THEN
+            RAISE EXCEPTION 'pg_cron is not loaded by this server: nothing is scheduled'
+                USING ERRCODE = 'IK012',
+                      HINT = format('Install it, set shared_preload_libraries = ''pg_cron'' and '
+                                    'cron.database_name = %L, restart, and run here: CREATE EXTENSION pg_cron;',
+                                    current_database());
+        ELSE
+            NULL;
+    END CASE;
+
+    IF NOT has_schema_privilege('cron', 'USAGE') THEN
+        RAISE EXCEPTION 'role %, which owns the guard, may not use pg_cron', current_user
+            USING ERRCODE = 'insufficient_privilege',
+                  HINT = format('Run as an administrator: GRANT USAGE ON SCHEMA cron TO %I;', current_user);
+    END IF;
+    IF NOT (SELECT r.rolcanlogin FROM pg_roles AS r WHERE r.rolname = current_user) THEN
+        RAISE EXCEPTION 'role %, which owns the guard and would run the job, may not log in', current_user
+            USING ERRCODE = 'insufficient_privilege',
+                  HINT = format('Run as an administrator: ALTER ROLE %I LOGIN;', current_user);
+    END IF;
+
+    -- Scheduled again under its name, an inactive job would stay inactive.
+    EXECUTE format('SELECT count(cron.unschedule(j.jobid)) FROM cron.job AS j'
+                   ' WHERE j.jobname IN (%L, %L) AND j.username = current_user AND NOT j.active',
+                   'payonce-purge', 'payonce-purge-log');
+    EXECUTE format('SELECT cron.schedule(%L, %L, %L)', 'payonce-purge-log', c_trim_at, c_trim);
+    EXECUTE format('SELECT cron.schedule(%L, %L, %L)', 'payonce-purge', p_schedule, 'CALL guard.purge()') INTO v_job;
+    RETURN v_job;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.schedule_purge(text) IS
+'Lets pg_cron call guard.purge() on p_schedule (every night at 3:00; ''* * * * *'' is every minute; pg_cron reads it as
+GMT unless cron.timezone is set) as the owner of this schema, and delete that job''s run log after 7 days. Calling it
+again changes the schedule. Returns the id of the job payonce-purge. Raises IK011 for a null or empty schedule, and IK012
+where pg_cron is not in this database: the hint then holds the exact statements to run, and where. A schedule that
+pg_cron cannot read is its error 22023. The owner needs LOGIN and USAGE on schema cron.';
+
+-- The registry of the errors that payonce's functions raise. Outcomes of
+-- business are data and never stand here.
+CREATE OR REPLACE FUNCTION guard.sqlstates()
+RETURNS TABLE (sqlstate text, name text, meaning text)
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN QUERY VALUES
+        ('IK001', 'invalid_scope', 'the scope is null, empty or longer than 255 characters'),
+        ('IK002', 'invalid_key', 'the key is null, empty or longer than 255 characters'),
+        ('IK003', 'invalid_request_path', 'the request path is null, empty or longer than 2048 characters'),
+        ('IK004', 'invalid_request_hash', 'the request hash is not 32 bytes'),
+        ('IK005', 'invalid_lease', 'the lease is not above 0 and at most 1 day'),
+        ('IK006', 'invalid_ttl', 'the time to live is shorter than the lease or longer than 3650 days'),
+        ('IK007', 'invalid_fence', 'the fence is null'),
+        ('IK008', 'invalid_status', 'the response status is not 100 to 599'),
+        ('IK009', 'invalid_headers', 'the response headers are not a JSON object'),
+        ('IK010', 'contention', 'the key changed hands too often during one claim; try again'),
+        ('IK011', 'invalid_purge', 'a parameter of purge or schedule_purge is out of range'),
+        ('IK012', 'pg_cron_missing', 'pg_cron is not in this database; the hint says what to do'),
+        ('IK013', 'citus_missing', 'Citus is not in this database; the hint says what to do'),
+        ('IK014', 'invalid_operation', 'a parameter of an operator''s function is out of range'),
+        ('IK015', 'scope_shared', 'the key given to once belongs to a request'),
+        ('IK016', 'invalid_transaction', 'the transaction state is not none, open or ended'),
+        ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
+        ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
+        ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),
+        ('IK104', 'numbers_taken', 'both numbers for a new charge are other charges'' numbers');
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.sqlstates() IS
+'The SQLSTATEs (class IK) that these functions raise, with name and meaning.';
+
+-- The one place that names the state of a key for people.
+CREATE OR REPLACE FUNCTION guard.state(
+    p_completed_at timestamptz,
+    p_lease_until  timestamptz,
+    p_expires_at   timestamptz,
+    p_now          timestamptz
+)
+RETURNS text
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF p_completed_at IS NULL THEN
+        RETURN CASE WHEN p_lease_until > p_now THEN 'held' ELSE 'in_doubt' END;
+    END IF;
+    RETURN CASE WHEN p_expires_at > p_now THEN 'completed' ELSE 'expired' END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.state(timestamptz, timestamptz, timestamptz, timestamptz) IS
+'Internal: held, in_doubt, completed or expired, as inspect and stats report it.';
+
+-- Counts the keys by state, fast in a table of any size.
+--
+-- Open keys, whose work is running or in doubt, are counted one by one through
+-- their index. The others are counted up to c_pages pages of table and c_expired
+-- expired keys, and estimated beyond.
+CREATE OR REPLACE FUNCTION guard.stats()
+RETURNS TABLE (
+    total                 bigint,
+    held                  bigint,
+    in_doubt              bigint,
+    completed             bigint,
+    expired               bigint,
+    oldest_expired_at     timestamptz,
+    oldest_lease_past_due timestamptz,
+    in_doubt_since        timestamptz
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $function$
+DECLARE
+    c_pages   CONSTANT int := 4096;
+    c_expired CONSTANT int := 20000;
+    v_now     timestamptz := clock_timestamp();
+    v_pages   bigint := guard.table_pages();
+    v_density float8;
+BEGIN
+    SELECT count(*) FILTER (WHERE k.lease_until > v_now),
+           count(*) FILTER (WHERE k.lease_until <= v_now),
+           min(k.lease_until) FILTER (WHERE k.lease_until <= v_now),
+           -- Who asks what became of the work holds the key: it is in doubt still.
+           min(k.created_at) FILTER (WHERE k.lease_until <= v_now OR k.locked_at > k.created_at)
+      INTO held, in_doubt, oldest_lease_past_due, in_doubt_since
+      FROM guard.idempotency_keys AS k
+     WHERE k.response_status IS NULL;
+
+    SELECT min(k.expires_at) INTO oldest_expired_at
+      FROM guard.idempotency_keys AS k
+     WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now;
+
+    -- Keys a page, as the last VACUUM or ANALYZE found; null before the first one.
+    SELECT c.reltuples / c.relpages INTO v_density
+      FROM pg_class AS c
+     WHERE c.oid = 'guard.idempotency_keys'::regclass AND c.relpages > 0 AND c.reltuples > 0;
+    IF v_pages <= c_pages OR v_density IS NULL THEN
+        SELECT count(*) FILTER (WHERE k.expires_at > v_now), count(*) FILTER (WHERE k.expires_at <= v_now)
+          INTO completed, expired
+          FROM guard.idempotency_keys AS k
+         WHERE k.completed_at IS NOT NULL;
+    ELSE
+        SELECT count(*) INTO expired
+          FROM (SELECT FROM guard.idempotency_keys AS k
+                 WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now
+                 LIMIT c_expired) AS e;
+        IF expired = c_expired THEN
+            SELECT greatest(expired, (v_pages * v_density * count(*) FILTER (WHERE b.bound <= v_now) / greatest(count(*), 1))::bigint)
+              INTO expired
+              FROM pg_stats AS s,
+                   unnest(s.histogram_bounds::text::timestamptz[]) AS b (bound)
+             WHERE s.schemaname = 'guard' AND s.tablename = 'idempotency_keys' AND s.attname = 'expires_at';
+        END IF;
+        completed := greatest((v_pages * v_density)::bigint - held - in_doubt - expired, 0);
+    END IF;
+    total := held + in_doubt + completed + expired;
+    RETURN NEXT;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.stats() IS
+'One row: how many keys there are in all and by state (held, in_doubt, completed, expired and waiting for purge), when
+the oldest expired one expired, when the oldest lease ended without a response, and since when work has been in doubt, also
+while somebody asks about it. held and in_doubt are always counted. In a table above 32 MB completed and total are
+estimates, and so is expired above 20,000.';
+
+-- How far purge has to walk; its caller has no right to ask the table itself.
+CREATE OR REPLACE FUNCTION guard.table_pages()
+RETURNS bigint
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN pg_relation_size('guard.idempotency_keys') / current_setting('block_size')::bigint;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.table_pages() IS
+'Internal: the size of the key table in pages, for the procedure purge.';
+
+-- Takes a claim back whose answer was lost, for a caller that did nothing on it.
+--
+-- The caller does not know the fence. It knows the claim by its life, which it
+-- made unlike any other claim's.
+-- Locks: the key's row. Waits for a claim that is still being committed.
+CREATE OR REPLACE FUNCTION guard.unclaim(p_scope text, p_key text, p_ttl interval)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
+    IF (extract(microseconds FROM p_ttl) % 1000000 <> 0) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_ttl must have microseconds by which the claim is known' USING ERRCODE = 'IK006';
+    END IF;
+
+    -- No fence is negative: this only waits for whoever is inserting the key.
+    PERFORM guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => -1);
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key
+       FOR UPDATE;
+    IF (v_row.expires_at = v_row.locked_at + p_ttl) IS NOT TRUE THEN
+        RETURN false;
+    END IF;
+    -- A claim that took over an earlier one leaves that one's work in doubt.
+    IF v_row.created_at < v_row.locked_at THEN
+        RETURN guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
+    END IF;
+    RETURN guard.release(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
+'For a caller that got no answer from claim and did nothing: takes that claim back, so that a retry starts at once. p_ttl is
+that of the call, which needs random microseconds, since by it alone the claim is told from somebody else''s. Returns false,
+and changes nothing, when there is no such claim. Raises IK001, IK002, and IK006 for a life of whole seconds.';
+
+-- Takes back what schedule_purge did.
+CREATE OR REPLACE FUNCTION guard.unschedule_purge()
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+-- It cannot tell that the dynamic statements write.
+-- @plpgsql_check_options: performance_warnings = off
+DECLARE
+    v_place    text;
+    v_database text;
+    v_done     boolean;
+BEGIN
+    SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
+    IF v_place = 'elsewhere' THEN
+        RAISE EXCEPTION 'pg_cron is not in database %: its jobs are out of reach', current_database()
+            USING ERRCODE = 'IK012',
+                  HINT = concat_ws(E'\n',
+                      format('Run in the database that cron.database_name names (%s), as %I or a superuser:',
+                             coalesce(v_database, 'unknown to the owner of the guard'), current_user),
+                      format('SELECT cron.unschedule(jobid) FROM cron.job WHERE database = %L AND command = %L;',
+                             current_database(), 'CALL guard.purge()'));
+    END IF;
+    IF v_place <> 'here' OR NOT has_schema_privilege('cron', 'USAGE') THEN
+        RETURN false;
+    END IF;
+
+    EXECUTE format('DELETE FROM cron.job_run_details AS d USING cron.job AS j'
+                   ' WHERE j.jobid = d.jobid AND j.jobname IN (%L, %L) AND j.username = current_user',
+                   'payonce-purge', 'payonce-purge-log');
+    EXECUTE format('SELECT count(cron.unschedule(j.jobid)) > 0 FROM cron.job AS j'
+                   ' WHERE j.jobname IN (%L, %L) AND j.username = current_user',
+                   'payonce-purge', 'payonce-purge-log')
+       INTO v_done;
+    RETURN v_done;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.unschedule_purge() IS
+'Removes the jobs of schedule_purge and the log of their runs. Returns false when there were none. Raises IK012 where
+pg_cron is in another database: the hint then holds the exact statement to run, and where.';
+
+-- The number of the newest migration; internal/guard has the same.
+CREATE OR REPLACE FUNCTION guard.version()
+RETURNS int
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN 8;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.version() IS
+'The version of the installed guard. An install refuses to replace a newer one.';
+
+-- Runs after the functions of this version, in their transaction, for each schema
+-- that has some of them: all that were just installed have its number.
+DO $do$
+DECLARE
+    c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
+    c_gone   CONSTANT text := 'Gone since version 8.';
+    v_schema text;
+    v_old    record;
+    v_type   pg_catalog.regtype;
+BEGIN
+    FOR v_schema IN
+        SELECT n.nspname
+          FROM pg_catalog.pg_namespace AS n
+         WHERE n.nspname IN ('guard', 'payments')
+           AND EXISTS (SELECT FROM pg_catalog.pg_proc AS p WHERE p.pronamespace = n.oid AND p.xmin = c_now)
+    LOOP
+        -- What only an earlier version had. Its servers go on for a while: where their
+        -- call reaches the function's successor, the old one is dropped; any other
+        -- answers 57P03, which they pass on as "try again", until the next version
+        -- drops it. Functions of others do not have our search_path. Payments that were
+        -- not installed with the guard may need its old functions.
+        FOR v_old IN
+            SELECT pg_catalog.format('%I.%I(%s)', v_schema, p.proname, pg_catalog.pg_get_function_identity_arguments(p.oid)) AS name,
+                   pg_catalog.format('%I.%I(%s) RETURNS %s', v_schema, p.proname, pg_catalog.pg_get_function_arguments(p.oid),
+                                     pg_catalog.pg_get_function_result(p.oid)) AS head,
+                   coalesce(pg_catalog.obj_description(p.oid, 'pg_proc'), '') AS comment,
+                   p.prorettype = 'pg_catalog.trigger'::pg_catalog.regtype OR EXISTS (
+                       SELECT FROM pg_catalog.pg_proc AS s
+                        WHERE s.pronamespace = p.pronamespace AND s.proname = p.proname AND s.xmin = c_now
+                          AND p.pronargs BETWEEN s.pronargs - s.pronargdefaults AND s.pronargs
+                          AND (s.proargtypes::oid[])[0:p.pronargs - 1] = (p.proargtypes::oid[])[0:p.pronargs - 1]
+                          AND s.proargnames[1:p.pronargs] IS NOT DISTINCT FROM p.proargnames[1:p.pronargs]) AS needless
+              FROM pg_catalog.pg_proc AS p
+             WHERE p.pronamespace = v_schema::pg_catalog.regnamespace
+               AND p.prokind = 'f' AND p.xmin <> c_now AND p.proconfig @> ARRAY['search_path=pg_catalog, pg_temp']
+               AND NOT EXISTS (
+                   SELECT FROM pg_catalog.pg_proc AS o
+                    WHERE o.pronamespace = pg_catalog.to_regnamespace('payments')
+                   HAVING pg_catalog.count(*) > 0 AND pg_catalog.count(*) FILTER (WHERE o.xmin = c_now) = 0)
+        LOOP
+            IF v_old.needless OR v_old.comment LIKE 'Gone since version %' AND v_old.comment <> c_gone THEN
+                EXECUTE 'DROP FUNCTION ' || v_old.name;
+            ELSE
+                EXECUTE pg_catalog.format(
+                    'CREATE OR REPLACE FUNCTION %s LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS %L', v_old.head,
+                    $body$BEGIN RAISE EXCEPTION 'payonce was upgraded, and this function is gone' USING ERRCODE = '57P03'; END$body$);
+                EXECUTE pg_catalog.format('COMMENT ON FUNCTION %s IS %L', v_old.name, c_gone);
+            END IF;
+        END LOOP;
+
+        -- A table of before goes with the last function that knows its rows.
+        FOR v_old IN
+            SELECT pg_catalog.format('%I.%I', v_schema, c.relname) AS name
+              FROM pg_catalog.pg_class AS c
+             WHERE c.relnamespace = v_schema::pg_catalog.regnamespace AND c.relkind = 'r'
+               AND pg_catalog.obj_description(c.oid, 'pg_class') LIKE 'Gone since version %'
+               AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend AS d
+                                WHERE d.refobjid = c.reltype AND d.classid = 'pg_catalog.pg_proc'::pg_catalog.regclass)
+        LOOP
+            EXECUTE 'DROP TABLE ' || v_old.name || ' CASCADE';
+        END LOOP;
+
+        -- A new function starts with EXECUTE for PUBLIC, and a restored dump may have
+        -- other rights than these: grants.sql gives the server what it needs.
+        EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM PUBLIC, payonce_app', v_schema);
+        EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM PUBLIC, payonce_app', v_schema);
+        -- Default privileges open what is new to others, too. What they were given of
+        -- something older stays theirs.
+        FOR v_old IN
+            SELECT o.name, pg_catalog.pg_get_userbyid(a.grantee) AS grantee
+              FROM (SELECT p.oid, p.proowner, p.proacl, 'ROUTINE ' || p.oid::pg_catalog.regprocedure
+                      FROM pg_catalog.pg_proc AS p
+                     WHERE p.pronamespace = v_schema::pg_catalog.regnamespace
+                    UNION ALL
+                    SELECT c.oid, c.relowner, c.relacl, c.oid::pg_catalog.regclass::text
+                      FROM pg_catalog.pg_class AS c
+                     WHERE c.relnamespace = v_schema::pg_catalog.regnamespace AND c.relkind IN ('r', 'v')
+                    UNION ALL
+                    SELECT n.oid, n.nspowner, n.nspacl, pg_catalog.format('SCHEMA %I', n.nspname)
+                      FROM pg_catalog.pg_namespace AS n
+                     WHERE n.nspname = v_schema) AS o (oid, owner, acl, name),
+                   LATERAL (SELECT DISTINCT e.grantee FROM pg_catalog.aclexplode(o.acl) AS e) AS a
+             WHERE a.grantee NOT IN (0, o.owner)
+               AND o.oid::text <> ALL (pg_catalog.string_to_array(pg_catalog.current_setting('payonce.had'), ' '))
+        LOOP
+            EXECUTE pg_catalog.format('REVOKE ALL ON %s FROM %I', v_old.name, v_old.grantee);
+        END LOOP;
+        FOR v_old IN
+            SELECT p.oid::pg_catalog.regprocedure AS name
+              FROM pg_catalog.pg_proc AS p
+             WHERE p.pronamespace = v_schema::pg_catalog.regnamespace AND pg_catalog.obj_description(p.oid, 'pg_proc') = c_gone
+        LOOP
+            EXECUTE pg_catalog.format('GRANT EXECUTE ON FUNCTION %s TO payonce_app', v_old.name);
+        END LOOP;
+        FOR v_type IN
+            SELECT c.reltype FROM pg_catalog.pg_class AS c
+             WHERE c.relnamespace = v_schema::pg_catalog.regnamespace AND c.relkind = 'c'
+        LOOP
+            EXECUTE pg_catalog.format('REVOKE USAGE ON TYPE %1$s FROM PUBLIC; GRANT USAGE ON TYPE %1$s TO payonce_app', v_type);
+        END LOOP;
+    END LOOP;
+END;
+$do$;
+
+-- Where the table is large or in use, an index would keep claims waiting: that is
+-- for `payonce migrate`, which makes it afterwards, or for a person.
+DO $do$
+DECLARE
+    v_statement text;
+BEGIN
+    SET LOCAL lock_timeout = '1ms';
+    FOR v_statement IN SELECT m.m FROM guard.missing_indexes() AS m LOOP
+        BEGIN
+            IF guard.table_pages() > 8192 THEN
+                RAISE EXCEPTION USING ERRCODE = 'lock_not_available';
+            END IF;
+            EXECUTE pg_catalog.replace(v_statement, ' CONCURRENTLY', '');
+        EXCEPTION
+            WHEN lock_not_available THEN
+                RAISE WARNING 'for a fast purge, run this when it suits, outside a transaction: %;', v_statement;
+        END;
+    END LOOP;
+END;
+$do$;
+
+-- What the server calls, as a member of payonce_app. It may do nothing else here.
+GRANT USAGE ON SCHEMA guard TO payonce_app;
+DO $do$
+DECLARE
+    v_function pg_catalog.regprocedure;
+BEGIN
+    FOR v_function IN
+        SELECT p.oid
+          FROM pg_catalog.pg_proc AS p
+         WHERE p.pronamespace = 'guard'::pg_catalog.regnamespace
+           AND p.proname IN (
+               'claim', 'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'stats', 'sqlstates',
+               'version', 'purge_job', 'purge_batch', 'table_pages', 'purge', 'begin_request', 'finish_request', 'once')
+    LOOP
+        EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO payonce_app', v_function);
+    END LOOP;
+END;
+$do$;
+
+$install$;
+    FOR v_i IN 1..pg_catalog.cardinality(c_names) LOOP
+        PERFORM pg_catalog.set_config(c_names[v_i], v_before[v_i], true);
+    END LOOP;
+END;
+$payonce$;

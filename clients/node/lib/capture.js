@@ -1,0 +1,124 @@
+'use strict'
+// Holds back a handler's response. To the handler it looks sent.
+/** @import { Response } from 'express' */
+/** @typedef {{ status: number, message: string, headers: Map<string, string | number | string[]> }} Head */
+/** @typedef {Head & { body: Buffer }} Captured */
+
+const { keepOpen } = require('./socket')
+
+/** @type {(res: Response & { getRawHeaderNames?: () => string[] }) => Head} */
+function readHead (res) {
+  const names = res.getRawHeaderNames?.() ?? res.getHeaderNames()
+  return { status: res.statusCode, message: res.statusMessage, headers: new Map(names.map((name) => [name, res.getHeader(name) ?? ''])) }
+}
+
+/**
+ * Applies writeHead's headers: an object, a flat list or a list of pairs.
+ * @type {(res: Response, headers: any) => void}
+ */
+function applyHeaders (res, headers) {
+  const list = !Array.isArray(headers) ? Object.entries(headers).flat() : Array.isArray(headers[0]) ? headers.flat() : headers
+  for (let i = 0; i < list.length; i += 2) res.removeHeader(list[i])
+  for (let i = 0; i < list.length; i += 2) res.appendHeader(list[i], list[i + 1])
+}
+
+class Capture {
+  #res
+  #original
+  #initialHead
+  /** @type {Head | undefined} */
+  #head
+  /** @type {Buffer[]} */
+  #parts = []
+  #ended = false
+  #closing = false
+  /** @type {(response: Captured | null) => void} */
+  #resolve = () => {}
+
+  /** @param {Response} res */
+  constructor (res) {
+    const { write, end, writeHead, flushHeaders, destroy } = res
+    this.#res = res
+    this.#original = { write, end, writeHead, flushHeaders, destroy }
+    this.#initialHead = readHead(res)
+    /** @type {Promise<Captured | null>} null if the handler broke off */
+    this.response = new Promise((resolve) => { this.#resolve = resolve })
+    this.releaseSocket = keepOpen(res.req.socket, (error) => {
+      // Express destroys the socket when a handler fails after its headers were sent.
+      if (this.#head && !error) this.abort()
+      this.#closing = this.#ended && !error
+      return this.#closing
+    })
+    Object.defineProperties(res, {
+      headersSent: { configurable: true, get: () => Boolean(this.#head) },
+      writableEnded: { configurable: true, get: () => this.#ended }
+    })
+    Object.assign(res, {
+      writeHead: this.#writeHead.bind(this),
+      write: this.#write.bind(this),
+      end: this.#end.bind(this),
+      flushHeaders: () => this.#write(),
+      destroy: () => this.abort()
+    })
+  }
+
+  /** @param {number} status @param {unknown[]} rest */
+  #writeHead (status, ...rest) {
+    if (this.#head) return this.#res
+    this.#res.statusCode = status
+    if (typeof rest[0] === 'string') this.#res.statusMessage = rest[0]
+    applyHeaders(this.#res, rest.find((argument) => argument && typeof argument === 'object') ?? {})
+    this.#head = readHead(this.#res)
+    return this.#res
+  }
+
+  /** @param {any[]} args */
+  #write (...args) {
+    const [chunk, encoding] = args.filter((argument) => typeof argument !== 'function')
+    if (chunk && !this.#ended) this.#parts.push(Buffer.from(chunk, encoding))
+    if (!this.#head) this.#res.writeHead(this.#res.statusCode) // through the hooks of later middleware
+    if (typeof args.at(-1) === 'function') process.nextTick(args.at(-1))
+    return true
+  }
+
+  /** @param {unknown[]} args */
+  #end (...args) {
+    this.#write(...args)
+    this.#ended = true
+    this.#resolve({ ...this.#head ?? readHead(this.#res), body: Buffer.concat(this.#parts) })
+    return this.#res
+  }
+
+  /** Gives up on a response that has not ended. */
+  abort () {
+    this.#resolve(null)
+    return this.#res
+  }
+
+  /**
+   * Undoes the capture and calls send, with the given head or the one from before the handler.
+   * @param {Head | null} head @param {() => void} send
+   */
+  flush (head, send) {
+    const res = Object.assign(this.#res, this.#original)
+    const { status, message, headers } = head ?? this.#initialHead
+    try {
+      Reflect.deleteProperty(res, 'writableEnded')
+      Reflect.deleteProperty(res, 'headersSent')
+      for (const name of res.getHeaderNames()) res.removeHeader(name)
+      for (const [name, value] of headers) res.setHeader(name, value)
+      Object.assign(res, { statusCode: status, statusMessage: message })
+      if (this.#closing) res.setHeader('Connection', 'close')
+      send()
+    } finally {
+      if (this.#closing) { // compression may still be writing
+        res.once('finish', this.releaseSocket)
+        setTimeout(this.releaseSocket, 10000).unref()
+      } else {
+        this.releaseSocket()
+      }
+    }
+  }
+}
+
+module.exports = { Capture }

@@ -1,0 +1,75 @@
+'use strict'
+// Reads a request's key, body and fingerprint.
+/** @import { Request } from 'express' */
+
+const { createHash } = require('node:crypto')
+
+/**
+ * Returns the key, or '' if it is malformed. A quoted key (RFC 8941) equals the bare one.
+ * @param {string} value
+ */
+function parseKey (value) {
+  if (value.startsWith('"')) value = (/^"((?:[^"\\]|\\["\\])*)"$/.exec(value)?.[1] ?? '').replace(/\\(.)/g, '$1')
+  return /^[ -~]{1,255}$/.test(value) ? value : ''
+}
+
+/**
+ * Returns the body, which the handler can still read, or the name of a problem.
+ * @type {(req: Request, limit: number) => Promise<Buffer | string>}
+ */
+async function readBody (req, limit) {
+  if (Number(req.headers['content-length']) > limit) return 'body_too_large'
+  if (req.readableDidRead) {
+    const body = serializeParsedBody(req)
+    return body.length > limit ? 'body_too_large' : body
+  }
+  // Listening before the parser has finished this packet would end an empty stream early.
+  if (!req.complete) await new Promise(setImmediate)
+  return new Promise((resolve) => {
+    /** @type {Buffer[]} */
+    const parts = []
+    let size = 0
+    const read = () => {
+      while (size <= limit && req.readableLength > 0) {
+        size += req.readableLength
+        parts.push(req.read(req.readableLength))
+      }
+      if (size <= limit && !req.complete && !req.destroyed) return false
+      req.off('readable', read).off('close', read)
+      if (size > limit || !req.complete) {
+        req.resume()
+        resolve(size > limit ? 'body_too_large' : 'body_malformed')
+      } else {
+        const body = Buffer.concat(parts)
+        if (size > 0) req.unshift(body)
+        resolve(body)
+      }
+      return true
+    }
+    if (!read()) req.on('readable', read).on('close', read)
+  })
+}
+
+/** @param {Request & { rawBody?: unknown }} req */
+function serializeParsedBody (req) {
+  for (const body of [req.rawBody, req.body]) {
+    if (Buffer.isBuffer(body) || typeof body === 'string') return Buffer.from(body)
+  }
+  if (req.body === undefined || req.is('multipart')) {
+    throw new Error('the body has been read and req.body does not hold all of it: put the guard before the upload parser')
+  }
+  return Buffer.from(JSON.stringify(req.body, (_, value) => typeof value === 'bigint' ? `${value}n` : value))
+}
+
+/**
+ * Returns the hash without the multipart boundary, which changes on a retry, and with it.
+ * @type {(req: Request, body: Buffer) => [Buffer, Buffer]}
+ */
+function hashBody (req, body) {
+  const raw = createHash('sha256').update(body).digest()
+  const found = /^multipart\/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))/i.exec(req.headers['content-type'] ?? '')
+  if (!found) return [raw, raw]
+  return [createHash('sha256').update(body.toString('latin1').replaceAll(`--${found[1] ?? found[2]}`, '--'), 'latin1').digest(), raw]
+}
+
+module.exports = { hashBody, parseKey, readBody }

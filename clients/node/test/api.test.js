@@ -1,0 +1,38 @@
+'use strict'
+// What HTTP scenarios cannot show. clients/conformance runs this with a DATABASE_URL.
+
+const assert = require('node:assert/strict')
+const { test } = require('node:test')
+const { Client, Pool } = require('pg')
+const { Guard, idempotencyGuard, once, sql } = require('..')
+
+const connectionString = process.env.DATABASE_URL
+
+test('invalid options fail at startup', () => {
+  const pool = new Pool({ connectionString })
+  assert.throws(() => idempotencyGuard({ pool }), /scope is required/)
+  assert.throws(() => idempotencyGuard({ pool: new Client(), scope: 'shop' }), /needs a pg.Pool/)
+  assert.throws(() => new Guard({ connectionString: undefined }), /connectionString/)
+  for (const scope of [undefined, null, '', {}, NaN]) assert.throws(() => new Guard({ pool }).express({ scope }), /scope is required/)
+  assert.throws(() => new Guard({ pool }).express({ scope: 'shop', limit: '1mb' }), RangeError)
+  assert.throws(() => sql('a; b'), /invalid schema/)
+})
+
+test('once needs a transaction', async (t) => {
+  const knex = require('knex')({ client: 'pg', connection: connectionString })
+  t.after(() => knex.destroy())
+  const event = { scope: 'queue', key: 'what?' }
+  await assert.rejects(once(knex, event), { code: '25P01' })
+  assert.equal(await knex.transaction((tx) => once(tx, event)), true)
+  assert.equal(await knex.transaction((tx) => once(tx, event)), false)
+})
+
+test('a swallowed error is no commit, and an ended transaction is unusable', async (t) => {
+  const guard = new Guard({ connectionString })
+  t.after(() => guard.close())
+  const event = { scope: 'queue', key: 'swallowed' }
+  await assert.rejects(guard.once(event, (tx) => tx.query('SELECT 1 / 0').catch(() => {})), /rolled back/)
+  let leaked
+  assert.equal(await guard.once(event, (tx) => { leaked = tx }), true)
+  assert.throws(() => leaked.query('SELECT 1'), /has ended/)
+})

@@ -1,0 +1,123 @@
+"""Statements in the application's transaction, whichever library opened it."""
+
+import inspect
+import re
+from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Sequence
+from contextlib import asynccontextmanager
+from datetime import timedelta
+from typing import Any
+
+import anyio
+import anyio.to_thread
+
+from ._contract import get_statements
+
+Row = tuple[Any, ...]
+# PostgreSQL rejects these outside a transaction, where a key would commit without its work.
+_REQUIRE_TRANSACTION = ("SAVEPOINT payonce", "RELEASE payonce")
+
+
+class _PendingCheck:
+    """A coroutine would be true if its await were forgotten, and every duplicate would pass."""
+
+    def __init__(self, *args: Any) -> None:
+        self._args = args
+
+    def __await__(self) -> Generator[Any, None, bool]:
+        return check(*self._args).__await__()
+
+    def __bool__(self) -> bool:
+        raise TypeError("await payonce.once(...), or use once_sync")
+
+
+def once(tx: Any, scope: str, key: str, ttl: float | timedelta = timedelta(days=30), *, schema: str = "guard") -> Awaitable[bool]:
+    """Returns True the first time a key is seen. Do the work in the same transaction.
+
+    tx is a psycopg or asyncpg connection, or a SQLAlchemy session or connection.
+    """
+    return _PendingCheck(tx, get_statements(schema)["once"], (scope, key, to_seconds(ttl)))
+
+
+def once_sync(tx: Any, scope: str, key: str, ttl: float | timedelta = timedelta(days=30), *, schema: str = "guard") -> bool:
+    """Like once, for synchronous psycopg, SQLAlchemy and Django connections."""
+    return check_sync(tx, get_statements(schema)["once"], (scope, key, to_seconds(ttl)))
+
+
+def to_seconds(duration: float | timedelta) -> float:
+    return duration.total_seconds() if isinstance(duration, timedelta) else float(duration)
+
+
+async def check(tx: Any, statement: str, args: Sequence[object]) -> bool:
+    await require_transaction(tx)
+    return bool((await fetch(tx, statement, args))[0])
+
+
+def check_sync(tx: Any, statement: str, args: Sequence[object]) -> bool:
+    if _is_async(tx):
+        raise TypeError("this connection is asynchronous: await the function without _sync")
+    for probe in _REQUIRE_TRANSACTION:
+        _fetch_sync(tx, probe, ())
+    return bool(_fetch_sync(tx, statement, args)[0])
+
+
+async def require_transaction(tx: Any) -> None:
+    for probe in _REQUIRE_TRANSACTION:
+        await fetch(tx, probe, ())
+
+
+async def fetch(tx: Any, statement: str, args: Sequence[object]) -> Row:
+    """Runs a statement with $n parameters. One without parameters returns no row."""
+    if hasattr(tx, "fetchrow"):
+        return _to_row(await tx.fetchrow(statement, *args))
+    if hasattr(tx, "run_sync"):
+        return _to_row(await tx.run_sync(_fetch_sync, statement, args))
+    if not _is_async(tx):
+        return _to_row(await _run_in_thread(_fetch_sync, tx, statement, args))
+    from psycopg.rows import tuple_row
+
+    async with tx.cursor(row_factory=tuple_row) as cursor:
+        # Unnamed statements are safe behind any PgBouncer.
+        await cursor.execute(re.sub(r"\$\d+", "%s", statement), args, prepare=False)
+        return _to_row(args and await cursor.fetchone())
+
+
+def _fetch_sync(tx: Any, statement: str, args: Sequence[object]) -> Row:
+    if hasattr(tx, "cursor"):
+        with tx.cursor() as cursor:
+            cursor.execute(re.sub(r"\$\d+", "%s", statement), args)
+            return _to_row(args and cursor.fetchone())
+    if not hasattr(tx, "scalar"):
+        raise TypeError(f"expected a connection or session in a transaction, not {type(tx).__name__}")
+    from sqlalchemy import text
+
+    result = tx.execute(text(re.sub(r"\$(\d+)", r"(:p\1)", statement)), {f"p{n}": arg for n, arg in enumerate(args, 1)})
+    return _to_row(args and result.one())
+
+
+def _is_async(tx: Any) -> bool:
+    return hasattr(tx, "fetchrow") or inspect.iscoroutinefunction(getattr(tx, "execute", None))
+
+
+def _to_row(row: Any) -> Row:
+    return tuple(row.values() if isinstance(row, dict) else row or ())
+
+
+async def _run_in_thread(function: Callable[..., Any], *args: object) -> Any:
+    # Not the shared limiter: threads that wait for a connection must not block the one that returns it.
+    return await anyio.to_thread.run_sync(function, *args, limiter=anyio.CapacityLimiter(1))
+
+
+@asynccontextmanager
+async def enter(manager: Any) -> AsyncIterator[Any]:
+    """Enters a synchronous or asynchronous context manager."""
+    if hasattr(manager, "__aenter__"):
+        async with manager as tx:
+            yield tx
+        return
+    tx = await _run_in_thread(manager.__enter__)
+    try:
+        yield tx
+    except BaseException as error:
+        await _run_in_thread(manager.__exit__, type(error), error, error.__traceback__)
+        raise
+    await _run_in_thread(manager.__exit__, None, None, None)

@@ -1,0 +1,111 @@
+// Package webhooks credits each Alipay, WeChat Pay and Stripe payment once, with guard.once.
+// It imports nothing of payonce, so you can copy it.
+package webhooks
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/smartwalle/alipay/v3"
+	"github.com/stripe/stripe-go/v82/webhook"
+	"github.com/wechatpay-apiv3/wechatpay-go/core/notify"
+)
+
+// Payment is a verified payment. Its zero value stands for any other event.
+type Payment struct{ Key, Order string }
+
+// Provider says how to verify and acknowledge a provider's webhooks.
+type Provider struct {
+	Scope, ContentType, Acknowledgement string
+	Verify                              func(*http.Request) (Payment, error)
+}
+
+var errOtherAccount = errors.New("the webhook is for another account")
+
+// Receive verifies, then de-duplicates and credits in one transaction, then acknowledges.
+// A real shop also compares the amount and currency with its order.
+func Receive(pool *pgxpool.Pool, provider Provider) http.Handler {
+	return http.MaxBytesHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx := r.Context()
+		payment, err := provider.Verify(r)
+		if err != nil {
+			http.Error(w, "not verified", http.StatusBadRequest)
+			return
+		}
+		if payment != (Payment{}) {
+			err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
+				var first bool
+				err := tx.QueryRow(ctx, "SELECT guard.once($1, $2, '2 years')", provider.Scope, payment.Key).Scan(&first)
+				if first {
+					_, err = tx.Exec(ctx, "INSERT INTO public.credits (order_id) VALUES ($1)", payment.Order)
+				}
+				return err
+			})
+		}
+		if err != nil {
+			slog.ErrorContext(ctx, "could not credit a payment; the provider will deliver it again", "error", err)
+			http.Error(w, "not recorded", http.StatusInternalServerError)
+			return
+		}
+		w.Header().Set("Content-Type", provider.ContentType)
+		_, _ = io.WriteString(w, provider.Acknowledgement)
+	}), 1<<20)
+}
+
+// Alipay uses trade_no: TRADE_SUCCESS and TRADE_FINISHED report one payment under two notify_ids.
+func Alipay(client *alipay.Client, appID string) Provider {
+	return Provider{"webhook:alipay", "text/plain", "success", func(r *http.Request) (Payment, error) {
+		if err := r.ParseForm(); err != nil {
+			return Payment{}, err
+		}
+		event, err := client.DecodeNotification(r.PostForm)
+		switch {
+		case err != nil:
+			return Payment{}, err
+		case event.AppId != appID:
+			return Payment{}, errOtherAccount
+		case event.TradeStatus != alipay.TradeStatusSuccess && event.TradeStatus != alipay.TradeStatusFinished:
+			return Payment{}, nil
+		}
+		return Payment{event.TradeNo, event.OutTradeNo}, nil
+	}}
+}
+
+// WeChat uses the transaction_id of the decrypted resource.
+func WeChat(handler *notify.Handler, merchantID string) Provider {
+	return Provider{"webhook:wechat", "application/json", `{"code":"SUCCESS"}`, func(r *http.Request) (Payment, error) {
+		var trade struct {
+			Merchant string `json:"mchid"`
+			ID       string `json:"transaction_id"`
+			Order    string `json:"out_trade_no"`
+		}
+		event, err := handler.ParseNotifyRequest(r.Context(), r, &trade)
+		if err != nil || event.EventType != "TRANSACTION.SUCCESS" {
+			return Payment{}, err
+		}
+		if trade.Merchant != merchantID {
+			return Payment{}, errOtherAccount
+		}
+		return Payment{trade.ID, trade.Order}, nil
+	}}
+}
+
+// Stripe uses the event's type and object: two events can report one change.
+func Stripe(secret string) Provider {
+	return Provider{"webhook:stripe", "text/plain", "", func(r *http.Request) (Payment, error) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return Payment{}, err
+		}
+		event, err := webhook.ConstructEventWithOptions(body, r.Header.Get("Stripe-Signature"), secret,
+			webhook.ConstructEventOptions{IgnoreAPIVersionMismatch: true})
+		if err != nil || event.Type != "payment_intent.succeeded" {
+			return Payment{}, err
+		}
+		return Payment{string(event.Type) + ":" + event.GetObjectValue("id"), event.GetObjectValue("metadata", "order_id")}, nil
+	}}
+}
