@@ -53,6 +53,11 @@ chaos: ## Break everything for minutes and judge whether anybody paid twice (CHA
 	@scripts/install-postgres.sh
 	go run ./internal/lab/chaos/run $(CHAOS)
 
+.PHONY: simulate
+simulate: ## Search simulated histories for wrong money movements (SIMULATE="-seed 7 -histories 100")
+	@scripts/install-postgres.sh
+	go test -tags simulation -count=1 -timeout 0 -v ./internal/lab/simulation $(if $(SIMULATE),-run TestHistories $(SIMULATE))
+
 .PHONY: generate docs
 generate: ## Rewrite all generated files: sql/schema.sql and docs/reference
 	@PAYONCE_GENERATE=1 scripts/test.sh fast -run '^TestGenerated' $$(scripts/find-folders.sh generated_test.go)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/config/textfile"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/money"
@@ -162,7 +163,7 @@ func (f *fields) future(name string) time.Time {
 		return time.Time{}
 	}
 	at, err := time.Parse(time.RFC3339, text)
-	if err != nil || !at.After(time.Now()) {
+	if err != nil || !at.After(clock.Now()) {
 		f.refuse(name, "must be a time in the future, such as 2027-01-02T15:04:05+08:00")
 	}
 	return at

@@ -16,6 +16,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/money"
@@ -217,5 +218,5 @@ func newID(prefix string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("make an id: %w", err)
 	}
-	return prefix + hex.EncodeToString(id[:]), nil
+	return fmt.Sprintf("%s%012x%s", prefix, clock.Now().UnixMilli(), hex.EncodeToString(id[6:])), nil
 }

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
@@ -21,6 +22,16 @@ func (v *Verdict) check(held bool, format string, args ...any) {
 	if !held {
 		v.Broken = append(v.Broken, fmt.Sprintf(format, args...))
 	}
+}
+
+// CheckDatabase checks the invariants that need only a settled database: stock is
+// exact, given its initial quantities, and everything has reached a final state.
+func CheckDatabase(ctx context.Context, conn *pgx.Conn, stock map[string]int64) (map[string]Verdict, error) {
+	var e evidence
+	if err := errors.Join(e.read(ctx, conn), e.unended.read(ctx, conn)); err != nil {
+		return nil, fmt.Errorf("read the database: %w", err)
+	}
+	return map[string]Verdict{"stock": e.stockIsExact(stock), "unfinished": e.allEnded()}, nil
 }
 
 // judge looks at everything and counts.

@@ -12,7 +12,7 @@ import (
 func (e *evidence) verdicts() []Verdict {
 	return []Verdict{
 		e.onePayment(), e.toldAndCharged(), e.sameBytes(), e.refusedStays(), e.refusedMovesNothing(), e.paidIsCharged(), e.storedStays(),
-		e.stockIsExact(), e.mailsAreExact(), e.refundsFit(), e.refundsAreAsTold(), e.allEnded(), e.allLearned(), e.noSecondPayment(),
+		e.stockIsExact(stock), e.mailsAreExact(), e.refundsFit(), e.refundsAreAsTold(), e.allEnded(), e.allLearned(), e.noSecondPayment(),
 		e.onlyRightAnswers(),
 	}
 }
@@ -109,7 +109,7 @@ func (e *evidence) storedStays() Verdict {
 	return v
 }
 
-func (e *evidence) stockIsExact() Verdict {
+func (e *evidence) stockIsExact(stock map[string]int64) Verdict {
 	v := Verdict{Promise: "stock is exact"}
 	sold := map[string]int64{}
 	for _, i := range e.items {

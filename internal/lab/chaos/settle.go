@@ -35,10 +35,12 @@ const openSQL = `SELECT (SELECT count(*) FROM payments.charges WHERE due_at IS N
 // unended is what openSQL counts.
 type unended struct{ charges, refunds, mails, keys int }
 
+func (u *unended) read(ctx context.Context, conn *pgx.Conn) error {
+	return conn.QueryRow(ctx, openSQL).Scan(&u.charges, &u.refunds, &u.mails, &u.keys)
+}
+
 func (w *world) unended(ctx context.Context) (u unended, err error) {
-	err = w.database.owner(ctx, func(conn *pgx.Conn) error {
-		return conn.QueryRow(ctx, openSQL).Scan(&u.charges, &u.refunds, &u.mails, &u.keys)
-	})
+	err = w.database.owner(ctx, func(conn *pgx.Conn) error { return u.read(ctx, conn) })
 	if err != nil {
 		return u, fmt.Errorf("count what has no end: %w", err)
 	}

@@ -30,6 +30,8 @@ const (
 	BuyerTwice Buyer = "twice"
 	// BuyerLate pays in the very moment in which the shop gives the order up.
 	BuyerLate Buyer = "late"
+	// BuyerDriven acts only through Act. Unlike BuyerWaits, it lets a card be debited at once.
+	BuyerDriven Buyer = "driven"
 )
 
 // BuyersHelp describes the buyers in a line of help.
@@ -101,7 +103,7 @@ func (s *Simulator) offerToBuyer(t *trade) {
 				_ = s.buyerPays(t)
 			}
 		})
-	case BuyerWaits, BuyerLate:
+	case BuyerWaits, BuyerLate, BuyerDriven:
 	}
 }
 

@@ -2,6 +2,9 @@ package pspsim
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/rsa"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -16,6 +19,21 @@ type Driver interface {
 	Enqueue(webhook Webhook)
 	// Observe reports a request that is about to run, and its fault if it has one.
 	Observe(provider, op, fault string)
+}
+
+// NewSmallKeys makes 640-bit RSA keys, for runs that sign millions of messages.
+// They need GODEBUG=rsa1024min=0.
+func NewSmallKeys() (*Keys, error) {
+	return collectKeys(func(f keyFile) ([]byte, error) {
+		if f.rsa == nil {
+			return f.generate()
+		}
+		key, err := rsa.GenerateKey(rand.Reader, 640) //nolint:gosec // protects nothing
+		if err != nil {
+			return nil, fmt.Errorf("make the key %s: %w", f.name, err)
+		}
+		return privatePEM(key)
+	})
 }
 
 // Webhook is an event for one endpoint. Its body is fixed when the event occurs.
@@ -39,6 +57,8 @@ type Trade struct {
 	Page string
 	// Payable is false once the trade is paid or closed.
 	Payable bool
+	// OpenRefunds are the references that EndWeChatRefund takes.
+	OpenRefunds []string
 	// Entries are its part of the ledger.
 	Entries []Entry
 }
@@ -54,6 +74,11 @@ func (s *Simulator) Trades() []Trade {
 			Provider: t.provider, OutTradeNo: t.outTradeNo, TradeNo: t.tradeNo, Subject: t.subject, Page: t.page,
 			Payable: t.payable(), Entries: slices.Clone(t.entries),
 		}
+		for _, r := range s.wechat().unpaid {
+			if r.trade == t && r.status == wechatProcessing {
+				all[i].OpenRefunds = append(all[i].OpenRefunds, r.number)
+			}
+		}
 	}
 	return all
 }
@@ -63,11 +88,4 @@ func (s *Simulator) Trades() []Trade {
 func (s *Simulator) Act(provider, id, action string) error {
 	_, err := s.act(buyerRequest{Provider: provider, OutTradeNo: id, Action: action})
 	return err
-}
-
-// SetBuyer changes how buyers respond to the payments offered from now on.
-func (s *Simulator) SetBuyer(buyer Buyer) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.buyers[""] = buyer
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 )
 
@@ -37,7 +38,7 @@ var zones = map[string]*time.Location{
 // the clock that POST /clock puts forward. The caller holds mu.
 func (s *Simulator) published(provider, day string, hour int) bool {
 	begins, err := time.ParseInLocation(time.DateOnly, day, zones[provider])
-	return err == nil && !time.Now().Add(s.ahead).Before(begins.AddDate(0, 0, 1).Add(time.Duration(hour)*time.Hour))
+	return err == nil && !clock.Now().Add(s.ahead).Before(begins.AddDate(0, 0, 1).Add(time.Duration(hour)*time.Hour))
 }
 
 // booked lists a day of a provider's. The caller holds mu.

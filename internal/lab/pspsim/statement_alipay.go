@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/simplifiedchinese"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // alipayAccount is whose bills they are.
@@ -46,7 +48,7 @@ func (g *alipayGateway) bill(_ alipayContent, form url.Values) alipayNode {
 	}
 	node := alipayOK(alipayNode{"bill_download_url": "http://" + form.Get(alipayAskedHost) + alipayBillPath + "?" + url.Values{
 		"bizType": {asked.BillType}, "bizDates": {strings.ReplaceAll(asked.BillDate, "-", "")},
-		"fileId": {g.billTicket(asked.BillType, asked.BillDate, time.Now())},
+		"fileId": {g.billTicket(asked.BillType, asked.BillDate, clock.Now())},
 	}.Encode()})
 	if len(g.booked(alipayName, asked.BillDate)) == 0 {
 		node["bill_file_code"] = "EMPTY_DATA_WITH_BILL_FILE"
@@ -67,7 +69,7 @@ func (g *alipayGateway) downloadBill(w http.ResponseWriter, r *http.Request) {
 	date := day.Format(time.DateOnly)
 	bill, known := alipayBills[kind]
 	if err != nil || !known ||
-		ticket != g.billTicket(kind, date, time.Now()) && ticket != g.billTicket(kind, date, time.Now().Add(-30*time.Second)) {
+		ticket != g.billTicket(kind, date, clock.Now()) && ticket != g.billTicket(kind, date, clock.Now().Add(-30*time.Second)) {
 		http.Error(w, "链接已失效", http.StatusForbidden)
 		return
 	}
@@ -151,7 +153,7 @@ func alipayTradeBill(booked []booking) []string {
 	return append(lines, "#-----------------------------------------业务明细列表结束------------------------------------",
 		fmt.Sprintf("#交易合计：%d笔，商家实收共%s元，商家优惠共0.00元", counts["交易"], yuan(sums["交易"])),
 		fmt.Sprintf("#退款合计：%d笔，商家实收退款共%s元，商家优惠退款共0.00元", counts["退款"], yuan(sums["退款"])),
-		"#导出时间：["+time.Now().In(alipayZone).Format("2006年01月02日 15:04:05")+"]")
+		"#导出时间：["+clock.Now().In(alipayZone).Format("2006年01月02日 15:04:05")+"]")
 }
 
 // alipayFundBill is each change of the account's balance; fees are lines of their own.
@@ -190,5 +192,5 @@ func alipayFundBill(booked []booking) []string {
 	}
 	return append(lines, "#-----------------------------------------账务明细列表结束------------------------------------",
 		fmt.Sprintf("#支出合计：%d笔，共%s元", outgoings, yuan(expenses)), fmt.Sprintf("#收入合计：%d笔，共%s元", incomes, yuan(income)),
-		"#导出时间：["+time.Now().In(alipayZone).Format("2006年01月02日 15:04:05")+"]")
+		"#导出时间：["+clock.Now().In(alipayZone).Format("2006年01月02日 15:04:05")+"]")
 }

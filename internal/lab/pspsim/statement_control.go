@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 )
 
@@ -140,7 +141,7 @@ func (s *Simulator) Pay(p Payment) (tradeNo string, err error) {
 	s.open(t)
 	t.status, t.paidAt = paid, p.At
 	if p.At.IsZero() {
-		t.paidAt = time.Now()
+		t.paidAt = clock.Now()
 	}
 	t.createdAt = t.paidAt
 	s.record(t, bookedPayment, t.amount, t.paidAt)

@@ -3,7 +3,8 @@ package pspsim
 import (
 	"fmt"
 	"strings"
-	"time"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // books leaves out what was voided before it was settled.
@@ -34,7 +35,7 @@ func (a *twoctwopAPI) settlement(currency, of string) string {
 	var details strings.Builder
 	var count int
 	var amounts, fees, taxes int64
-	day := time.Now()
+	day := clock.Now()
 	record := func(cells map[int]string) string {
 		all := make([]string, twoctwopWidth)
 		for column, cell := range cells {

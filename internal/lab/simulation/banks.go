@@ -1,0 +1,77 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/stretchr/testify/require"
+)
+
+var disputeActions = map[string][]string{
+	stripe:   {"dispute", "dispute_lost", "dispute_won", "inquiry", "inquiry_closed"},
+	twoctwop: {"chargeback", "chargeback_rejected"},
+}
+
+// dispute takes one of the steps that the dispute's state allows.
+func (w *world) dispute(t *trade, r *rand.Rand) {
+	steps := disputeActions[t.Provider]
+	for _, n := range r.Perm(len(steps)) {
+		if w.act("bank", t, steps[n]) {
+			t.everDisputed = true
+			return
+		}
+	}
+}
+
+func (w *world) canEndRefund(t *trade) bool {
+	if t.Provider == alipay || t.Provider == wechat {
+		return len(t.OpenRefunds) > 0
+	}
+	return t.refunded > 0 || t == t.order.view.payment && slices.ContainsFunc(w.intents, func(i *intent) bool {
+		return i.order == t.order && i.op == opRefund && i.last.Status == "pending"
+	})
+}
+
+// endRefund completes or fails a pending refund. At Stripe a successful one can fail too.
+func (w *world) endRefund(t *trade, succeeds bool) bool {
+	action, status := "refund_fails", "CLOSED"
+	if succeeds {
+		action, status = "refund_succeeds", "SUCCESS"
+	}
+	if len(t.OpenRefunds) > 0 {
+		require.NoError(w.t, w.psp.EndWeChatRefund(t.OpenRefunds[0], status))
+		w.noteAction("bank", t, action)
+	} else if !w.act("bank", t, action) {
+		return false
+	}
+	t.bounced = t.bounced || !succeeds
+	for _, i := range w.intents {
+		i.bounced = i.bounced || !succeeds && i.order == t.order && i.moved == 0
+	}
+	return true
+}
+
+// finishAtBanks completes all debits and refunds that are in progress.
+func (w *world) finishAtBanks() {
+	for _, t := range w.trades {
+		if t.debiting {
+			w.act("bank", t, "debit_succeeds")
+		}
+		for more := t.paid > 0; more; {
+			more = w.endRefund(t, true)
+		}
+	}
+}
+
+func (w *world) refundInDashboard(t *trade, amount int64) {
+	refund := w.psp.RefundInCardDashboard
+	if t.Provider == alipay || t.Provider == wechat {
+		refund = w.psp.RefundInWalletDashboard
+	}
+	if refund(t.Provider, t.TradeNo, amount) == nil {
+		t.staffRefunded = true
+		w.runAs(cause{staff: true}, func() { w.noteAction("support", t, "dashboard refund") })
+	}
+}

@@ -1,0 +1,107 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"time"
+
+	"github.com/payonce/payonce/internal/clock"
+)
+
+// offer is a code, link or form that a buyer received. The buyer keeps it for ever.
+type offer struct {
+	name   string
+	intent *intent
+	next   map[string]string
+	// opened is the trade that a signed link led to.
+	opened *trade
+	dead   bool
+}
+
+// link returns the signed Alipay link of an offer, which has no trade before it is opened.
+func (o *offer) link() string {
+	for _, value := range o.next {
+		if strings.Contains(value, "gateway.do") {
+			return value
+		}
+	}
+	return ""
+}
+
+// tradeBehind finds the trade of a payment page or a client secret.
+func (w *world) tradeBehind(next map[string]string) *trade {
+	for _, t := range w.trades {
+		for _, value := range next {
+			if t.Page != "" && strings.HasSuffix(value, t.Page) || strings.HasPrefix(value, t.TradeNo+"_secret") {
+				return t
+			}
+		}
+	}
+	return nil
+}
+
+func (w *world) addBuyerActions(a actions) {
+	for _, o := range w.offers {
+		t := cmp.Or(o.opened, w.tradeBehind(o.next))
+		if o.dead || t == nil && o.link() == "" || t != nil && (!t.Payable || t.debiting) {
+			continue
+		}
+		m := o.intent.method
+		a.addIf(true, "pay", o.name, func(*rand.Rand) { o.dead = !w.useOffer(o, t, "pay") })
+		a.addIf(true, "hesitate", o.name, func(r *rand.Rand) {
+			// A card that fails authentication leaves the buyer no form to try again on.
+			declined := w.useOffer(o, t, pick(r, "decline", "decline", "issuer_declines", "cancel"))
+			for _, same := range w.offers {
+				same.dead = same.dead || declined && m.direct && w.tradeBehind(same.next) == t
+			}
+		})
+		a.addIf(m.provider == stripe && !m.direct, "start bank debit", o.name, func(*rand.Rand) { w.useOffer(o, t, "debit") })
+	}
+	for _, t := range w.trades {
+		prompted := t.Payable && t.debit != nil && t.debit.intent.method.name == passwordCode
+		a.addIf(prompted, "pay", t.name, func(*rand.Rand) { w.act("buyer", t, "pay") })
+	}
+}
+
+func (w *world) useOffer(o *offer, t *trade, action string) bool {
+	if t == nil {
+		w.logf("buyer opens the link of %s", o.intent.name)
+		page := httptest.NewRecorder()
+		w.pspHandler.ServeHTTP(page, httptest.NewRequestWithContext(w.t.Context(), http.MethodGet, o.link(), nil))
+		w.readLedger()
+		t = w.tradeBehind(map[string]string{"": page.Header().Get("Location")})
+		if o.opened = t; t == nil {
+			return false
+		}
+	}
+	if t.order != o.intent.order {
+		w.violatef("foreign_trade_offered/"+t.Provider, "the buyer of %s got %s of %s", o.intent.order, t.name, t.order)
+	}
+	return w.act("buyer", t, action)
+}
+
+// act reports whether the state of the trade allowed the action.
+func (w *world) act(actor string, t *trade, action string) bool {
+	if w.psp.Act(t.Provider, t.TradeNo, action) != nil {
+		return false
+	}
+	switch action {
+	case "debit":
+		t.debiting, t.submittedAt = true, clock.Now()
+	case "debit_fails":
+		t.debiting, t.submittedAt = false, time.Time{}
+	}
+	w.noteAction(actor, t, action)
+	return true
+}
+
+func (w *world) noteAction(actor string, t *trade, action string) {
+	w.logf("%s: %s on %s", actor, action, t.name)
+	w.count(actor, t.Provider, action)
+	w.readLedger()
+}

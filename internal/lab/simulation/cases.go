@@ -1,0 +1,109 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+)
+
+// reportedCase is a case, as a row or as the payload of case_opened.
+type reportedCase struct {
+	ID         int64   `json:"case_id"`
+	Kind       string  `json:"kind"`
+	Merchant   string  `json:"merchant"`
+	OrderID    string  `json:"order_id"`
+	ResolvedAt *string `json:"resolved_at"`
+	Detail     struct {
+		Provider string `json:"provider"`
+		TradeNo  string `json:"trade_no"`
+		Amount   int64  `json:"amount"`
+	} `json:"detail"`
+
+	name string
+}
+
+func listCases(in *installation) []reportedCase {
+	return queryAll[reportedCase](in.db, "SELECT to_jsonb(c) FROM payments.cases AS c ORDER BY c.case_id")
+}
+
+// orderOfCase returns the order whose money a case is about, which may be another shop's.
+func (w *world) orderOfCase(in *installation, c reportedCase) *order {
+	if t := w.findTrade(c.Detail.TradeNo); t != nil {
+		return t.order
+	}
+	i := slices.IndexFunc(in.shops, func(s *shop) bool { return s.name == c.Merchant })
+	return w.findOrder(in.shops[max(i, 0)], c.OrderID)
+}
+
+// checkCases looks for cases that claim something the ledger does not show (invariant 4).
+func (w *world) checkCases(in *installation) {
+	for _, c := range listCases(in) {
+		w.count("case", c.Kind)
+		// Without prefixes, these kinds are how another program's trade is meant to show up.
+		if w.neighbor && !w.prefixes && (strings.HasPrefix(c.Kind, "unknown_") || c.Kind == "earlier_payment") {
+			continue
+		}
+		if o := w.orderOfCase(in, c); o == nil || o.shop.installation != in || !w.isTrue(c, o) {
+			w.violatef("false_case/"+c.Kind+"/"+c.Detail.Provider, "%s has a case %s for %v, amount %d", in.name, c.Kind, o, c.Detail.Amount)
+		}
+	}
+}
+
+func (w *world) isTrue(c reportedCase, o *order) bool {
+	paid := o.payments()
+	some := func(is func(*trade) bool) bool { return slices.ContainsFunc(paid, is) }
+	switch c.Kind {
+	case "second_payment", "paid_twice":
+		return len(paid) > 1
+	case "paid_after_close":
+		return len(paid) > 0 && (o.view.closed || !o.cancelledAt.IsZero())
+	case "oversold":
+		return len(paid) > 0 && w.stock < int64(len(w.plans))
+	case "dispute", "disputed", "fraud_warning":
+		return some(func(t *trade) bool { return t.everDisputed })
+	case "refund_failed":
+		i := w.findRefund(o, c.Detail.Amount)
+		return some(func(t *trade) bool { return t.bounced || t != o.view.payment }) || i != nil && (i.moved == i.overdue || len(i.requests) > 1)
+	case "unknown_payment":
+		return c.ResolvedAt != nil || some(func(t *trade) bool { return t != o.view.payment })
+	case "unknown_refund":
+		return c.ResolvedAt != nil || some(func(t *trade) bool { return t.staffRefunded }) ||
+			slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 })
+	case "missing_payment", "missing_refund":
+		return c.ResolvedAt != nil // a later statement had the line
+	}
+	return false
+}
+
+// followAdvice does what the text of a case tells support staff to do.
+func (w *world) followAdvice(s *shop, c *reportedCase, r *rand.Rand) {
+	s.inbox = slices.DeleteFunc(s.inbox, func(other *reportedCase) bool { return other == c })
+	if !slices.ContainsFunc(listCases(s.installation), func(row reportedCase) bool { return row.ID == c.ID && row.ResolvedAt == nil }) {
+		return
+	}
+	switch c.Kind {
+	case "second_payment", "paid_twice", "paid_after_close":
+		t := w.findTrade(c.Detail.TradeNo)
+		if t == nil || t.kept() <= 0 {
+			return
+		}
+		w.logf("support follows the advice of case %s", c.Kind)
+		if t.order.shop != s || t == t.order.view.payment && c.Kind != "paid_after_close" {
+			w.violatef("harmful_advice/"+c.Kind, "the case says to refund %s, which pays %s", t.name, t.order)
+		}
+		w.refundInDashboard(t, t.kept())
+	case "refund_failed":
+		i := w.findRefund(w.findOrder(s, c.OrderID), c.Detail.Amount)
+		if i == nil || !w.readsFailed(i) {
+			return
+		}
+		w.logf("support resolves case %s and refunds again", c.Kind)
+		_, err := s.installation.db.desk.ResolveCase(w.t.Context(), c.ID, "support", "refunded again")
+		require.NoError(w.t, err)
+		w.retry(i, chance(r, 0.3))
+	}
+}

@@ -1,0 +1,252 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/clock"
+)
+
+// response has the fields of all API responses that clients read.
+type response struct {
+	// code is the HTTP status; 0 means that no response arrived.
+	code int
+
+	Status       any               `json:"status"` // a number in problems
+	Problem      string            `json:"code"`
+	Detail       string            `json:"detail"`
+	Retry        string            `json:"retry"`
+	ProviderCode string            `json:"provider_code"`
+	RefundID     string            `json:"refund_id"`
+	PaidChargeID string            `json:"paid_charge_id"`
+	TradeNo      string            `json:"trade_no"`
+	Number       string            `json:"number"`
+	Provider     string            `json:"provider"`
+	Refunded     int64             `json:"refunded"`
+	Disputed     int64             `json:"disputed"`
+	NextAction   map[string]string `json:"next_action"`
+
+	retryAfter time.Duration
+}
+
+func (r response) String() string {
+	if r.code == 0 {
+		return "no response"
+	}
+	return fmt.Sprint(r.code, " ", cmp.Or(r.Problem, fmt.Sprint(r.Status)))
+}
+
+// deniesMovement reports whether docs/problems.md says "no money moved" of the response.
+func (r response) deniesMovement() bool {
+	return r.code == http.StatusPaymentRequired || r.Problem == "provider_unavailable" || r.Problem == "provider_rejected"
+}
+
+func (r response) wantsSameKey() bool { return r.code == 0 || r.Retry == "same_key" }
+
+// call sends one API request. The handler has its own goroutine, which a crash freezes.
+func (w *world) call(s *shop, verb, path, key string, body map[string]any) response {
+	encoded, err := json.Marshal(body)
+	require.NoError(w.t, err)
+	r, err := http.NewRequestWithContext(w.t.Context(), verb, s.installation.url+path, bytes.NewReader(encoded))
+	require.NoError(w.t, err)
+	r.Header = http.Header{"Authorization": {"Bearer " + s.apiKey()}, "Content-Type": {"application/json"}, "Idempotency-Key": {key}}
+	s.installation.db.syncClock()
+	recorder := httptest.NewRecorder()
+	w.handlers.Go(func() {
+		s.installation.handler.ServeHTTP(recorder, r)
+		w.returned <- true
+	})
+	if !<-w.returned {
+		w.startServer(s.installation)
+		return response{}
+	}
+	seconds, _ := strconv.Atoi(recorder.Header().Get("Retry-After"))
+	got := response{code: recorder.Code, retryAfter: time.Duration(seconds) * time.Second}
+	require.NoError(w.t, json.Unmarshal(recorder.Body.Bytes(), &got))
+	if got.code == http.StatusInternalServerError || got.Retry == "changed_request" || got.Problem == "database_unavailable" {
+		w.violatef("server_error/"+got.Problem, "%s %s: %s", verb, path, got.Detail)
+	}
+	return got
+}
+
+func (w *world) get(s *shop, collection, id string) response {
+	return w.call(s, http.MethodGet, "/v1/"+collection+"/"+url.PathEscape(id), "", nil)
+}
+
+// intent is one thing that a shop wants, a charge or a refund, across all its retries.
+type intent struct {
+	name, op string
+	order    *order
+	method   method // of a charge
+	// amount differs between the refunds of an order, which identifies them in the ledger.
+	amount int64
+	body   map[string]any
+
+	key      string
+	keySince time.Time
+	requests []*request
+	last     response
+
+	// moved is how often the ledger has this money, less reversals. overdue is the
+	// part that moved after its in-flight window.
+	moved, overdue int
+	// bounced means that the provider failed a refund of the order after accepting this one.
+	bounced bool
+}
+
+// request is one HTTP request of an intent.
+type request struct {
+	intent *intent
+	// denied means that this or a later response said that no money moved.
+	denied bool
+	// during is the bank debit in progress that a status query would have shown.
+	during *trade
+}
+
+func (w *world) createOrder(o *order) {
+	o.created = true
+	if !o.items {
+		return
+	}
+	body := map[string]any{
+		"order_id": o.id, "amount": price, "currency": currency, "items": []any{map[string]any{"sku": o.shop.sku(), "quantity": 1}},
+	}
+	if o.lifetime > 0 {
+		body["expires_at"] = clock.Now().Add(o.lifetime).Format(time.RFC3339)
+	}
+	got := w.call(o.shop, http.MethodPost, "/v1/orders", o.id, body)
+	w.logf("client creates %s with one item, lifetime %s: %s", o, o.lifetime, got)
+	if got.code != http.StatusCreated {
+		w.violatef("server_error/order", "a new order got %s", got)
+	}
+}
+
+func (w *world) charge(o *order, r *rand.Rand) {
+	if !o.created {
+		w.createOrder(o)
+	}
+	m := pick(r, w.methods...)
+	body := map[string]any{"order_id": o.id, "provider": m.provider, "amount": price, "currency": currency, "subject": o.subject()}
+	maps.Copy(body, m.fields)
+	if start, ok := body["auth_code"]; ok {
+		body["auth_code"] = fmt.Sprintf("%s%06d", start, w.step)
+	}
+	w.count("method", m.provider, m.name)
+	w.begin(&intent{name: w.newName(opCharge), op: opCharge, order: o, method: m, amount: price, body: body})
+}
+
+func (w *world) refund(o *order, r *rand.Rand) {
+	i := &intent{name: w.newName(opRefund), op: opRefund, order: o, amount: int64(300 + w.step)}
+	if chance(r, 0.15) && w.findRefund(o, price) == nil {
+		i.amount = price
+	}
+	i.body = map[string]any{"order_id": o.id, "amount": i.amount}
+	if chance(r, 0.7) {
+		i.body["refund_id"] = o.shop.newRefundID(w.prefixes)
+	}
+	w.begin(i)
+}
+
+func (w *world) findRefund(o *order, amount int64) *intent {
+	for _, i := range w.intents {
+		if i.order == o && i.op == opRefund && i.amount == amount {
+			return i
+		}
+	}
+	return nil
+}
+
+func (w *world) begin(i *intent) {
+	w.intents = append(w.intents, i)
+	w.sendWithNewKey(i)
+}
+
+func (w *world) sendWithNewKey(i *intent) {
+	i.key, i.keySince = w.newName("key"), clock.Now()
+	w.send(i)
+}
+
+func (w *world) send(i *intent) {
+	o := i.order
+	what := i.method.provider + " " + i.method.name
+	if i.op == opRefund {
+		what = fmt.Sprint(i.amount, ", refund_id ", cmp.Or(i.body["refund_id"], "none"))
+	}
+	w.logf("client sends %s of %s (%s) with %s", i.name, o, what, i.key)
+	sent := &request{intent: i}
+	if n := len(o.trades); n > 0 && o.trades[n-1].debiting && w.trouble.fault == "" {
+		sent.during = o.trades[n-1]
+	}
+	i.requests = append(i.requests, sent)
+	w.runAs(cause{installation: o.shop.installation, request: sent}, func() {
+		i.last = w.call(o.shop, http.MethodPost, "/v1/"+i.op+"s", i.key, i.body)
+	})
+	if w.strikes(responseLost) {
+		i.last = response{}
+	}
+	w.recordTransitions(o.shop.installation)
+	w.notef("%s %s", i.last, i.last.ProviderCode)
+	w.count("response", i.op, i.last.String())
+	w.checkResponse(i)
+	if len(i.last.NextAction) > 0 {
+		w.offers = append(w.offers, &offer{name: w.newName("page"), intent: i, next: i.last.NextAction})
+	}
+}
+
+// keyTTL is how long a client may rely on its key, less a margin.
+const keyTTL = 23 * time.Hour
+
+// canRetry reports whether the documentation lets the client send the intent again.
+func (i *intent) canRetry() bool {
+	if i.last.wantsSameKey() {
+		return i.last.deniesMovement() || i.op == opCharge || i.body["refund_id"] != nil || clock.Now().Sub(i.keySince) < keyTTL
+	}
+	return i.op == opRefund && (i.last.Retry == "new_key" || i.bounced && i.last.code == http.StatusCreated)
+}
+
+// retry follows the advice of the last response. After "no money moved" or a failed
+// refund, a client may also start over with a new key and a new refund_id.
+func (w *world) retry(i *intent, startOver bool) {
+	startOver = startOver && i.op == opRefund
+	switch {
+	case i.last.wantsSameKey() && (!startOver || !i.last.deniesMovement()):
+		w.advance(min(i.last.retryAfter, time.Minute))
+		w.send(i)
+	case i.last.deniesMovement() || w.readsFailed(i):
+		if startOver {
+			i.body["refund_id"] = i.order.shop.newRefundID(w.prefixes)
+		}
+		w.sendWithNewKey(i)
+	}
+}
+
+// readsFailed asks whether a refund that was accepted has failed since.
+func (w *world) readsFailed(i *intent) bool {
+	return i.last.code == http.StatusCreated && w.get(i.order.shop, "refunds", i.last.RefundID).Status == "failed"
+}
+
+func (w *world) cancel(o *order) {
+	w.logf("client cancels %s", o)
+	w.runAs(cause{installation: o.shop.installation}, func() {
+		got := w.call(o.shop, http.MethodPost, "/v1/orders/"+o.id+"/cancel", "", nil)
+		w.notef("%s", got)
+		w.count("response cancel", got.String())
+		if got.code < http.StatusMultipleChoices {
+			o.cancelledAt = clock.Now()
+		}
+	})
+	w.recordTransitions(o.shop.installation)
+}

@@ -1,0 +1,133 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/operator"
+)
+
+// clockSQL keeps the time in a sequence: all connections share it, a rollback does
+// not undo it, and each reading is a microsecond later than the last.
+const clockSQL = `
+CREATE SCHEMA simulation;
+CREATE SEQUENCE simulation.microseconds;
+CREATE FUNCTION simulation.time() RETURNS timestamptz LANGUAGE sql
+    AS $$ SELECT timestamptz 'epoch' + nextval('simulation.microseconds') * interval '1 microsecond' $$;
+CREATE FUNCTION simulation.uuid() RETURNS uuid LANGUAGE sql
+    AS $$ SELECT md5(nextval('simulation.microseconds')::text)::uuid $$;
+GRANT USAGE ON SCHEMA simulation TO PUBLIC;
+GRANT ALL ON SEQUENCE simulation.microseconds TO PUBLIC`
+
+// definitionsSQL lists the statements that recreate all functions and column defaults.
+const definitionsSQL = `
+SELECT pg_get_functiondef(oid) FROM pg_proc
+ WHERE pronamespace IN ('guard'::regnamespace, 'payments'::regnamespace) AND prokind IN ('f', 'p')
+UNION ALL
+SELECT format('ALTER TABLE %I.%I ALTER %I SET DEFAULT %s', table_schema, table_name, column_name, column_default)
+  FROM information_schema.columns WHERE table_schema IN ('guard', 'payments') AND column_default IS NOT NULL`
+
+const tablesSQL = `SELECT format('%I.%I', schemaname, tablename) FROM pg_tables WHERE schemaname IN ('guard', 'payments')`
+
+var substitutes = map[string]*regexp.Regexp{
+	"simulation.time()": regexp.MustCompile(`(pg_catalog\.)?\b(clock_timestamp|statement_timestamp|transaction_timestamp|now)\(\)`),
+	"simulation.uuid()": regexp.MustCompile(`(pg_catalog\.)?\bgen_random_uuid\(\)`),
+	"0.5::float8":       regexp.MustCompile(`(pg_catalog\.)?\brandom\(\)`),
+}
+
+// vacuumEvery is the number of histories after which dead rows are removed.
+const vacuumEvery = 50
+
+// database has the shipped schema on the simulated clock. Histories reuse it.
+type database struct {
+	t      *testing.T
+	owner  *pgx.Conn
+	pool   *pgxpool.Pool // with the rights of payonce_app
+	desk   *operator.Desk
+	tables []string // those that the migrations leave empty
+	resets int
+	now    time.Time
+}
+
+func newDatabase(t *testing.T) *database {
+	t.Helper()
+	made := pgtest.New(t)
+	d := &database{t: t, owner: made.Conn(t)}
+	d.exec(clockSQL)
+	d.rewrite(func(definition string) string {
+		for substitute, original := range substitutes {
+			definition = original.ReplaceAllLiteralString(definition, substitute)
+		}
+		return definition
+	})
+	for _, table := range queryAll[string](d, tablesSQL) {
+		if len(queryAll[int](d, "SELECT 1 FROM "+table)) == 0 {
+			d.tables = append(d.tables, table)
+			d.exec("ALTER TABLE " + table + " SET (autovacuum_enabled = off)")
+		}
+	}
+	config, err := pgxpool.ParseConfig(made.AppURL)
+	require.NoError(t, err)
+	config.MaxConns = 1 // one backend keeps all plans warm
+	config.ConnConfig.RuntimeParams["plan_cache_mode"] = "force_generic_plan"
+	config.ConnConfig.RuntimeParams["jit"] = "off"
+	d.pool, err = postgres.OpenConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(d.pool.Close)
+	d.desk, err = operator.New(t.Context(), made.Pool(t), api.Stored)
+	require.NoError(t, err)
+	return d
+}
+
+// rewrite edits the installed definitions and returns the originals of those that changed.
+func (d *database) rewrite(edit func(definition string) string) (originals []string) {
+	for _, definition := range queryAll[string](d, definitionsSQL) {
+		if edited := edit(definition); edited != definition {
+			d.exec(edited)
+			originals = append(originals, definition)
+		}
+	}
+	return originals
+}
+
+// reset deletes the previous history. TRUNCATE would discard every cached plan.
+func (d *database) reset() {
+	d.exec("BEGIN; SET LOCAL session_replication_role = replica; DELETE FROM " + strings.Join(d.tables, "; DELETE FROM ") + "; COMMIT")
+	d.now = time.Time{}
+	if d.resets++; d.resets%vacuumEvery == 0 {
+		d.exec("VACUUM (TRUNCATE false) " + strings.Join(d.tables, ", "))
+	}
+}
+
+// syncClock sets the database's clock to that of the process.
+func (d *database) syncClock() {
+	if now := clock.Now(); !now.Equal(d.now) {
+		d.now = now
+		d.exec("SELECT setval('simulation.microseconds', $1)", now.UnixMicro())
+	}
+}
+
+func (d *database) exec(sql string, args ...any) {
+	_, err := d.owner.Exec(d.t.Context(), sql, args...)
+	require.NoError(d.t, err, sql)
+}
+
+func queryAll[T any](d *database, sql string, args ...any) []T {
+	rows, err := d.owner.Query(d.t.Context(), sql, args...)
+	require.NoError(d.t, err, sql)
+	all, err := pgx.CollectRows(rows, pgx.RowTo[T])
+	require.NoError(d.t, err, sql)
+	return all
+}

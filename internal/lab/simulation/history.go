@@ -1,0 +1,174 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"flag"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+)
+
+const stepsPerHistory = 24
+
+// dice has two numbers for each step: one for its action and one for its faults.
+// Zero leaves the action or the faults out, which is how rapid shrinks a history.
+type dice [stepsPerHistory]struct{ action, faults uint64 }
+
+// rolls draws the last step first, so that shrinking removes effects before their causes.
+var rolls = rapid.Custom(func(t *rapid.T) (d dice) {
+	for i := len(d) - 1; i >= 0; i-- {
+		d[i].action = rapid.Uint64().Draw(t, "action")
+	}
+	for i := range d {
+		d[i].faults = rapid.Uint64().Draw(t, "faults")
+	}
+	return d
+})
+
+func (d dice) steps() (n int) {
+	for _, step := range d {
+		if step.action != 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// history is a seed and the steps that follow from it.
+type history struct {
+	seed uint64
+	dice dice
+	// chosen is filled in by the first run. It keeps the meaning of a step when others are removed.
+	chosen *[stepsPerHistory]choice
+}
+
+func newHistory(seed uint64) history {
+	return history{seed: seed, dice: rolls.Example(int(seed)), chosen: new([stepsPerHistory]choice)} //nolint:gosec // seeds are small
+}
+
+func (l *lab) run(h history) result {
+	w := l.newWorld(h.seed)
+	defer w.close()
+	for n, step := range h.dice {
+		if step.action == 0 || w.aborted {
+			continue
+		}
+		w.step = n + 1
+		w.advance(time.Second)
+		do := w.choose(&h.chosen[n], newRandom("choice", h.seed, n, step.action))
+		if do == nil {
+			continue
+		}
+		if step.faults != 0 {
+			w.armFaults(newRandom("faults", h.seed, n, step.faults))
+		}
+		w.count("action", h.chosen[n].kind)
+		lines := len(w.timeline)
+		do(newRandom("action", h.seed, n, step.action))
+		w.flushWebhooks()
+		if len(w.timeline) > lines && h.chosen[n].kind != "wait" {
+			w.deliverOutboxes()
+		}
+		w.disarmFaults()
+	}
+	w.step = stepsPerHistory + 1
+	w.settle()
+	return w.result
+}
+
+// settle stops the faults, lets everything finish and checks the final state.
+func (w *world) settle() {
+	if w.aborted {
+		return
+	}
+	w.logf("faults stop")
+	for _, o := range w.orders {
+		o.shop.failing = false
+	}
+	for _, h := range slices.Backward(w.webhooks) {
+		if !h.acknowledged && !h.expired() && !w.loseWebhooks {
+			w.deliverWebhook(h)
+		}
+	}
+	for _, d := range []time.Duration{2 * time.Minute, 3 * time.Hour, 2 * day} {
+		w.wait(d)
+		w.finishAtBanks()
+	}
+	w.wait(2 * day)
+	w.finishRefunds()
+	w.wait(16 * day)
+	for range 10 {
+		if w.wait(8*day) == 0 {
+			break
+		}
+	}
+	for _, in := range w.installations {
+		if !w.aborted {
+			w.checkFinalState(in)
+		}
+	}
+}
+
+// finishRefunds retries the refunds that got an error. With healthy providers and
+// enough money left, each must now be accepted (invariant 6).
+func (w *world) finishRefunds() {
+	for _, i := range w.intents {
+		unfinished := func() bool {
+			return !w.aborted && i.op == opRefund && i.last.code != http.StatusCreated && i.canRetry()
+		}
+		for tries := 0; tries < 3 && unfinished(); tries++ {
+			w.retry(i, false)
+			w.wait(15 * time.Minute)
+		}
+		if t := i.order.view.payment; unfinished() && t.kept() >= i.amount && !t.everDisputed {
+			w.violatef("refund_stuck/"+t.Provider, "%s still gets %s", i.name, i.last)
+		}
+	}
+}
+
+// shrinkRuns bounds the histories that one shrink may run.
+const shrinkRuns = 80
+
+// shrink has rapid remove the steps and faults that a violation does not need.
+func (l *lab) shrink(h history, signature string) history {
+	for name, value := range map[string]string{
+		"seed": strconv.FormatUint(h.seed, 10), "checks": "1", "nofailfile": "true", "shrinktime": "10m",
+	} {
+		require.NoError(l.t, flag.Set("rapid."+name, value))
+	}
+	fails, smallest := map[dice]bool{h.dice: true}, h
+	rapid.Check(silent{l.t}, func(t *rapid.T) {
+		candidate := h
+		candidate.dice = rolls.Draw(t, "dice")
+		for n := range candidate.dice {
+			step, original := &candidate.dice[n], h.dice[n]
+			if step.action != 0 && step.action != original.action || step.faults != 0 && step.faults != original.faults {
+				return // a different history, not a shorter one
+			}
+			if step.action == 0 {
+				step.faults = original.faults
+			}
+		}
+		if _, tried := fails[candidate.dice]; !tried && len(fails) <= shrinkRuns {
+			fails[candidate.dice] = l.run(candidate).violations[signature] != ""
+		}
+		if fails[candidate.dice] {
+			smallest = candidate
+			t.Fatal(signature)
+		}
+	})
+	return smallest
+}
+
+// silent hides rapid's own report: the caller prints the timeline instead.
+type silent struct{ rapid.TB }
+
+func (silent) Logf(string, ...any)   {}
+func (silent) Log(...any)            {}
+func (silent) Errorf(string, ...any) {}
+func (silent) Failed() bool          { return false }

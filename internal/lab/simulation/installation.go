@@ -1,0 +1,178 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/outbox"
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/payments/reconciler"
+	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/reconciliation"
+)
+
+// No request leaves the process: these hosts only select a handler.
+const (
+	pspURL  = "http://psp.invalid"
+	shopURL = "http://shop.invalid"
+)
+
+// installation is one payonce server with its database.
+type installation struct {
+	name, url  string
+	db         *database
+	shops      []*shop
+	handler    http.Handler
+	reconciler *reconciler.Reconciler
+	sender     *outbox.Sender
+	adapters   []psp.Provider
+	books      *reconciliation.Books
+
+	// calls counts the provider calls of the running reconciler round, which stop ends.
+	calls int
+	stop  context.CancelFunc
+	// states has the last seen status of each order and attempt.
+	states map[string]string
+}
+
+func (w *world) install(name string, db *database) {
+	in := &installation{name: name, url: "http://" + name + ".invalid", db: db, states: map[string]string{}}
+	db.reset()
+	db.syncClock()
+	w.openShop(in, name)
+	w.startServer(in)
+	w.installations = append(w.installations, in)
+}
+
+// startServer wires a server as `payonce serve` does, without its background loops.
+func (w *world) startServer(in *installation) {
+	db := in.db
+	settings := w.keys.Environment(pspURL, in.url)
+	settings["PAYONCE_ALIPAY_NOTIFY_URL"] = in.url + "/webhooks/alipay"
+	maps.DeleteFunc(settings, func(variable, _ string) bool {
+		return !slices.Contains(w.providers, strings.ToLower(strings.Split(variable, "_")[1]))
+	})
+	client := newClient(func(r *http.Request) (*http.Response, error) { return w.callProvider(in, r) })
+	var err error
+	in.adapters, err = providers.Configured(func(variable string) string { return settings[variable] }, client)
+	require.NoError(w.t, err)
+	limits := payments.DefaultLimits()
+	limits.GiveBack = w.autoRefund
+	if w.prefixes {
+		limits.NumberPrefix = in.name
+	}
+	log := slog.New(slog.NewTextHandler(serverLog{w}, &slog.HandlerOptions{Level: slog.LevelError}))
+	service, err := payments.New(db.pool, in.adapters, limits, log)
+	require.NoError(w.t, err)
+	in.handler = api.New(service, payments.NewAPIKeys(db.pool), log)
+	in.reconciler = reconciler.New(service, api.Stored, log)
+	receiver, err := outbox.NewReceiver(in.shops[0].endpoint(), "")
+	require.NoError(w.t, err)
+	shops := transport(func(r *http.Request) (*http.Response, error) { return w.receiveEvent(in, r) })
+	in.sender = outbox.NewSender(db.pool, outbox.Endpoints{"": receiver}, shops, log)
+	in.books = &reconciliation.Books{DB: db.pool, Prefix: limits.NumberPrefix}
+}
+
+// serverLog turns a logged SQL error into a violation: the database never fails here.
+type serverLog struct{ w *world }
+
+func (l serverLog) Write(line []byte) (int, error) {
+	if _, message, _ := strings.Cut(string(line), " msg="); strings.Contains(message, "SQLSTATE") {
+		l.w.violatef("server_error/sql", "%s", strings.TrimSpace(message))
+	}
+	return len(line), nil
+}
+
+// reconcile runs one round of the reconciler and returns the number of provider calls.
+func (w *world) reconcile(in *installation) int {
+	if w.aborted {
+		return 0
+	}
+	ctx, stop := context.WithCancel(w.t.Context())
+	defer stop()
+	in.calls, in.stop = 0, stop
+	in.db.syncClock()
+	w.runAs(cause{installation: in}, func() {
+		if _, err := in.reconciler.Once(ctx); err != nil && !w.aborted {
+			w.violatef("server_error/reconciler", "%v", err)
+		}
+	})
+	in.stop = nil
+	if in.calls > 0 {
+		w.recordTransitions(in)
+	}
+	return in.calls
+}
+
+const statesSQL = `
+SELECT ARRAY[kind, merchant || '/' || order_id, movement_id, status, provider || ' ' || amount]::text[]
+  FROM (SELECT * FROM payments.movements ORDER BY created_at) AS m
+UNION ALL
+SELECT ARRAY['order', merchant || '/' || order_id, '', status, '']::text[]
+  FROM (SELECT * FROM payments.orders ORDER BY created_at) AS o`
+
+// recordTransitions feeds the timeline and the coverage report. No invariant uses it.
+func (w *world) recordTransitions(in *installation) {
+	for _, row := range queryAll[[]string](in.db, statesSQL) {
+		kind, key, status := row[0], row[1]+row[2], row[3]
+		if before := cmp.Or(in.states[key], "new"); before != status {
+			in.states[key] = status
+			w.count("state", kind, status)
+			w.count("transition", kind, before, "->", status)
+			w.notef("payonce: %s %s: %s -> %s", row[1], strings.TrimSpace(kind+" "+row[4]), before, status)
+		}
+	}
+}
+
+// importStatements reads the statement of each day with a ledger entry, and of the day after.
+func (w *world) importStatements(in *installation) {
+	w.logf("%s reads the statements", in.name)
+	w.count("action read statements")
+	in.db.syncClock()
+	read := map[string]bool{}
+	for _, entry := range w.psp.Ledger() {
+		year, month, first := entry.At.In(statementZones[entry.Provider]).Date()
+		for offset := range 2 {
+			date := time.Date(year, month, first+offset, 0, 0, 0, 0, time.UTC)
+			if key := entry.Provider + date.String(); !read[key] {
+				read[key] = true
+				if err := w.importStatement(in, entry.Provider, date); err != nil {
+					w.violatef("server_error/statement", "%s, %s: %v", entry.Provider, date.Format(time.DateOnly), err)
+				}
+			}
+		}
+	}
+}
+
+var statementZones = map[string]*time.Location{
+	alipay: time.FixedZone("", 8*3600), wechat: time.FixedZone("", 8*3600), stripe: time.UTC, twoctwop: time.FixedZone("", 7*3600),
+}
+
+func (w *world) importStatement(in *installation, provider string, date time.Time) error {
+	if provider == twoctwop {
+		file := strings.NewReader(w.psp.Settlement(date.Format(time.DateOnly), currency))
+		_, err := in.books.Import(w.t.Context(), file, file.Size(), date)
+		return err
+	}
+	i := slices.IndexFunc(in.adapters, func(p psp.Provider) bool { return p.Name() == provider })
+	fetched, err := in.books.Fetch(w.t.Context(), in.adapters[i:i+1], date)
+	for _, f := range fetched {
+		if !errors.Is(f.Err, psp.ErrStatementLater) {
+			err = errors.Join(err, f.Err)
+		}
+	}
+	return err
+}

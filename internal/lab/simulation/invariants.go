@@ -1,0 +1,193 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/chaos"
+)
+
+// checkDebit runs when a direct debit takes the buyer's money (invariant 1).
+func (w *world) checkDebit(t *trade) {
+	if bank := t.debit.during; bank != nil && (bank.debiting || bank.paid > 0) {
+		w.violatef("double_debit/bank_debit", "%s was debited while its bank debit was in progress", t.order)
+	}
+	for _, other := range t.order.payments() {
+		if other != t && other.debit != nil && other.kept() > 0 && !other.overdue && !t.overdue {
+			w.violatef("double_debit/"+t.Provider, "%s was debited by %s and %s", t.order, other.name, t.name)
+		}
+	}
+}
+
+// checkMovement runs when the money of an intent moves (invariants 1 and 2).
+func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
+	if i.moved++; overdue {
+		i.overdue++
+		return
+	}
+	if i.op == opRefund && i.moved-i.overdue > 1 {
+		w.violatef("double_refund/"+t.Provider, "%s was paid out %d times", i.name, i.moved)
+	}
+	if by != nil && by.denied {
+		w.violatef("false_denial/"+i.op+"/"+t.Provider, "%s moved money after the client was told that it had not", i.name)
+	}
+}
+
+// checkResponse compares a response with the ledger (invariants 2 and 3).
+func (w *world) checkResponse(i *intent) {
+	if i.last.deniesMovement() {
+		for _, sent := range i.requests {
+			sent.denied = true
+		}
+		if i.moved > i.overdue {
+			w.violatef("false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
+		}
+	}
+	if i.last.Status != "succeeded" {
+		return
+	}
+	if i.op == opCharge && len(i.order.payments()) == 0 || i.op == opRefund && i.moved == 0 && !i.bounced && i.amount != price {
+		w.violatef("false_success/"+i.op+"/"+i.provider(), "%s succeeded, but no money moved", i.name)
+	}
+}
+
+func (i *intent) provider() string {
+	if i.op == opRefund {
+		return i.order.view.payment.Provider
+	}
+	return i.method.provider
+}
+
+// checkConfirmation runs when a shop is told to deliver (invariant 3).
+func (w *world) checkConfirmation(o *order, chargeID string) {
+	if o.view.confirmed {
+		w.violatef("shop_state/order", "%s was confirmed under two ids", o)
+	}
+	o.view.confirmed = true
+	charge := w.get(o.shop, "charges", chargeID)
+	for _, t := range o.payments() {
+		if t.Provider == charge.Provider && (t.TradeNo == charge.TradeNo || t.OutTradeNo == charge.Number) {
+			o.view.payment = t
+		}
+	}
+	switch t := o.view.payment; {
+	case t == nil:
+		w.violatef("confirmed_unpaid/"+charge.Provider, "%s is confirmed by a charge that its buyer did not pay", o)
+	case !o.cancelledAt.IsZero() && cmp.Or(t.submittedAt, t.paidAt).After(o.cancelledAt):
+		w.violatef("confirmed_after_cancel/"+t.Provider, "%s is confirmed by a payment %s after its cancel", o, t.paidAt.Sub(o.cancelledAt))
+	}
+}
+
+// discrepancy is a difference from the ledger, with the kinds of case that would name it.
+type discrepancy struct {
+	signature, message string
+	cases              []string
+}
+
+var (
+	paymentCases = []string{"second_payment", "paid_after_close", "paid_twice", "unknown_payment", "unknown_charge"}
+	refundCases  = []string{"unknown_refund"}
+)
+
+// findDiscrepancies compares an order's final state with the ledger (invariants 1, 2 and 4).
+func (w *world) findDiscrepancies(o *order, recorded response) (found []discrepancy) {
+	add := func(signature string, cases []string, format string, args ...any) {
+		found = append(found, discrepancy{signature, o.String() + ": " + fmt.Sprintf(format, args...), cases})
+	}
+	for _, t := range o.payments() {
+		if t != o.view.payment && t.kept() > 0 {
+			add("payment_kept/"+t.Provider, append([]string{"refund_failed"}, paymentCases...), "%s pays nothing and was not refunded", t.name)
+		}
+	}
+	t := o.view.payment
+	if t == nil {
+		return found
+	}
+	if t.reversed {
+		add("payment_returned/"+t.Provider, nil, "payonce returned %s, which pays the order", t.name)
+	}
+	if recorded.Refunded != t.refunded {
+		cases := refundCases
+		if recorded.Refunded > t.refunded {
+			cases = []string{"missing_refund", "refund_failed"}
+		}
+		add("refunded_total/"+t.Provider, cases, "refunded is %d, the ledger has %d", recorded.Refunded, t.refunded)
+	}
+	if recorded.Disputed != t.disputed {
+		add("disputed_total/"+t.Provider, []string{"dispute", "disputed"}, "disputed is %d, the ledger has %d", recorded.Disputed, t.disputed)
+	}
+	for _, i := range w.intents {
+		switch {
+		case i.order != o || i.op != opRefund:
+		case i.moved > 1 && i.overdue > 0:
+			add("late_double_refund/"+t.Provider, refundCases, "%s was paid out %d times", i.name, i.moved)
+		case i.moved == 0 && i.last.code == http.StatusCreated && t.kept() >= i.amount:
+			add("refund_lost/"+t.Provider, []string{"refund_failed", "missing_refund"}, "%s was accepted, but the buyer has no money", i.name)
+		}
+	}
+	return found
+}
+
+// checkFinalState runs after the faults have stopped and all deadlines have passed.
+func (w *world) checkFinalState(in *installation) {
+	if w.readStatements || len(w.findUnexplained(in)) > 0 {
+		w.importStatements(in)
+		w.wait(time.Hour)
+		w.wait(time.Hour)
+		for _, d := range w.findUnexplained(in) {
+			w.violatef(d.signature, "%s, and no open case says so", d.message)
+		}
+	}
+	w.checkCases(in)
+	stock := map[string]int64{}
+	for _, s := range in.shops {
+		stock[s.sku()] = w.stock
+	}
+	verdicts, err := chaos.CheckDatabase(w.t.Context(), in.db.owner, stock)
+	require.NoError(w.t, err)
+	for _, name := range slices.Sorted(maps.Keys(verdicts)) {
+		if broken := verdicts[name].Broken; len(broken) > 0 {
+			w.violatef("final_state/"+name, "%s", slices.Min(broken))
+		}
+	}
+}
+
+// findUnexplained returns the discrepancies that no open case names.
+func (w *world) findUnexplained(in *installation) (unexplained []discrepancy) {
+	cases := listCases(in)
+	for _, o := range w.orders {
+		if o.shop.installation != in || !o.created {
+			continue
+		}
+		recorded := w.get(o.shop, "orders", o.id)
+		w.checkShop(o, recorded)
+		for _, d := range w.findDiscrepancies(o, recorded) {
+			if !slices.ContainsFunc(cases, func(c reportedCase) bool {
+				return c.ResolvedAt == nil && w.orderOfCase(in, c) == o && slices.Contains(d.cases, c.Kind)
+			}) {
+				unexplained = append(unexplained, d)
+			}
+		}
+	}
+	return unexplained
+}
+
+// checkBackoff runs after an hour without requests: by then nothing may be polled
+// every few seconds (invariant 6).
+func (w *world) checkBackoff() {
+	const rounds, interval = 20, 10 * time.Second
+	for range rounds {
+		if w.wait(interval) == 0 {
+			return
+		}
+	}
+	w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds, %s apart", rounds, interval)
+}

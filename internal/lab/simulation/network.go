@@ -1,0 +1,136 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/lab/pspsim"
+)
+
+type transport func(*http.Request) (*http.Response, error)
+
+func (t transport) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
+
+func newClient(t transport) *http.Client { return &http.Client{Transport: t} }
+
+// serve passes a client's request to a handler. A handler that aborts cuts the connection.
+func serve(handler http.Handler, r *http.Request) (response *http.Response, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			if failure, ok := p.(error); !ok || !errors.Is(failure, http.ErrAbortHandler) {
+				panic(p)
+			}
+			err = io.ErrUnexpectedEOF
+		}
+	}()
+	received := r.Clone(r.Context())
+	received.RequestURI, received.Header = r.URL.RequestURI(), http.Header{}
+	for name, values := range r.Header {
+		received.Header[http.CanonicalHeaderKey(name)] = values
+	}
+	if received.Body == nil {
+		received.Body = http.NoBody
+	}
+	recorder := httptest.NewRecorder()
+	handler.ServeHTTP(recorder, received)
+	response = recorder.Result()
+	response.Request = r
+	return response, nil
+}
+
+// callsPerAttempt bounds the provider calls for one attempt in one reconciler round.
+const callsPerAttempt = 10
+
+// callProvider is the network between a server and the providers.
+func (w *world) callProvider(in *installation, r *http.Request) (*http.Response, error) {
+	if in.calls++; in.stop != nil && in.calls > callsPerAttempt*(len(in.states)+1) {
+		w.violatef("unbounded_calls/loop", "%d provider calls in one reconciler round", in.calls)
+		w.aborted = true
+		in.stop()
+	}
+	if w.strikes(unreachable) {
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	}
+	if w.cause.request != nil && w.strikes(crashBefore) {
+		w.crash()
+	}
+	response, err := serve(w.pspHandler, r)
+	w.readLedger()
+	if w.cause.request != nil && w.strikes(crashAfter) {
+		w.crash()
+	}
+	if w.cause.request != nil && w.strikes(webhookFirst) {
+		w.flushWebhooks()
+	}
+	return response, err
+}
+
+// crash freezes the running handler until the history is over, so that not even its
+// deferred calls reach the database.
+func (w *world) crash() {
+	w.returned <- false
+	<-w.over
+	runtime.Goexit()
+}
+
+// webhook is a provider's event on its way to an installation.
+type webhook struct {
+	pspsim.Webhook
+
+	name    string
+	created time.Time
+	// held webhooks wait until a step delivers them.
+	held, acknowledged bool
+}
+
+// webhookLifetime is how long providers keep sending an event.
+const webhookLifetime = 3 * day
+
+func (h *webhook) expired() bool { return clock.Now().Sub(h.created) > webhookLifetime }
+
+// Enqueue implements pspsim.Driver.
+func (w *world) Enqueue(event pspsim.Webhook) {
+	h := &webhook{Webhook: event, name: w.newName("event"), created: clock.Now()}
+	if h.held = w.trouble.holds && chance(newRandom(w.seed, h.name), w.holdRate); h.held {
+		w.count("fault webhook delayed or lost")
+	}
+	w.webhooks = append(w.webhooks, h)
+}
+
+// flushWebhooks delivers the webhooks that are not held, including those that this causes.
+func (w *world) flushWebhooks() {
+	for {
+		i := slices.IndexFunc(w.webhooks, func(h *webhook) bool { return !h.held })
+		if i < 0 {
+			return
+		}
+		w.deliverWebhook(w.webhooks[i])
+	}
+}
+
+func (w *world) deliverWebhook(h *webhook) {
+	h.held = true
+	in := w.installations[slices.IndexFunc(w.installations, func(in *installation) bool { return strings.HasPrefix(h.URL, in.url) })]
+	in.db.syncClock()
+	w.runAs(cause{installation: in}, func() {
+		status, acknowledged := h.Deliver(w.t.Context(), newClient(func(r *http.Request) (*http.Response, error) { return serve(in.handler, r) }))
+		h.acknowledged = h.acknowledged || acknowledged
+		w.notef("webhook %s (%s of %s) to %s: %d", h.name, h.Event, w.findTrade(h.TradeNo).name, in.name, status)
+		w.count("webhook", h.Provider, h.Event)
+		if !acknowledged && status != http.StatusServiceUnavailable {
+			w.violatef("webhook_rejected/"+h.Provider, "an authentic webhook got %d", status)
+		}
+	})
+	w.recordTransitions(in)
+}

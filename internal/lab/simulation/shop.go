@@ -1,0 +1,199 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/payments"
+)
+
+// shop is a merchant's program: it calls the API and receives merchant webhooks.
+type shop struct {
+	name         string
+	installation *installation
+	refunds      int
+	// failing makes the endpoint fail or time out on some deliveries.
+	failing bool
+	seen    map[string]bool
+	stored  []event
+	// sequences has the newest applied event of each refund and dispute.
+	sequences map[string]int64
+	inbox     []*reportedCase
+}
+
+func (s *shop) apiKey() string { return "sk_test_simulation_" + s.name }
+
+func (s *shop) endpoint() string { return shopURL + "/" + s.name }
+
+func (s *shop) sku() string { return "tea-" + s.name }
+
+// newRefundID counts from 1 in every shop if prefixes keep the shops apart.
+func (s *shop) newRefundID(prefixes bool) string {
+	s.refunds++
+	if prefixes {
+		return fmt.Sprint("return", s.refunds)
+	}
+	return fmt.Sprint("return", s.name, s.refunds)
+}
+
+func (w *world) openShop(in *installation, name string) {
+	s := &shop{name: name, installation: in, seen: map[string]bool{}, sequences: map[string]int64{}}
+	require.NoError(w.t, payments.StoreAPIKey(w.t.Context(), in.db.owner, s.apiKey(), name, "simulation"))
+	in.db.exec("SELECT payments.set_stock($1, $2)", s.sku(), w.stock)
+	in.shops = append(in.shops, s)
+	for n, plan := range w.plans {
+		w.orders = append(w.orders, &order{
+			orderPlan: plan, shop: s, id: fmt.Sprint("order", n+1), view: view{refunds: map[string]int64{}, disputes: map[string]int64{}},
+		})
+	}
+}
+
+// event is a merchant webhook.
+type event struct {
+	ID       string `json:"id"`
+	OrderID  string `json:"order_id"`
+	Kind     string `json:"kind"`
+	Merchant string `json:"merchant"`
+	Sequence int64  `json:"sequence"`
+	Payload  struct {
+		reportedCase
+
+		ChargeID  string `json:"charge_id"`
+		RefundID  string `json:"refund_id"`
+		DisputeID string `json:"dispute_id"`
+		Amount    int64  `json:"amount"`
+	} `json:"payload"`
+}
+
+func (e event) String() string {
+	return fmt.Sprint(e.OrderID, " ", e.Kind, " ", cmp.Or(e.Payload.Kind, strconv.FormatInt(e.Payload.Amount, 10)))
+}
+
+// view is an order as its shop knows it from webhooks alone.
+type view struct {
+	confirmed, closed bool
+	payment           *trade
+	refunds, disputes map[string]int64
+}
+
+// deliverOutboxes runs the outboxes. Each shop stores its webhooks and applies them afterwards.
+func (w *world) deliverOutboxes() {
+	for _, in := range w.installations {
+		in.db.syncClock()
+		require.NoError(w.t, in.sender.DeliverDue(w.t.Context()))
+		for _, s := range in.shops {
+			for _, e := range s.stored {
+				w.applyEvent(s, e)
+			}
+			s.stored = nil
+		}
+	}
+}
+
+// receiveEvent is the webhook endpoint of an installation's shops.
+func (w *world) receiveEvent(in *installation, r *http.Request) (*http.Response, error) {
+	s := in.shops[slices.IndexFunc(in.shops, func(s *shop) bool { return r.URL.String() == s.endpoint() })]
+	var e event
+	require.NoError(w.t, json.NewDecoder(r.Body).Decode(&e))
+	roll := newRandom(w.seed, w.step, e)
+	if s.failing && chance(roll, 0.6) {
+		w.count("fault shop responds 503")
+		return &http.Response{StatusCode: http.StatusServiceUnavailable, Body: http.NoBody}, nil
+	}
+	s.stored = append(s.stored, e)
+	if s.failing && chance(roll, 0.5) {
+		w.count("fault shop times out")
+		return nil, context.DeadlineExceeded
+	}
+	return &http.Response{StatusCode: http.StatusNoContent, Body: http.NoBody}, nil
+}
+
+// applyEvent does what docs/webhooks.md tells a shop to do.
+func (w *world) applyEvent(s *shop, e event) {
+	if s.seen[e.ID] {
+		return
+	}
+	s.seen[e.ID] = true
+	w.notef("shop receives %s/%s", s.name, e)
+	w.count("event", e.Kind)
+	if e.Merchant != "" && e.Merchant != s.name {
+		w.violatef("shop_state/merchant", "shop %s got an event of %s", s.name, e.Merchant)
+	}
+	o, p := w.findOrder(s, e.OrderID), e.Payload
+	if o == nil {
+		return
+	}
+	if subject := p.RefundID + p.DisputeID; subject != "" {
+		if e.Sequence < s.sequences[subject] {
+			w.count("event outdated")
+			return
+		}
+		s.sequences[subject] = e.Sequence
+	}
+	switch e.Kind {
+	case "order_confirmation":
+		w.checkConfirmation(o, p.ChargeID)
+	case "order_closed":
+		o.view.closed = true
+	case "refund_notice":
+		o.view.refunds[p.RefundID] = p.Amount
+	case "refund_failed":
+		o.view.refunds[p.RefundID] = 0
+	case "dispute_opened", "dispute_lost":
+		o.view.disputes[p.DisputeID] = p.Amount
+	case "dispute_won":
+		o.view.disputes[p.DisputeID] = 0
+	case "case_opened":
+		p.name = w.newName("case")
+		s.inbox = append(s.inbox, &p.reportedCase)
+	}
+}
+
+// findOrder also accepts a merchant reference, which is all that some cases have.
+func (w *world) findOrder(s *shop, id string) *order {
+	for _, o := range w.orders {
+		if o.shop == s && strings.Contains(id, o.id) {
+			return o
+		}
+	}
+	return nil
+}
+
+// checkShop compares the shop's conclusions with the API (invariant 5).
+func (w *world) checkShop(o *order, recorded response) {
+	if o.view.confirmed != (recorded.PaidChargeID != "") || !o.view.confirmed && o.view.closed != (recorded.Status == "closed") {
+		w.violatef("shop_state/order", "%s is %s; the shop has confirmed %t, closed %t", o, recorded.Status, o.view.confirmed, o.view.closed)
+	}
+	for _, id := range slices.Sorted(maps.Keys(o.view.refunds)) {
+		if got := w.get(o.shop, "refunds", id); (got.Status == "succeeded") != (o.view.refunds[id] > 0) {
+			w.violatef("shop_state/refund", "a refund of %s is %v; the shop has booked %d", o, got.Status, o.view.refunds[id])
+		}
+	}
+	if !o.view.confirmed || len(o.payments()) != 1 {
+		return // the order's totals leave out extra payments
+	}
+	if booked := sum(o.view.refunds); booked != recorded.Refunded {
+		w.violatef("shop_state/refund", "%s has refunded %d; the shop has booked %d", o, recorded.Refunded, booked)
+	}
+	if booked := sum(o.view.disputes); booked != recorded.Disputed {
+		w.violatef("shop_state/dispute", "%s has disputed %d; the shop has booked %d", o, recorded.Disputed, booked)
+	}
+}
+
+func sum(amounts map[string]int64) (total int64) {
+	for _, amount := range amounts {
+		total += amount
+	}
+	return total
+}

@@ -1,0 +1,106 @@
+//go:build simulation
+
+//go:debug rsa1024min=0
+package simulation
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"regexp"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pgtest"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "seed of the first history, at least 1")
+	histories = flag.Uint64("histories", fixedHistories, "number of histories, with consecutive seeds")
+	shrinks   = flag.Int("shrinks", 3, "number of different violations to shrink")
+	only      = flag.String("only", "", "report only the violations that match this expression, known or not")
+)
+
+// fixedHistories is the size of the default run, in which every known fault must occur.
+const fixedHistories = 1000
+
+func TestMain(m *testing.M) {
+	// One actor runs at a time, so more threads only add wake-ups.
+	runtime.GOMAXPROCS(1)
+	debug.SetGCPercent(1000)
+	pgtest.Main(m)
+}
+
+func TestHistories(t *testing.T) {
+	require.Positive(t, *firstSeed)
+	l, wanted := newLab(t), regexp.MustCompile(*only)
+	coverage, seeds := map[string]int{}, map[string][]uint64{}
+	for seed := *firstSeed; seed < *firstSeed+*histories; seed++ {
+		h := newHistory(seed)
+		got := l.run(h)
+		for name, n := range got.coverage {
+			coverage[name] += n
+		}
+		for _, signature := range slices.Sorted(maps.Keys(got.violations)) {
+			seeds[signature] = append(seeds[signature], seed)
+			if len(seeds[signature]) == 1 && wanted.MatchString(signature) && (*only != "" || !isKnown(signature)) {
+				report(t, l, h, got, signature)
+			}
+		}
+	}
+	var summary strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(coverage)) {
+		fmt.Fprintf(&summary, "%8d  %s\n", coverage[name], name)
+	}
+	signatures := slices.Sorted(maps.Keys(seeds))
+	for _, signature := range signatures {
+		found := seeds[signature]
+		fmt.Fprintf(&summary, "%8d  violation %s, known %t, seeds %v\n", len(found), signature, isKnown(signature), found[:min(len(found), 10)])
+	}
+	t.Logf("%d histories from seed %d:\n%s", *histories, *firstSeed, &summary)
+	if *firstSeed == 1 && *histories >= fixedHistories {
+		for _, known := range knownFaults {
+			if !slices.ContainsFunc(signatures, func(signature string) bool { return strings.HasPrefix(signature, known) }) {
+				t.Errorf("%s no longer occurs: remove it from knownFaults", known)
+			}
+		}
+	}
+}
+
+func report(t *testing.T, l *lab, h history, got result, signature string) {
+	t.Helper()
+	if *shrinks > 0 {
+		*shrinks--
+		h = l.shrink(h, signature)
+		got = l.run(h)
+	}
+	t.Errorf("%s, seed %d, %d steps\n%s\nrepeat: make simulate SIMULATE='-seed %d -histories 1 -only %s'",
+		signature, h.seed, h.dice.steps(), strings.Join(got.timeline, "\n"), h.seed, signature)
+}
+
+func isKnown(signature string) bool {
+	for _, known := range knownFaults {
+		if strings.HasPrefix(signature, known) {
+			return true
+		}
+	}
+	return false
+}
+
+// The second run has other databases, other keys and the seeds in reverse order.
+func TestSameSeedGivesSameHistory(t *testing.T) {
+	first, second := newLab(t), newLab(t)
+	const seeds = 50
+	results := map[uint64]result{}
+	for seed := uint64(1); seed <= seeds; seed++ {
+		results[seed] = first.run(newHistory(seed))
+	}
+	for seed := uint64(seeds); seed > 0; seed-- {
+		require.Equal(t, results[seed].timeline, second.run(newHistory(seed)).timeline, "seed %d", seed)
+	}
+}
