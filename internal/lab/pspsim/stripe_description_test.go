@@ -12,7 +12,7 @@ import (
 
 	"github.com/pb33f/jsonschema/v6"
 	"github.com/stretchr/testify/require"
-	"github.com/stripe/stripe-go/v82"
+	"github.com/stripe/stripe-go/v85"
 
 	"github.com/payonce/payonce/internal/lab/pspsim"
 )

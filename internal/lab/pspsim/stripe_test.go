@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"github.com/stripe/stripe-go/v82"
-	"github.com/stripe/stripe-go/v82/webhook"
+	"github.com/stripe/stripe-go/v85"
+	"github.com/stripe/stripe-go/v85/webhook"
 
 	"github.com/payonce/payonce/internal/lab/pspsim"
 )
@@ -298,13 +298,13 @@ func TestStripeLists(t *testing.T) {
 	params := &stripe.PaymentIntentListParams{CreatedRange: &stripe.RangeQueryParams{GreaterThanOrEqual: 1}}
 	params.Limit = stripe.Int64(2)
 	var listed []string
-	for intent, err := range client.V1PaymentIntents.List(t.Context(), params) {
+	for intent, err := range client.V1PaymentIntents.List(t.Context(), params).All(t.Context()) {
 		require.NoError(t, err)
 		listed = append(listed, intent.ID)
 	}
 	require.Equal(t, made, listed, "the pages together are all, newest first")
 	params.CreatedRange = &stripe.RangeQueryParams{GreaterThan: time.Now().Add(time.Hour).Unix()}
-	for range client.V1PaymentIntents.List(t.Context(), params) {
+	for range client.V1PaymentIntents.List(t.Context(), params).All(t.Context()) {
 		require.Fail(t, "none is from the future")
 	}
 	_, _, page := f.send(http.MethodGet, "/stripe/v1/payment_intents?limit=2&ending_before="+made[4], f.stripeHeader(), "")
@@ -349,7 +349,7 @@ func TestStripeRefunds(t *testing.T) {
 	require.Equal(t, map[string]string{"refund_id": "r1"}, found.Metadata)
 	require.Equal(t, stripe.RefundReasonRequestedByCustomer, found.Reason)
 	var listed []string
-	for each, err := range client.V1Refunds.List(t.Context(), &stripe.RefundListParams{PaymentIntent: &intent.ID}) {
+	for each, err := range client.V1Refunds.List(t.Context(), &stripe.RefundListParams{PaymentIntent: &intent.ID}).All(t.Context()) {
 		require.NoError(t, err)
 		listed = append(listed, each.ID)
 	}

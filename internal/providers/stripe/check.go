@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	sdk "github.com/stripe/stripe-go/v82"
+	sdk "github.com/stripe/stripe-go/v85"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -26,7 +26,7 @@ var neededEvents = []sdk.EventType{
 func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	params := &sdk.PaymentIntentListParams{}
 	params.Limit = sdk.Int64(1)
-	for _, err := range p.client.V1PaymentIntents.List(ctx, params) {
+	for _, err := range p.client.V1PaymentIntents.List(ctx, params).All(ctx) {
 		if err != nil {
 			return []psp.Trouble{troubleOf(err)}
 		}
@@ -59,7 +59,7 @@ func (p *Provider) checkEndpoints(ctx context.Context) []psp.Trouble {
 	params.Limit = sdk.Int64(pageSize)
 	found := false
 	var troubles []psp.Trouble
-	for endpoint, err := range p.client.V1WebhookEndpoints.List(ctx, params) {
+	for endpoint, err := range p.client.V1WebhookEndpoints.List(ctx, params).All(ctx) {
 		if err != nil {
 			return nil
 		}

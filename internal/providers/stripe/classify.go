@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	sdk "github.com/stripe/stripe-go/v82"
+	sdk "github.com/stripe/stripe-go/v85"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	sdk "github.com/stripe/stripe-go/v82"
+	sdk "github.com/stripe/stripe-go/v85"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	sdk "github.com/stripe/stripe-go/v82"
+	sdk "github.com/stripe/stripe-go/v85"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	sdk "github.com/stripe/stripe-go/v82"
-	"github.com/stripe/stripe-go/v82/webhook"
+	sdk "github.com/stripe/stripe-go/v85"
+	"github.com/stripe/stripe-go/v85/webhook"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )

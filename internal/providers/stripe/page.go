@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	sdk "github.com/stripe/stripe-go/v82"
+	sdk "github.com/stripe/stripe-go/v85"
 
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -114,7 +114,7 @@ func (p *Provider) queryPage(ctx context.Context, trade psp.Trade) psp.Result {
 	}
 	params := &sdk.CheckoutSessionListParams{CreatedRange: since(trade)}
 	params.Limit = sdk.Int64(pageSize)
-	for page, err := range p.client.V1CheckoutSessions.List(ctx, params) {
+	for page, err := range p.client.V1CheckoutSessions.List(ctx, params).All(ctx) {
 		if err != nil {
 			return failed(asking, err)
 		}

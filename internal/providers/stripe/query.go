@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	sdk "github.com/stripe/stripe-go/v82"
+	sdk "github.com/stripe/stripe-go/v85"
 
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -127,7 +127,7 @@ func (p *Provider) listed(ctx context.Context, trade psp.Trade) ([]*sdk.PaymentI
 	params := &sdk.PaymentIntentListParams{CreatedRange: since(trade)}
 	params.Limit = sdk.Int64(pageSize)
 	var intents []*sdk.PaymentIntent
-	for intent, err := range p.client.V1PaymentIntents.List(ctx, params) {
+	for intent, err := range p.client.V1PaymentIntents.List(ctx, params).All(ctx) {
 		if err != nil {
 			return nil, err
 		}

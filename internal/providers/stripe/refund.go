@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	sdk "github.com/stripe/stripe-go/v82"
+	sdk "github.com/stripe/stripe-go/v85"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -107,7 +107,7 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	}
 	params := &sdk.RefundListParams{PaymentIntent: sdk.String(intentID)}
 	params.Limit = sdk.Int64(pageSize)
-	for refund, err := range p.client.V1Refunds.List(ctx, params) {
+	for refund, err := range p.client.V1Refunds.List(ctx, params).All(ctx) {
 		if err != nil {
 			return failed(asking, err)
 		}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	sdk "github.com/stripe/stripe-go/v82"
+	sdk "github.com/stripe/stripe-go/v85"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -66,7 +66,7 @@ func (p *Provider) transactions(
 	if last != "" {
 		params.StartingAfter = sdk.String(last)
 	}
-	for transaction, err := range p.client.V1BalanceTransactions.List(ctx, params) {
+	for transaction, err := range p.client.V1BalanceTransactions.List(ctx, params).All(ctx) {
 		if err != nil {
 			return last, err
 		}
