@@ -123,6 +123,17 @@ var cases = map[string]advice{
 			"请[在{respond_by}前]登录{portal}提交发货凭证进行申诉，或接受拒付。款项已被划回，请勿再退款。银行裁定后，本事项会自动关闭。",
 		},
 	},
+	"dispute/refunded": {
+		i18n.Text{"The buyer disputes a refunded payment", "买家对已退款的付款提出拒付"},
+		i18n.Text{
+			"The buyer's bank took {amount_or_money} back, although you had already refunded {refunded}.[ Reason given: {reason}.]",
+			"您已退款{refunded}，但发卡行仍划回了{amount_or_money}。[拒付原因：{reason}。]",
+		},
+		i18n.Text{
+			"Respond in {portal}[ by {respond_by}]: send proof of the refund, and of the delivery for any part that you kept. Do not accept the dispute or refund again: the buyer would be repaid twice.",
+			"请[在{respond_by}前]登录{portal}提交退款凭证；如有未退款的部分，请一并提交发货凭证。请勿接受拒付或再次退款，否则买家会重复收到款项。",
+		},
+	},
 	"fraud_warning": {
 		i18n.Text{"Possible fraud", "疑似欺诈"},
 		i18n.Text{
@@ -298,6 +309,8 @@ func textOf(c Case) advice {
 	switch {
 	case c.fact("lines") != "":
 		return cases["/lines"]
+	case c.Kind == "dispute" && c.fact("refunded") != "" && c.fact("refunded") != "0":
+		return cases["dispute/refunded"]
 	case c.Kind == "paid_after_close" && c.fact("trade_no") != "":
 		return cases["paid_after_close/apart"]
 	case c.Kind == "second_payment" && providers.Describe(c.provider()).SilentPortalRefunds:

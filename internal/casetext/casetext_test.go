@@ -41,6 +41,7 @@ func TestCases(t *testing.T) {
 			}
 		}
 	}
+	full["refunded"] = 0.0
 	told := casetext.Describe(i18n.Locale{Now: now}, casetext.Case{Kind: "dispute", Detail: full})
 	require.Equal(t, "Answer in Stripe's dashboard by 27 December at 12:00 UTC: send proof of the delivery", strings.Split(told.ToDo, ",")[0])
 	require.Equal(t, time.Date(2026, 12, 27, 12, 0, 0, 0, time.UTC), told.Due.UTC())

@@ -12,7 +12,8 @@ const (
 
 // CardRules select behavior that integrations have recorded and 2C2P does not document.
 type CardRules struct {
-	// NullInvoiceNo leaves invoiceNo null in a "transaction not found" response.
+	// NullInvoiceNo leaves invoiceNo null in a "transaction not found" response. It is
+	// on in a new simulator.
 	NullInvoiceNo bool
 	// UnsignedErrors sends the errors of token requests and inquiries without a signature.
 	UnsignedErrors bool

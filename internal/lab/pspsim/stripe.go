@@ -17,7 +17,7 @@ const stripeName = "stripe"
 
 // stripeVersion is the API version of the simulated account, which answers have
 // unless the request names another.
-const stripeVersion = "2025-08-27.basil"
+const stripeVersion = "2026-05-27.dahlia"
 
 const (
 	stripeMaxKey   = 255 // docs.stripe.com/api/idempotent_requests

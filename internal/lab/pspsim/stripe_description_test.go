@@ -3,6 +3,7 @@
 package pspsim_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"os"
 	"os/exec"
@@ -69,8 +70,7 @@ func nullable(node any) any {
 // holds that each object in a text fits the description of its kind.
 func (d *description) holds(t *testing.T, text []byte) {
 	t.Helper()
-	// The description is of 2026, when "hosted" was given another name.
-	object, err := jsonschema.UnmarshalJSON(strings.NewReader(strings.ReplaceAll(string(text), `"ui_mode":"hosted"`, `"ui_mode":"hosted_page"`)))
+	object, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
 	require.NoError(t, err)
 	d.fits(t, object)
 }

@@ -38,8 +38,8 @@ func (a *stripeAPI) validateSession(r stripeRequest) *stripeError {
 	switch {
 	case r.Get("mode") != "payment":
 		return stripeInvalid("mode", "", "The simulator has mode payment alone.")
-	case !slices.Contains([]string{"", "hosted"}, r.Get("ui_mode")):
-		return stripeInvalid("ui_mode", "", "The simulator has ui_mode hosted alone.")
+	case !slices.Contains([]string{"", "hosted", "hosted_page"}, r.Get("ui_mode")):
+		return stripeInvalid("ui_mode", "", "The simulator has ui_mode hosted_page alone.")
 	case r.Get("success_url") == "":
 		return stripeInvalid("success_url", "parameter_missing", "Missing required param: success_url.")
 	case r.Get(stripeLine+"[quantity]") != "1" || r.Has("line_items[1][quantity]"):
@@ -172,7 +172,7 @@ func (a *stripeAPI) sessionObject(s *stripeSession, p stripeParams, prefix strin
 		}, "customer": stripeNullable(s.asked.Get("customer")), "customer_email": stripeNullable(s.asked.Get("customer_email")),
 		"expires_at": i.expiresAt.Unix(), "livemode": false, "metadata": s.asked.metadata(), "mode": "payment", "payment_intent": nil,
 		"payment_method_types": []string{"card"}, "payment_status": "unpaid", "shipping_options": []any{}, "status": s.status(),
-		"success_url": s.asked.Get("success_url"), "ui_mode": "hosted", "url": nil,
+		"success_url": s.asked.Get("success_url"), "ui_mode": "hosted_page", "url": nil,
 	}
 	if i.begun() {
 		object["payment_intent"] = i.number

@@ -33,7 +33,7 @@ type twoctwopAPI struct {
 
 func newTwoCTwoP(s *Simulator) *twoctwopAPI {
 	a := &twoctwopAPI{Simulator: s, invoices: map[*trade]*twoctwopInvoice{}}
-	a.rules.Store(&CardRules{})
+	a.rules.Store(&CardRules{NullInvoiceNo: true})
 	return a
 }
 

@@ -18,7 +18,7 @@ func TestStripeForNode(t *testing.T) {
 	require.NoError(t, err)
 	f := setup(t, pspsim.Options{NotifyURL: "http://" + events})
 	drives(t, "witness-cards", "stripe.js", 10, "SIMULATOR="+f.url, "EVENTS="+events, "STRIPE_SECRET_KEY="+f.keys.StripeSecretKey,
-		"STRIPE_WEBHOOK_SECRET="+f.keys.StripeWebhookSecret, "API_VERSION=2025-08-27.basil")
+		"STRIPE_WEBHOOK_SECRET="+f.keys.StripeWebhookSecret, "API_VERSION=2026-05-27.dahlia")
 }
 
 // jose makes and opens 2C2P's tokens, and what is in them is compared with the

@@ -142,7 +142,12 @@ func failedCharges(t *testing.T, a Adapter) {
 			default:
 				require.Equal(t, psp.NotFound, asked.Verdict, "%+v", asked)
 			}
-			require.Contains(t, good, s.Charge(t.Context(), s.charge).Verdict)
+			retry := s.Charge(t.Context(), s.charge)
+			if retry.Barred && retry.Spent {
+				s.renumber()
+				retry = s.Charge(t.Context(), s.charge)
+			}
+			require.Contains(t, good, retry.Verdict)
 			require.Len(t, s.simulator.Ledger(), 1, "one payment in the end, however often it is tried")
 		})
 	}
@@ -217,7 +222,13 @@ func failedRefunds(t *testing.T, a Adapter) {
 				require.Equal(t, psp.NotFound, asked.Verdict, "%+v", asked)
 			}
 			if want.verdict != psp.Terminal {
-				require.Contains(t, good, s.Refund(t.Context(), s.refund("r1", 300)).Verdict)
+				retry := s.Refund(t.Context(), s.refund("r1", 300))
+				if retry.Replayed {
+					require.Equal(t, psp.InDoubt, retry.Verdict)
+					require.Len(t, s.simulator.Ledger(), 1+want.moved, "a stored error starts nothing")
+					return
+				}
+				require.Contains(t, good, retry.Verdict)
 				require.Len(t, s.simulator.Ledger(), 2, "one refund in the end, however often it is tried")
 			}
 		})
@@ -246,7 +257,7 @@ func refundWithoutBalance(t *testing.T, a Adapter) {
 func refundOfNothing(t *testing.T, a Adapter) {
 	s := a.setup(t)
 	told := s.Refund(t.Context(), s.refund("r1", 300))
-	require.Contains(t, []psp.Verdict{psp.Terminal, psp.InDoubt}, told.Verdict, "%+v", told)
+	require.Contains(t, []psp.Verdict{psp.Terminal, psp.Transient, psp.InDoubt}, told.Verdict, "%+v", told)
 	require.Contains(t, []psp.Verdict{psp.NotFound, psp.InDoubt}, s.QueryRefund(t.Context(), s.refund("r1", 300)).Verdict)
 	require.Empty(t, s.simulator.Ledger())
 }

@@ -216,6 +216,9 @@ type Notification struct {
 	TradeNo string
 	// Money is the order's amount as the provider has it.
 	Money money.Money
+	// OtherMoney is the same amount in a second currency, if the provider converted it.
+	// Either of the two may be the order's.
+	OtherMoney money.Money
 	// PaidAt is as in Result.
 	PaidAt time.Time
 	// RefundID is set for refund events: the merchant's refund number, or the

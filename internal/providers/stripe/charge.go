@@ -3,7 +3,6 @@ package stripe
 import (
 	"context"
 	"errors"
-	"strconv"
 	"time"
 
 	sdk "github.com/stripe/stripe-go/v85"
@@ -34,7 +33,7 @@ func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Res
 	params.AutomaticPaymentMethods = &sdk.PaymentIntentCreateAutomaticPaymentMethodsParams{Enabled: sdk.Bool(true)}
 	params.Description, params.ReceiptEmail = optional(cut(request.Subject, maxDescription)), optional(request.Fields[fieldReceipt])
 	params.Customer, params.Shipping = optional(request.Fields[fieldCustomer]), shipping(request.Fields)
-	return p.offered(ctx, request, p.queryListed, func(key *string) (psp.Result, error) {
+	return p.offered(ctx, request, func(key *string) (psp.Result, error) {
 		params.IdempotencyKey = key
 		intent, err := p.client.V1PaymentIntents.Create(ctx, params)
 		if err == nil && replayed(intent.LastResponse) {
@@ -43,30 +42,30 @@ func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Res
 		if err != nil {
 			return psp.Result{}, err
 		}
-		return judged(intent), nil
+		return classifyIntent(intent), nil
 	})
 }
 
 // repeatTime is how long after its first request a charge may be repeated.
 const repeatTime = time.Hour
 
-// offered makes what the buyer pays by himself. Where Stripe has kept a failure of its own
-// under the key, it may have made it all the same: only when the list has it not is it made
-// under the next key.
+// offered creates what the buyer pays on a page. If the key holds a stored 500 or other
+// parameters, the object may exist anyway, so the list is searched before the next key is
+// used. A duplicate moves no money: no buyer ever receives it.
 func (p *Provider) offered(
-	ctx context.Context, request psp.ChargeRequest, find func(context.Context, psp.Trade) psp.Result, create func(key *string) (psp.Result, error),
+	ctx context.Context, request psp.ChargeRequest, create func(key *string) (psp.Result, error),
 ) psp.Result {
 	trade := tradeOf(request)
 	trade.StartedAt = clock.Now().Add(-repeatTime)
 	for generation := 1; generation <= maxGenerations; generation++ {
 		made, err := create(key(request.Number, generation, "create"))
-		switch {
-		case err == nil:
+		if err == nil {
 			return made
-		case !neverChanges(err):
-			return failed(charging, err)
 		}
-		if told := find(ctx, trade); told.Verdict != psp.NotFound {
+		if result := classifyError(charging, err); !result.Replayed && result.Code != codeIdempotency {
+			return result
+		}
+		if told := p.Query(ctx, trade); told.Verdict != psp.NotFound {
 			return told
 		}
 	}
@@ -80,9 +79,9 @@ func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) ps
 	case errors.Is(err, errSpent):
 		return spent()
 	case err != nil:
-		return unmoved(failed(charging, err))
+		return markRetryable(classifyError(charging, err))
 	}
-	if told := judged(intent.PaymentIntent); told.Verdict != psp.NotFound {
+	if told := p.resolveIntent(ctx, intent.PaymentIntent); told.Verdict != psp.NotFound {
 		return told
 	}
 	if refused := p.describe(ctx, intent.ID, request); refused != nil {
@@ -91,44 +90,40 @@ func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) ps
 	return p.confirm(ctx, intent, request)
 }
 
-// confirm charges the card. A failure that Stripe has kept under the key is got past with
-// the next one, once the intent says that nothing was tried on it: an intent is paid once,
-// however often it is confirmed.
+// confirm charges the card, always under the same key.
 func (p *Provider) confirm(ctx context.Context, intent found, request psp.ChargeRequest) psp.Result {
-	params := &sdk.PaymentIntentConfirmParams{
+	confirmed, err := p.client.V1PaymentIntents.Confirm(ctx, intent.ID, &sdk.PaymentIntentConfirmParams{
+		Params:        sdk.Params{IdempotencyKey: key(request.Number, intent.generation, "confirm")},
 		PaymentMethod: optional(request.Fields[fieldMethod]), ConfirmationToken: optional(request.Fields[fieldToken]),
 		ReturnURL: optional(request.Fields[fieldReturnURL]),
+	})
+	if err == nil {
+		result := classifyIntent(confirmed)
+		switch {
+		case confirmed.ID != intent.ID || result.Verdict == psp.NotFound:
+			result.Verdict = psp.InDoubt // a confirm never leaves its intent untried
+		case result.Verdict == psp.Succeeded:
+			result.PaidAt = clock.Now()
+		}
+		return result
 	}
-	for again := range maxGenerations {
-		step := "confirm"
-		if again > 0 {
-			step += strconv.Itoa(again + 1)
-		}
-		params.IdempotencyKey = key(request.Number, intent.generation, step)
-		confirmed, err := p.client.V1PaymentIntents.Confirm(ctx, intent.ID, params)
-		if err == nil {
-			told := judged(confirmed)
-			if confirmed.ID != intent.ID || told.Verdict == psp.NotFound {
-				told.Verdict = psp.InDoubt // no answer to a confirm says that nothing was tried
-			}
-			return told
-		}
-		result := failed(charging, err)
-		result.TradeNo = intent.ID
-		if !neverChanges(err) && result.Code != codeIdempotency {
-			return result
-		}
-		trade := tradeOf(request)
-		trade.TradeNo = intent.ID
-		told := p.Query(ctx, trade)
-		if told.Verdict != psp.NotFound {
-			return told
-		}
-		if result.Code == codeIdempotency {
-			return result // refused for good: nothing came of the key's first use either
-		}
+	result := classifyError(charging, err)
+	result.TradeNo = intent.ID
+	if !result.Replayed && result.Code != codeIdempotency {
+		return result
 	}
-	return spent()
+	// The key is used up, and its first request may still complete. A cancel rules that out.
+	trade := tradeOf(request)
+	trade.TradeNo = intent.ID
+	current := p.Query(ctx, trade)
+	if current.Verdict == psp.NotFound {
+		current = p.cancelIntent(ctx, current)
+	}
+	if current.Verdict == psp.NotFound || current.Verdict == psp.InDoubt {
+		result.Verdict, result.Barred = current.Verdict, current.Barred
+		return result
+	}
+	return current
 }
 
 func tradeOf(request psp.ChargeRequest) psp.Trade {
@@ -162,16 +157,15 @@ func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRe
 	if err == nil || mayFail {
 		return nil
 	}
-	result := unmoved(failed(charging, err))
+	result := markRetryable(classifyError(charging, err))
 	result.TradeNo = id
 	return &result
 }
 
-// unmoved judges a failure before we confirm anything: whatever became of it, no money
-// moved, unless another request is at this charge.
-func unmoved(result psp.Result) psp.Result {
-	if result.Verdict == psp.InDoubt && !result.Underway {
-		result.Verdict = psp.Transient
+// markRetryable marks the failure of a call that cannot move money as safe to retry.
+func markRetryable(result psp.Result) psp.Result {
+	if result.Verdict == psp.InDoubt {
+		result.Verdict, result.Spent = psp.Transient, false
 	}
 	return result
 }

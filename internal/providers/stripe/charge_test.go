@@ -348,7 +348,6 @@ func TestIntentStatuses(t *testing.T) {
 		"authentication":         {intent("requires_action"), psp.Pending, "requires_action"},
 		"untried":                {intent("requires_payment_method"), psp.NotFound, "requires_payment_method"},
 		"to be confirmed":        {intent("requires_confirmation"), psp.NotFound, "requires_confirmation"},
-		"refused":                {intent("requires_payment_method", tried), psp.Terminal, "lost_card"},
 		"not authenticated":      {intent("requires_payment_method", unauthenticated), psp.Pending, "payment_intent_authentication_failure"},
 		"typing":                 {intent("requires_payment_method", byPage), psp.Pending, "requires_payment_method"},
 		"typing another card":    {intent("requires_payment_method", byPage, tried), psp.Pending, "lost_card"},
@@ -392,13 +391,13 @@ func TestCloseIntents(t *testing.T) {
 		"paid at the last moment":    {refused, intent("succeeded"), psp.Succeeded},
 		"being paid":                 {refused, intent("processing"), psp.Pending},
 		"not cancelled":              {broken, intent("requires_action"), psp.Pending},
-		"untried, not cancelled":     {broken, intent("requires_payment_method"), psp.Pending},
-		"refused, not cancelled":     {broken, intent("requires_payment_method", tried), psp.Pending},
+		"untried, not cancelled":     {broken, intent("requires_payment_method"), psp.InDoubt},
+		"refused, not cancelled":     {broken, intent("requires_payment_method", tried), psp.InDoubt},
 		"not told":                   {broken, broken, psp.InDoubt},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newServer(t, map[string][]told{reads: {test.read}, cancels: {test.cancel}, creates: {again(intent("requires_payment_method"))}})
+			s := newServer(t, map[string][]told{reads: {intent("requires_action"), test.read}, cancels: {test.cancel}, creates: {again(intent("requires_payment_method"))}})
 			closing := trade("order-1", 1000)
 			closing.TradeNo = "pi_1"
 			result := s.provider.Close(t.Context(), closing)
@@ -412,7 +411,9 @@ func TestCloseIntents(t *testing.T) {
 func TestClosedBeforeItBegan(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
-	require.Equal(t, psp.Terminal, provider.Close(t.Context(), trade("order-1", 1000)).Verdict)
+	closed := provider.Close(t.Context(), trade("order-1", 1000))
+	require.Equal(t, psp.NotFound, closed.Verdict)
+	require.True(t, closed.Barred && closed.Spent)
 	late := provider.Charge(t.Context(), order("order-1", 1000))
 	require.Equal(t, psp.Terminal, late.Verdict, "%+v", late)
 	old := trade("order-1", 1000)
@@ -436,6 +437,7 @@ func TestQueryAfterTheKeyIsForgotten(t *testing.T) {
 	t.Parallel()
 	old := trade("order-1", 1000)
 	old.StartedAt = time.Now().Add(-25 * time.Hour)
+	old.SentAt = old.StartedAt.Add(time.Hour)
 	foreign := strings.NewReplacer("order-1", "order-9", first, chargeID("order-9", 1)).Replace(intentJSON("pi_9", "succeeded"))
 	canceled := intentJSON("pi_2", "canceled")
 	refused := intentJSON("pi_3", "canceled", `"last_payment_error":{"type":"card_error","code":"card_declined"}`)
@@ -461,6 +463,7 @@ func TestQueryAfterTheKeyIsForgotten(t *testing.T) {
 			require.Equal(t, test.verdict, result.Verdict, "%+v", result)
 			require.Len(t, s.requests(), test.pages)
 			require.Equal(t, fmt.Sprint(old.StartedAt.Add(-10*time.Minute).Unix()), s.requests()[0].form.Get("created[gte]"))
+			require.Equal(t, fmt.Sprint(old.SentAt.Add(20*time.Minute).Unix()), s.requests()[0].form.Get("created[lte]"))
 		})
 	}
 }

@@ -17,8 +17,10 @@ var _ psp.Checker = (*Provider)(nil)
 
 // neededEvents are the events without which something is found out late or never.
 var neededEvents = []sdk.EventType{
-	sdk.EventTypePaymentIntentSucceeded, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed,
-	sdk.EventTypeChargeDisputeCreated, sdk.EventTypeChargeDisputeClosed,
+	sdk.EventTypePaymentIntentSucceeded, sdk.EventTypeCheckoutSessionExpired, sdk.EventTypeCheckoutSessionAsyncPaymentFailed,
+	sdk.EventTypeRefundCreated, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed,
+	sdk.EventTypeChargeDisputeCreated, sdk.EventTypeChargeDisputeFundsWithdrawn, sdk.EventTypeChargeDisputeClosed,
+	sdk.EventTypeRadarEarlyFraudWarningCreated,
 }
 
 // Check implements psp.Checker: it reads one payment intent, and where the key may do that
@@ -63,7 +65,7 @@ func (p *Provider) checkEndpoints(ctx context.Context) []psp.Trouble {
 		if err != nil {
 			return nil
 		}
-		if endpoint.Status != "enabled" || !strings.HasSuffix(endpoint.URL, "/webhooks/"+Name) {
+		if endpoint.Status != "enabled" || !strings.Contains(endpoint.URL+"/", "/webhooks/"+Name+"/") {
 			continue
 		}
 		found = true

@@ -1,247 +1,143 @@
 package stripe
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	sdk "github.com/stripe/stripe-go/v85"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Codes that need more than a verdict.
+// Codes that need more than an outcome.
 const (
 	codeIdempotency     = string(sdk.ErrorTypeIdempotency)
 	codeAlreadyRefunded = string(sdk.ErrorCodeChargeAlreadyRefunded)
-	codeKeyInUse        = string(sdk.ErrorCodeIdempotencyKeyInUse)
-	codeLockTimeout     = string(sdk.ErrorCodeLockTimeout)
 	codeUnauthenticated = string(sdk.ErrorCodePaymentIntentAuthenticationFailure)
-	codeUnexpectedState = string(sdk.ErrorCodePaymentIntentUnexpectedState)
 )
 
-// verdicts are what an error means for the money of a charge and of a refund;
-// zero, which is in doubt, for the one that it is not documented for.
+// verdicts are the outcomes of a charge and of a refund. Zero is in doubt.
 type verdicts struct{ charge, refund psp.Verdict }
 
 var (
-	refused    = verdicts{charge: psp.Terminal}
-	notGiven   = verdicts{refund: psp.Terminal}
-	bothRefuse = verdicts{charge: psp.Terminal, refund: psp.Terminal}
-	atTheGate  = verdicts{charge: psp.Transient, refund: psp.Transient}
+	rejected     = verdicts{charge: psp.Terminal, refund: psp.Terminal}
+	notProcessed = verdicts{charge: psp.Transient, refund: psp.Transient}
 )
 
-// codes maps each decline code, code and type of error to what it means. One
-// that does not stand here is in doubt. docs/psp/stripe-reference.md names the page of
-// each.
-var codes = map[string]verdicts{
-	// Types, for errors without a code (docs.stripe.com/api/errors).
-	string(sdk.ErrorTypeAPI):            {},
-	string(sdk.ErrorTypeCard):           refused,
-	codeIdempotency:                     bothRefuse,
-	string(sdk.ErrorTypeInvalidRequest): bothRefuse,
-
-	// Another request has the key or the object: ask what becomes of it.
-	codeKeyInUse:    {},
-	codeLockTimeout: {},
-	// The intent is past being confirmed, and may be paid: ask.
-	codeUnexpectedState: {},
-
-	// Refused at the gate, before anything ran.
-	string(sdk.ErrorCodeRateLimit):               atTheGate,
-	string(sdk.ErrorCodeAPIKeyExpired):           atTheGate,
-	string(sdk.ErrorCodePlatformAPIKeyExpired):   atTheGate,
-	string(sdk.ErrorCodeSecretKeyRequired):       atTheGate,
-	string(sdk.ErrorCodeTLSVersionUnsupported):   atTheGate,
-	string(sdk.ErrorCodeTestmodeChargesOnly):     atTheGate,
-	string(sdk.ErrorCodeLivemodeMismatch):        atTheGate,
-	string(sdk.ErrorCodeAccountInvalid):          atTheGate,
-	string(sdk.ErrorCodePlatformAccountRequired): atTheGate,
-
-	// Parameters that are not valid (docs.stripe.com/error-codes).
-	string(sdk.ErrorCodeResourceMissing):                        bothRefuse,
-	string(sdk.ErrorCodeParameterInvalidEmpty):                  bothRefuse,
-	string(sdk.ErrorCodeParameterInvalidInteger):                bothRefuse,
-	string(sdk.ErrorCodeParameterInvalidStringBlank):            bothRefuse,
-	string(sdk.ErrorCodeParameterInvalidStringEmpty):            bothRefuse,
-	string(sdk.ErrorCodeParameterMissing):                       bothRefuse,
-	string(sdk.ErrorCodeParameterUnknown):                       bothRefuse,
-	string(sdk.ErrorCodeParametersExclusive):                    bothRefuse,
-	string(sdk.ErrorCodeAmountTooLarge):                         bothRefuse,
-	string(sdk.ErrorCodeAmountTooSmall):                         bothRefuse,
-	string(sdk.ErrorCodeInvalidChargeAmount):                    bothRefuse,
-	string(sdk.ErrorCodeInvalidCharacters):                      bothRefuse,
-	string(sdk.ErrorCodeEmailInvalid):                           refused,
-	string(sdk.ErrorCodeURLInvalid):                             refused,
-	string(sdk.ErrorCodePaymentIntentIncompatiblePaymentMethod): refused,
-	string(sdk.ErrorCodePaymentIntentInvalidParameter):          refused,
-	string(sdk.ErrorCodePaymentMethodUnactivated):               refused,
-	string(sdk.ErrorCodePaymentMethodUnexpectedState):           refused,
-	string(sdk.ErrorCodePaymentMethodCurrencyMismatch):          refused,
-	string(sdk.ErrorCodePaymentMethodInvalidParameter):          refused,
-	string(sdk.ErrorCodePaymentMethodUnsupportedType):           refused,
-	codeUnauthenticated:                                         refused,
-	string(sdk.ErrorCodePaymentIntentPaymentAttemptFailed):      refused,
-	string(sdk.ErrorCodePaymentMethodProviderDecline):           refused,
-	string(sdk.ErrorCodePaymentMethodNotAvailable):              refused,
-	string(sdk.ErrorCodeCountryUnsupported):                     refused,
-	string(sdk.ErrorCodePaymentIntentActionRequired):            refused,
-
-	// Refunds that are refused for good (docs.stripe.com/error-codes).
-	codeAlreadyRefunded:                        notGiven,
-	string(sdk.ErrorCodeChargeDisputed):        notGiven,
-	string(sdk.ErrorCodeChargeNotRefundable):   notGiven,
-	string(sdk.ErrorCodeRefundDisputedPayment): notGiven,
-
-	// Cards that are refused (docs.stripe.com/error-codes#card-declined).
-	string(sdk.ErrorCodeCardDeclined):                 refused,
-	string(sdk.ErrorCodeAuthenticationRequired):       refused,
-	string(sdk.ErrorCodeExpiredCard):                  refused,
-	string(sdk.ErrorCodeIncorrectCVC):                 refused,
-	string(sdk.ErrorCodeIncorrectNumber):              refused,
-	string(sdk.ErrorCodeIncorrectZip):                 refused,
-	string(sdk.ErrorCodeIncorrectAddress):             refused,
-	string(sdk.ErrorCodeInsufficientFunds):            refused,
-	string(sdk.ErrorCodeInvalidCVC):                   refused,
-	string(sdk.ErrorCodeInvalidExpiryMonth):           refused,
-	string(sdk.ErrorCodeInvalidExpiryYear):            refused,
-	string(sdk.ErrorCodeInvalidNumber):                refused,
-	string(sdk.ErrorCodeInvalidCardType):              refused,
-	string(sdk.ErrorCodeProcessingError):              refused,
-	string(sdk.ErrorCodePostalCodeInvalid):            refused,
-	string(sdk.ErrorCodeCardDeclineRateLimitExceeded): refused,
-
-	// Why the issuer refused (docs.stripe.com/declines/codes).
-	string(sdk.DeclineCodeApproveWithID):                  refused,
-	string(sdk.DeclineCodeCallIssuer):                     refused,
-	string(sdk.DeclineCodeCardNotSupported):               refused,
-	string(sdk.DeclineCodeCardVelocityExceeded):           refused,
-	string(sdk.DeclineCodeCurrencyNotSupported):           refused,
-	string(sdk.DeclineCodeDoNotHonor):                     refused,
-	string(sdk.DeclineCodeDoNotTryAgain):                  refused,
-	string(sdk.DeclineCodeDuplicateTransaction):           refused,
-	string(sdk.DeclineCodeFraudulent):                     refused,
-	string(sdk.DeclineCodeGenericDecline):                 refused,
-	string(sdk.DeclineCodeIncorrectPIN):                   refused,
-	string(sdk.DeclineCodeInvalidAccount):                 refused,
-	string(sdk.DeclineCodeInvalidAmount):                  refused,
-	string(sdk.DeclineCodeInvalidPIN):                     refused,
-	string(sdk.DeclineCodeIssuerNotAvailable):             refused,
-	string(sdk.DeclineCodeLostCard):                       refused,
-	string(sdk.DeclineCodeMerchantBlacklist):              refused,
-	string(sdk.DeclineCodeNewAccountInformationAvailable): refused,
-	string(sdk.DeclineCodeNoActionTaken):                  refused,
-	string(sdk.DeclineCodeNotPermitted):                   refused,
-	string(sdk.DeclineCodeOfflinePINRequired):             refused,
-	string(sdk.DeclineCodeOnlineOrOfflinePINRequired):     refused,
-	string(sdk.DeclineCodePickupCard):                     refused,
-	string(sdk.DeclineCodePINTryExceeded):                 refused,
-	string(sdk.DeclineCodeReenterTransaction):             refused,
-	string(sdk.DeclineCodeRestrictedCard):                 refused,
-	string(sdk.DeclineCodeRevocationOfAllAuthorizations):  refused,
-	string(sdk.DeclineCodeRevocationOfAuthorization):      refused,
-	string(sdk.DeclineCodeSecurityViolation):              refused,
-	string(sdk.DeclineCodeServiceNotAllowed):              refused,
-	string(sdk.DeclineCodeStolenCard):                     refused,
-	string(sdk.DeclineCodeStopPaymentOrder):               refused,
-	string(sdk.DeclineCodeTestModeDecline):                refused,
-	string(sdk.DeclineCodeTransactionNotAllowed):          refused,
-	string(sdk.DeclineCodeTryAgainLater):                  refused,
-	string(sdk.DeclineCodeWithdrawalCountLimitExceeded):   refused,
-}
-
-// statuses judge an error by its HTTP status where that says more than a code
-// that is missing (docs.stripe.com/api/errors).
+// statuses classify an error by its HTTP status (docs.stripe.com/error-low-level), so
+// that a code which Stripe adds later needs no entry. Any other status is in doubt.
 var statuses = map[int]verdicts{
-	http.StatusUnauthorized:    atTheGate,
-	http.StatusForbidden:       atTheGate,
-	http.StatusTooManyRequests: atTheGate,
+	http.StatusBadRequest:      rejected,
+	http.StatusPaymentRequired: rejected,
+	http.StatusNotFound:        rejected,
+	http.StatusUnauthorized:    notProcessed,
+	http.StatusForbidden:       notProcessed,
+	http.StatusTooManyRequests: notProcessed,
 }
 
-// operation is what an answer answers.
+// codes are the exceptions to statuses (docs.stripe.com/error-codes).
+var codes = map[sdk.ErrorCode]verdicts{
+	// Another request holds the key or the object.
+	sdk.ErrorCodeIdempotencyKeyInUse: {},
+	sdk.ErrorCodeLockTimeout:         {refund: psp.Transient},
+
+	// The money may have moved, or may still move.
+	sdk.ErrorCodePaymentIntentUnexpectedState: {refund: psp.Terminal},
+	sdk.ErrorCodeIntentInvalidState:           {refund: psp.Terminal},
+	sdk.ErrorCodeChargeAlreadyCaptured:        {refund: psp.Terminal},
+	sdk.ErrorCodeChargeAlreadyRefunded:        {refund: psp.Terminal},
+	sdk.ErrorCodePaymentMethodProviderTimeout: {},
+	sdk.ErrorCodeApprovalRequired:             {},
+
+	// The account or its key is at fault, not the payment.
+	sdk.ErrorCodeRateLimit:                      notProcessed,
+	sdk.ErrorCodePaymentIntentRateLimitExceeded: notProcessed,
+	sdk.ErrorCodeAPIKeyExpired:                  notProcessed,
+	sdk.ErrorCodePlatformAPIKeyExpired:          notProcessed,
+	sdk.ErrorCodeSecretKeyRequired:              notProcessed,
+	sdk.ErrorCodeTLSVersionUnsupported:          notProcessed,
+	sdk.ErrorCodeTestmodeChargesOnly:            notProcessed,
+	sdk.ErrorCodeLivemodeMismatch:               notProcessed,
+	sdk.ErrorCodeAccountInvalid:                 notProcessed,
+	sdk.ErrorCodePlatformAccountRequired:        notProcessed,
+}
+
+// clientErrors are the error types that blame the request.
+var clientErrors = []sdk.ErrorType{sdk.ErrorTypeCard, sdk.ErrorTypeInvalidRequest, sdk.ErrorTypeIdempotency}
+
+// operation is the kind of call that failed.
 type operation int
 
 const (
 	charging operation = iota
 	refunding
-	asking
+	querying
 )
 
-func (v verdicts) of(op operation) psp.Verdict {
-	switch op {
-	case charging:
-		return v.charge
-	case refunding:
-		return v.refund
-	case asking:
-	}
-	return psp.InDoubt
-}
-
-// failed judges an error of a call. One of a query tells nothing about the
-// money.
-func failed(op operation, err error) psp.Result {
+// classifyError returns the outcome of a failed call. A failed query proves nothing.
+func classifyError(op operation, err error) psp.Result {
 	var problem *sdk.Error
 	switch {
 	case errors.As(err, &problem):
-		return classified(op, problem)
-	case errors.Is(err, psp.ErrUnsent) && op != asking:
+		return classifyResponse(op, problem)
+	case errors.Is(err, psp.ErrUnsent) && op != querying:
 		return psp.Result{Verdict: psp.Transient, Err: err, Message: "Stripe could not be reached"}
 	default:
 		return psp.Result{Verdict: psp.InDoubt, Err: err}
 	}
 }
 
-// classified judges an error that Stripe answered with. The error itself may
-// contain a client_secret and is not kept.
-func classified(op operation, problem *sdk.Error) psp.Result {
-	result := psp.Result{Code: codeOf(problem), Message: problem.Msg}
+// classifyResponse does not keep the error itself, which may contain a client_secret.
+func classifyResponse(op operation, problem *sdk.Error) psp.Result {
+	result := psp.Result{Code: codeOf(problem), Message: problem.Msg, RequestID: problem.RequestID}
+	if problem.LastResponse != nil {
+		result.RetryAfter = psp.RetryAfter(problem.LastResponse.Header)
+	}
 	if problem.HTTPStatusCode >= http.StatusInternalServerError {
 		result.Err = fmt.Errorf("stripe: status %d for request %s", problem.HTTPStatusCode, problem.RequestID)
+		result.Spent, result.Replayed = op != querying, op != querying && replayed(problem.LastResponse)
 		return result
 	}
-	result.Verdict = meaning(problem).of(op)
-	result.Underway = result.Code == codeKeyInUse || result.Code == codeLockTimeout
+	byStatus := statuses[problem.HTTPStatusCode]
+	outcome, listed := codes[problem.Code]
+	if !listed && (byStatus != rejected || slices.Contains(clientErrors, problem.Type)) {
+		outcome = byStatus
+	}
+	switch op {
+	case charging:
+		result.Verdict = outcome.charge
+	case refunding:
+		result.Verdict = outcome.refund
+	case querying:
+		return result
+	}
+	// Stripe may have stored the error. A stored one is the result of every request under its key.
+	result.Spent = byStatus == rejected
+	result.Ended = result.Verdict == psp.Terminal && (problem.Type == sdk.ErrorTypeCard || replayed(problem.LastResponse))
 	return result
 }
 
-// codeOf is the most specific of the codes.
+// codeOf returns the most specific of an error's codes.
 func codeOf(problem *sdk.Error) string {
-	switch {
-	case problem.DeclineCode != "":
-		return string(problem.DeclineCode)
-	case problem.Code != "":
-		return string(problem.Code)
-	default:
-		return string(problem.Type)
-	}
+	return cmp.Or(string(problem.DeclineCode), string(problem.Code), string(problem.Type))
 }
 
-// meaning is that of the most specific code. Where there is none, the status
-// says more than the type. Whatever reason an issuer gives, a card_error is a
-// card that was not charged.
-func meaning(problem *sdk.Error) verdicts {
-	code := codeOf(problem)
-	if code == string(problem.Type) {
-		if byStatus, ok := statuses[problem.HTTPStatusCode]; ok {
-			return byStatus
-		}
-	}
-	if known, ok := codes[code]; ok || problem.Type != sdk.ErrorTypeCard {
-		return known
-	}
-	return codes[string(sdk.ErrorTypeCard)]
-}
-
-// neverChanges tells that Stripe has kept a failure of its own under the key,
-// and would give it to every repetition for 24 hours
-// (docs.stripe.com/error-low-level#idempotency).
-func neverChanges(err error) bool {
+// hasStatus reports whether Stripe responded with an error of one of these statuses.
+func hasStatus(err error, wanted ...int) bool {
 	var problem *sdk.Error
-	return errors.As(err, &problem) && problem.HTTPStatusCode >= http.StatusInternalServerError &&
-		problem.LastResponse != nil && replayed(problem.LastResponse)
+	return errors.As(err, &problem) && slices.Contains(wanted, problem.HTTPStatusCode)
 }
 
 func replayed(response *sdk.APIResponse) bool {
 	return response != nil && response.Header.Get("Idempotent-Replayed") == "true"
+}
+
+func requestID(response *sdk.APIResponse) string {
+	if response == nil {
+		return ""
+	}
+	return response.RequestID
 }

@@ -1,54 +1,85 @@
 package stripe
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"slices"
 	"time"
 
 	sdk "github.com/stripe/stripe-go/v85"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// disputeEvent tells of a dispute (docs.stripe.com/api/disputes/object). Its metadata is its
-// own: the payment intent says whose it is. A bank that only inquires has taken nothing,
-// and a refund ends that; where it takes the money later, funds_withdrawn tells. A closed
-// one that was neither won nor lost changes nothing: a person looks.
-func (p *Provider) disputeEvent(ctx context.Context, n psp.Notification, object json.RawMessage) (psp.Notification, error) {
-	var dispute sdk.Dispute
-	if err := json.Unmarshal(object, &dispute); err != nil {
-		return n, fmt.Errorf("read the dispute: %w", err)
+// disputeEvents map the statuses of docs.stripe.com/api/disputes/object. An inquiry
+// withdraws no money.
+var disputeEvents = map[sdk.DisputeStatus]psp.Event{
+	sdk.DisputeStatusWarningNeedsResponse: psp.EventFraudWarning,
+	sdk.DisputeStatusWarningUnderReview:   psp.EventFraudWarning,
+	sdk.DisputeStatusWarningClosed:        psp.EventWarningClosed,
+	sdk.DisputeStatusNeedsResponse:        psp.EventDisputeOpened,
+	sdk.DisputeStatusUnderReview:          psp.EventDisputeOpened,
+	sdk.DisputeStatusWon:                  psp.EventDisputeWon,
+	sdk.DisputeStatusLost:                 psp.EventDisputeLost,
+}
+
+// parseDispute reports a dispute's present state, because events arrive in any order.
+// A restricted key may not read disputes; then the event counts, as of its own time.
+func (p *Provider) parseDispute(ctx context.Context, ignored psp.Notification, event sdk.Event) (psp.Notification, error) {
+	dispute := &sdk.Dispute{}
+	if err := json.Unmarshal(event.Data.Raw, dispute); err != nil {
+		return ignored, fmt.Errorf("read the dispute: %w", err)
 	}
-	told := n
-	switch dispute.Status {
-	case sdk.DisputeStatusNeedsResponse, sdk.DisputeStatusUnderReview:
-		told.Event = psp.EventDisputeOpened
-	case sdk.DisputeStatusWarningNeedsResponse, sdk.DisputeStatusWarningUnderReview:
-		told.Event = psp.EventFraudWarning
-	case sdk.DisputeStatusWon:
-		told.Event = psp.EventDisputeWon
-	case sdk.DisputeStatusLost:
-		told.Event = psp.EventDisputeLost
-	case sdk.DisputeStatusWarningClosed, sdk.DisputeStatusPrevented:
-		return n, nil
+	n := ignored
+	if ours, err := p.ownerOf(ctx, dispute.PaymentIntent, &n); err != nil || !ours {
+		return ignored, err
+	}
+	n.ReportedAt = clock.Now()
+	current, err := p.client.V1Disputes.Retrieve(ctx, dispute.ID, nil)
+	switch {
+	case err == nil:
+		dispute = current
+	case hasStatus(err, http.StatusForbidden, http.StatusNotFound):
+		n.ReportedAt = eventTime(event)
 	default:
-		return n, fmt.Errorf("dispute %s has an unknown status %q", dispute.ID, dispute.Status)
+		return ignored, lookupError("dispute "+dispute.ID, err)
 	}
-	ours, err := p.ownerOf(ctx, dispute.PaymentIntent, &told)
-	if err != nil || !ours {
-		return n, err
+	n.Event, n.DisputeID, n.Reason = classifyDispute(dispute), dispute.ID, string(dispute.Reason)
+	if n.Event == "" {
+		return ignored, fmt.Errorf("dispute %s has an unknown status %q", dispute.ID, dispute.Status)
 	}
-	if told.Event != psp.EventFraudWarning {
-		if told.Disputed, err = minor(dispute.Amount, string(dispute.Currency)); err != nil {
-			return n, err
-		}
-	}
-	told.DisputeID, told.Reason = dispute.ID, string(dispute.Reason)
 	if evidence := dispute.EvidenceDetails; evidence != nil && evidence.DueBy > 0 {
-		told.RespondBy = time.Unix(evidence.DueBy, 0).UTC()
+		n.RespondBy = time.Unix(evidence.DueBy, 0).UTC()
 	}
-	return told, nil
+	if n.Event == psp.EventFraudWarning || n.Event == psp.EventWarningClosed {
+		return n, nil
+	}
+	n.Disputed, err = minor(dispute.Amount, string(dispute.Currency))
+	return n, err
+}
+
+// classifyDispute decides a prevented dispute by its balance transactions: the status
+// does not say whether Stripe blocked it or repaid the buyer.
+func classifyDispute(dispute *sdk.Dispute) psp.Event {
+	moved := func(sign int) bool {
+		return slices.ContainsFunc(dispute.BalanceTransactions, func(t *sdk.BalanceTransaction) bool {
+			return t != nil && cmp.Compare(t.Amount, 0) == sign
+		})
+	}
+	switch {
+	case dispute.Status != sdk.DisputeStatusPrevented:
+		return disputeEvents[dispute.Status]
+	case moved(+1):
+		return psp.EventDisputeWon
+	case moved(-1):
+		return psp.EventDisputeLost
+	default:
+		return psp.EventWarningClosed
+	}
 }
 
 // warningEvent tells of a payment that its issuer calls fraudulent

@@ -60,11 +60,11 @@ func metadata(trade psp.Trade) map[string]string {
 	return map[string]string{metaOrder: trade.Mark.OrderID, metaCharge: trade.Number}
 }
 
-// joined reads what metadata wrote; false: another program of the account made it.
-func joined(metadata map[string]string) (number string, mark psp.Mark, ours bool) {
+// readOwner reads what metadata wrote; false: another program of the account made it.
+func readOwner(metadata map[string]string) (number string, mark psp.Mark, ours bool) {
 	mark = psp.Mark{OrderID: metadata[metaOrder], ChargeID: metadata[metaCharge]}
 	if mark.ChargeID != "" {
-		return mark.ChargeID, mark, mark.OrderID != ""
+		return mark.ChargeID, mark, mark.OrderID != "" && psp.ParseMark(mark.ChargeID).ChargeID != ""
 	}
 	return mark.OrderID + "/" + metadata[metaAttempt], mark, mark.OrderID != "" && metadata[metaAttempt] != ""
 }
@@ -98,7 +98,7 @@ func (p *Provider) open(ctx context.Context, trade psp.Trade) (found, error) {
 	for generation := 1; generation <= maxGenerations; generation++ {
 		params.IdempotencyKey = key(trade.Number, generation, "create")
 		intent, err := p.client.V1PaymentIntents.Create(ctx, params)
-		if neverChanges(err) {
+		if classifyError(charging, err).Replayed {
 			continue
 		}
 		if err == nil && replayed(intent.LastResponse) {
@@ -120,7 +120,7 @@ func (p *Provider) retrieve(ctx context.Context, id string) (*sdk.PaymentIntent,
 	if id == "" {
 		return nil, errors.New("stripe: the answer names no payment intent")
 	}
-	return p.client.V1PaymentIntents.Retrieve(ctx, id, nil)
+	return p.client.V1PaymentIntents.Retrieve(ctx, id, &sdk.PaymentIntentRetrieveParams{Expand: []*string{sdk.String("latest_charge")}})
 }
 
 // attempted tells whether a charge was ever tried on the intent.
@@ -128,25 +128,38 @@ func attempted(intent *sdk.PaymentIntent) bool {
 	return intent.LatestCharge != nil || intent.LastPaymentError != nil
 }
 
-// judged tells what the status of an intent means for the money
+// classifyIntent tells what the status of an intent means for the money
 // (docs.stripe.com/payments/paymentintents/lifecycle). NotFound is an intent that we
 // have to confirm, and did not try to yet.
-func judged(intent *sdk.PaymentIntent) psp.Result {
-	result := psp.Result{TradeNo: intent.ID, Code: string(intent.Status)}
-	_, result.Mark, _ = joined(intent.Metadata)
+func classifyIntent(intent *sdk.PaymentIntent) psp.Result {
+	result := psp.Result{TradeNo: intent.ID, Code: string(intent.Status), RequestID: requestID(intent.LastResponse)}
+	_, result.Mark, _ = readOwner(intent.Metadata)
 	switch intent.Status {
 	case sdk.PaymentIntentStatusSucceeded:
-		return paid(result, intent.AmountReceived, string(intent.Currency))
+		return paid(addChargeDetails(result, intent.LatestCharge), intent.AmountReceived, string(intent.Currency))
 	case sdk.PaymentIntentStatusProcessing:
-		result.Verdict = psp.Pending
+		result.Verdict, result.Debiting = psp.Pending, true
 	case sdk.PaymentIntentStatusRequiresAction:
 		result.Verdict, result.Next = psp.Pending, nextAction(intent)
 	case sdk.PaymentIntentStatusRequiresPaymentMethod, sdk.PaymentIntentStatusRequiresConfirmation:
 		return unpaid(result, intent)
 	case sdk.PaymentIntentStatusCanceled:
-		result.Verdict, result.Message = psp.Terminal, cancelled
+		result.Verdict, result.Ended, result.Message = psp.Terminal, true, cancelled
 	case sdk.PaymentIntentStatusRequiresCapture:
 		result.Message = "the payment intent is authorized and not captured, which is not how payonce makes them"
+	}
+	return result
+}
+
+// addChargeDetails adds when the buyer submitted the payment and how much was refunded
+// since. Only an expanded charge has them.
+func addChargeDetails(result psp.Result, charge *sdk.Charge) psp.Result {
+	if charge == nil || charge.Created == 0 {
+		return result
+	}
+	result.PaidAt, result.Refunded = time.Unix(charge.Created, 0), charge.AmountRefunded > 0
+	if total, err := minor(charge.AmountRefunded, string(charge.Currency)); err == nil && result.Refunded {
+		result.RefundedTotal = total
 	}
 	return result
 }
@@ -163,7 +176,7 @@ func unpaid(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
 	case forPage(intent), result.Code == codeUnauthenticated:
 		result.Verdict, result.Next = psp.Pending, nextAction(intent)
 	case attempted(intent):
-		result.Verdict = psp.Terminal
+		result.Verdict, result.Ended = psp.Terminal, true
 	default:
 		result.Verdict = psp.NotFound
 	}

@@ -122,7 +122,7 @@ func TestAgainstStripeMock(t *testing.T) {
 	require.Equal(t, psp.NotFound, provider.Query(t.Context(), asked).Verdict, "nobody tried it")
 	asked.TradeNo = charged.TradeNo
 	require.Equal(t, psp.NotFound, provider.Query(t.Context(), asked).Verdict)
-	require.Equal(t, psp.Terminal, provider.Close(t.Context(), asked).Verdict)
+	require.Equal(t, psp.InDoubt, provider.Close(t.Context(), asked).Verdict, "the example response to a cancel is not cancelled")
 	asked.TradeNo, asked.StartedAt = "", asked.StartedAt.AddDate(0, 0, -2)
 	require.Equal(t, psp.NotFound, provider.Query(t.Context(), asked).Verdict, "the list has none of this order")
 

@@ -22,12 +22,8 @@ const signatureHeader = "Stripe-Signature"
 
 // ParseNotification implements psp.Provider: an event, signed over its time
 // and its bytes (docs.stripe.com/webhooks#verify-manually). Stripe numbers its
-// events, and joins them with the order by the metadata that an intent, its
-// charge and its refunds were made with.
-//
-// An event of an intent that waits, was refused or was cancelled changes
-// nothing: it may be of an earlier attempt than the present one, and what
-// became of this one our own call is told, or the inquiry asks.
+// events, and sends those of every program on the account: the metadata of the
+// payment's intent says whose an event is.
 func (p *Provider) ParseNotification(ctx context.Context, header http.Header, body []byte) (psp.Notification, error) {
 	if err := p.verify(header, body, time.Now()); err != nil {
 		return psp.Notification{}, err
@@ -48,18 +44,21 @@ func (p *Provider) ParseNotification(ctx context.Context, header http.Header, bo
 	var err error
 	switch event.Type {
 	case sdk.EventTypePaymentIntentSucceeded:
-		n, err = paidEvent(n, event.Data.Raw)
+		n, err = p.parsePayment(ctx, n, event)
+	case sdk.EventTypePaymentIntentProcessing, sdk.EventTypePaymentIntentPaymentFailed, sdk.EventTypePaymentIntentCanceled:
+		n, err = parseUnpaidIntent(n, event.Data.Raw)
 	case sdk.EventTypeRefundCreated, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed, sdk.EventTypeChargeRefundUpdated:
-		n, err = p.refundEvent(ctx, n, event.Data.Raw)
+		n, err = p.parseRefund(ctx, n, event.Data.Raw)
 	case sdk.EventTypeCheckoutSessionExpired, sdk.EventTypeCheckoutSessionAsyncPaymentFailed:
 		n, err = closedPage(n, event.Data.Raw)
-	case sdk.EventTypeChargeDisputeCreated, sdk.EventTypeChargeDisputeFundsWithdrawn, sdk.EventTypeChargeDisputeClosed:
-		n, err = p.disputeEvent(ctx, n, event.Data.Raw)
+	case sdk.EventTypeChargeDisputeCreated, sdk.EventTypeChargeDisputeFundsWithdrawn, sdk.EventTypeChargeDisputeClosed,
+		sdk.EventTypeChargeDisputeFundsReinstated:
+		n, err = p.parseDispute(ctx, n, event)
 	case sdk.EventTypeRadarEarlyFraudWarningCreated:
 		n, err = p.warningEvent(ctx, n, event.Data.Raw)
 	case sdk.EventTypeChargeRefunded:
 		if event.APIVersion != "" && event.APIVersion < eachRefundSince {
-			n, err = refundedTotal(n, event.Data.Raw)
+			n, err = p.parseRefundedCharge(ctx, n, event.Data.Raw)
 		}
 	default: // has no effect
 	}
@@ -109,12 +108,12 @@ func signedAt(header string) (time.Time, error) {
 	return time.Unix(seconds, 0), nil
 }
 
-func paidEvent(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
+func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event sdk.Event) (psp.Notification, error) {
 	var intent sdk.PaymentIntent
-	if err := json.Unmarshal(object, &intent); err != nil {
+	if err := json.Unmarshal(event.Data.Raw, &intent); err != nil {
 		return n, fmt.Errorf("read the payment intent: %w", err)
 	}
-	number, mark, ours := joined(intent.Metadata)
+	number, mark, ours := readOwner(intent.Metadata)
 	if !ours {
 		return n, nil
 	}
@@ -126,68 +125,50 @@ func paidEvent(n psp.Notification, object json.RawMessage) (psp.Notification, er
 		return n, err
 	}
 	n.Event, n.Number, n.Mark, n.TradeNo, n.Money = psp.EventPaid, number, mark, intent.ID, received
+	n.PaidAt = eventTime(event)
+	// A bank debit succeeds days after the buyer submitted it, and only its charge has that
+	// time. If the look-up fails, the payment still counts, at an unknown time.
+	if slices.ContainsFunc(intent.PaymentMethodTypes, func(method string) bool { return method != methodCard }) {
+		n.PaidAt = time.Time{}
+		if current, err := p.retrieve(ctx, intent.ID); err == nil {
+			n.PaidAt = classifyIntent(current).PaidAt
+		}
+	}
 	return n, nil
+}
+
+func eventTime(event sdk.Event) time.Time {
+	if event.Created == 0 {
+		return time.Time{}
+	}
+	return time.Unix(event.Created, 0)
+}
+
+// parseUnpaidIntent closes the charge of a cancelled intent. Any other status may be out
+// of date, and so only triggers a query. So does a cancel in schema version 3, whose
+// attempts continued with another intent.
+func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
+	var intent sdk.PaymentIntent
+	if err := json.Unmarshal(object, &intent); err != nil {
+		return n, fmt.Errorf("read the payment intent: %w", err)
+	}
+	number, mark, ours := readOwner(intent.Metadata)
+	if !ours {
+		return n, nil
+	}
+	n.Event, n.Number, n.Mark = psp.EventWaiting, number, mark
+	if intent.Status == sdk.PaymentIntentStatusCanceled && !older(number) {
+		n.Event, n.TradeNo = psp.EventClosed, intent.ID
+	}
+	var err error
+	n.Money, err = minor(intent.Amount, string(intent.Currency))
+	return n, err
 }
 
 // eachRefundSince is the API version of an endpoint from which on each refund has
 // events of its own (docs.stripe.com/changelog/acacia/2024-10-28/refund-webhook-update).
 // An older one is told of a refund that failed later by charge.refund.updated.
 const eachRefundSince = "2024-10-28"
-
-// refundedTotal tells how much was given back in all, which is the only word of a
-// refund made in the dashboard that an older endpoint gets.
-func refundedTotal(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
-	var charge sdk.Charge
-	if err := json.Unmarshal(object, &charge); err != nil {
-		return n, fmt.Errorf("read the charge: %w", err)
-	}
-	number, mark, ours := joined(charge.Metadata)
-	if !ours || charge.PaymentIntent == nil {
-		return n, nil
-	}
-	told := n
-	told.Event, told.Number, told.Mark, told.TradeNo = psp.EventRefundPartial, number, mark, charge.PaymentIntent.ID
-	var err error
-	told.RefundedTotal, err = minor(charge.AmountRefunded, string(charge.Currency))
-	return told, err
-}
-
-// refundEvent tells the end of a refund. One that was made past us, in Stripe's
-// dashboard, has no number of ours: its payment intent tells whose it is.
-func (p *Provider) refundEvent(ctx context.Context, n psp.Notification, object json.RawMessage) (psp.Notification, error) {
-	var refund sdk.Refund
-	if err := json.Unmarshal(object, &refund); err != nil {
-		return n, fmt.Errorf("read the refund: %w", err)
-	}
-	told := n
-	switch refund.Status {
-	case sdk.RefundStatusSucceeded:
-		told.Event = psp.EventRefundPartial
-	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
-		told.Event, told.Code = psp.EventRefundFailed, string(refund.FailureReason)
-	case sdk.RefundStatusPending, sdk.RefundStatusRequiresAction:
-		return n, nil
-	default:
-		return n, fmt.Errorf("refund %s has an unknown status %q", refund.ID, refund.Status)
-	}
-	if refund.PaymentIntent == nil {
-		return n, nil
-	}
-	told.TradeNo = refund.PaymentIntent.ID
-	told.Mark.OrderID, told.RefundID = refund.Metadata[metaOrder], refund.Metadata[metaRefund]
-	if told.Mark.OrderID == "" || told.RefundID == "" {
-		ours, err := p.ownerOf(ctx, refund.PaymentIntent, &told)
-		if err != nil || !ours {
-			return n, err
-		}
-		told.RefundID = refund.ID
-	}
-	var err error
-	if told.Refunded, err = minor(refund.Amount, string(refund.Currency)); err != nil {
-		return n, err
-	}
-	return told, nil
-}
 
 // ownerOf finds the charge that a payment is of, by reading its intent. Without ours it is
 // another program's.
@@ -196,13 +177,21 @@ func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, told *psp
 		return false, nil
 	}
 	intent, err := p.retrieve(ctx, of.ID)
+	if hasStatus(err, http.StatusNotFound) {
+		return false, nil
+	}
 	if err != nil {
-		answer := failed(asking, err)
-		return false, fmt.Errorf("read payment intent %s: %w", of.ID, cmp.Or(answer.Err, errors.New(answer.Code)))
+		return false, lookupError("payment intent "+of.ID, err)
 	}
 	told.TradeNo = intent.ID
-	told.Number, told.Mark, ours = joined(intent.Metadata)
+	told.Number, told.Mark, ours = readOwner(intent.Metadata)
 	return ours, nil
+}
+
+// lookupError asks Stripe to deliver the event again.
+func lookupError(what string, err error) error {
+	failure := classifyError(querying, err)
+	return fmt.Errorf("read %s: %w: %w", what, psp.ErrLookupFailed, cmp.Or(failure.Err, errors.New(failure.Code)))
 }
 
 // closedPage is a page that its buyer cannot pay on any more.
@@ -211,7 +200,7 @@ func closedPage(n psp.Notification, object json.RawMessage) (psp.Notification, e
 	if err := json.Unmarshal(object, &page); err != nil {
 		return n, fmt.Errorf("read the checkout session: %w", err)
 	}
-	number, mark, ours := joined(page.Metadata)
+	number, mark, ours := readOwner(page.Metadata)
 	if !ours {
 		return n, nil
 	}

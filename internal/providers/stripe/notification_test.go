@@ -22,7 +22,7 @@ const secret = "whsec_test_secret"
 func listener(t *testing.T, secrets string) *stripe.Provider {
 	t.Helper()
 	config := simulatedConfig(t)
-	config.WebhookSecret = secrets
+	config.WebhookSecret, config.BaseURL = secrets, newServer(t, nil).address
 	provider, err := stripe.New(config)
 	require.NoError(t, err)
 	return provider
@@ -57,6 +57,7 @@ func TestNotifications(t *testing.T) {
 		change(&n)
 		return n
 	}
+	queryNow := func(n *psp.Notification) { n.Event, n.TradeNo, n.Money = psp.EventWaiting, "", usd(1000) }
 	other := func(code string) psp.Notification {
 		return psp.Notification{Event: psp.EventOther, Key: "webhook:stripe:evt_1", Code: code}
 	}
@@ -70,10 +71,12 @@ func TestNotifications(t *testing.T) {
 		"an intent of somebody else's": {
 			"payment_intent.succeeded", strings.Replace(intentJSON("pi_1", "succeeded"), metadata, "{}", 1), other("payment_intent.succeeded"),
 		},
-		"a total":        {"charge.refunded", `{"id":"ch_1","object":"charge","amount_refunded":300}`, other("charge.refunded")},
-		"waiting":        {"payment_intent.processing", intentJSON("pi_1", "processing"), other("payment_intent.processing")},
-		"refused":        {"payment_intent.payment_failed", intentJSON("pi_1", "requires_payment_method"), other("payment_intent.payment_failed")},
-		"cancelled":      {"payment_intent.canceled", intentJSON("pi_1", "canceled"), other("payment_intent.canceled")},
+		"a total": {"charge.refunded", `{"id":"ch_1","object":"charge","amount_refunded":300}`, other("charge.refunded")},
+		"waiting": {"payment_intent.processing", intentJSON("pi_1", "processing"), made("payment_intent.processing", queryNow)},
+		"refused": {"payment_intent.payment_failed", intentJSON("pi_1", "requires_payment_method"), made("payment_intent.payment_failed", queryNow)},
+		"cancelled": {"payment_intent.canceled", intentJSON("pi_1", "canceled"), made("payment_intent.canceled", func(n *psp.Notification) {
+			n.Event, n.Money = psp.EventClosed, usd(1000)
+		})},
 		"of no interest": {"customer.created", `{"id":"cus_1","object":"customer"}`, other("customer.created")},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -103,42 +106,57 @@ func TestRefundEvents(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			body := event(test.kind, test.object)
-			n, err := listener(t, secret).ParseNotification(t.Context(), signed(body, secret, time.Now()), []byte(body))
-			require.NoError(t, err)
+			s := newServer(t, map[string][]told{reads: {intent("succeeded")}, readsRefund: {refund("succeeded")}})
+			n := notified(t, s.provider, event(test.kind, test.object))
 			require.Equal(t, test.event, n.Event)
 			if test.event != psp.EventOther {
-				require.Equal(t, "order-1", n.Mark.OrderID)
+				require.Equal(t, ours, n.Mark)
+				require.Equal(t, "re_1", n.RefundTradeNo)
 				require.Equal(t, "r1", n.RefundID)
 			}
 		})
 	}
 }
 
-// An endpoint of an older API version is told of a refund in the dashboard by the
-// total alone. A newer one has that beside the refund's own event.
-func TestRefundedTotals(t *testing.T) {
+func TestOldEndpointReportsEachRefund(t *testing.T) {
 	t.Parallel()
-	const charge = `{"id":"ch_1","object":"charge","amount_refunded":300,"currency":"usd","payment_intent":"pi_1","metadata":%s}`
-	total := psp.Notification{
-		Event: psp.EventRefundPartial, Key: "webhook:stripe:evt_1", Number: first, Mark: ours, TradeNo: "pi_1",
-		RefundedTotal: usd(300), Code: "charge.refunded",
+	dashboard := strings.Replace(refundJSON("", "succeeded"), "re_1", "re_2", 1)
+	s := newServer(t, map[string][]told{listsRef: {list(refundJSON("r3", "pending"), dashboard, refundJSON("r1", "succeeded"))}})
+	deliver := func(version, metadata string) psp.Notification {
+		body := event("charge.refunded", `{"id":"ch_1","object":"charge","payment_intent":"pi_1","metadata":`+metadata+`}`)
+		return notified(t, s.provider, `{"api_version":"`+version+`",`+body[1:])
 	}
-	other := psp.Notification{Event: psp.EventOther, Key: total.Key, Code: total.Code}
-	for name, test := range map[string]struct {
-		version, metadata string
-		want              psp.Notification
-	}{
-		"older":                  {"2024-09-30.acacia", metadata, total},
-		"older, somebody else's": {"2022-11-15", `{}`, other},
-		"newer":                  {"2024-10-28.acacia", metadata, other},
-	} {
-		s := newServer(t, nil)
-		body := strings.Replace(event("charge.refunded", fmt.Sprintf(charge, test.metadata)), `{`, fmt.Sprintf(`{"api_version":%q,`, test.version), 1)
-		got, err := s.provider.ParseNotification(t.Context(), signed(body, madeKeys(t).StripeWebhookSecret, time.Now()), []byte(body))
-		require.NoError(t, err, name)
-		require.Equal(t, test.want, got, name)
+	n := deliver("2024-09-30.acacia", metadata)
+	require.Equal(t, "r1", n.RefundID)
+	require.Equal(t, []psp.Notification{{
+		Event: psp.EventRefundPartial, Key: "webhook:stripe:re_2:succeeded", Number: first, Mark: ours, TradeNo: "pi_1",
+		RefundID: "re_2", RefundTradeNo: "re_2", Refunded: usd(300), Code: "charge.refunded",
+	}}, n.More)
+	require.Equal(t, psp.EventOther, deliver("2022-11-15", "{}").Event)
+	require.Equal(t, psp.EventOther, deliver("2024-10-28.acacia", metadata).Event)
+}
+
+func TestRefundEventIsCheckedAtStripe(t *testing.T) {
+	t.Parallel()
+	foreign := intent("succeeded")
+	foreign.body = strings.Replace(foreign.body, first, "42", 1)
+	for want, payment := range map[psp.Event]told{psp.EventOther: foreign, psp.EventRefundFailed: intent("succeeded")} {
+		s := newServer(t, map[string][]told{reads: {payment}, readsRefund: {refund("failed")}})
+		require.Equal(t, want, notified(t, s.provider, event("refund.created", refundJSON("r1", "succeeded"))).Event)
 	}
+}
+
+func TestPaymentTimeIsWhenTheBuyerSubmitted(t *testing.T) {
+	t.Parallel()
+	read := intent("succeeded", `"latest_charge":{"id":"py_1","created":1000,"amount_refunded":300,"currency":"usd"}`)
+	s := newServer(t, map[string][]told{reads: {read}})
+	for method, want := range map[string]int64{"card": 9000, "sepa_debit": 1000} {
+		body := event("payment_intent.succeeded", intentJSON("pi_1", "succeeded", `"payment_method_types":["`+method+`"]`))
+		require.Equal(t, want, notified(t, s.provider, `{"created":9000,`+body[1:]).PaidAt.Unix())
+	}
+	result := s.provider.Query(t.Context(), withTrade(refundOf("r1", 1), "pi_1").Trade)
+	require.EqualValues(t, 1000, result.PaidAt.Unix())
+	require.Equal(t, usd(300), result.RefundedTotal)
 }
 
 // A refund that was made in Stripe's dashboard has no metadata: its intent says whose
@@ -147,7 +165,7 @@ func TestRefundMadeInTheDashboard(t *testing.T) {
 	t.Parallel()
 	foreign := told{http.StatusOK, `{"id":"pi_1","object":"payment_intent","metadata":{"order_id":"7"}}`, false}
 	failed := psp.Notification{
-		Event: psp.EventRefundFailed, Key: "webhook:stripe:evt_1", Number: first, Mark: ours, TradeNo: "pi_1", RefundID: "re_1",
+		Event: psp.EventRefundFailed, Key: "webhook:stripe:evt_1", Number: first, Mark: ours, TradeNo: "pi_1", RefundID: "re_1", RefundTradeNo: "re_1",
 		Refunded: usd(300), Code: "expired_or_canceled_card",
 	}
 	made := failed
@@ -161,7 +179,7 @@ func TestRefundMadeInTheDashboard(t *testing.T) {
 		want         psp.Notification
 		asks         int
 	}{
-		"made":            {"refund.created", "succeeded", intent("succeeded"), made, 1},
+		"made":            {"refund.created", "succeeded", intent("succeeded"), made, 2},
 		"under way":       {"refund.created", "pending", intent("succeeded"), other("refund.created"), 0},
 		"failed":          {"refund.failed", "failed", intent("succeeded"), failed, 1},
 		"of another shop": {"refund.failed", "failed", foreign, other("refund.failed"), 1},
@@ -169,13 +187,13 @@ func TestRefundMadeInTheDashboard(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newServer(t, map[string][]told{reads: {test.intent}})
 			refund := `{"id":"re_1","object":"refund","amount":300,"currency":"usd","status":"` + test.status + `",
 				"payment_intent":"pi_1","failure_reason":"expired_or_canceled_card","metadata":{}}`
+			s := newServer(t, map[string][]told{reads: {test.intent}, readsRefund: {{http.StatusOK, refund, false}}})
 			body := event(test.kind, refund)
 			n, err := s.provider.ParseNotification(t.Context(), signed(body, madeKeys(t).StripeWebhookSecret, time.Now()), []byte(body))
 			if test.want.Key == "" {
-				require.ErrorContains(t, err, "event evt_1: read payment intent pi_1", "Stripe sends it again")
+				require.ErrorIs(t, err, psp.ErrLookupFailed)
 			} else {
 				require.NoError(t, err)
 			}

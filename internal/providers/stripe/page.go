@@ -26,7 +26,7 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 	if err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}
-	return p.offered(ctx, request, p.queryPage, func(key *string) (psp.Result, error) {
+	return p.offered(ctx, request, func(key *string) (psp.Result, error) {
 		params.IdempotencyKey = key
 		page, err := p.client.V1CheckoutSessions.Create(ctx, params)
 		switch {
@@ -35,7 +35,7 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 		case replayed(page.LastResponse):
 			return p.readPage(ctx, page.ID), nil
 		}
-		return judgedPage(page), nil
+		return classifyPage(page), nil
 	})
 }
 
@@ -75,19 +75,19 @@ func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionC
 // (docs.stripe.com/api/checkout/sessions/object).
 func (p *Provider) readPage(ctx context.Context, id string) psp.Result {
 	params := &sdk.CheckoutSessionRetrieveParams{}
-	params.AddExpand("payment_intent")
+	params.AddExpand("payment_intent.latest_charge")
 	page, err := p.client.V1CheckoutSessions.Retrieve(ctx, id, params)
 	if err != nil {
-		return failed(asking, err)
+		return classifyError(querying, err)
 	}
-	return judgedPage(page)
+	return classifyPage(page)
 }
 
-// judgedPage tells what the status of a page means for the money. On an open one the buyer
+// classifyPage tells what the status of a page means for the money. On an open one the buyer
 // can try one card after the other; a complete one takes no other.
-func judgedPage(page *sdk.CheckoutSession) psp.Result {
-	result := psp.Result{TradeNo: page.ID, Code: string(page.Status)}
-	_, result.Mark, _ = joined(page.Metadata)
+func classifyPage(page *sdk.CheckoutSession) psp.Result {
+	result := psp.Result{TradeNo: page.ID, Code: string(page.Status), RequestID: requestID(page.LastResponse)}
+	_, result.Mark, _ = readOwner(page.Metadata)
 	switch {
 	case page.Status == sdk.CheckoutSessionStatusOpen:
 		result.Verdict, result.Next = psp.Pending, map[string]string{"payment_url": page.URL}
@@ -97,8 +97,11 @@ func judgedPage(page *sdk.CheckoutSession) psp.Result {
 	case page.PaymentIntent == nil:
 		result.Message = "the payment page is complete and has no payment"
 	default:
-		result = judged(page.PaymentIntent)
+		result = classifyIntent(page.PaymentIntent)
 		result.Next = nil
+		if result.Verdict != psp.Succeeded {
+			result.TradeNo = page.ID
+		}
 		if page.PaymentIntent.Status == sdk.PaymentIntentStatusRequiresPaymentMethod {
 			result.Verdict = psp.Terminal // a slow method, such as a bank debit, that failed
 		}
@@ -106,41 +109,23 @@ func judgedPage(page *sdk.CheckoutSession) psp.Result {
 	return result
 }
 
-// queryPage reads a page by its number, or finds it in the list of all since the charge
-// began. Its buyer has no address to pay at where the answer was lost.
+// queryPage reads a session by its id, or finds it by its intent or its creation time.
 func (p *Provider) queryPage(ctx context.Context, trade psp.Trade) psp.Result {
-	if trade.TradeNo != "" {
+	if strings.HasPrefix(trade.TradeNo, pagePrefix) {
 		return p.readPage(ctx, trade.TradeNo)
 	}
-	params := &sdk.CheckoutSessionListParams{CreatedRange: since(trade)}
+	params := &sdk.CheckoutSessionListParams{CreatedRange: creationRange(trade)}
+	if trade.TradeNo != "" {
+		params = &sdk.CheckoutSessionListParams{PaymentIntent: sdk.String(trade.TradeNo)}
+	}
 	params.Limit = sdk.Int64(pageSize)
 	for page, err := range p.client.V1CheckoutSessions.List(ctx, params).All(ctx) {
 		if err != nil {
-			return failed(asking, err)
+			return classifyError(querying, err)
 		}
-		if number, _, ours := joined(page.Metadata); ours && number == trade.Number {
+		if number, _, ours := readOwner(page.Metadata); ours && number == trade.Number {
 			return p.readPage(ctx, page.ID)
 		}
 	}
 	return psp.Result{Verdict: psp.NotFound}
-}
-
-// closePage expires a page, which works only while it is open
-// (docs.stripe.com/api/checkout/sessions/expire).
-func (p *Provider) closePage(ctx context.Context, trade psp.Trade) psp.Result {
-	if trade.TradeNo == "" {
-		told := p.queryPage(ctx, trade)
-		if told.Verdict == psp.NotFound {
-			told.Verdict = psp.Terminal // nobody was ever told its address
-		}
-		if told.Verdict != psp.Pending {
-			return told
-		}
-		trade.TradeNo = told.TradeNo
-	}
-	page, err := p.client.V1CheckoutSessions.Expire(ctx, trade.TradeNo, &sdk.CheckoutSessionExpireParams{})
-	if err != nil {
-		return p.readPage(ctx, trade.TradeNo)
-	}
-	return judgedPage(page)
 }

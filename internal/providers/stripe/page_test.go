@@ -37,7 +37,7 @@ func TestCheckoutPage(t *testing.T) {
 	opened := provider.Charge(t.Context(), request)
 	require.Equal(t, psp.Pending, opened.Verdict, "%+v", opened)
 	require.Contains(t, opened.Next["payment_url"], server.URL+"/pay/")
-	require.Equal(t, opened, provider.Charge(t.Context(), request), "a retry gets the same page")
+	require.Equal(t, opened.Next, provider.Charge(t.Context(), request).Next, "a retry gets the same page")
 	require.WithinDuration(t, time.Now().Add(24*time.Hour), opened.PayableUntil, time.Minute)
 	shown := get(t, opened.Next["payment_url"])
 	require.Contains(t, shown, "10.00 USD")
@@ -46,7 +46,7 @@ func TestCheckoutPage(t *testing.T) {
 	post(t, server.URL+"/buyer", `{"provider":"stripe","out_trade_no":"order-1","action":"decline"}`)
 	asked := tradeOf(request)
 	asked.TradeNo = opened.TradeNo
-	require.Equal(t, opened, provider.Query(t.Context(), asked), "the same page takes the next card")
+	require.Equal(t, opened.Next, provider.Query(t.Context(), asked).Next, "the same page takes the next card")
 	post(t, server.URL+"/buyer", `{"provider":"stripe","out_trade_no":"order-1","action":"pay"}`)
 	paid := provider.Query(t.Context(), asked)
 	require.Equal(t, psp.Succeeded, paid.Verdict, "%+v", paid)

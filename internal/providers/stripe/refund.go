@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -16,45 +17,49 @@ import (
 // maxReason bounds a metadata value, in characters (docs.stripe.com/api/metadata).
 const maxReason = 500
 
-// Refund implements psp.Provider. Paid of the Result is what was given back.
-//
-// Nothing but the key tells a repetition from another refund. Where Stripe
-// keeps a failure of its own under the key, the list of the intent's refunds
-// decides, and only when this one is not in it is it made under the next key.
+// Refund implements psp.Provider. Only the idempotency key tells a retry from a second
+// refund, so one reference always has the same key.
 func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	amount, err := units(request.Money)
-	if err != nil {
+	if err = cmp.Or(validateMoney(request.Money), err); err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}
-	intentID, refusal := p.refundable(ctx, request.Trade)
-	if refusal != nil {
-		return *refusal
+	intentID, failure := p.findPaidIntent(ctx, request.Trade)
+	if failure != nil {
+		return markRetryable(*failure)
 	}
 	request.Trade.TradeNo = intentID
-	for generation := 1; generation <= maxGenerations; generation++ {
-		refund, err := p.client.V1Refunds.Create(ctx, refundParams(request, amount, generation))
-		if err == nil {
-			return judgedRefund(refund, request)
-		}
-		result := failed(refunding, err)
-		if !neverChanges(err) && result.Code != codeAlreadyRefunded {
-			return result
-		}
-		told := p.QueryRefund(ctx, request)
-		if told.Verdict != psp.NotFound {
-			return told
-		}
-		if result.Verdict == psp.Terminal {
-			return result
+	refund, err := p.client.V1Refunds.Create(ctx, refundParams(request, amount))
+	if err != nil {
+		return p.resolveRefundError(ctx, request, classifyError(refunding, err))
+	}
+	if replayed(refund.LastResponse) { // the refund may have failed since
+		if refund, err = p.client.V1Refunds.Retrieve(ctx, refund.ID, nil); err != nil {
+			return classifyError(querying, err)
 		}
 	}
-	return psp.Result{Err: errSpent}
+	return classifyRefund(refund, request)
+}
+
+// resolveRefundError looks the refund up if an earlier request for it may have caused the error.
+func (p *Provider) resolveRefundError(ctx context.Context, request psp.RefundRequest, failure psp.Result) psp.Result {
+	if failure.Code != codeAlreadyRefunded && failure.Code != codeIdempotency {
+		return failure
+	}
+	if listed := p.QueryRefund(ctx, request); listed.Verdict != psp.NotFound {
+		return listed
+	}
+	if failure.Code == codeIdempotency {
+		failure.Verdict = psp.Transient // only the key is at fault
+	}
+	return failure
 }
 
 // refundParams have a key that tells where the order id ends: both ids may have
-// slashes, and two refunds must not share one.
-func refundParams(request psp.RefundRequest, amount int64, generation int) *sdk.RefundCreateParams {
-	step := fmt.Sprintf("payonce-refund/%d/%d/%s/%s", generation, len(request.Trade.Mark.OrderID), request.Trade.Mark.OrderID, request.RefundID)
+// slashes, and two refunds must not share one. Released versions sent the same key and
+// parameters, so neither may change.
+func refundParams(request psp.RefundRequest, amount int64) *sdk.RefundCreateParams {
+	step := fmt.Sprintf("payonce-refund/1/%d/%s/%s", len(request.Trade.Mark.OrderID), request.Trade.Mark.OrderID, request.RefundID)
 	metadata := map[string]string{metaOrder: request.Trade.Mark.OrderID, metaRefund: request.RefundID}
 	if request.Reason != "" {
 		metadata[metaReason] = cut(request.Reason, maxReason)
@@ -73,62 +78,71 @@ func cut(text string, most int) string {
 	return string([]rune(text)[:most])
 }
 
-// refundable is the intent that was paid: by its number, or the one of the
-// attempt that the list has.
-func (p *Provider) refundable(ctx context.Context, trade psp.Trade) (string, *psp.Result) {
-	switch {
-	case strings.HasPrefix(trade.TradeNo, pagePrefix):
-		told := p.readPage(ctx, trade.TradeNo)
-		if told.Verdict != psp.Succeeded {
-			return "", &psp.Result{Err: fmt.Errorf("stripe: payment %s was not found: %w", trade.TradeNo, cmp.Or(told.Err, errors.New(told.Code)))}
-		}
-		return told.TradeNo, nil
-	case trade.TradeNo != "":
+// findPaidIntent returns the id of the intent that paid the charge.
+func (p *Provider) findPaidIntent(ctx context.Context, trade psp.Trade) (string, *psp.Result) {
+	if trade.TradeNo != "" && !strings.HasPrefix(trade.TradeNo, pagePrefix) {
 		return trade.TradeNo, nil
 	}
-	intents, err := p.listed(ctx, trade)
-	if err != nil {
-		result := failed(asking, err)
-		return "", &result
+	payment := p.Query(ctx, trade)
+	if payment.Verdict == psp.Succeeded {
+		return payment.TradeNo, nil
 	}
-	for _, intent := range intents {
-		if intent.Status == sdk.PaymentIntentStatusSucceeded {
-			return intent.ID, nil
-		}
+	return "", &psp.Result{
+		Code: payment.Code, RetryAfter: payment.RetryAfter,
+		Err: cmp.Or(payment.Err, errors.New("stripe: no paid payment intent was found for charge "+trade.Number)),
 	}
-	return "", &psp.Result{Err: errors.New("stripe: no paid payment intent was found for charge " + trade.Number)}
 }
 
-// QueryRefund implements psp.Provider, by the list of the intent's refunds.
+// QueryRefund implements psp.Provider. Stripe's id identifies the refund once it is known.
+// Until then its reference does; released versions reused references, so a refund that
+// has not failed goes first.
 func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
-	intentID, refusal := p.refundable(ctx, request.Trade)
-	if refusal != nil {
-		return *refusal
+	intentID, failure := p.findPaidIntent(ctx, request.Trade)
+	if failure != nil {
+		return *failure
 	}
+	refunds, err := p.listRefunds(ctx, intentID)
+	if err != nil {
+		return classifyError(querying, err)
+	}
+	result := psp.Result{Verdict: psp.NotFound}
+	for _, refund := range refunds {
+		if refund.ID == request.TradeNo {
+			return classifyRefund(refund, request)
+		}
+		if refund.Metadata[metaRefund] == request.RefundID && (result.Verdict == psp.NotFound || result.Verdict == psp.Terminal) {
+			result = classifyRefund(refund, request)
+		}
+	}
+	return result
+}
+
+// listRefunds returns all refunds of an intent, oldest first.
+func (p *Provider) listRefunds(ctx context.Context, intentID string) ([]*sdk.Refund, error) {
 	params := &sdk.RefundListParams{PaymentIntent: sdk.String(intentID)}
 	params.Limit = sdk.Int64(pageSize)
+	var refunds []*sdk.Refund
 	for refund, err := range p.client.V1Refunds.List(ctx, params).All(ctx) {
 		if err != nil {
-			return failed(asking, err)
+			return nil, err
 		}
-		if refund.Metadata[metaRefund] == request.RefundID {
-			return judgedRefund(refund, request)
-		}
+		refunds = append(refunds, refund)
 	}
-	return psp.Result{Verdict: psp.NotFound}
+	slices.Reverse(refunds)
+	return refunds, nil
 }
 
-// judgedRefund tells what the status of a refund means
+// classifyRefund tells what the status of a refund means
 // (docs.stripe.com/api/refunds/object).
-func judgedRefund(refund *sdk.Refund, request psp.RefundRequest) psp.Result {
-	result := psp.Result{TradeNo: refund.ID, Code: string(refund.Status)}
+func classifyRefund(refund *sdk.Refund, request psp.RefundRequest) psp.Result {
+	result := psp.Result{TradeNo: refund.ID, Code: string(refund.Status), RequestID: requestID(refund.LastResponse)}
 	switch refund.Status {
 	case sdk.RefundStatusSucceeded:
 		result = paid(result, refund.Amount, string(refund.Currency))
 	case sdk.RefundStatusPending, sdk.RefundStatusRequiresAction:
 		result.Verdict = psp.Pending
 	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
-		result.Verdict = psp.Terminal
+		result.Verdict, result.Ended, result.Spent = psp.Terminal, true, true
 		if refund.FailureReason != "" {
 			result.Code = string(refund.FailureReason)
 		}

@@ -22,7 +22,7 @@ func TestRefunds(t *testing.T) {
 	provider.Charge(t.Context(), order("order-1", 1000))
 	first := provider.Refund(t.Context(), refundOf("r1", 1000))
 	require.Equal(t, usd(1000), first.Paid)
-	require.Equal(t, first, provider.Refund(t.Context(), refundOf("r1", 1000)))
+	require.Equal(t, first.TradeNo, provider.Refund(t.Context(), refundOf("r1", 1000)).TradeNo)
 	require.Equal(t, "charge_already_refunded", provider.Refund(t.Context(), refundOf("r2", 1)).Code)
 	require.Len(t, simulator.Ledger(), 2)
 }
@@ -43,7 +43,7 @@ func TestRefundsOfIdsWithSlashes(t *testing.T) {
 func TestRefundOfNoCharge(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
-	require.Equal(t, psp.InDoubt, provider.Refund(t.Context(), refundOf("r1", 300)).Verdict, "a person has to look")
+	require.Equal(t, psp.Transient, provider.Refund(t.Context(), refundOf("r1", 300)).Verdict, "nothing was sent")
 	require.Equal(t, psp.Terminal, provider.Refund(t.Context(), withTrade(refundOf("r1", 300), "pi_none")).Verdict)
 	require.Empty(t, simulator.Ledger())
 }
@@ -88,34 +88,28 @@ func TestRefundStates(t *testing.T) {
 	}
 }
 
-// A failure of Stripe's own under the key is never a reason to refund twice:
-// only when the list has no such refund is it made under the next key.
-func TestKeptRefundFailure(t *testing.T) {
+func TestRefundKeepsItsKeyAfterServerError(t *testing.T) {
 	t.Parallel()
-	failure := again(problem(http.StatusInternalServerError, "api_error", ""))
-	for name, test := range map[string]struct {
-		listed  told
-		verdict psp.Verdict
-		keys    int
-	}{
-		"made":          {list(refundJSON("r1", "succeeded")), psp.Succeeded, 1},
-		"not made":      {list(), psp.Succeeded, 2},
-		"nobody knows":  {problem(http.StatusInternalServerError, "api_error", ""), psp.InDoubt, 1},
-		"another's one": {list(refundJSON("r2", "succeeded")), psp.Succeeded, 2},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := newServer(t, map[string][]told{refunds: {failure, refund("succeeded")}, listsRef: {test.listed}})
-			result := s.provider.Refund(t.Context(), withTrade(refundOf("r1", 300), "pi_1"))
-			require.Equal(t, test.verdict, result.Verdict, "%+v", result)
-			var sent []string
-			for _, each := range s.requests() {
-				if each.call == refunds {
-					sent = append(sent, each.key)
-				}
-			}
-			require.Equal(t, []string{"payonce-refund/1/7/order-1/r1", "payonce-refund/2/7/order-1/r1"}[:test.keys], sent)
-		})
+	failure := problem(http.StatusInternalServerError, "api_error", "")
+	s := newServer(t, map[string][]told{refunds: {failure, again(failure), refund("succeeded")}, listsRef: {list()}})
+	for n, replayed := range []bool{false, true} {
+		result := s.provider.Refund(t.Context(), withTrade(refundOf("r1", 300), "pi_1"))
+		require.Equal(t, psp.InDoubt, result.Verdict)
+		require.True(t, result.Spent)
+		require.Equal(t, replayed, result.Replayed)
+		require.Equal(t, "payonce-refund/1/7/order-1/r1", s.requests()[n].key, "the key that released versions sent")
+	}
+	require.Equal(t, []string{refunds, refunds}, s.calls())
+}
+
+func TestQueryRefundChoosesAmongEqualReferences(t *testing.T) {
+	t.Parallel()
+	second := strings.Replace(refundJSON("r1", "succeeded"), "re_1", "re_2", 1)
+	s := newServer(t, map[string][]told{listsRef: {list(second, refundJSON("r1", "failed"))}})
+	request := withTrade(refundOf("r1", 300), "pi_1")
+	for id, verdict := range map[string]psp.Verdict{"": psp.Succeeded, "re_1": psp.Terminal, "re_2": psp.Succeeded} {
+		request.TradeNo = id
+		require.Equal(t, verdict, s.provider.QueryRefund(t.Context(), request).Verdict, id)
 	}
 }
 

@@ -155,6 +155,7 @@ const (
 	// confirmsNext confirms the intent that follows on pi_1.
 	confirmsNext = "POST /v1/payment_intents/pi_2/confirm"
 	refunds      = "POST /v1/refunds"
+	readsRefund  = "GET /v1/refunds/re_1"
 	listsRef     = "GET /v1/refunds"
 )
 

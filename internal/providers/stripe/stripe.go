@@ -1,8 +1,8 @@
 // Package stripe charges through Stripe's PaymentIntents, confirmed by us.
 //
 // Stripe knows no order number of the merchant's. What makes a retry safe is
-// its Idempotency-Key, which here follows from the order id and the attempt,
-// or from the refund id, and the PaymentIntent itself, which can be paid once.
+// its Idempotency-Key, which here follows from the charge id or the refund's
+// reference, and the PaymentIntent itself, which can be paid once.
 package stripe
 
 import (

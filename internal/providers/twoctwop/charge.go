@@ -7,7 +7,6 @@ import (
 	"errors"
 	"html"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -15,7 +14,6 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/payonce/payonce/internal/clock"
-	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -99,17 +97,17 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}
 	asked := p.tokenRequest(request, amount)
-	told, err := p.call(ctx, p.tokenURL, asked)
+	told, err := p.requestToken(ctx, asked)
 	if err == nil && told.RespCode == codeWrongExpiry {
 		// Nothing was made. Without it the page has an end of 2C2P's own.
 		delete(asked, claimExpiry)
-		told, err = p.call(ctx, p.tokenURL, asked)
+		told, err = p.requestToken(ctx, asked)
 	}
 	if err != nil {
 		return failed(charging, err)
 	}
 	if told.RespCode == codeExistingInvoice || told.RespCode == codeDuplicatedInvoice {
-		return p.lookedUp(ctx, request, told)
+		return p.resolveUsedInvoice(ctx, request, told)
 	}
 	if told.RespCode != codeSuccess {
 		return classified(charging, told.RespCode, told.RespDesc)
@@ -169,98 +167,22 @@ func (p *Provider) notifyAddress(requested string) string {
 	return p.notifyURL
 }
 
-// lookedUp finds out about an invoice that the refusal says is there already.
-// The number is the charge's: paid, it is the success that it is. Where 2C2P has
-// no payment of it, the number was taken with other terms, and no retry will
-// change that.
-func (p *Provider) lookedUp(ctx context.Context, request psp.ChargeRequest, refusal message) psp.Result {
-	told := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
-	if told.Verdict == psp.NotFound {
-		return psp.Result{Verdict: psp.Terminal, Code: refusal.RespCode, Message: refusal.RespDesc}
-	}
-	return told
-}
-
-func (p *Provider) inquiry(invoiceNo string) jwt.MapClaims {
-	return jwt.MapClaims{"merchantID": p.merchantID, "invoiceNo": invoiceNo, "locale": "en"}
-}
-
-// Query implements psp.Provider. A query that failed leaves the trade in
-// doubt, whatever the reason.
-func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
-	told, err := p.call(ctx, p.inquiryURL, p.inquiry(trade.Number))
-	if err != nil {
-		return failed(asking, err)
-	}
-	result := classified(asking, told.RespCode, told.RespDesc)
-	named := told.MerchantID == p.merchantID && told.InvoiceNo == trade.Number
-	switch {
-	case named:
-	case result.Verdict == psp.InDoubt, result.Verdict == psp.NotFound && told.MerchantID == "" && told.InvoiceNo == "":
-		return result
-	default:
-		return psp.Result{Code: told.RespCode, Err: errors.New("2c2p: the answer is about another invoice")}
-	}
-	result.TradeNo, result.Mark = told.reference(), psp.ParseMark(told.UserDefined2)
-	switch {
-	case slices.Contains(paidOtherwise, told.RespCode):
-		return forAPerson(result, told, trade)
-	case result.Verdict == psp.Succeeded:
-		return paid(result, told)
+// resolveUsedInvoice looks up an invoice that 2C2P says exists. If it has no payment, the
+// number was used with other parameters and the retry needs a new one.
+func (p *Provider) resolveUsedInvoice(ctx context.Context, request psp.ChargeRequest, rejection message) psp.Result {
+	result := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
+	if result.Verdict == psp.NotFound {
+		return psp.Result{Verdict: psp.Transient, Spent: true, Code: rejection.RespCode, Message: rejection.RespDesc}
 	}
 	return result
 }
 
-// forAPerson is a payment that nothing here settles: a success over an amount
-// that is not the order's, which the caller puts before a person. Where 2C2P
-// tells the order's amount all the same, none is told.
-func forAPerson(result psp.Result, told message, trade psp.Trade) psp.Result {
-	result.Verdict, result.Paid = psp.Succeeded, money.Money{Currency: trade.Money.Currency}
-	if amount, err := told.money(); err == nil && amount != trade.Money {
-		result.Paid = amount
+// requestToken accepts an error without a signature: it hands the buyer no page, so
+// trusting it cannot move money.
+func (p *Provider) requestToken(ctx context.Context, claims jwt.MapClaims) (message, error) {
+	response, err := p.call(ctx, p.tokenURL, claims)
+	if unsigned := (*errUnsigned)(nil); errors.As(err, &unsigned) && unsigned.code != codeSuccess {
+		return message{RespCode: unsigned.code, RespDesc: unsigned.description}, nil
 	}
-	return result
-}
-
-// pageLife is above tokenLife: so long after the charge began nobody can begin to pay. Who
-// began in time can still end it, such as at a counter, and 2C2P says so.
-const pageLife = time.Hour
-
-// Close implements psp.Provider. 2C2P has no call that ends a payment page (that
-// of api-cancel-transaction does not work any more): it ends by itself. Once it
-// has, a payment that was not begun, or was refused, can be made no more; one that
-// was begun has its end from 2C2P. Where 2C2P itself does not know that by then,
-// a person has to find out.
-func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
-	told := p.Query(ctx, trade)
-	over := clock.Now().Sub(trade.StartedAt) >= pageLife
-	switch told.Verdict {
-	case psp.NotFound, psp.Terminal:
-		told.Verdict = psp.Pending
-		if over {
-			told.Verdict = psp.Terminal
-		}
-	case psp.InDoubt:
-		// An answer about the payment, and not a refused question or a broken connection.
-		if over && told.TradeNo != "" && told.Err == nil {
-			return forAPerson(told, message{}, trade)
-		}
-	case psp.Succeeded, psp.Pending, psp.Transient:
-	}
-	return told
-}
-
-// paid reads the amount of a payment that was made. One that cannot be read
-// leaves the charge in doubt.
-func paid(result psp.Result, told message) psp.Result {
-	amount, err := told.money()
-	if err == nil && amount.Amount < 1 {
-		err = errors.New("2c2p: the payment has no amount")
-	}
-	if err != nil {
-		result.Verdict, result.Err = psp.InDoubt, err
-		return result
-	}
-	result.Paid = amount
-	return result
+	return response, err
 }

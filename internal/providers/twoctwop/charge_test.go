@@ -152,7 +152,8 @@ func TestTakenNumber(t *testing.T) {
 	provider, simulator, _ := setup(t, func(_ *twoctwop.Config, o *pspsim.Options) { o.ManualBuyer = true })
 	provider.Charge(t.Context(), order("order1", 1000))
 	other := provider.Charge(t.Context(), order("order1", 1001))
-	require.Equal(t, psp.Terminal, other.Verdict)
+	require.Equal(t, psp.Transient, other.Verdict)
+	require.True(t, other.Spent)
 	require.Equal(t, "9015", other.Code)
 	require.Empty(t, simulator.Ledger())
 }
@@ -161,7 +162,7 @@ func TestDuplicatesFollowFromTheInquiry(t *testing.T) {
 	t.Parallel()
 	for _, duplicate := range []string{"9015", "5005"} {
 		for inquiry, verdict := range map[string]psp.Verdict{
-			"0000": psp.Succeeded, "2001": psp.Pending, "4005": psp.Terminal, "2002": psp.Terminal, "2003": psp.InDoubt, "0999": psp.InDoubt,
+			"0000": psp.Succeeded, "2001": psp.Pending, "4005": psp.Terminal, "2002": psp.Transient, "2003": psp.InDoubt, "0999": psp.InDoubt,
 		} {
 			provider := speaking(t, func(path string) string {
 				if strings.HasSuffix(path, "/paymentToken") {
@@ -193,7 +194,7 @@ func TestUnbelievedAnswersAreInDoubt(t *testing.T) {
 	for _, body := range []string{
 		strings.Replace(signed(t, `{"respCode":"9059"}`), `"}`, `x"}`, 1),
 		signedBy(t, `{"respCode":"0000","webPaymentUrl":"https://evil.example"}`, other.TwoCTwoPSecretKey),
-		`{"respCode":"0000","webPaymentUrl":"https://evil.example"}`, `{"respCode":"9059"}`, `{"respCode":"7777"}`,
+		`{"respCode":"0000","webPaymentUrl":"https://evil.example"}`, `{"respCode":"7777"}`,
 		signed(t, `{"respCode":"7777"}`), signed(t, `{"respCode":"0000"}`), signed(t, `{}`),
 		`{"payload":""}`, `{"payload":"eyJhbGciOiJub25lIn0.eyJyZXNwQ29kZSI6IjAwMDAifQ."}`, `{}`, ``, `<html>502 Bad Gateway</html>`,
 	} {
@@ -223,7 +224,11 @@ func TestHTTPErrorsAreInDoubt(t *testing.T) {
 	made, err := keys()
 	require.NoError(t, err)
 	for _, status := range []int{http.StatusFound, http.StatusTemporaryRedirect, http.StatusBadGateway, http.StatusTooManyRequests} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if strings.HasSuffix(r.URL.Path, "/paymentInquiry") {
+				_, _ = io.WriteString(w, signed(t, paidClaims))
+				return
+			}
 			w.Header().Set("Location", "http://127.0.0.1:1/")
 			w.WriteHeader(status)
 		}))
@@ -275,6 +280,7 @@ func TestRefundedPaymentWasPaid(t *testing.T) {
 	asked := provider.Query(t.Context(), trade("order1", 1000))
 	require.Equal(t, psp.Succeeded, asked.Verdict)
 	require.Equal(t, "4120", asked.Code)
+	require.True(t, asked.Refunded)
 	require.Equal(t, sgd(1000), asked.Paid)
 }
 

@@ -20,7 +20,7 @@ const portal = "2C2P's merchant portal, Account, Options"
 // both kinds of keys.
 func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	var troubles []psp.Trouble
-	told, err := p.call(ctx, p.inquiryURL, p.inquiry(nobodys))
+	told, err := p.inquire(ctx, nobodys)
 	if err != nil || told.RespCode != codeNotFound {
 		troubles = append(troubles, troubleOf(err, told.RespCode, told.RespDesc))
 	}

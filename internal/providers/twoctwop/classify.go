@@ -19,7 +19,8 @@ const (
 	codeExpired   = "5009"
 	codeNotFound  = "2002"
 	// codeSettled is a payment whose money the acquirer has.
-	codeSettled = "4110"
+	codeSettled  = "4110"
+	codeRefunded = "4120"
 	// codeWrongExpiry refuses the end that a payment page was to have.
 	codeWrongExpiry = "9008"
 	// The chargebacks: the buyer's bank took the money back, or did not succeed.
@@ -42,6 +43,9 @@ const (
 // paid no page says; a person looks it up and decides (response-code-payment).
 var paidOtherwise = []string{"4008", "4010", "4011", "4016", "5015", "5016"}
 
+// pageEnded are the failures after which the page takes no other payment.
+var pageEnded = []string{codeCancelled, codeExpired, "9020"}
+
 // lowBalance are refusals of a refund until the merchant has money at 2C2P again.
 var lowBalance = []string{"46", "48"}
 
@@ -52,7 +56,7 @@ var lowBalance = []string{"46", "48"}
 type verdicts struct{ token, payment, refund psp.Verdict }
 
 // codes maps each response code to what it means. A code that does not stand
-// here is in doubt. docs/psp/2c2p-reference.md names the page of each.
+// here is in doubt.
 var codes = map[string]verdicts{
 	codeSuccess: {token: psp.Pending, payment: psp.Succeeded},
 
@@ -118,7 +122,7 @@ var codes = map[string]verdicts{
 
 	// Paid, whatever happened since.
 	codeSettled:            {payment: psp.Succeeded},
-	"4120":                 {payment: psp.Succeeded},
+	codeRefunded:           {payment: psp.Succeeded},
 	"4121":                 {payment: psp.Succeeded},
 	"4122":                 {payment: psp.Succeeded},
 	codeChargeback:         {payment: psp.Succeeded},
@@ -349,6 +353,7 @@ func classified(op operation, code, description string) psp.Result {
 	case refunding:
 		result.Verdict = known.refund
 		result.Again = slices.Contains(lowBalance, code)
+		result.Spent = result.Verdict == psp.Terminal && !result.Again // its idempotencyID may replay the rejection
 	case askingRefund:
 		if code == resultNoTransaction {
 			result.Verdict = psp.NotFound
@@ -357,22 +362,17 @@ func classified(op operation, code, description string) psp.Result {
 	return result
 }
 
-// failed judges an error instead of an answer. A refusal without 2C2P's
-// signature is believed only where it is one at the gate: 2C2P cannot sign for
-// a merchant that it could not tell.
+// failed classifies a call that got no usable response.
 func failed(op operation, err error) psp.Result {
 	var unsigned *errUnsigned
+	var status statusError
 	switch {
-	case errors.As(err, &unsigned) && op == charging:
-		result := classified(op, unsigned.code, unsigned.description)
-		if result.Verdict != psp.Transient {
-			result.Verdict = psp.InDoubt
-		}
-		return result
 	case errors.Is(err, psp.ErrUnsent) && (op == charging || op == refunding):
 		return psp.Result{Verdict: psp.Transient, Err: err, Message: "2C2P could not be reached"}
 	case errors.As(err, &unsigned):
 		return psp.Result{Code: unsigned.code, Message: unsigned.description, Err: err}
+	case errors.As(err, &status):
+		return psp.Result{RetryAfter: status.retryAfter, Err: err}
 	}
 	return psp.Result{Err: err}
 }

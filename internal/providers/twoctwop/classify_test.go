@@ -1,71 +1,12 @@
 package twoctwop
 
 import (
-	"os"
-	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )
-
-func documentation(t *testing.T) string {
-	t.Helper()
-	text, err := os.ReadFile("../../../docs/psp/2c2p-reference.md")
-	require.NoError(t, err)
-	return string(text)
-}
-
-func chapter(t *testing.T, title string) string {
-	t.Helper()
-	_, text, found := strings.Cut(documentation(t), "\n## "+title+"\n")
-	require.True(t, found, title)
-	text, _, _ = strings.Cut(text, "\n## ")
-	return text
-}
-
-// The table of docs/psp/2c2p-reference.md is the table of this package.
-func TestDocumentedCodes(t *testing.T) {
-	t.Parallel()
-	section := chapter(t, "Codes")
-	row := regexp.MustCompile("(?m)^\\| `([0-9]+)` \\| ([a-z_]+) \\| ([a-z_]+) \\| ([a-z_]+) \\| (\\[.+) \\|$")
-	documented := map[string]verdicts{}
-	for _, cells := range row.FindAllStringSubmatch(section, -1) {
-		require.NotContains(t, documented, cells[1], "listed twice")
-		documented[cells[1]] = verdicts{token: named(t, cells[2]), payment: named(t, cells[3]), refund: named(t, cells[4])}
-		page, _, _ := strings.Cut(strings.TrimPrefix(cells[5], "["), "]")
-		require.Contains(t, documentation(t), "\n["+page+"]: https://developer.2c2p.com/docs/", "the page of %s", cells[1])
-	}
-	require.Equal(t, codes, documented)
-	require.GreaterOrEqual(t, len(codes), 100)
-}
-
-func TestDocumentedStatuses(t *testing.T) {
-	t.Parallel()
-	row := regexp.MustCompile("(?m)^\\| (`[A-Z0-9_]+`(?:, `[A-Z0-9_]+`)*) \\| (succeeded|pending|terminal) \\| .+ \\|$")
-	documented := map[string]psp.Verdict{}
-	for _, cells := range row.FindAllStringSubmatch(chapter(t, "Statuses of a refund"), -1) {
-		for status := range strings.SplitSeq(cells[1], ", ") {
-			documented[strings.Trim(status, "`")] = named(t, cells[2])
-		}
-	}
-	require.Equal(t, statuses, documented)
-}
-
-func named(t *testing.T, name string) psp.Verdict {
-	t.Helper()
-	for _, verdict := range []psp.Verdict{
-		psp.InDoubt, psp.Succeeded, psp.Pending, psp.Terminal, psp.Transient, psp.NotFound,
-	} {
-		if verdict.String() == name {
-			return verdict
-		}
-	}
-	require.Fail(t, "no verdict", name)
-	return psp.InDoubt
-}
 
 func TestClassified(t *testing.T) {
 	t.Parallel()

@@ -82,7 +82,7 @@ func TestEnvironments(t *testing.T) {
 		provider, err := twoctwop.New(config)
 		require.NoError(t, err)
 		provider.Charge(t.Context(), order("order1", 1000))
-		provider.Refund(t.Context(), refundOf("r1", 300))
+		provider.QueryRefund(t.Context(), refundOf("r1", 300))
 		base = strings.TrimSuffix(cmp.Or(base, "https://pgw.2c2p.com"), "/")
 		require.Equal(t, asked{base + "/payment/4.3/paymentToken": true, maintenance: true}, calls)
 	}

@@ -2,6 +2,7 @@ package twoctwop
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -54,15 +56,33 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 	amount, err := m.money()
 	readable := err == nil && amount.Amount > 0
 	if readable && !slices.Contains(paidOtherwise, m.RespCode) {
-		n.Money = amount
+		n.Money, n.OtherMoney = amount, m.fxMoney()
 	}
-	if disputed := n.Event == psp.EventDisputeOpened || n.Event == psp.EventDisputeWon; disputed && readable {
+	if n.Event == psp.EventPaid {
+		n.PaidAt = p.paymentTime(m)
+	}
+	if isDispute(n.Event) && readable {
 		n.DisputeID, n.Disputed, n.Reason = n.TradeNo, amount, m.RespDesc
+		n = p.refreshDispute(ctx, n)
 	}
 	if n.TradeNo == "" || (n.Event == psp.EventClosed && !readable) {
 		n.Event = psp.EventWaiting // too little to go by: the inquiry tells
 	}
 	return n, nil
+}
+
+func isDispute(event psp.Event) bool {
+	return event == psp.EventDisputeOpened || event == psp.EventDisputeWon
+}
+
+// refreshDispute reports a chargeback's present state, since a webhook has no time of its
+// own. If the inquiry fails the webhook counts as it is: 2C2P may not send it again.
+func (p *Provider) refreshDispute(ctx context.Context, n psp.Notification) psp.Notification {
+	queriedAt := clock.Now()
+	if current, err := p.inquire(ctx, n.Number); err == nil && isDispute(eventOf(current.RespCode)) {
+		n.Event, n.ReportedAt = eventOf(current.RespCode), queriedAt
+	}
+	return n
 }
 
 // eventOf follows from what the code says of the payment. One that leaves the
@@ -77,7 +97,7 @@ func eventOf(code string) psp.Event {
 		return psp.EventDisputeOpened
 	case code == codeChargebackRejected, code == codeChargebackFailed:
 		return psp.EventDisputeWon
-	case code == codeCancelled, code == codeExpired:
+	case slices.Contains(pageEnded, code):
 		return psp.EventClosed
 	case codes[code].payment == psp.Terminal:
 		return psp.EventOther
@@ -106,7 +126,7 @@ func (p *Provider) refundEvent(ctx context.Context, sealed string) (psp.Notifica
 	}
 	n := psp.Notification{
 		Event: psp.EventOther, Key: "webhook:2c2p:" + told.InvoiceNo + ":" + told.RefundReferenceNo + ":" + told.Status, Number: told.InvoiceNo,
-		Code: told.Status,
+		Code: told.Status, RefundTradeNo: told.RefundReferenceNo,
 	}
 	switch statuses[told.Status] {
 	case psp.Succeeded:
@@ -116,10 +136,11 @@ func (p *Provider) refundEvent(ctx context.Context, sealed string) (psp.Notifica
 	case psp.InDoubt, psp.Pending, psp.Transient, psp.NotFound:
 		return n, nil // the inquiry goes on
 	}
-	payment, err := p.call(ctx, p.inquiryURL, p.inquiry(told.InvoiceNo))
-	if err != nil {
-		return psp.Notification{}, err
+	payment, err := p.inquire(ctx, told.InvoiceNo)
+	if err != nil || payment.CurrencyCode == "" {
+		return psp.Notification{}, lookupError(err, payment.RespCode)
 	}
+	n.Mark = psp.ParseMark(payment.UserDefined2)
 	// The sealed message has no currency.
 	if n.Refunded, err = told.Amount.money(payment.CurrencyCode); err != nil {
 		return psp.Notification{}, err
@@ -128,6 +149,10 @@ func (p *Provider) refundEvent(ctx context.Context, sealed string) (psp.Notifica
 		n.RefundID, err = p.refundOf(ctx, told, payment)
 	}
 	return n, err
+}
+
+func lookupError(err error, code string) error {
+	return fmt.Errorf("%w: %w", psp.ErrLookupFailed, cmp.Or(err, errors.New("2c2p: responded with code "+code)))
 }
 
 // refundOf looks a refund up by 2C2P's number for it, by which one goes that nobody's number
@@ -142,8 +167,8 @@ func (p *Provider) refundOf(ctx context.Context, told outcome, payment message) 
 		return "", err
 	}
 	list, err := p.maintain(ctx, asked)
-	if err != nil {
-		return "", err
+	if err != nil || list.RespCode != resultSuccess {
+		return "", lookupError(err, list.RespCode)
 	}
 	for _, made := range list.RefundList.Records {
 		if made.ReferenceNo == told.RefundReferenceNo && made.UserDefined1 != "" {

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/stretchr/testify/require"
@@ -47,7 +48,7 @@ func TestPublishedNotification(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, psp.Notification{
 		Event: psp.EventPaid, Key: "webhook:2c2p:280520075921:2868821", Number: "280520075921", TradeNo: "2868821",
-		Money: money.Money{Amount: 23087, Currency: "THB"}, Code: "0000",
+		Money: money.Money{Amount: 23087, Currency: "THB"}, Code: "0000", PaidAt: time.Date(2020, 5, 28, 0, 5, 8, 0, time.UTC),
 	}, n)
 }
 
@@ -143,6 +144,7 @@ func TestRefundNotifications(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, psp.Notification{
 		Event: psp.EventRefundPartial, Key: "webhook:2c2p:order1:" + begun.TradeNo + ":RF", Number: "order1", RefundID: "r1", Refunded: sgd(300), Code: "RF",
+		Mark: ours, RefundTradeNo: begun.TradeNo,
 	}, n)
 	_, err = parse(t, provider, body[:len(body)-4])
 	require.ErrorContains(t, err, "does not verify")

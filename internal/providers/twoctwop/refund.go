@@ -1,8 +1,10 @@
 package twoctwop
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -28,6 +30,9 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	if err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}
+	if failure := p.checkRefundCurrency(ctx, request); failure != nil {
+		return *failure
+	}
 	asked.IdempotencyID, asked.UserDefined1 = request.RefundID, request.RefundID
 	if address := p.notifyAddress(request.NotifyURL); len(address) <= maxNotifyURL {
 		asked.NotifyURL = address // without it the refund is asked about
@@ -46,6 +51,27 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	}
 	asked.ProcessType, asked.IdempotencyID, asked.UserDefined1, asked.NotifyURL = processVoid, "", "", ""
 	return p.moved(ctx, asked, request)
+}
+
+// checkRefundCurrency declines to refund a payment that 2C2P converted. A refund names no
+// currency, and 2C2P does not document which of the two it would use.
+func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRequest) *psp.Result {
+	payment, err := p.inquire(ctx, request.Trade.Number)
+	if err == nil && payment.CurrencyCode == "" && payment.RespCode != codeNotFound {
+		err = fmt.Errorf("2c2p: the inquiry before a refund failed with code %s", payment.RespCode)
+	}
+	switch {
+	case err != nil:
+		failure := failed(asking, err)
+		failure.Verdict, failure.Code = psp.Transient, cmp.Or(failure.Code, payment.RespCode)
+		return &failure
+	case payment.CurrencyCode != "" && payment.CurrencyCode != request.Money.Currency:
+		return &psp.Result{
+			Verdict: psp.Terminal, Code: "payonce_converted_payment",
+			Message: "2C2P converted this payment to " + payment.CurrencyCode + "; refund it in the merchant portal",
+		}
+	}
+	return nil
 }
 
 // actionOf is a request over an amount: a refund's own, or the payment's for
@@ -72,6 +98,8 @@ func (p *Provider) moved(ctx context.Context, asked action, request psp.RefundRe
 // ended judges a refund by its status. An unknown one is in doubt.
 func ended(result psp.Result, status, reference string, request psp.RefundRequest) psp.Result {
 	result.Verdict, result.Code, result.TradeNo = statuses[status], status, reference
+	result.Ended = result.Verdict == psp.Terminal
+	result.Spent = result.Ended
 	if result.Verdict == psp.Succeeded {
 		result.Paid = request.Money
 	}
@@ -95,10 +123,8 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	if told.RespCode != resultSuccess {
 		return result
 	}
-	for _, made := range told.RefundList.Records {
-		if made.UserDefined1 == request.RefundID {
-			return recorded(result, made, request)
-		}
+	if made := findRecord(told.RefundList.Records, request); made != nil {
+		return recorded(result, *made, request)
 	}
 	if voided := told.Status == "V" || told.Status == "VP"; voided && request.Money == request.Trade.Money {
 		return ended(result, told.Status, told.ReferenceNo, request)
@@ -111,6 +137,21 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	}
 	result.Verdict = psp.NotFound
 	return result
+}
+
+// findRecord finds a refund by 2C2P's id, or else by our reference. Released versions
+// reused references, so a refund that has not failed goes first.
+func findRecord(records []record, request psp.RefundRequest) *record {
+	var found *record
+	for _, made := range records {
+		if request.TradeNo != "" && made.ReferenceNo == request.TradeNo {
+			return &made
+		}
+		if made.UserDefined1 == request.RefundID && (found == nil || statuses[found.Status] == psp.Terminal) {
+			found = &made
+		}
+	}
+	return found
 }
 
 // recorded judges a refund that is listed, whose amount has to fit.

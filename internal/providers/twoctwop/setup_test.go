@@ -139,6 +139,10 @@ func speakingSealed(
 	require.NoError(t, err)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
+		if strings.HasSuffix(r.URL.Path, "/paymentInquiry") {
+			_, _ = io.WriteString(w, signed(t, paidClaims))
+			return
+		}
 		inner, _ := encrypter.Encrypt([]byte(text()))
 		compact, _ := inner.CompactSerialize()
 		outer, _ := signer.Sign([]byte(compact))

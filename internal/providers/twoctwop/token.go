@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 // envelope is the body of requests, answers and notifications. An answer to a
@@ -26,17 +28,20 @@ type envelope struct {
 // inquiry, or a notification. Each has some of the fields.
 type message struct {
 	jwt.RegisteredClaims
-	MerchantID    string  `json:"merchantID"`
-	InvoiceNo     string  `json:"invoiceNo"`
-	UserDefined2  string  `json:"userDefined2"`
-	Amount        decimal `json:"amount"`
-	CurrencyCode  string  `json:"currencyCode"`
-	TranRef       string  `json:"tranRef"`
-	ReferenceNo   string  `json:"referenceNo"`
-	RespCode      string  `json:"respCode"`
-	RespDesc      string  `json:"respDesc"`
-	PaymentToken  string  `json:"paymentToken"`
-	WebPaymentURL string  `json:"webPaymentUrl"`
+	MerchantID          string  `json:"merchantID"`
+	InvoiceNo           string  `json:"invoiceNo"`
+	UserDefined2        string  `json:"userDefined2"`
+	Amount              decimal `json:"amount"`
+	CurrencyCode        string  `json:"currencyCode"`
+	FxAmount            decimal `json:"fxAmount"`
+	FxCurrencyCode      string  `json:"fxCurrencyCode"`
+	TransactionDateTime decimal `json:"transactionDateTime"`
+	TranRef             string  `json:"tranRef"`
+	ReferenceNo         string  `json:"referenceNo"`
+	RespCode            string  `json:"respCode"`
+	RespDesc            string  `json:"respDesc"`
+	PaymentToken        string  `json:"paymentToken"`
+	WebPaymentURL       string  `json:"webPaymentUrl"`
 }
 
 // reference is 2C2P's own number, or the card host's where there is none.
@@ -49,6 +54,24 @@ func (m message) reference() string {
 
 // money reads the amount exactly.
 func (m message) money() (money.Money, error) { return m.Amount.money(m.CurrencyCode) }
+
+// fxMoney is the second amount of a payment with multi-currency pricing, or zero
+// (api-payment-response-back-end-parameter).
+func (m message) fxMoney() money.Money {
+	amount, err := m.FxAmount.money(m.FxCurrencyCode)
+	if err != nil {
+		return money.Money{}
+	}
+	return amount
+}
+
+// statusError is a response other than 200.
+type statusError struct {
+	status     string
+	retryAfter time.Duration
+}
+
+func (e statusError) Error() string { return "2c2p: responded " + e.status }
 
 // sign writes a token: HS256 with the merchant's secret key
 // (json-web-tokens-jwt).
@@ -123,7 +146,7 @@ func (p *Provider) post(ctx context.Context, address, contentType string, body [
 		return nil, fmt.Errorf("2c2p: read the answer: %w", err)
 	}
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("2c2p: answered %s", response.Status)
+		return nil, statusError{response.Status, psp.RetryAfter(response.Header)}
 	}
 	return answer, nil
 }

@@ -1,0 +1,70 @@
+package stripe
+
+import (
+	"context"
+
+	sdk "github.com/stripe/stripe-go/v85"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+const cancelled = "the payment intent was cancelled unpaid"
+
+// Close implements psp.Provider. It reads first, because Stripe would also cancel a bank
+// debit that the buyer submitted in time (docs.stripe.com/payments/paymentintents/lifecycle).
+func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
+	current := p.Query(ctx, trade)
+	switch {
+	case current.Verdict == psp.NotFound && current.TradeNo == "":
+		return psp.Result{Verdict: psp.Terminal, Message: "no payment was started"}
+	case current.Debiting, current.Verdict != psp.Pending && current.Verdict != psp.NotFound:
+		return current
+	case isPage(trade):
+		return p.expirePage(ctx, current)
+	}
+	return p.cancelIntent(ctx, current)
+}
+
+// cancelIntent cancels an unpaid intent that was just read as before. A cancelled intent
+// can never be paid, not even by a confirm that is still in flight.
+func (p *Provider) cancelIntent(ctx context.Context, before psp.Result) psp.Result {
+	intent, err := p.client.V1PaymentIntents.Cancel(ctx, before.TradeNo, &sdk.PaymentIntentCancelParams{
+		CancellationReason: sdk.String(string(sdk.PaymentIntentCancellationReasonAbandoned)),
+	})
+	var failure psp.Result
+	if err != nil {
+		failure = classifyError(querying, err)
+		if intent, err = p.retrieve(ctx, before.TradeNo); err != nil {
+			return failure
+		}
+	}
+	after := classifyIntent(intent)
+	if intent.Status != sdk.PaymentIntentStatusCanceled {
+		if after.Verdict == psp.NotFound || after.Verdict == psp.Terminal {
+			return failure // it can still be confirmed
+		}
+		after.RetryAfter = failure.RetryAfter
+		return after
+	}
+	if before.Verdict == psp.Terminal {
+		return before // keeps the decline code
+	}
+	if before.Verdict == psp.NotFound {
+		after.Verdict, after.Barred, after.Spent = psp.NotFound, true, true
+	}
+	return after
+}
+
+// expirePage works only on an open session (docs.stripe.com/api/checkout/sessions/expire).
+func (p *Provider) expirePage(ctx context.Context, before psp.Result) psp.Result {
+	if before.Code != string(sdk.CheckoutSessionStatusOpen) {
+		return before
+	}
+	page, err := p.client.V1CheckoutSessions.Expire(ctx, before.TradeNo, &sdk.CheckoutSessionExpireParams{})
+	if err != nil {
+		after := p.readPage(ctx, before.TradeNo)
+		after.RetryAfter = max(after.RetryAfter, classifyError(querying, err).RetryAfter)
+		return after
+	}
+	return classifyPage(page)
+}

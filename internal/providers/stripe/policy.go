@@ -1,0 +1,26 @@
+package stripe
+
+import (
+	"time"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// chargeWindow is how long a create or confirm with an unknown result may still take effect.
+const chargeWindow = 10 * time.Minute
+
+// Policy implements psp.Provider. Stripe may complete a request after a 500 and states no
+// limit (docs.stripe.com/error-low-level). Cancelling the intent ends the doubt about a
+// charge; a refund stays in doubt for as long as its key is stored.
+func (p *Provider) Policy() psp.Policy {
+	return psp.Policy{
+		ChargeWindow: chargeWindow, RefundWindow: 24 * time.Hour, ResendCharge: true, ResendRefund: true,
+		CancelAfter:      time.Minute,
+		QueriesPerSecond: 10, // of the 25 that one endpoint allows (docs.stripe.com/rate-limits)
+	}
+}
+
+// DebitsDirectly implements psp.Provider.
+func (p *Provider) DebitsDirectly(request psp.ChargeRequest) bool {
+	return way(request.Method) == methodCard
+}

@@ -1,0 +1,114 @@
+package twoctwop
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// unclearLimit is how long 2C2P may report an unknown result before a case is opened.
+const unclearLimit = time.Hour
+
+// inquire reads a payment. Only "not found" counts without a signature or without naming
+// the invoice: 2C2P leaves invoiceNo null there, and it proves nothing by itself.
+func (p *Provider) inquire(ctx context.Context, invoiceNo string) (message, error) {
+	response, err := p.call(ctx, p.inquiryURL, jwt.MapClaims{"merchantID": p.merchantID, "invoiceNo": invoiceNo, "locale": "en"})
+	if unsigned := (*errUnsigned)(nil); errors.As(err, &unsigned) && unsigned.code == codeNotFound {
+		return message{RespCode: unsigned.code, RespDesc: unsigned.description}, nil
+	}
+	if err != nil || (response.MerchantID == p.merchantID && response.InvoiceNo == invoiceNo) {
+		return response, err
+	}
+	unnamed := cmp.Or(response.MerchantID, p.merchantID) == p.merchantID && cmp.Or(response.InvoiceNo, invoiceNo) == invoiceNo
+	failure := codes[response.RespCode].payment == psp.InDoubt && !slices.Contains(paidOtherwise, response.RespCode)
+	if failure || (unnamed && response.RespCode == codeNotFound) {
+		return message{RespCode: response.RespCode, RespDesc: response.RespDesc}, nil
+	}
+	return message{}, errors.New("2c2p: the response is about another invoice")
+}
+
+// Query implements psp.Provider. A decline is final only once the page has expired:
+// until then the buyer can try another card on it.
+func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
+	payment, err := p.inquire(ctx, trade.Number)
+	if err != nil {
+		return failed(asking, err)
+	}
+	result := classified(asking, payment.RespCode, payment.RespDesc)
+	result.TradeNo, result.Mark = payment.reference(), psp.ParseMark(payment.UserDefined2)
+	switch {
+	case slices.Contains(paidOtherwise, payment.RespCode):
+		return reportMismatch(result, payment, trade)
+	case result.Verdict == psp.Succeeded:
+		result.PaidAt, result.Refunded = p.paymentTime(payment), payment.RespCode == codeRefunded
+		return addPaidAmount(result, payment, trade)
+	case result.Verdict == psp.Terminal && !slices.Contains(pageEnded, payment.RespCode) && !pageExpired(trade):
+		result.Verdict, result.TradeNo = psp.Pending, "" // the next card gets another tranRef
+	}
+	return result
+}
+
+// Close implements psp.Provider. 2C2P's cancel call no longer works (api-cancel-transaction),
+// so Close waits for the page to expire. A payment that was started, such as at a counter,
+// stays open until 2C2P reports its end.
+func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
+	result := p.Query(ctx, trade)
+	switch {
+	case result.Verdict == psp.NotFound && pageExpired(trade):
+		result.Verdict = psp.Terminal
+	case result.Verdict == psp.NotFound:
+		result.Verdict = psp.Pending
+	case result.Verdict == psp.InDoubt && result.TradeNo != "" && result.Err == nil && tokenAge(trade) >= unclearLimit:
+		return reportMismatch(result, message{}, trade)
+	}
+	return result
+}
+
+// tokenAge is the time since the last token request.
+func tokenAge(trade psp.Trade) time.Duration {
+	return clock.Now().Sub(cmp.Or(trade.SentAt, trade.StartedAt))
+}
+
+func pageExpired(trade psp.Trade) bool { return tokenAge(trade) >= tokenLife+psp.CloseGrace }
+
+// paymentTime reads the time of a payment, which names no zone. A time in the future
+// shows that the configured zone is wrong, and counts as unknown.
+func (p *Provider) paymentTime(payment message) time.Time {
+	at, err := time.ParseInLocation("20060102150405", string(payment.TransactionDateTime), p.zone)
+	if err != nil || at.After(clock.Now().Add(psp.CloseGrace)) {
+		return time.Time{}
+	}
+	return at.UTC()
+}
+
+// reportMismatch reports a payment of another or an unknown amount, which opens a case.
+func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Result {
+	result.Verdict, result.Paid = psp.Succeeded, money.Money{Currency: trade.Money.Currency}
+	if amount, err := payment.money(); err == nil && amount != trade.Money {
+		result.Paid = amount
+	}
+	return result
+}
+
+// addPaidAmount prefers the amount that equals the order's. An unreadable amount leaves
+// the charge in doubt.
+func addPaidAmount(result psp.Result, payment message, trade psp.Trade) psp.Result {
+	amount, err := payment.money()
+	if payment.fxMoney() == trade.Money {
+		amount, err = trade.Money, nil
+	}
+	if err != nil || amount.Amount < 1 {
+		result.Verdict, result.Err = psp.InDoubt, cmp.Or(err, errors.New("2c2p: the payment has no amount"))
+		return result
+	}
+	result.Paid = amount
+	return result
+}
