@@ -1,6 +1,7 @@
 package pspsim
 
 import (
+	"bytes"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 const wechatName = "wechat"
@@ -89,6 +91,10 @@ func (a *wechatAPI) authentic(op string, calls func(wechatRequest) call) http.Ha
 		}
 		c := calls(wechatRequest{r, body})
 		c.provider, c.op = wechatName, op
+		// The API rules allow UTF-8 characters of up to three bytes. They name no error code.
+		if bytes.ContainsFunc(body, func(r rune) bool { return utf8.RuneLen(r) == utf8.UTFMax }) {
+			c.do = func() answer { return a.parameterError("", "a character has four bytes in UTF-8") }
+		}
 		c.systemError = a.forCaller(r, a.error(http.StatusInternalServerError, "SYSTEM_ERROR", "系统异常，请稍后重试"))
 		c.do, c.refused, c.undelivered = a.forCaller(r, c.do), a.forCaller(r, c.refused), a.forCaller(r, c.undelivered)
 		c.pending = a.forCaller(r, c.pending)

@@ -1,6 +1,7 @@
 package alipay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -78,6 +79,10 @@ func subjectOf(request psp.ChargeRequest) string {
 }
 
 func (p *Provider) create(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.Result {
+	if request.Fields["op_app_id"] != "" {
+		// Alipay's default product does not cover mini programs (opendocs.alipay.com/open/00f7nr).
+		trade.ProductCode = cmp.Or(trade.ProductCode, "JSAPI_PAY")
+	}
 	answer, err := send[sdk.TradeCreateRsp](ctx, p, sdk.TradeCreate{
 		Trade: trade, BuyerId: request.Fields[fieldBuyer], BuyerOpenId: request.Fields[fieldBuyerOpen],
 		OpAppId: request.Fields["op_app_id"], OperatorId: request.Fields["operator_id"],

@@ -28,14 +28,15 @@ type verdicts struct {
 }
 
 // codes maps each sub_code, and each code that comes without one, to what it
-// means. A code that does not stand here is in doubt. docs/psp/alipay-reference.md names
-// the page of each.
+// means. A code that does not stand here is in doubt. docs/psp/alipay-reference.md lists
+// the sources.
 var codes = map[string]verdicts{
 	// Alipay does not know itself: ask.
-	"20000":            {},
-	"isp.unknow-error": {},
-	"aop.unknow-error": {},
-	"ACQ.SYSTEM_ERROR": {},
+	"20000":                        {},
+	"isp.unknow-error":             {},
+	"aop.unknow-error":             {},
+	"ACQ.SYSTEM_ERROR":             {},
+	"ACQ.ENTERPRISE_PAY_BIZ_ERROR": {},
 
 	// The trade is past being charged, and may be paid: ask.
 	codeHasSuccess:           {},
@@ -46,6 +47,7 @@ var codes = map[string]verdicts{
 	"ACQ.BUYER_ENABLE_STATUS_FORBID": {charge: psp.Terminal, refund: psp.Terminal},
 	"ACQ.BUYER_NOT_EXIST":            {charge: psp.Terminal, refund: psp.Terminal},
 	"ACQ.CURRENCY_NOT_SUPPORT":       {charge: psp.Terminal, refund: psp.Terminal},
+	"ACQ.CUSTOMER_VALIDATE_ERROR":    {charge: psp.Terminal, refund: psp.Terminal},
 	"ACQ.INVALID_PARAMETER":          {charge: psp.Terminal, refund: psp.Terminal},
 	"ACQ.TRADE_HAS_CLOSE":            {charge: psp.Terminal, refund: psp.Terminal},
 
@@ -85,21 +87,61 @@ var codes = map[string]verdicts{
 	"ACQ.TRADE_BUYER_NOT_MATCH":                  {charge: psp.Terminal},
 	"ACQ.USER_FACE_PAYMENT_SWITCH_OFF":           {charge: psp.Terminal},
 
+	// Charges rejected for a limit, a risk rule or the merchant's setup.
+	"ACQ.APPLY_PC_MERCHANT_CODE_ERROR":                    {charge: psp.Terminal},
+	"ACQ.BIZ_PRODUCT_NOT_ALLOWED":                         {charge: psp.Terminal},
+	"ACQ.BUYER_NOT_MAINLAND_CERT":                         {charge: psp.Terminal},
+	"ACQ.CARD_TYPE_ERROR":                                 {charge: psp.Terminal},
+	"ACQ.CARD_USER_NOT_MATCH":                             {charge: psp.Terminal},
+	"ACQ.CERT_EXPIRED":                                    {charge: psp.Terminal},
+	"ACQ.DEFAULT_SETTLE_RULE_NOT_EXIST":                   {charge: psp.Terminal},
+	"ACQ.ERROR_SELLER_CERTIFY_LEVEL_LIMIT":                {charge: psp.Terminal},
+	"ACQ.ILLEGAL_ARGUMENT":                                {charge: psp.Terminal},
+	"ACQ.MERCHANT_PERM_RECEIPT_DAY_LIMIT":                 {charge: psp.Terminal},
+	"ACQ.MERCHANT_PERM_RECEIPT_SINGLE_LIMIT":              {charge: psp.Terminal},
+	"ACQ.NOT_CERTIFIED_USER":                              {charge: psp.Terminal},
+	"ACQ.NOT_SUPPORT_PAYMENT_INST":                        {charge: psp.Terminal},
+	"ACQ.OPEN_ID_NOT_TINY_APP":                            {charge: psp.Terminal},
+	"ACQ.PAYER_UNMATCHED":                                 {charge: psp.Terminal},
+	"ACQ.PLATFORM_BUSINESS_ACQUIRE_MODE_MUST_MERCHANT_ID": {charge: psp.Terminal},
+	"ACQ.PRODUCT_AMOUNT_LIMIT_ERROR":                      {charge: psp.Terminal},
+	"ACQ.PRODUCT_NOT_SUPPORT_IN_TINY_APP":                 {charge: psp.Terminal},
+	"ACQ.REQUEST_AMOUNT_EXCEED":                           {charge: psp.Terminal},
+	"ACQ.RESTRICTED_MERCHANT_INDUSTRY":                    {charge: psp.Terminal},
+	"ACQ.RISK_MERCHANT_IP_NOT_EXIST":                      {charge: psp.Terminal},
+	"ACQ.ROYALTY_ACCOUNT_NOT_EXIST":                       {charge: psp.Terminal},
+	"ACQ.SECONDARY_MERCHANT_ALIPAY_ACCOUNT_INVALID":       {charge: psp.Terminal},
+	"ACQ.SECONDARY_MERCHANT_CARD_ALIAS_NO_INVALID":        {charge: psp.Terminal},
+	"ACQ.SECONDARY_MERCHANT_ID_BLANK":                     {charge: psp.Terminal},
+	"ACQ.SECONDARY_MERCHANT_ID_INVALID":                   {charge: psp.Terminal},
+	"ACQ.SECONDARY_MERCHANT_ISV_PUNISH_INDIRECT":          {charge: psp.Terminal},
+	"ACQ.SECONDARY_MERCHANT_NOT_MATCH":                    {charge: psp.Terminal},
+	"ACQ.SECONDARY_MERCHANT_STATUS_ERROR":                 {charge: psp.Terminal},
+	"ACQ.SMILE_PAY_MERCHANT_NOT_MATCH":                    {charge: psp.Terminal},
+	"ACQ.STORE_INFO_INVALID":                              {charge: psp.Terminal},
+	"ACQ.SUB_GOODS_SIZE_MAX_COUNT":                        {charge: psp.Terminal},
+	"ACQ.SUB_MERCHANT_CREATE_FAIL":                        {charge: psp.Terminal},
+	"ACQ.SUB_MERCHANT_TYPE_INVALID":                       {charge: psp.Terminal},
+	"ACQ.UNBOUND_APPLICATION":                             {charge: psp.Terminal},
+	"ACQ.UN_SUPPORT_TRADE_SCENE":                          {charge: psp.Terminal},
+	"ACQ.USER_LOGONID_DUP":                                {charge: psp.Terminal},
+
 	// The refund's number gave back another amount before: ask, and a person decides.
 	"ACQ.DISCORDANT_REPEAT_REQUEST": {},
 
 	// Refunds that are refused for now: too little balance, a fee that could not be given
 	// back, a split among several receivers that does not fit.
 	"ACQ.ALLOC_AMOUNT_VALIDATE_ERROR":            forNow,
+	"ACQ.OVERDRAFT_AGREEMENT_NOT_MATCH":          forNow,
+	"ACQ.OVERDRAFT_ASSIGN_ACCOUNT_INVALID":       forNow,
 	"ACQ.REFUNDALLOC_UNAUTH_LIMIT":               forNow,
 	"ACQ.REFUND_CHARGE_ERROR":                    forNow,
 	"ACQ.REFUND_ROYALTY_PAYEE_ACCOUNT_NOT_EXIST": forNow,
 	"ACQ.SELLER_BALANCE_NOT_ENOUGH":              forNow,
-	"ACQ.TRADE_SETTLE_ERROR":                     forNow,
+	"ACQ.TRADE_SETTLE_ERROR":                     {charge: psp.Terminal, refund: psp.Terminal, again: true},
 
 	// Refunds that are refused for good.
 	"ACQ.BUYER_ERROR":                           {refund: psp.Terminal},
-	"ACQ.CUSTOMER_VALIDATE_ERROR":               {refund: psp.Terminal},
 	"ACQ.NOT_ALLOW_PARTIAL_REFUND":              {refund: psp.Terminal},
 	"ACQ.ONLINE_TRADE_VOUCHER_NOT_ALLOW_REFUND": {refund: psp.Terminal},
 	"ACQ.REASON_TRADE_BEEN_FREEZEN":             {refund: psp.Terminal},

@@ -2,9 +2,6 @@ package alipay
 
 import (
 	"fmt"
-	"os"
-	"regexp"
-	"strings"
 	"testing"
 
 	sdk "github.com/smartwalle/alipay/v3"
@@ -12,41 +9,6 @@ import (
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )
-
-// The table of docs/psp/alipay-reference.md is the table of this package.
-func TestDocumentedCodes(t *testing.T) {
-	t.Parallel()
-	text, err := os.ReadFile("../../../docs/psp/alipay-reference.md")
-	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(text), "\n## Codes\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	row := regexp.MustCompile("(?m)^\\| `([^`]+)` \\| ([a-z_]+) \\| ([a-z_]+) \\| (.+) \\|$")
-	documented := map[string]verdicts{}
-	for _, cells := range row.FindAllStringSubmatch(section, -1) {
-		require.NotContains(t, documented, cells[1], "listed twice")
-		documented[cells[1]] = verdicts{charge: named(t, cells[2]), refund: named(t, cells[3]), again: cells[3] == again}
-		require.NotEmpty(t, strings.TrimSpace(cells[4]), "the page of %s", cells[1])
-	}
-	require.Equal(t, codes, documented)
-	require.GreaterOrEqual(t, len(codes), 20)
-}
-
-// again is the page's word for a refund that is refused for now.
-const again = "again"
-
-func named(t *testing.T, name string) psp.Verdict {
-	t.Helper()
-	if name == again {
-		return psp.Terminal
-	}
-	for _, verdict := range []psp.Verdict{psp.InDoubt, psp.Terminal, psp.Transient} {
-		if verdict.String() == name {
-			return verdict
-		}
-	}
-	require.Fail(t, "no verdict", name)
-	return psp.InDoubt
-}
 
 func TestClassified(t *testing.T) {
 	t.Parallel()

@@ -10,6 +10,9 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
+// maxReason is the limit of refund_reason, in characters.
+const maxReason = 256
+
 // Refund implements psp.Provider. Paid of the Result is what was given back.
 //
 // Alipay wants 3 seconds between two refunds of one trade, and makes one
@@ -31,8 +34,9 @@ func (p *Provider) giveBack(ctx context.Context, request psp.RefundRequest) psp.
 	if err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}
+	reason := []rune(request.Reason)
 	answer, err := send[sdk.TradeRefundRsp](ctx, p, sdk.TradeRefund{
-		OutTradeNo: request.Trade.Number, OutRequestNo: request.RefundID, RefundAmount: yuan, RefundReason: request.Reason,
+		OutTradeNo: request.Trade.Number, OutRequestNo: request.RefundID, RefundAmount: yuan, RefundReason: string(reason[:min(len(reason), maxReason)]),
 	})
 	if result, failed := failure(refunding, err, answer, func() sdk.Error { return answer.Error }); failed {
 		return result

@@ -1,6 +1,7 @@
 package wechat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,10 +61,7 @@ func methodOf(request psp.ChargeRequest) string {
 
 // subjectOf falls back to our number: WeChat Pay wants a description.
 func subjectOf(request psp.ChargeRequest) string {
-	if request.Subject == "" {
-		return request.Number
-	}
-	return request.Subject
+	return cmp.Or(fitText(request.Subject, maxDescription), request.Number)
 }
 
 // Numbers implements psp.Provider: the rule of page 4012791877.

@@ -40,8 +40,8 @@ var (
 )
 
 // codes maps each code to what it means. A code that does not stand here is in
-// doubt. docs/psp/wechat-reference.md names the page of each, and the HTTP status that
-// it comes with. Editions of one page spell some codes differently.
+// doubt. docs/psp/wechat-reference.md lists the sources.
+// Editions of one page spell some codes differently.
 var codes = map[string]verdicts{
 	// WeChat Pay does not know itself: ask.
 	"SYSTEM_ERROR": {},
@@ -81,6 +81,7 @@ var codes = map[string]verdicts{
 
 	// Refunds that are refused for good.
 	codeResourceNotExists:   {refund: psp.Terminal},
+	"TRADE_OVERDUE":         {refund: psp.Terminal},
 	"USER_ACCOUNT_ABNORMAL": {refund: psp.Terminal},
 
 	// Refused at the gate. A refund that comes too often may be under way all

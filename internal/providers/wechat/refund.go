@@ -62,18 +62,10 @@ func (p *Provider) fundsAccount() *refunddomestic.ReqFundsAccount {
 // reasonOf is the reason, cut to what WeChat Pay takes between two characters;
 // it is a courtesy to the buyer and no ground to fail a refund.
 func reasonOf(request psp.RefundRequest) *string {
-	if request.Reason == "" {
-		return nil
+	if reason := fitText(request.Reason, maxReason); reason != "" {
+		return &reason
 	}
-	end := 0
-	for i, r := range request.Reason {
-		next := i + len(string(r))
-		if next > maxReason {
-			break
-		}
-		end = next
-	}
-	return core.String(request.Reason[:end])
+	return nil
 }
 
 // QueryRefund implements psp.Provider (page 4013071041).

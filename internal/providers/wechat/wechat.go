@@ -63,6 +63,8 @@ type Config struct {
 	// BaseURL is empty for WeChat Pay's own server. A path stands before WeChat
 	// Pay's paths and is not signed.
 	BaseURL string
+	// BackupURL is used when BaseURL fails. WeChat Pay's own server has a default.
+	BackupURL string
 	// NotifyURL is where WeChat Pay sends its notifications, unless a request
 	// names another address.
 	NotifyURL string
@@ -141,7 +143,7 @@ func New(config Config) (*Provider, error) {
 	if err != nil {
 		return nil, err
 	}
-	httpClient, err := redirected(config.Client, config.BaseURL)
+	httpClient, err := config.newHTTPClient()
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +151,7 @@ func New(config Config) (*Provider, error) {
 	if err != nil {
 		return nil, err
 	}
-	credential, through := option.WithMerchantCredential(config.MchID, config.CertSerial, privateKey), option.WithHTTPClient(psp.NewClient(httpClient))
+	credential, through := option.WithMerchantCredential(config.MchID, config.CertSerial, privateKey), option.WithHTTPClient(httpClient)
 	unverified, err := core.NewClient(context.Background(), credential, through, option.WithoutValidator())
 	if err != nil {
 		return nil, errors.New("wechat: the SDK refuses the settings")

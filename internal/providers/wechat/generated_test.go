@@ -1,0 +1,34 @@
+package wechat
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/payonce/payonce/internal/lab/generated"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+func TestGeneratedCodes(t *testing.T) {
+	t.Parallel()
+	var rows [][]string
+	for _, code := range slices.Sorted(maps.Keys(codes)) {
+		refund := codes[code].refund.String()
+		if codes[code].again {
+			refund = "again"
+		}
+		rows = append(rows, []string{"`" + code + "`", codes[code].charge.String(), refund})
+	}
+	generated.Page(t, "wechat-codes", "WeChat Pay result codes",
+		"The [WeChat Pay reference](../psp/wechat-reference.md#result-codes) explains the outcomes and lists the sources.",
+		generated.Table([]string{"code", "charge", "refund"}, rows),
+		"## States", tabulateStates("`trade_state` of an order", tradeStates), tabulateStates("`status` of a refund", refundStates))
+}
+
+func tabulateStates(title string, states map[string]psp.Verdict) string {
+	var rows [][]string
+	for _, state := range slices.Sorted(maps.Keys(states)) {
+		rows = append(rows, []string{"`" + state + "`", states[state].String()})
+	}
+	return generated.Table([]string{title, "outcome"}, rows)
+}
