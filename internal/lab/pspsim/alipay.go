@@ -87,6 +87,7 @@ func (g *alipayGateway) serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the request is not a form", http.StatusBadRequest)
 		return
 	}
+	w.Header().Set("trace_id", randomHex(16))
 	name := r.Form.Get("method")
 	if page, isPage := alipayPages[name]; isPage {
 		g.openPage(w, r, page)

@@ -44,6 +44,8 @@ type Config struct {
 	// NotifyURL is where Alipay sends its notifications, unless a request
 	// names another address.
 	NotifyURL string
+	// LinkLifetime limits how long a link or QR code can be paid. Zero: until the order expires.
+	LinkLifetime time.Duration
 	// Client is http.DefaultClient when nil.
 	Client *http.Client
 }
@@ -87,6 +89,7 @@ func New(config Config) (*Provider, error) {
 	// names, and takes it unchecked.
 	const production = false
 	httpClient := psp.NewClient(config.Client)
+	httpClient.Transport = headerRecorder{httpClient.Transport}
 	client, err := sdk.New(config.AppID, config.PrivateKey, production, sdk.WithSandboxGateway(gateway),
 		sdk.WithHTTPClient(httpClient), sdk.WithTimeLocation(beijing))
 	if err != nil {

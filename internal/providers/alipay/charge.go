@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	sdk "github.com/smartwalle/alipay/v3"
 
-	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -16,23 +14,19 @@ import (
 // Charge implements psp.Provider. Verdict Succeeded is only for method pay,
 // and for an order that turns out to be paid already: Paid is then what Alipay
 // says was paid, which the caller compares with the order.
-func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (result psp.Result) {
+	ctx, call := watchCall(ctx)
+	defer call.annotate(&result)
 	yuan, err := request.Money.Decimal()
 	if err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}
-	last := ends(request, clock.Now())
 	trade := sdk.Trade{
 		OutTradeNo: request.Number, PassbackParams: request.Mark.String(), TotalAmount: yuan, Subject: subjectOf(request), SellerId: p.config.SellerID,
 		NotifyURL: p.notifyURL(request.NotifyURL), ProductCode: request.Fields["product_code"],
 		StoreId: request.Fields["store_id"],
 	}
-	if beginsAtOnce(request) && (request.ExpiresAt.IsZero() || last.Before(request.ExpiresAt)) {
-		trade.TimeoutExpress = request.Fields[fieldTimeout]
-	} else {
-		trade.TimeExpire = last.In(beijing).Format(time.DateTime)
-	}
-	var result psp.Result
+	last := p.setExpiry(&trade, request)
 	switch methodOf(request) {
 	case methodPage, methodWap, methodApp:
 		result = p.link(trade, request)
@@ -43,24 +37,30 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	default:
 		result = p.create(ctx, trade, request)
 	}
-	if result.Code == codeHasSuccess || result.Code == codeAuthCodeInvalid {
-		return p.lookedUp(ctx, request, result)
+	switch result.Code {
+	case codeHasSuccess, codeHasClose, codeAuthCodeInvalid:
+		result = p.lookedUp(ctx, request, result)
+	case codeNoMoreQRCodes:
+		result.Spent = true
 	}
 	if result.Verdict == psp.Pending {
-		result.PayableUntil = last
+		result.PayableUntil, result.Debiting = last, p.DebitsDirectly(request)
 	}
 	return result
 }
 
-// lookedUp finds out about a trade that the refusal says is paid, or whose
-// buyer's code may have been used up by an earlier try for the same charge. The
-// number is the charge's, so whatever is there is the charge's.
-func (p *Provider) lookedUp(ctx context.Context, request psp.ChargeRequest, refusal psp.Result) psp.Result {
-	told := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
-	if told.Verdict == psp.NotFound {
-		return refusal
+// lookedUp queries a trade after a rejection that an earlier payment can cause: the trade
+// is paid, it is closed (perhaps by a full refund), or the payment code is used up. The
+// caller decides by the mark whose payment it is.
+func (p *Provider) lookedUp(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
+	status := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
+	if status.Verdict == psp.NotFound {
+		return rejection
 	}
-	return told
+	if status.Verdict == psp.InDoubt || status.Verdict == psp.Terminal {
+		status.Code, status.Message = rejection.Code, rejection.Message
+	}
+	return status
 }
 
 func (p *Provider) notifyURL(requested string) string {
@@ -109,14 +109,11 @@ func (p *Provider) pay(ctx context.Context, trade sdk.Trade, request psp.ChargeR
 	// The deduction can still be rolled back: only a trade_status says that the trade
 	// is paid (opendocs.alipay.com/open/00f7ns).
 	if told := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money}); told.Verdict != psp.InDoubt && told.Verdict != psp.NotFound {
+		told.Mark = cmp.Or(told.Mark, request.Mark) // this very request made the debit
 		return told
 	}
 	return result
 }
-
-// codeUnanswered is the code of a precreate that got no answer. Whatever becomes of
-// it, nobody has the code that it makes, so that it moves no money however late.
-const codeUnanswered = "unanswered"
 
 func (p *Provider) precreate(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.Result {
 	answer, err := send[sdk.TradePreCreateRsp](ctx, p, sdk.TradePreCreate{
@@ -125,26 +122,31 @@ func (p *Provider) precreate(ctx context.Context, trade sdk.Trade, request psp.C
 	result, failed := failure(charging, err, answer, func() sdk.Error { return answer.Error })
 	switch {
 	case !failed && answer.QRCode == "":
-		return psp.Result{Code: codeUnanswered, Err: errors.New("alipay: the answer has no code to scan")}
+		return psp.Result{Err: errors.New("alipay: the answer has no code to scan")}
 	case !failed:
 		return psp.Result{Verdict: psp.Pending, Code: string(answer.Code), Next: map[string]string{"code_url": answer.QRCode}}
-	case result.Verdict == psp.InDoubt && result.Code == "":
-		result.Code = codeUnanswered
 	}
 	return result
 }
 
 // Query implements psp.Provider. A query that failed leaves the trade in
 // doubt, whatever the reason.
-func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
+func (p *Provider) Query(ctx context.Context, trade psp.Trade) (result psp.Result) {
+	ctx, call := watchCall(ctx)
+	defer call.annotate(&result)
 	answer, err := send[sdk.TradeQueryRsp](ctx, p, sdk.TradeQuery{OutTradeNo: trade.Number})
 	if result, failed := failure(asking, err, answer, func() sdk.Error { return answer.Error }); failed {
 		return result
 	}
-	result := psp.Result{TradeNo: answer.TradeNo, Code: string(answer.TradeStatus), PaidAt: moment(answer.SendPayDate)}
+	result = psp.Result{
+		TradeNo: answer.TradeNo, Code: string(answer.TradeStatus), PaidAt: moment(answer.SendPayDate), Mark: parseMark(answer.PassbackParams),
+	}
 	switch answer.TradeStatus {
 	case sdk.TradeStatusWaitBuyerPay:
 		result.Verdict = psp.Pending
+		if usesPaymentCode(trade) {
+			result.Debiting, result.PayableUntil = true, trade.StartedAt.Add(passwordTime)
+		}
 	case sdk.TradeStatusSuccess, sdk.TradeStatusFinished:
 		return paid(result, answer.TotalAmount)
 	case sdk.TradeStatusClosed:
@@ -153,38 +155,17 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	return result
 }
 
-// Close implements psp.Provider. Alipay closes what waits for its buyer and
-// nothing else; what became of the rest the query tells
-// (docs.open.alipay.com/api_1/alipay.trade.close). A code that nobody scanned and a
-// link that nobody opened are no trades yet, and no call ends them: only time does.
-func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
-	answer, err := send[sdk.TradeCloseRsp](ctx, p, sdk.TradeClose{OutTradeNo: trade.Number})
-	result, failed := failure(asking, err, answer, func() sdk.Error { return answer.Error })
-	switch {
-	case !failed:
-		return psp.Result{Verdict: psp.Terminal, TradeNo: answer.TradeNo, Message: "the trade was closed unpaid"}
-	case result.Verdict == psp.NotFound && unopened(trade):
-		return psp.Result{Verdict: psp.Terminal, Code: result.Code, Message: "the time to pay is over, and nobody began to"}
-	case result.Verdict == psp.NotFound || result.Code == "":
-		return result
-	}
-	if told := p.Query(ctx, trade); told.Verdict == psp.Succeeded || told.Verdict == psp.Terminal {
-		return told
-	}
-	return result
-}
-
-// closed tells the two kinds of a closed trade apart by the day on which the
-// seller got the money: one was never paid; the other was, and all of it was
-// given back since, which is a refund's story to tell and not the charge's
-// (docs.open.alipay.com/api_1/alipay.trade.query).
+// closed distinguishes an unpaid trade from a fully refunded one, which has a payment
+// time (docs.open.alipay.com/api_1/alipay.trade.query).
 func closed(result psp.Result, answer *sdk.TradeQueryRsp) psp.Result {
 	if answer.SendPayDate == "" {
-		result.Verdict, result.Message = psp.Terminal, "the trade was closed unpaid"
+		result.Verdict, result.Message, result.Ended, result.Spent = psp.Terminal, messageClosed, true, true
 		return result
 	}
 	result.Message = "the trade was paid, and refunded in full since"
-	return paid(result, answer.TotalAmount)
+	result = paid(result, answer.TotalAmount)
+	result.Refunded, result.RefundedTotal = result.Verdict == psp.Succeeded, result.Paid
+	return result
 }
 
 // paid reads the amount of a trade that was paid. One that cannot be read

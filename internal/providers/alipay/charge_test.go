@@ -285,11 +285,10 @@ func TestDeductionThatIsRolledBack(t *testing.T) {
 func TestEmptyFieldsAreLeftOut(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, map[string]string{
-		"alipay.trade.precreate": `{"code":"10000","qr_code":"https://qr.alipay.com/1"}`, "alipay.trade.query": `{"code":"10000"}`,
+		"alipay.trade.precreate": `{"code":"10000","qr_code":"https://qr.alipay.com/1"}`, "alipay.trade.query": `{"code":"10000","trade_status":"WAIT_BUYER_PAY"}`,
 		"alipay.trade.refund": `{"code":"10000","fund_change":"Y"}`, "alipay.trade.close": `{"code":"10000"}`,
 	})
 	require.Equal(t, psp.Pending, g.provider.Charge(t.Context(), anybody("order-1", 1000)).Verdict)
-	g.provider.Query(t.Context(), trade("order-1", 1000))
 	g.provider.Close(t.Context(), trade("order-1", 1000))
 	g.provider.Refund(t.Context(), refundOf("r1", 1))
 	require.Len(t, g.requests(), 4)
@@ -307,7 +306,7 @@ func TestLostCode(t *testing.T) {
 	require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "charge", Fault: "drop_after"}))
 	lost := provider.Charge(t.Context(), anybody("order-1", 1000))
 	require.Equal(t, psp.InDoubt, lost.Verdict)
-	require.NotEmpty(t, lost.Code, "nothing of it is on its way")
+	require.False(t, provider.DebitsDirectly(anybody("order-1", 1000)))
 	require.Equal(t, psp.NotFound, provider.Query(t.Context(), trade("order-1", 1000)).Verdict)
 
 	g := newGateway(t, map[string]string{"alipay.trade.precreate": `{"code":"10000"}`})
@@ -366,5 +365,7 @@ func TestRefundedTradeWasPaid(t *testing.T) {
 	require.Equal(t, psp.Succeeded, asked.Verdict)
 	require.Equal(t, "TRADE_CLOSED", asked.Code)
 	require.Equal(t, cny(1000), asked.Paid)
-	require.Contains(t, asked.Message, "refunded in full")
+	require.True(t, asked.Refunded)
+	require.Equal(t, cny(1000), asked.RefundedTotal)
+	require.True(t, provider.Charge(t.Context(), order("order-1", 1000)).Refunded, "a resend finds the same")
 }

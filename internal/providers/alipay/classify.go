@@ -12,6 +12,10 @@ import (
 const (
 	// codeHasSuccess says that the order is paid already.
 	codeHasSuccess = "ACQ.TRADE_HAS_SUCCESS"
+	// codeHasClose says that the trade ended unpaid or was refunded in full.
+	codeHasClose = "ACQ.TRADE_HAS_CLOSE"
+	// codeNoMoreQRCodes says that this out_trade_no gets no further QR code.
+	codeNoMoreQRCodes = "ACQ.APPLY_PC_MERCHANT_CODE_ERROR"
 	// codeAuthCodeInvalid says that the buyer's code is wrong or used up, be
 	// it by this very order.
 	codeAuthCodeInvalid = "ACQ.PAYMENT_AUTH_CODE_INVALID"
@@ -49,7 +53,7 @@ var codes = map[string]verdicts{
 	"ACQ.CURRENCY_NOT_SUPPORT":       {charge: psp.Terminal, refund: psp.Terminal},
 	"ACQ.CUSTOMER_VALIDATE_ERROR":    {charge: psp.Terminal, refund: psp.Terminal},
 	"ACQ.INVALID_PARAMETER":          {charge: psp.Terminal, refund: psp.Terminal},
-	"ACQ.TRADE_HAS_CLOSE":            {charge: psp.Terminal, refund: psp.Terminal},
+	codeHasClose:                     {charge: psp.Terminal, refund: psp.Terminal},
 
 	// Charges that are refused for good.
 	"ACQ.ACCESS_FORBIDDEN":                       {charge: psp.Terminal},
@@ -88,7 +92,6 @@ var codes = map[string]verdicts{
 	"ACQ.USER_FACE_PAYMENT_SWITCH_OFF":           {charge: psp.Terminal},
 
 	// Charges rejected for a limit, a risk rule or the merchant's setup.
-	"ACQ.APPLY_PC_MERCHANT_CODE_ERROR":                    {charge: psp.Terminal},
 	"ACQ.BIZ_PRODUCT_NOT_ALLOWED":                         {charge: psp.Terminal},
 	"ACQ.BUYER_NOT_MAINLAND_CERT":                         {charge: psp.Terminal},
 	"ACQ.CARD_TYPE_ERROR":                                 {charge: psp.Terminal},
@@ -125,6 +128,9 @@ var codes = map[string]verdicts{
 	"ACQ.UNBOUND_APPLICATION":                             {charge: psp.Terminal},
 	"ACQ.UN_SUPPORT_TRADE_SCENE":                          {charge: psp.Terminal},
 	"ACQ.USER_LOGONID_DUP":                                {charge: psp.Terminal},
+
+	// A retry under a new reference can succeed.
+	codeNoMoreQRCodes: {charge: psp.Transient},
 
 	// The refund's number gave back another amount before: ask, and a person decides.
 	"ACQ.DISCORDANT_REPEAT_REQUEST": {},

@@ -1,9 +1,12 @@
 package alipay
 
 import (
+	"cmp"
 	"regexp"
 	"strconv"
 	"time"
+
+	sdk "github.com/smartwalle/alipay/v3"
 
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -16,16 +19,33 @@ const (
 	codeLife = 2 * time.Hour
 	// A time_expire is to be one minute to 15 days ahead.
 	soonest, latest = time.Minute, 15 * 24 * time.Hour
-	// grace is for who is just paying when the time is over, and for clocks that differ.
-	grace = 10 * time.Minute
 )
 
-// beginsAtOnce tells the charges whose trade is there from the call on: they can be closed,
-// and the same call again has to be the same, so that a time counted from now is left to
-// Alipay. Others need a time_expire: without it the buyer can open a link for days, and
-// nobody can close what was never opened.
-func beginsAtOnce(request psp.ChargeRequest) bool {
-	return methodOf(request) == methodCreate || methodOf(request) == methodPay
+// setExpiry sets the trade's time limit and returns until when the buyer can pay.
+//
+// Links and QR codes need an absolute time_expire, since no call closes one that was never
+// opened. The other methods create their trade at once, and a resend must be identical,
+// so a limit that counts from now is left to Alipay.
+func (p *Provider) setExpiry(trade *sdk.Trade, request psp.ChargeRequest) time.Time {
+	now, method := clock.Now(), methodOf(request)
+	if method == methodPay {
+		trade.TimeoutExpress = cmp.Or(request.Fields[fieldTimeout], paymentCodeTimeout)
+		return now.Add(passwordTime)
+	}
+	if method != methodCreate && p.config.LinkLifetime > 0 {
+		// A request's own timeout overrides the setting, as for a link sent by mail.
+		limit := now.Add(cmp.Or(spanOf(request.Fields[fieldTimeout]), p.config.LinkLifetime))
+		if request.ExpiresAt.IsZero() || limit.Before(request.ExpiresAt) {
+			request.ExpiresAt = limit
+		}
+	}
+	last := ends(request, now)
+	if method == methodCreate && (request.ExpiresAt.IsZero() || last.Before(request.ExpiresAt)) {
+		trade.TimeoutExpress = request.Fields[fieldTimeout]
+	} else {
+		trade.TimeExpire = last.In(beijing).Format(time.DateTime)
+	}
+	return last
 }
 
 // ends is until when the buyer can pay.
@@ -58,9 +78,9 @@ func ends(request psp.ChargeRequest, now time.Time) time.Time {
 // what Charge told, if its answer arrived.
 func unopened(trade psp.Trade) bool {
 	if trade.ExpiresAt.IsZero() {
-		return clock.Now().Sub(trade.StartedAt) > codeLife+grace
+		return clock.Now().Sub(trade.StartedAt) >= codeLife+psp.CloseGrace
 	}
-	return clock.Now().Sub(trade.ExpiresAt) > grace
+	return clock.Now().Sub(trade.ExpiresAt) >= psp.CloseGrace
 }
 
 var timeouts = regexp.MustCompile(`^([1-9][0-9]{0,4})([mhd])$`)

@@ -125,7 +125,7 @@ func TestLinkFields(t *testing.T) {
 func TestEachOrderEnds(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, map[string]string{
-		"alipay.trade.create": `{"code":"10000","trade_no":"1"}`, "alipay.trade.pay": `{"code":"10003","trade_no":"1"}`,
+		"alipay.trade.create":    `{"code":"10000","trade_no":"1"}`,
 		"alipay.trade.precreate": `{"code":"10000","qr_code":"https://qr.alipay.com/1"}`,
 	})
 	const day = 24 * time.Hour
@@ -137,7 +137,7 @@ func TestEachOrderEnds(t *testing.T) {
 	}{
 		"page": {"page", 30 * time.Minute, "", 30 * time.Minute}, "wap": {"wap", 30 * time.Minute, "", 30 * time.Minute},
 		"app": {"app", 30 * time.Minute, "", 30 * time.Minute}, "precreate": {"precreate", 30 * time.Minute, "", 30 * time.Minute},
-		"create": {"create", 30 * time.Minute, "", 30 * time.Minute}, "pay": {"pay", 30 * time.Minute, "", 30 * time.Minute},
+		"create":            {"create", 30 * time.Minute, "", 30 * time.Minute},
 		"without an end":    {"page", 0, "", 2 * time.Hour},
 		"a code, for a day": {"precreate", 24 * time.Hour, "", 2 * time.Hour},
 		"a trade without":   {"create", 0, "", 15 * day},
@@ -153,8 +153,8 @@ func TestEachOrderEnds(t *testing.T) {
 			if test.left > 0 {
 				request.ExpiresAt = time.Now().Add(test.left)
 			}
-			for field, value := range map[string]string{"timeout_express": test.timeout, "buyer_id": "2088102146225135", "auth_code": "28763443825664394"} {
-				if (field != "buyer_id" || test.method == "create") && (field != "auth_code" || test.method == "pay") {
+			for field, value := range map[string]string{"timeout_express": test.timeout, "buyer_id": "2088102146225135"} {
+				if field != "buyer_id" || test.method == "create" {
 					request.Fields[field] = value
 				}
 			}

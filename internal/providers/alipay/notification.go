@@ -51,7 +51,7 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 		return psp.Notification{}, fmt.Errorf("alipay: the notification's total_amount: %w", err)
 	}
 	return event(psp.Notification{
-		Number: told.OutTradeNo, Mark: psp.ParseMark(told.PassbackParams), TradeNo: told.TradeNo, Money: total, Code: string(told.TradeStatus),
+		Number: told.OutTradeNo, Mark: parseMark(told.PassbackParams), TradeNo: told.TradeNo, Money: total, Code: string(told.TradeStatus),
 		Key: keyOf(told.OutTradeNo), PaidAt: moment(told.GmtPayment),
 	}, told)
 }
@@ -80,13 +80,13 @@ func (p *Provider) askedAbout(ctx context.Context, told *sdk.Notification) (psp.
 	trade := psp.Trade{Number: told.OutTradeNo}
 	result := p.Query(ctx, trade)
 	n := psp.Notification{
-		Number: told.OutTradeNo, Mark: psp.ParseMark(told.PassbackParams), TradeNo: result.TradeNo, Money: result.Paid, Code: result.Code, Key: keyOf(told.OutTradeNo),
+		Number: told.OutTradeNo, Mark: cmp.Or(result.Mark, parseMark(told.PassbackParams)), TradeNo: result.TradeNo, Money: result.Paid, Code: result.Code, Key: keyOf(told.OutTradeNo),
 		PaidAt: result.PaidAt,
 	}
 	switch result.Verdict {
 	case psp.Succeeded:
 	case psp.InDoubt:
-		return psp.Notification{}, errors.Join(errors.New("alipay: the notification is ambiguous, and asking Alipay about the payment failed"), result.Err)
+		return psp.Notification{}, errors.Join(errors.New("alipay: the notification is ambiguous, and asking Alipay about the payment failed"), psp.ErrLookupFailed, result.Err)
 	default:
 		return psp.Notification{Event: psp.EventOther}, nil // nothing was paid; the reconciler closes what is over
 	}
@@ -97,7 +97,7 @@ func (p *Provider) askedAbout(ctx context.Context, told *sdk.Notification) (psp.
 	}
 	answer, err := p.refundQuery(ctx, told.OutTradeNo, number)
 	if problem, failed := failure(asking, err, answer, func() sdk.Error { return answer.Error }); failed {
-		return psp.Notification{}, errors.Join(errors.New("alipay: the notification is ambiguous, and asking Alipay about the refund failed"), problem.Err)
+		return psp.Notification{}, errors.Join(errors.New("alipay: the notification is ambiguous, and asking Alipay about the refund failed"), psp.ErrLookupFailed, problem.Err)
 	}
 	back := paid(psp.Result{}, answer.RefundAmount)
 	if answer.RefundStatus != refundSuccess || back.Verdict != psp.Succeeded {

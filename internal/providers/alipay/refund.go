@@ -2,7 +2,6 @@ package alipay
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	sdk "github.com/smartwalle/alipay/v3"
@@ -18,18 +17,9 @@ const maxReason = 256
 // Alipay wants 3 seconds between two refunds of one trade, and makes one
 // refund of one out_request_no however often it is sent
 // (docs.open.alipay.com/api_1/alipay.trade.refund).
-func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
-	result := p.giveBack(ctx, request)
-	if result.Verdict == psp.InDoubt && result.Code != "" {
-		// A code would say that nothing is on its way any more. Alipay shows a refund
-		// that it has received to no query for up to ten seconds.
-		result.Err = errors.Join(result.Err, errors.New("alipay: the refund was answered with "+result.Code))
-		result.Code = ""
-	}
-	return result
-}
-
-func (p *Provider) giveBack(ctx context.Context, request psp.RefundRequest) psp.Result {
+func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) (result psp.Result) {
+	ctx, call := watchCall(ctx)
+	defer call.annotate(&result)
 	yuan, err := request.Money.Decimal()
 	if err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err}
@@ -60,7 +50,9 @@ const refundSuccess = "REFUND_SUCCESS"
 // ten seconds of one that it has received: NotFound says that the refund may
 // be sent again with the same number and amount, and nothing more
 // (docs.open.alipay.com/api_1/alipay.trade.fastpay.refund.query).
-func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
+func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (result psp.Result) {
+	ctx, call := watchCall(ctx)
+	defer call.annotate(&result)
 	answer, err := p.refundQuery(ctx, request.Trade.Number, request.RefundID)
 	if result, failed := failure(asking, err, answer, func() sdk.Error { return answer.Error }); failed {
 		return result
@@ -72,7 +64,7 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	default:
 		return psp.Result{Code: answer.RefundStatus}
 	}
-	result := paid(psp.Result{TradeNo: answer.TradeNo, Code: answer.RefundStatus}, answer.RefundAmount)
+	result = paid(psp.Result{TradeNo: answer.TradeNo, Code: answer.RefundStatus}, answer.RefundAmount)
 	if result.Verdict == psp.Succeeded && result.Paid != request.Money {
 		result.Verdict = psp.InDoubt
 		result.Err = fmt.Errorf("alipay: refund %s is over %d fen, not %d", request.RefundID, result.Paid.Amount, request.Money.Amount)

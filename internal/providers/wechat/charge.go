@@ -186,23 +186,26 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	}
 	next, answer, err := p.prepay(ctx, request)
 	if err == nil {
-		return psp.Result{Verdict: psp.Pending, Next: next, PayableUntil: payableUntil(request, clock.Now())}
+		return annotate(psp.Result{Verdict: psp.Pending, Next: next, PayableUntil: payableUntil(request, clock.Now())}, answer)
 	}
 	result := p.failure(ctx, charging, answer, err)
 	switch result.Code {
 	case codeOrderPaid:
 		return p.paidAlready(ctx, request, result)
+	case codeOrderClosed, codeOrderClosedOld:
+		result.Ended, result.Spent = result.Verdict == psp.Terminal, true
 	case codeNumberUsed, codeInvalidRequest:
+		result.Spent = true
 		return p.paidOrRefused(ctx, request, result)
 	}
 	return result
 }
 
 // paidAlready finds out about an order that the refusal says is paid. The
-// number is the charge's, so whatever is there is the charge's.
+// caller decides by the mark whose payment it is.
 func (p *Provider) paidAlready(ctx context.Context, request psp.ChargeRequest, refusal psp.Result) psp.Result {
 	told := p.Query(ctx, tradeOf(request))
-	if told.Verdict == psp.NotFound {
+	if told.Verdict == psp.NotFound || told.Verdict == psp.InDoubt {
 		return refusal
 	}
 	return told
@@ -216,7 +219,10 @@ func (p *Provider) paidOrRefused(ctx context.Context, request psp.ChargeRequest,
 		return refusal
 	}
 	told := p.Query(ctx, tradeOf(request))
-	if told.Verdict == psp.InDoubt || (told.Verdict == psp.Succeeded && told.Paid == request.Money) {
+	if told.Verdict == psp.InDoubt {
+		refusal.Verdict, refusal.Err = psp.InDoubt, told.Err
+	}
+	if told.Verdict == psp.Succeeded && told.Paid == request.Money {
 		return told
 	}
 	return refusal
@@ -241,10 +247,10 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 		return psp.Result{Err: errors.New("wechat: the answer is about another order")}
 	}
 	state := text(told.TradeState)
-	result := psp.Result{
+	result := annotate(psp.Result{
 		Verdict: tradeStates[state], TradeNo: text(told.TransactionId), Code: state, Message: text(told.TradeStateDesc),
-		Mark: psp.ParseMark(text(told.Attach)), PaidAt: moment(text(told.SuccessTime)),
-	}
+		Mark: psp.ParseMark(text(told.Attach)), PaidAt: moment(text(told.SuccessTime)), Refunded: state == "REFUND",
+	}, answer)
 	// Opening an order moves no money, however late: only its buyer does.
 	result.Barred = result.Verdict == psp.NotFound
 	if result.Verdict == psp.Succeeded {
@@ -273,7 +279,7 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 		OutTradeNo: core.String(trade.Number), Mchid: core.String(p.config.MchID),
 	})
 	if err == nil {
-		return psp.Result{Verdict: psp.Terminal, Message: "the order was closed unpaid"}
+		return annotate(psp.Result{Verdict: psp.Terminal, Message: "the order was closed unpaid"}, answer)
 	}
 	result := p.failure(ctx, askingOrder, answer, err)
 	if result.Verdict == psp.NotFound || result.Code == "" {

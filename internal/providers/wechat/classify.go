@@ -18,6 +18,9 @@ const (
 	// codeInvalidRequest, among other things, too.
 	codeNumberUsed     = "OUT_TRADE_NO_USED"
 	codeInvalidRequest = "INVALID_REQUEST"
+	// These say that the order ended unpaid.
+	codeOrderClosed    = "ORDER_CLOSED"
+	codeOrderClosedOld = "ORDERCLOSED"
 	// These are NotFound where they answer a query: of an order, of a refund.
 	codeOrderNotExist     = "ORDER_NOT_EXIST"
 	codeOrderNotExistOld  = "ORDERNOTEXIST"
@@ -69,15 +72,15 @@ var codes = map[string]verdicts{
 	"NOT_ENOUGH": {charge: psp.Terminal, refund: psp.Terminal, again: true},
 
 	// Charges that are refused for good.
-	"ACCOUNTERROR":    {charge: psp.Terminal},
-	"ACCOUNT_ERROR":   {charge: psp.Terminal},
-	"NOAUTH":          {charge: psp.Terminal},
-	"NOTENOUGH":       {charge: psp.Terminal},
-	"OPENID_MISMATCH": {charge: psp.Terminal},
-	"ORDERCLOSED":     {charge: psp.Terminal},
-	"ORDER_CLOSED":    {charge: psp.Terminal},
-	codeNumberUsed:    {charge: psp.Terminal},
-	"TRADE_ERROR":     {charge: psp.Terminal},
+	"ACCOUNTERROR":     {charge: psp.Terminal},
+	"ACCOUNT_ERROR":    {charge: psp.Terminal},
+	"NOAUTH":           {charge: psp.Terminal},
+	"NOTENOUGH":        {charge: psp.Terminal},
+	"OPENID_MISMATCH":  {charge: psp.Terminal},
+	codeOrderClosedOld: {charge: psp.Terminal},
+	codeOrderClosed:    {charge: psp.Terminal},
+	codeNumberUsed:     {charge: psp.Terminal},
+	"TRADE_ERROR":      {charge: psp.Terminal},
 
 	// Refunds that are refused for good.
 	codeResourceNotExists:   {refund: psp.Terminal},
@@ -176,7 +179,8 @@ func classified(op operation, r refusal) psp.Result {
 // failure judges an error. The SDK verifies the signature of successes alone,
 // so that of a refusal is verified here: WeChat Pay signs every answer to a
 // request whose own signature was right.
-func (p *Provider) failure(ctx context.Context, op operation, answer *core.APIResult, err error) psp.Result {
+func (p *Provider) failure(ctx context.Context, op operation, answer *core.APIResult, err error) (result psp.Result) {
+	defer func() { result = annotate(result, answer) }()
 	var told *core.APIError
 	switch {
 	case errors.Is(err, psp.ErrUnsent) && !op.asks():
@@ -186,7 +190,7 @@ func (p *Provider) failure(ctx context.Context, op operation, answer *core.APIRe
 	}
 	// The body of an answer can overwrite the fields of told, all but its code
 	// and message are taken from the answer itself.
-	result := classified(op, refusal{status: answer.Response.StatusCode, code: told.Code, message: told.Message})
+	result = classified(op, refusal{status: answer.Response.StatusCode, code: told.Code, message: told.Message})
 	if answer.Response.Header.Get(headerSignature) == "" {
 		return unsigned(result)
 	}
@@ -202,6 +206,14 @@ func (p *Provider) failure(ctx context.Context, op operation, answer *core.APIRe
 func unsigned(result psp.Result) psp.Result {
 	if result.Verdict != psp.Transient {
 		result.Verdict, result.Again = psp.InDoubt, false
+	}
+	return result
+}
+
+// annotate adds what the response's headers say about the call.
+func annotate(result psp.Result, call *core.APIResult) psp.Result {
+	if call != nil && call.Response != nil {
+		result.RequestID, result.RetryAfter = call.Response.Header.Get("Request-Id"), psp.RetryAfter(call.Response.Header)
 	}
 	return result
 }

@@ -237,7 +237,7 @@ func refunded(n psp.Notification, eventType string, told notified) (psp.Notifica
 	case told.RefundID == "" || told.OutRefundNo == "" || told.Amount.Refund < 1 || told.Amount.Refund > told.Amount.Total:
 		return psp.Notification{}, errors.New("wechat: the notification of a refund names no refund, or no amount of the order's")
 	}
-	n.Code = state
+	n.Code, n.RefundTradeNo = state, told.RefundID
 	n.Key += ":refund:" + told.RefundID
 	if state != refundSuccess {
 		n.Key += ":" + state

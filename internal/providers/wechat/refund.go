@@ -28,7 +28,7 @@ const maxReason = 80
 func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	if !outRefundNo.MatchString(request.RefundID) {
 		return psp.Result{
-			Verdict: psp.Terminal, Code: "invalid_request",
+			Verdict: psp.Terminal, Code: "invalid_request", Spent: true,
 			Message: "the refund id must have 1 to 64 letters, digits, _ - | * or @ for wechat",
 		}
 	}
@@ -43,10 +43,20 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 			Refund: &request.Money.Amount, Total: &request.Trade.Money.Amount, Currency: &request.Money.Currency,
 		},
 	})
-	if err != nil {
-		return p.failure(ctx, refunding, answer, err)
+	if err == nil {
+		return annotate(refundResult(request, told), answer)
 	}
-	return refundResult(request, told)
+	result := p.failure(ctx, refunding, answer, err)
+	// This code also means that the out_refund_no is taken, by this refund or by another order's.
+	if result.Verdict == psp.Terminal && result.Code == codeInvalidRequest {
+		switch status := p.QueryRefund(ctx, request); {
+		case status.Barred:
+			result.Verdict, result.Spent = psp.Transient, true
+		case status.Verdict != psp.NotFound && status.Verdict != psp.InDoubt:
+			return status
+		}
+	}
+	return result
 }
 
 // fundsAccount says which account the money comes from. Merchants of the old settlement
@@ -77,7 +87,12 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	if err != nil {
 		return p.failure(ctx, askingRefund, answer, err)
 	}
-	return refundResult(request, told)
+	// An out_refund_no is unique in the merchant account: if another order has it, our
+	// refund does not exist and never will.
+	if other := text(told.OutTradeNo); text(told.OutRefundNo) == request.RefundID && other != "" && other != request.Trade.Number {
+		return annotate(psp.Result{Verdict: psp.NotFound, Barred: true, Spent: true, Message: "the out_refund_no belongs to another order"}, answer)
+	}
+	return annotate(refundResult(request, told), answer)
 }
 
 // refundResult judges a refund as WeChat Pay has it. One over another amount,
@@ -97,6 +112,7 @@ func refundResult(request psp.RefundRequest, told *refunddomestic.Refund) psp.Re
 		return result
 	}
 	result.Undelivered = result.Code == refundAbnormal
+	result.Ended, result.Spent = result.Code == refundClosed, result.Code == refundClosed
 	if result.Verdict == psp.Succeeded {
 		result.Paid = money.Money{Amount: *told.Amount.Refund, Currency: currency}
 	}

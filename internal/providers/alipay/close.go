@@ -1,0 +1,100 @@
+package alipay
+
+import (
+	"context"
+	"strings"
+
+	sdk "github.com/smartwalle/alipay/v3"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// Close implements psp.Provider. It queries first: the trade under our reference may be
+// another system's, and a cancel would refund a trade that has been paid.
+func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
+	status := p.Query(ctx, trade)
+	if (status.Verdict != psp.Pending && status.Verdict != psp.NotFound) || isForeign(status.Mark, trade.Mark) {
+		return status
+	}
+	end := p.closeTrade
+	if usesPaymentCode(trade) {
+		end = p.cancelTrade
+	}
+	result := end(ctx, trade)
+	if result.Verdict != psp.InDoubt {
+		return result
+	}
+	switch status = p.Query(ctx, trade); {
+	case usesPaymentCode(trade) && status.Refunded:
+		return reverse(status) // the cancel took effect
+	case status.Verdict == psp.Terminal, status.Verdict == psp.Succeeded && !usesPaymentCode(trade):
+		return status
+	}
+	return result
+}
+
+// closeTrade closes a trade that waits for its buyer. An unscanned QR code or an unopened
+// link is no trade yet, and only time ends it.
+func (p *Provider) closeTrade(ctx context.Context, trade psp.Trade) (result psp.Result) {
+	ctx, call := watchCall(ctx)
+	defer call.annotate(&result)
+	response, err := send[sdk.TradeCloseRsp](ctx, p, sdk.TradeClose{OutTradeNo: trade.Number})
+	result, failed := failure(asking, err, response, func() sdk.Error { return response.Error })
+	switch {
+	case !failed:
+		return psp.Result{Verdict: psp.Terminal, TradeNo: response.TradeNo, Message: messageClosed}
+	case result.Verdict == psp.NotFound && unopened(trade):
+		return psp.Result{Verdict: psp.Terminal, Code: result.Code, Message: "the link or QR code expired unused"}
+	}
+	return result
+}
+
+// cancelTrade ends a payment by payment code: Alipay closes the trade, or refunds it if
+// the buyer has just paid (opendocs.alipay.com/open/00f7nv). The call also succeeds for
+// an unknown trade, but no documentation says that this blocks a request still in flight.
+func (p *Provider) cancelTrade(ctx context.Context, trade psp.Trade) (result psp.Result) {
+	ctx, call := watchCall(ctx)
+	defer call.annotate(&result)
+	response, err := send[sdk.TradeCancelRsp](ctx, p, sdk.TradeCancel{OutTradeNo: trade.Number})
+	result, failed := failure(asking, err, response, func() sdk.Error { return response.Error })
+	if failed {
+		return result
+	}
+	result.TradeNo = response.TradeNo
+	switch {
+	case response.RetryFlag == "Y":
+		result.Message = "Alipay wants the cancel to be sent again"
+	case response.Action == "close":
+		result.Verdict, result.Message = psp.Terminal, messageClosed
+	case response.Action == "refund":
+		return reverse(result)
+	case response.Action == "":
+		result.Verdict = psp.NotFound
+	}
+	return result
+}
+
+const messageClosed = "the trade was closed unpaid"
+
+func reverse(paid psp.Result) psp.Result {
+	return psp.Result{
+		Verdict: psp.Terminal, Reversed: true, TradeNo: paid.TradeNo, RequestID: paid.RequestID,
+		Message: "the buyer paid during the cancel, and Alipay returned the money",
+	}
+}
+
+// parseMark reads passback_params. payonce sends nothing there but its mark, so any
+// other text identifies another system's trade.
+func parseMark(passback string) psp.Mark {
+	mark := psp.ParseMark(passback)
+	if passback != "" && mark.ChargeID == "" {
+		mark.ChargeID = "another_system"
+	}
+	return mark
+}
+
+// isForeign compares the owner digits, which end a charge id.
+func isForeign(reported, ours psp.Mark) bool {
+	const ownerDigits = 8
+	return !strings.HasSuffix(ours.ChargeID, reported.ChargeID[max(0, len(reported.ChargeID)-ownerDigits):])
+}

@@ -1,0 +1,36 @@
+package alipay
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// watchedCall holds the headers of a call's response, which the SDK does not return.
+type watchedCall struct{ header http.Header }
+
+type watchedCallKey struct{}
+
+func watchCall(ctx context.Context) (context.Context, *watchedCall) {
+	call := &watchedCall{}
+	return context.WithValue(ctx, watchedCallKey{}, call), call
+}
+
+// annotate adds the request id, from the header that Alipay's Node.js SDK reports.
+func (c *watchedCall) annotate(result *psp.Result) {
+	result.RequestID = cmp.Or(c.header.Get("trace_id"), result.RequestID)
+	result.RetryAfter = psp.RetryAfter(c.header)
+}
+
+type headerRecorder struct{ next http.RoundTripper }
+
+// RoundTrip records the first response: a certificate download may follow it.
+func (r headerRecorder) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := r.next.RoundTrip(request)
+	if call, watched := request.Context().Value(watchedCallKey{}).(*watchedCall); watched && err == nil && call.header == nil {
+		call.header = response.Header
+	}
+	return response, err
+}

@@ -1,0 +1,63 @@
+package wechat_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+func TestClosedRefundHasEnded(t *testing.T) {
+	t.Parallel()
+	provider, simulator, _ := setup(t, nil)
+	provider.Charge(t.Context(), order("order-1", 1000))
+	simulator.HoldWeChatRefunds(true)
+	request := refundOf("r1", 300)
+	require.Equal(t, psp.Pending, provider.Refund(t.Context(), request).Verdict)
+	require.NoError(t, simulator.EndWeChatRefund("r1", "CLOSED"))
+	for _, result := range []psp.Result{provider.QueryRefund(t.Context(), request), provider.Refund(t.Context(), request)} {
+		require.Equal(t, psp.Terminal, result.Verdict)
+		require.True(t, result.Ended && result.Spent, "%+v", result)
+		require.NotEmpty(t, result.RequestID)
+	}
+}
+
+func TestRefundReferenceOfAnotherOrderIsSpent(t *testing.T) {
+	t.Parallel()
+	provider, simulator, _ := setup(t, nil)
+	provider.Charge(t.Context(), order("order-1", 1000))
+	provider.Charge(t.Context(), order("order-2", 1000))
+	require.NoError(t, simulator.GiveBack(pspsim.Refund{Provider: "wechat", OutTradeNo: "order-2", RefundNo: "r1", Amount: 300}))
+
+	sent := provider.Refund(t.Context(), refundOf("r1", 300))
+	require.Equal(t, psp.Transient, sent.Verdict)
+	require.Equal(t, "INVALID_REQUEST", sent.Code)
+	require.True(t, sent.Spent)
+	status := provider.QueryRefund(t.Context(), refundOf("r1", 300))
+	require.Equal(t, psp.NotFound, status.Verdict)
+	require.True(t, status.Barred && status.Spent, "%+v", status)
+
+	require.False(t, provider.Query(t.Context(), trade("order-1", 1000)).Refunded)
+	require.True(t, provider.Query(t.Context(), trade("order-2", 1000)).Refunded)
+}
+
+func TestResultKeepsRequestIDAndRetryAfter(t *testing.T) {
+	t.Parallel()
+	limited := problem(http.StatusTooManyRequests, "FREQUENCY_LIMITED")
+	limited.forge = func(header http.Header) {
+		header.Set("Request-Id", "08F78BB5AF06")
+		header.Set("Retry-After", "30")
+	}
+	p := newServer(t, map[string]told{"POST /": limited, "GET /": limited}).provider
+	for _, result := range []psp.Result{
+		p.Charge(t.Context(), order("order-1", 1000)), p.Query(t.Context(), trade("order-1", 1000)), p.Close(t.Context(), trade("order-1", 1000)),
+		p.Refund(t.Context(), refundOf("r1", 1)), p.QueryRefund(t.Context(), refundOf("r1", 1)),
+	} {
+		require.Equal(t, "08F78BB5AF06", result.RequestID)
+		require.Equal(t, 30*time.Second, result.RetryAfter)
+	}
+}
