@@ -44,6 +44,7 @@ services:
       PAYONCE_ALIPAY_APP_ID: "2021000000000001"
       PAYONCE_ALIPAY_PRIVATE_KEY_FILE: /data/keys/alipay-merchant.pem
       PAYONCE_ALIPAY_PUBLIC_KEY_FILE: /data/keys/alipay-public.pem
+      PAYONCE_ALIPAY_LINK_LIFETIME: 30m
       PAYONCE_ALIPAY_GATEWAY_URL: http://simulator:9090/alipay/gateway.do
       PAYONCE_STRIPE_SECRET_KEY_FILE: /data/keys/stripe-secret-key.txt
       PAYONCE_STRIPE_WEBHOOK_SECRET_FILE: /data/keys/stripe-webhook-secret.txt

@@ -75,7 +75,9 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 	if s.outboxURL == "" {
 		s.outboxURL = simulator + "/messages"
 	}
-	all, err := providers.Configured(keys.Configure(simulator, server), s.tracing.Client())
+	environment := keys.Environment(simulator, server)
+	environment["PAYONCE_ALIPAY_LINK_LIFETIME"] = "30m"
+	all, err := providers.Configured(func(name string) string { return environment[name] }, s.tracing.Client())
 	if err != nil {
 		return err
 	}
@@ -84,7 +86,7 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 			return payments.StoreAPIKey(ctx, conn, apiKey, "dev", "development")
 		})
 		if err == nil {
-			err = s.leaveSimulated(simulated{databaseURL, keys.Environment(simulator, server)})
+			err = s.leaveSimulated(simulated{databaseURL, environment})
 		}
 		if err != nil {
 			return err

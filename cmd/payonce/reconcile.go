@@ -26,11 +26,11 @@ func newReconcile() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "reconcile",
-		Short: "Ask the providers about every charge and refund that is due, once",
-		Long: `Asks the providers about every charge and refund whose holder died, that was
-left in doubt, or that waits for a buyer, as far as its next inquiry is due, and
-records what they say. It never moves money and closes no trade. serve does the
-same by itself, so this is for looking now; both may run at once.
+		Short: "Run the reconciler once: query, close and refund what is due",
+		Long: `Runs one round of the reconciler. It queries every unresolved charge and refund
+that is due and records the result. It can move money: it sends queued refunds,
+and closes or cancels payments that have expired or were replaced. It never
+charges a buyer. serve does the same continuously; both may run at once.
 
 The providers are configured by the environment, as for serve. Beside ` + "`payonce dev`" + `
 they are its simulated ones.`,

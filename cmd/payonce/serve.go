@@ -15,6 +15,7 @@ import (
 
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/console"
+	"github.com/payonce/payonce/internal/doctor"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/outbox"
@@ -117,6 +118,7 @@ func (s *settings) serve(
 	}
 	running.Go(func() { reconciler.Run(background) })
 	running.Go(func() { closing.Run(background, all, log) })
+	running.Go(func() { doctor.WatchCertificates(background, all, log) })
 	defer running.Wait()
 	defer stopBackground()
 	// The reconciler may wait for a provider; it gets as long as requests do.

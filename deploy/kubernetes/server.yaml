@@ -41,6 +41,7 @@ spec:
             - {name: PAYONCE_ALIPAY_APP_ID, value: "2021000000000001"}
             - {name: PAYONCE_ALIPAY_PRIVATE_KEY_FILE, value: /etc/payonce/alipay/private-key.pem}
             - {name: PAYONCE_ALIPAY_PUBLIC_KEY_FILE, value: /etc/payonce/alipay/alipay-public-key.pem}
+            - {name: PAYONCE_ALIPAY_LINK_LIFETIME, value: 30m}
             - {name: PAYONCE_ALIPAY_NOTIFY_URL, value: "https://pay.example.com/webhooks/alipay"}
           ports:
             - {name: http, containerPort: 8080}

@@ -60,6 +60,8 @@ const (
 	ProviderContract     Code = "provider_contract"
 	ProviderAnswer       Code = "provider_answer"
 	ProviderWorks        Code = "provider_works"
+
+	ProviderCertificateExpiring Code = "provider_certificate_expiring"
 )
 
 // explanation is what does not depend on the database looked at.
@@ -177,6 +179,8 @@ var catalogue = map[Code]explanation{
 		"Copy the provider's public key again from its console."},
 	ProviderCertificate: {Problem, "A certificate is not the one that the provider knows: every charge fails.",
 		"Download the certificates again from the provider's console."},
+	ProviderCertificateExpiring: {Warning, "The application certificate expires within 30 days, or has expired. After that, every call fails.",
+		"Renew the certificate in the provider's console, replace the file and restart."},
 	ProviderAccount: {Problem, "The provider does not know this merchant or application, or they do not belong together: charges fail.",
 		"Compare the numbers with those in the provider's console. Sandbox and production have their own."},
 	ProviderContract: {Warning, "The merchant has not signed up for this product: such charges fail.",

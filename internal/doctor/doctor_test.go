@@ -288,6 +288,8 @@ var provenElsewhere = map[Code]string{
 	ProviderAccount:      "TestEachTroubleIsAFinding",
 	ProviderContract:     "TestEachTroubleIsAFinding",
 	ProviderAnswer:       "TestEachTroubleIsAFinding",
+
+	ProviderCertificateExpiring: "TestExpiringCertificateIsReported",
 }
 
 func TestEveryFindingIsProven(t *testing.T) {

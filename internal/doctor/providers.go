@@ -39,6 +39,7 @@ func AskProviders(ctx context.Context, providers []psp.Provider) Report {
 	for _, some := range found {
 		report.Findings = append(report.Findings, some...)
 	}
+	report.Findings = append(report.Findings, checkCertificates(providers, time.Now())...)
 	return report
 }
 

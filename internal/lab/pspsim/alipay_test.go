@@ -437,7 +437,7 @@ func TestAlipayNotifiesUntilAcknowledged(t *testing.T) {
 func TestAlipayNotifiesTheAddressOfTheRequest(t *testing.T) {
 	t.Parallel()
 	box := newInbox(t, acknowledge("success"))
-	f := setup(t, pspsim.Options{NotifyURL: "http://127.0.0.1:1"})
+	f := setup(t, pspsim.Options{NotifyURL: newInbox(t, acknowledge("success")).url})
 	trade := alipayTrade("order-1", 100)
 	trade.NotifyURL = box.url + "/own"
 	client := f.alipayClient(t, nil)

@@ -75,7 +75,7 @@ func wechatPublicKey(t *testing.T, keys *pspsim.Keys) *rsa.PublicKey {
 func (f *fixture) wechatNative(client *core.Client, orderID string, fen int64) (string, error) {
 	answer, _, err := (&native.NativeApiService{Client: client}).Prepay(f.t.Context(), native.PrepayRequest{
 		Appid: &f.keys.WeChatAppID, Mchid: &f.keys.WeChatMchID, Description: core.String("Tea"), OutTradeNo: &orderID,
-		NotifyUrl: core.String("http://127.0.0.1:1/unused"), Amount: &native.Amount{Total: &fen},
+		NotifyUrl: core.String(f.url + "/unused"), Amount: &native.Amount{Total: &fen},
 	})
 	if err != nil {
 		return "", err
@@ -109,7 +109,7 @@ func TestWeChatOrdersArePaidAtOnce(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})
 	client := f.wechatClient(t, nil)
-	notifyURL, description, total := core.String("http://127.0.0.1:1/unused"), core.String("Tea"), core.Int64(1050)
+	notifyURL, description, total := core.String(f.url + "/unused"), core.String("Tea"), core.Int64(1050)
 
 	codeURL, err := f.wechatNative(client, "native-1", 1050)
 	require.NoError(t, err)
@@ -172,7 +172,7 @@ func TestWeChatDuplicates(t *testing.T) {
 	require.Equal(t, "403 OUT_TRADE_NO_USED", wechatCode(t, err))
 	_, _, err = (&app.AppApiService{Client: client}).Prepay(t.Context(), app.PrepayRequest{
 		Appid: &f.keys.WeChatAppID, Mchid: &f.keys.WeChatMchID, Description: core.String("Tea"), OutTradeNo: core.String("order-1"),
-		NotifyUrl: core.String("http://127.0.0.1:1/unused"), Amount: &app.Amount{Total: core.Int64(100)},
+		NotifyUrl: core.String(f.url + "/unused"), Amount: &app.Amount{Total: core.Int64(100)},
 	})
 	require.Equal(t, "403 OUT_TRADE_NO_USED", wechatCode(t, err), "another way of paying is another request")
 
@@ -427,7 +427,7 @@ func TestWeChatNamesTheFieldThatIsWrong(t *testing.T) {
 	order := func(change map[string]any) map[string]any {
 		body := map[string]any{
 			"appid": f.keys.WeChatAppID, "mchid": f.keys.WeChatMchID, "description": "Tea", "out_trade_no": "order-1",
-			"notify_url": "http://127.0.0.1:1/unused", "amount": map[string]any{"total": 1, "currency": "CNY"},
+			"notify_url": f.url + "/unused", "amount": map[string]any{"total": 1, "currency": "CNY"},
 		}
 		for name, value := range change {
 			body[name] = value

@@ -85,6 +85,9 @@ func New(config Config) (*Provider, error) {
 	if config.NotifyURL != "" && !psp.IsAddress(config.NotifyURL) {
 		return nil, errors.New("alipay: the notify URL is not an address such as https://pay.example.com/webhooks/alipay")
 	}
+	if config.LinkLifetime != 0 && (config.LinkLifetime < 2*soonest || config.LinkLifetime > latest) {
+		return nil, errors.New("alipay: the link lifetime must be from 2m to 360h")
+	}
 	// As a production client, the SDK downloads whatever certificate a notification
 	// names, and takes it unchecked.
 	const production = false

@@ -26,6 +26,7 @@ import (
 type certificates struct {
 	client *sdk.Client
 	roots  []*x509.Certificate
+	expiry time.Time // of the application's certificate
 	// configured is Alipay's certificate as the merchant got it, and issuers what came
 	// with it in one file.
 	configured *x509.Certificate
@@ -65,8 +66,17 @@ func loadCertificates(client *sdk.Client, config Config) (*certificates, error) 
 		return nil, fmt.Errorf("alipay: load the certificates: %w", err)
 	}
 	return &certificates{
-		client: client, roots: roots, configured: alipays[0], issuers: alipays[1:], known: map[string]bool{numberOf(alipays[0]): true},
+		client: client, roots: roots, expiry: own[0].NotAfter,
+		configured: alipays[0], issuers: alipays[1:], known: map[string]bool{numberOf(alipays[0]): true},
 	}, nil
+}
+
+// CertificateExpiry implements psp.CertificateHolder.
+func (p *Provider) CertificateExpiry() time.Time {
+	if p.certificates == nil {
+		return time.Time{}
+	}
+	return p.certificates.expiry
 }
 
 func isRSA(certificate *x509.Certificate) bool {

@@ -254,7 +254,7 @@ func TestHTTPErrorsAreInDoubt(t *testing.T) {
 	t.Parallel()
 	for _, status := range []int{http.StatusFound, http.StatusTemporaryRedirect, http.StatusBadGateway, http.StatusTooManyRequests} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Location", "http://127.0.0.1:1/")
+			w.Header().Set("Location", stoppedServer())
 			w.WriteHeader(status)
 		}))
 		t.Cleanup(server.Close)
@@ -306,6 +306,7 @@ func TestLostCode(t *testing.T) {
 	require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "charge", Fault: "drop_after"}))
 	lost := provider.Charge(t.Context(), anybody("order-1", 1000))
 	require.Equal(t, psp.InDoubt, lost.Verdict)
+	require.True(t, lost.Spent)
 	require.False(t, provider.DebitsDirectly(anybody("order-1", 1000)))
 	require.Equal(t, psp.NotFound, provider.Query(t.Context(), trade("order-1", 1000)).Verdict)
 

@@ -24,7 +24,7 @@ func TestCheck(t *testing.T) {
 			func(c *alipay.Config, _ *pspsim.Options) { c.AlipayPublicKey = other.AlipayPublicKey }, psp.TroubleProviderKey, "does not verify",
 		},
 		"the application": {func(c *alipay.Config, _ *pspsim.Options) { c.AppID = "2021000000000999" }, psp.TroubleAccount, "isv.invalid-app-id"},
-		"nobody there":    {func(c *alipay.Config, _ *pspsim.Options) { c.GatewayURL = "http://127.0.0.1:1/" }, psp.TroubleUnreachable, "refused"},
+		"nobody there":    {func(c *alipay.Config, _ *pspsim.Options) { c.GatewayURL = stoppedServer() }, psp.TroubleUnreachable, "refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -25,6 +25,7 @@ var Descriptor = psp.Descriptor{
 		{Key: "gateway_url"},
 		{Key: "seller_id"},
 		{Key: "notify_url"},
+		{Key: "link_lifetime"},
 	},
 	New: newFromSettings,
 	Declines: map[psp.DeclineReason][]string{
@@ -51,6 +52,8 @@ var Descriptor = psp.Descriptor{
 			"ACQ.INVALID_RECEIVE_ACCOUNT", "ACQ.MERCHANT_AGREEMENT_INVALID", "ACQ.MERCHANT_AGREEMENT_NOT_EXIST",
 			"ACQ.MERCHANT_PERM_RECEIPT_SUSPEND_LIMIT", "ACQ.MERCHANT_STATUS_NOT_NORMAL", "ACQ.BEYOND_PER_RECEIPT_RESTRICTION",
 			"ACQ.BEYOND_PER_RECEIPT_DAY_RESTRICTION", "ACQ.BEYOND_PER_RECEIPT_SINGLE_RESTRICTION",
+			"ACQ.MERCHANT_PERM_RECEIPT_DAY_LIMIT", "ACQ.MERCHANT_PERM_RECEIPT_SINGLE_LIMIT", "ACQ.BIZ_PRODUCT_NOT_ALLOWED",
+			"ACQ.PRODUCT_NOT_SUPPORT_IN_TINY_APP", "ACQ.UNBOUND_APPLICATION",
 		},
 	},
 	RefundFailures: map[psp.RefundFailure][]string{
@@ -74,15 +77,16 @@ var Descriptor = psp.Descriptor{
 
 func newFromSettings(settings *psp.Settings, client *http.Client) (psp.Provider, error) {
 	config := Config{
-		Client:     client,
-		AppID:      settings.Text("app_id"),
-		PrivateKey: settings.Secret("private_key"),
-		AppCert:    settings.OptionalSecret("app_cert"),
-		AlipayCert: settings.OptionalSecret("cert"),
-		RootCert:   settings.OptionalSecret("root_cert"),
-		GatewayURL: settings.Text("gateway_url"),
-		SellerID:   settings.Text("seller_id"),
-		NotifyURL:  settings.Text("notify_url"),
+		Client:       client,
+		AppID:        settings.Text("app_id"),
+		PrivateKey:   settings.Secret("private_key"),
+		AppCert:      settings.OptionalSecret("app_cert"),
+		AlipayCert:   settings.OptionalSecret("cert"),
+		RootCert:     settings.OptionalSecret("root_cert"),
+		GatewayURL:   settings.Text("gateway_url"),
+		SellerID:     settings.Text("seller_id"),
+		NotifyURL:    settings.Text("notify_url"),
+		LinkLifetime: settings.Duration("link_lifetime"),
 	}
 	readPublicKey := settings.Secret
 	if config.AppCert+config.AlipayCert+config.RootCert != "" {

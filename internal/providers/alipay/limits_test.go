@@ -70,3 +70,11 @@ func TestLinkLifetimeEndsLinksAndQRCodes(t *testing.T) {
 		require.Equal(t, lifetime == 0, simulator.Act("alipay", "code", "pay") == nil)
 	}
 }
+
+func TestLinkLifetimeMustBeWithinAlipaysLimits(t *testing.T) {
+	t.Parallel()
+	for _, lifetime := range []time.Duration{-time.Hour, time.Minute, 361 * time.Hour} {
+		_, err := alipay.New(alipay.Config{AppID: "1", PrivateKey: "key", AlipayPublicKey: "key", LinkLifetime: lifetime})
+		require.ErrorContains(t, err, "from 2m to 360h")
+	}
+}

@@ -239,7 +239,7 @@ func TestEventOfEachStatus(t *testing.T) {
 			t.Parallel()
 			made, err := keys()
 			require.NoError(t, err)
-			provider := newForPlatform(t, "http://127.0.0.1:1", made.AlipaySellerID)
+			provider := newForPlatform(t, stoppedServer(), made.AlipaySellerID)
 			n, err := provider.ParseNotification(t.Context(), nil, notification(t, test.told))
 			require.NoError(t, err)
 			require.Equal(t, test.event, n.Event)
@@ -264,7 +264,7 @@ func TestRefusedNotifications(t *testing.T) {
 		"signature does not ver": {"alipay_cert_sn": "28d1147972121b91734da59aa10f3c16", "trade_status": "TRADE_SUCCESS"},
 	} {
 		g := newRawGateway(t, func(string) string { return "" })
-		provider := newForPlatform(t, "http://127.0.0.1:1", made.AlipaySellerID)
+		provider := newForPlatform(t, stoppedServer(), made.AlipaySellerID)
 		_, err := provider.ParseNotification(t.Context(), nil, notification(t, told))
 		require.ErrorContains(t, err, says)
 		_, err = g.provider.ParseNotification(t.Context(), nil, notification(t, told))
@@ -317,7 +317,7 @@ func TestAmbiguousNotification(t *testing.T) {
 		})
 	}
 
-	silent := newForPlatform(t, "http://127.0.0.1:1", "")
+	silent := newForPlatform(t, stoppedServer(), "")
 	genuine := notification(t, refund)
 	_, err := silent.ParseNotification(t.Context(), nil, genuine)
 	require.ErrorContains(t, err, "ambiguous", "it comes again")

@@ -15,6 +15,13 @@ type Checker interface {
 	Check(context.Context) []Trouble
 }
 
+// CertificateHolder is a provider whose requests may depend on a certificate that the
+// merchant has to renew.
+type CertificateHolder interface {
+	// CertificateExpiry is zero if the account uses no such certificate.
+	CertificateExpiry() time.Time
+}
+
 // Trouble is a setting that does not work.
 type Trouble struct {
 	Kind TroubleKind

@@ -84,6 +84,8 @@ type Trade struct {
 	Money  money.Money
 	// Method is the way of paying, as in ChargeRequest.
 	Method string
+	// Direct is what DebitsDirectly said of the request; false for charges of older versions.
+	Direct bool
 	// TradeNo is the provider's own number where it is known already.
 	TradeNo string
 	// StartedAt is when the charge began, by the database's clock: the provider

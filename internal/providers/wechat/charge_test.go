@@ -335,8 +335,8 @@ func TestUnbelievedAnswersAreInDoubt(t *testing.T) {
 		"refusal, other body":   refusal(http.StatusBadRequest, "PARAM_ERROR", stale),
 		"rate, badly signed":    refusal(http.StatusTooManyRequests, "FREQUENCY_LIMITED", probe),
 		"unknown code":          problem(http.StatusBadRequest, "SOMETHING_NEW"),
-		"found":                 {status: http.StatusFound, forge: func(h http.Header) { h.Set("Location", "http://127.0.0.1:1/") }},
-		"temporary redirect":    {status: http.StatusTemporaryRedirect, forge: func(h http.Header) { h.Set("Location", "http://127.0.0.1:1/") }},
+		"found":                 {status: http.StatusFound, forge: func(h http.Header) { h.Set("Location", stoppedServer()) }},
+		"temporary redirect":    {status: http.StatusTemporaryRedirect, forge: func(h http.Header) { h.Set("Location", stoppedServer()) }},
 		"gateway without code":  {status: http.StatusTooManyRequests, forge: withoutSignature},
 		"not the code's string": {status: http.StatusBadRequest, body: `{"code":5}`},
 	} {

@@ -24,7 +24,7 @@ func TestCheck(t *testing.T) {
 		"their key":       {func(c *wechat.Config, _ *pspsim.Options) { c.PublicKey = other.WeChatPublicKey }, psp.TroubleProviderKey, "does not verify"},
 		"their key's id":  {func(c *wechat.Config, _ *pspsim.Options) { c.PublicKeyID = other.WeChatPublicKeyID }, psp.TroubleProviderKey, "does not verify"},
 		"an application":  {func(c *wechat.Config, _ *pspsim.Options) { c.AppID += ",wx0000000000000009" }, psp.TroubleAccount, "APPID_MCHID_NOT_MATCH"},
-		"nobody there":    {func(c *wechat.Config, _ *pspsim.Options) { c.BaseURL = "http://127.0.0.1:1/" }, psp.TroubleUnreachable, "refused"},
+		"nobody there":    {func(c *wechat.Config, _ *pspsim.Options) { c.BaseURL = stoppedServer() }, psp.TroubleUnreachable, "refused"},
 		"no certificates": {func(c *wechat.Config, _ *pspsim.Options) { certificatesOnly(c) }, psp.TroubleProviderKey, "only WeChat Pay's public key"},
 		"the key of seals": {func(c *wechat.Config, o *pspsim.Options) {
 			c.APIv3Key, o.WeChatCertificates = other.WeChatAPIv3Key, certificates(t, 50)

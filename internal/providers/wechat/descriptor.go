@@ -26,6 +26,7 @@ var Descriptor = psp.Descriptor{
 		{Key: "certificates_only"},
 		{Key: "refund_from"},
 		{Key: "base_url"},
+		{Key: "backup_url"},
 		{Key: "notify_url"},
 	},
 	New: newFromSettings,
@@ -38,6 +39,7 @@ var Descriptor = psp.Descriptor{
 	RefundFailures: map[psp.RefundFailure][]string{
 		psp.RefundInsufficientBalance: {"NOT_ENOUGH"},
 		psp.RefundBuyerAccount:        {"USER_ACCOUNT_ABNORMAL"},
+		psp.RefundTooLate:             {"TRADE_OVERDUE"},
 	},
 	RefundArrival: i18n.Text{ // pay.weixin.qq.com/wiki/doc/apiv3/apis/chapter3_3_10.shtml
 		"The buyer has it within minutes in the WeChat balance; on a bank card after 1 to 3 working days.",
@@ -58,6 +60,7 @@ func newFromSettings(settings *psp.Settings, client *http.Client) (psp.Provider,
 		CertificatesOnly: settings.Flag("certificates_only"),
 		RefundFrom:       settings.Text("refund_from"),
 		BaseURL:          settings.Text("base_url"),
+		BackupURL:        settings.Text("backup_url"),
 		NotifyURL:        settings.Text("notify_url"),
 	}
 	readPublicKey := settings.Secret

@@ -170,7 +170,7 @@ func TestForgedNotifications(t *testing.T) {
 // A notification is believed for five minutes, whichever clock is behind.
 func TestToleranceBothWays(t *testing.T) {
 	t.Parallel()
-	provider := newForPlatform(t, "http://127.0.0.1:1")
+	provider := newForPlatform(t, stoppedServer())
 	body := sealed(t, "TRANSACTION.SUCCESS", nil, nil)
 	for offset, fresh := range map[time.Duration]bool{
 		-6 * time.Minute: false, -4 * time.Minute: true, 0: true, 4 * time.Minute: true, 6 * time.Minute: false,
@@ -227,22 +227,22 @@ func TestEventOfEachType(t *testing.T) {
 	}{
 		"paid": {"TRANSACTION.SUCCESS", nil, psp.Notification{Event: psp.EventPaid, Key: paidKey, Code: "SUCCESS"}},
 		"part refunded": {"REFUND.SUCCESS", nil, psp.Notification{
-			Event: psp.EventRefundPartial, Key: paidKey + ":refund:5030", RefundID: "r1", Refunded: cny(300), Code: "SUCCESS",
+			Event: psp.EventRefundPartial, Key: paidKey + ":refund:5030", RefundID: "r1", RefundTradeNo: "5030", Refunded: cny(300), Code: "SUCCESS",
 		}},
 		"all refunded": {"REFUND.SUCCESS", map[string]any{"amount": map[string]any{"total": 1000, "refund": 1000}}, psp.Notification{
-			Event: psp.EventRefundFull, Key: paidKey + ":refund:5030", RefundID: "r1", Refunded: cny(1000), Code: "SUCCESS",
+			Event: psp.EventRefundFull, Key: paidKey + ":refund:5030", RefundID: "r1", RefundTradeNo: "5030", Refunded: cny(1000), Code: "SUCCESS",
 		}},
 		"refund closed": {"REFUND.CLOSED", nil, psp.Notification{
-			Event: psp.EventRefundFailed, Key: paidKey + ":refund:5030:CLOSED", RefundID: "r1", Refunded: cny(300), Code: "CLOSED",
+			Event: psp.EventRefundFailed, Key: paidKey + ":refund:5030:CLOSED", RefundID: "r1", RefundTradeNo: "5030", Refunded: cny(300), Code: "CLOSED",
 		}},
 		// It may arrive yet, so that it is no failure, and its success another event.
 		"refund did not arrive": {"REFUND.ABNORMAL", nil, psp.Notification{
-			Event: psp.EventRefundUndelivered, Key: paidKey + ":refund:5030:ABNORMAL", RefundID: "r1", Refunded: cny(300), Code: "ABNORMAL",
+			Event: psp.EventRefundUndelivered, Key: paidKey + ":refund:5030:ABNORMAL", RefundID: "r1", RefundTradeNo: "5030", Refunded: cny(300), Code: "ABNORMAL",
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			provider := newForPlatform(t, "http://127.0.0.1:1")
+			provider := newForPlatform(t, stoppedServer())
 			body := sealed(t, test.eventType, test.content, nil)
 			n, err := provider.ParseNotification(t.Context(), signedHeader(t, string(body), time.Now()), body)
 			require.NoError(t, err)
@@ -292,13 +292,13 @@ func TestRefusedNotifications(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			provider := newForPlatform(t, "http://127.0.0.1:1")
+			provider := newForPlatform(t, stoppedServer())
 			body := sealed(t, test.eventType, test.content, test.resource)
 			_, err := provider.ParseNotification(t.Context(), signedHeader(t, string(body), time.Now()), body)
 			require.ErrorContains(t, err, test.says)
 		})
 	}
-	provider := newForPlatform(t, "http://127.0.0.1:1")
+	provider := newForPlatform(t, stoppedServer())
 	for _, body := range []string{"", "null", "{}", "[]", "no JSON", `{"resource":null}`} {
 		_, err := provider.ParseNotification(t.Context(), signedHeader(t, body, time.Now()), []byte(body))
 		require.Error(t, err, body)

@@ -57,6 +57,9 @@ func TestRefundStates(t *testing.T) {
 			s := newServer(t, map[string]told{"POST /v3/refund/domestic/refunds": answer, "GET /v3/refund/domestic/refunds/r1": answer})
 			require.Equal(t, test.verdict, s.provider.Refund(t.Context(), refundOf("r1", 300)).Verdict)
 			asked := s.provider.QueryRefund(t.Context(), refundOf("r1", 300))
+			if name == "another order" {
+				test.verdict = psp.NotFound // that order has the reference, so ours was never made
+			}
 			require.Equal(t, test.verdict, asked.Verdict)
 			require.Equal(t, name == "did not arrive", asked.Undelivered)
 		})

@@ -218,3 +218,10 @@ func post(t *testing.T, address, body string, into any) {
 		require.NoError(t, json.NewDecoder(response.Body).Decode(into))
 	}
 }
+
+// stoppedServer is the URL of a server of ours that refuses connections.
+func stoppedServer() string {
+	server := httptest.NewServer(nil)
+	server.Close()
+	return server.URL
+}
