@@ -1,0 +1,71 @@
+package api_test
+
+import (
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pspsim"
+)
+
+func TestAbandonedPaymentCodeIsPolledThenCancelled(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayCode)
+	charge := p.expect(p.start(), http.StatusCreated, "debit_in_progress", true)
+	p.expect(p.chargeBy("k2", wechatQR), http.StatusConflict, "code", "charge_in_progress")
+	for range 3 {
+		before := p.calls("query")
+		p.advance(5 * time.Second)
+		require.Greater(t, p.calls("query"), before)
+	}
+	require.Zero(t, p.calls("close"))
+	p.advance(50 * time.Second)
+	p.expect(p.get(charge.header.Get("Location")), http.StatusOK, "status", "failed")
+	require.Error(t, p.simulator.Act("alipay", "order1", "pay"))
+	p.expect(p.chargeBy("k3", wechatQR), http.StatusCreated)
+}
+
+func TestCancelOfAnUnknownPaymentCodeTradeIsNoProof(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayCode)
+	p.fail("charge", "error_before", 1)
+	p.expect(p.tap("k1"), http.StatusGatewayTimeout)
+	p.advance(65 * time.Second)
+	require.Positive(t, p.calls("close"))
+	p.expect(p.chargeBy("k2", wechatQR), http.StatusConflict, "code", "charge_in_progress")
+	p.advance(11 * time.Minute)
+	p.expect(p.chargeBy("k3", wechatQR), http.StatusCreated)
+}
+
+func TestPaymentReversedByTheCancelConfirmsNothing(t *testing.T) {
+	t.Parallel()
+	for name, early := range map[string]bool{"webhook during the cancel": true, "webhook after it": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var then atomic.Pointer[func()]
+			p := newPurchase(t, alipayCode, withInterception(&then))
+			p.simulator.SetBuyer(pspsim.BuyerLate)
+			p.start()
+			deliver := func() {
+				for _, webhook := range p.takeWebhooks() {
+					if _, acknowledged := webhook.Deliver(t.Context(), p.api.Client()); !acknowledged {
+						p.Enqueue(webhook)
+					}
+				}
+			}
+			if early {
+				then.Store(&deliver)
+			}
+			p.advance(65 * time.Second)
+			p.deliver(p.takeWebhooks())
+			p.advance(time.Hour)
+			p.expectLedger("charge 1000", "refund 1000")
+			p.expectOrder("status", "pending")
+			p.expectEvents("order_confirmation", 0)
+			p.expectCases()
+		})
+	}
+}

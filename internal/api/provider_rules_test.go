@@ -1,0 +1,66 @@
+package api_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pspsim"
+)
+
+func TestPermanentRejectionKeepsItsCode(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, walletMethods, func(t *testing.T, p *purchase) {
+		reject := func(op string, send func(idempotencyKey string) answer) {
+			for _, code := range pspsim.WalletRejections(p.provider, op) {
+				require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: op, Fault: "decline", Code: code}))
+				p.expect(send(code), http.StatusPaymentRequired, "provider_code", code)
+			}
+		}
+		reject("charge", p.tap)
+		p.complete()
+		reject("refund", func(idempotencyKey string) answer { return p.refund(idempotencyKey, "") })
+	})
+}
+
+func TestUnknownRejectionKeepsItsCodeAndRequestID(t *testing.T) {
+	t.Parallel()
+	for _, method := range walletMethods {
+		log, logged := observed(t)
+		p := newPurchase(t, method, logged)
+		require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: "charge", Fault: "decline", Code: "NEW_RULE"}))
+		p.expect(p.tap("k1"), http.StatusServiceUnavailable, "provider_code", "NEW_RULE")
+		line := log.lines("provider answered")[0]
+		require.Equal(t, "NEW_RULE", line["code"])
+		require.NotEmpty(t, line["provider_request_id"], line)
+		require.NotEmpty(t, line["provider_message"], line)
+	}
+}
+
+func TestReferenceWithoutMoreQRCodesIsReplaced(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayQR)
+	p.simulator.SetWalletRules(pspsim.WalletRules{OneQRCode: true})
+	p.fail("charge", "error_after", 1)
+	p.expect(p.tap("k1"), http.StatusServiceUnavailable)
+	p.expect(p.tap("k1"), http.StatusServiceUnavailable, "provider_code", "ACQ.APPLY_PC_MERCHANT_CODE_ERROR")
+	require.NotEqual(t, "order1", p.expect(p.tap("k1"), http.StatusCreated).field(t, "number"))
+}
+
+func TestAlipayMiniProgramNeedsNoProductCode(t *testing.T) {
+	t.Parallel()
+	newPurchase(t, payMethod{provider: "alipay", fields: `,"buyer_open_id":"074a1Cc","op_app_id":"2021000000000002"`}).complete()
+}
+
+func TestEmojiAndLongReasonsAreAccepted(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, buyerMethods, func(_ *testing.T, p *purchase) {
+		p.expect(p.charge("k1", strings.Replace(way(p.provider, p.method, "order1"), "Tea", "Tea 🍵", 1)), http.StatusCreated)
+		p.act("pay")
+		p.deliver(p.takeWebhooks())
+		p.expect(p.post("/v1/refunds", "k2", `{"order_id":"order1","amount":300,"reason":"🍵`+strings.Repeat("x", 600)+`"}`), http.StatusCreated)
+		p.expectLedger("charge 1000", "refund 300")
+	})
+}
