@@ -68,7 +68,7 @@ func TestRefundReferenceOfAnotherSystemIsReplaced(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, p.simulator.GiveBack(pspsim.Refund{Provider: "wechat", OutTradeNo: "theirs", RefundNo: "1001", Amount: 300}))
 	p.complete()
-	p.expect(p.refund("k1", "1001"), http.StatusServiceUnavailable)
+	p.expect(p.refund("k1", "1001"), http.StatusBadGateway)
 	p.expect(p.refund("k1", "1001"), http.StatusCreated)
 	p.expectLedger("charge 500", "refund 300", "charge 1000", "refund 300")
 }
