@@ -58,11 +58,13 @@ const (
 // instant is a provider that takes every payment at once, in no time.
 type instant struct{ psp.Provider }
 
-func (instant) Name() string                     { return "instant" }
-func (instant) Validate(psp.ChargeRequest) error { return nil }
-func (instant) Numbers(string) psp.Numbers       { return psp.Numbers{Min: 1, Max: 64, Also: "-_"} }
+func (instant) Name() string                          { return "instant" }
+func (instant) Validate(psp.ChargeRequest) error      { return nil }
+func (instant) Numbers(string) psp.Numbers            { return psp.Numbers{Min: 1, Max: 64, Also: "-_"} }
+func (instant) Policy() psp.Policy                    { return psp.Policy{} }
+func (instant) DebitsDirectly(psp.ChargeRequest) bool { return true }
 func (instant) Charge(_ context.Context, request psp.ChargeRequest) psp.Result {
-	return psp.Result{Verdict: psp.Succeeded, TradeNo: "trade-" + request.Number, Paid: request.Money}
+	return psp.Result{Verdict: psp.Succeeded, TradeNo: "trade-" + request.Number, Paid: request.Money, Mark: request.Mark}
 }
 
 // httpConditions are the clients and added round trips that are measured.

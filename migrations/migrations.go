@@ -44,8 +44,21 @@ func Apply(ctx context.Context, conn *pgx.Conn) error {
 	if err := apply(ctx, conn, Files, sql.Files); err != nil {
 		return err
 	}
+	// Changing a column's type drops its statistics, which the plans of list pages depend on.
+	if _, err := conn.Exec(ctx, restoreStatistics); err != nil {
+		return fmt.Errorf("analyze the payment tables: %w", err)
+	}
 	return makeIndexes(ctx, conn)
 }
+
+const restoreStatistics = `DO $do$
+BEGIN
+    IF (SELECT pg_catalog.bool_and(s.attname <> 'status') FROM pg_catalog.pg_stats AS s
+         WHERE s.schemaname = 'payments' AND s.tablename = 'orders') THEN
+        ANALYZE payments.orders, payments.movements;
+    END IF;
+END;
+$do$`
 
 // makeIndexes makes the indexes that an install leaves out in a large table, since
 // claims would wait for them. Several processes may do so at once.

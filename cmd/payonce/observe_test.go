@@ -88,7 +88,7 @@ func TestServeIsTraced(t *testing.T) {
 	mu.Lock()
 	defer mu.Unlock()
 	for _, name := range []string{
-		"POST /v1/charges", "payments.begin_charge", "alipay charge", "HTTP POST", "payments.finish",
+		"POST /v1/charges", "payments.start_charge", "alipay charge", "HTTP POST", "payments.finish_attempt",
 	} {
 		require.Contains(t, received.String(), name)
 	}

@@ -54,9 +54,9 @@ func TestEverySQLOutcomeHasItsConstant(t *testing.T) {
 func TestEveryOutcomeHasItsAnswer(t *testing.T) {
 	t.Parallel()
 	// Answered by the stored response, or never leaving package payments.
-	noRow := []guard.Outcome{guard.Claimed, guard.Completed, guard.Replay, "superseded", "close_first"}
+	noRow := []guard.Outcome{guard.Claimed, guard.Completed, guard.Replay, "superseded", "close_first", "query_first"}
 	expected := append(guard.Outcomes(), payments.SQLOutcomes()...)
-	expected = append(expected, payments.Released, payments.Rejected, payments.LeftInDoubt, payments.OrderBusy)
+	expected = append(expected, payments.Rejected, payments.OrderBusy)
 	for _, outcome := range expected {
 		_, ok := answerTo[outcome]
 		require.Equal(t, !slices.Contains(noRow, outcome), ok, outcome)

@@ -29,8 +29,10 @@ type chargeBody struct {
 	NextAction map[string]string `json:"next_action,omitempty"`
 	// PayableUntil is until when the buyer can use next_action.
 	PayableUntil time.Time `json:"payable_until,omitzero"`
-	FailureCode  string    `json:"failure_code,omitempty"`
-	CreatedAt    time.Time `json:"created_at"`
+	// DebitInProgress says that a pending charge waits for the bank, not for the buyer to pay.
+	DebitInProgress bool      `json:"debit_in_progress,omitempty"`
+	FailureCode     string    `json:"failure_code,omitempty"`
+	CreatedAt       time.Time `json:"created_at"`
 }
 
 func bodyOf(charge payments.Movement) chargeBody {
@@ -38,6 +40,7 @@ func bodyOf(charge payments.Movement) chargeBody {
 		ChargeID: charge.ID, OrderID: charge.OrderID, Provider: charge.Provider, Method: charge.Method,
 		Status: charge.Status, Amount: charge.Money.Amount, Currency: charge.Money.Currency, TradeNo: charge.TradeNo,
 		Number: charge.Number, PayableUntil: charge.PayableUntil.UTC(), NextAction: charge.Next, FailureCode: charge.FailureCode, CreatedAt: charge.CreatedAt.UTC(),
+		DebitInProgress: charge.Debiting,
 	}
 }
 
@@ -86,9 +89,10 @@ func (api *API) readCharge(
 	if refused := fields.refused(); refused != nil {
 		return payments.ChargeRequest{}, refused
 	}
-	provider, ok := api.payments.Provider(request.Provider)
+	account := api.payments.AccountOf(guarded.Scope)
+	provider, ok := api.payments.Provider(account, request.Provider)
 	if !ok {
-		return payments.ChargeRequest{}, invalidField("provider", "must be one that is configured here: "+strings.Join(api.payments.Providers(), ", "))
+		return payments.ChargeRequest{}, invalidField("provider", "must be one that is configured here: "+strings.Join(api.payments.ProvidersOf(account), ", "))
 	}
 	err := provider.Validate(psp.ChargeRequest{
 		Money: request.Money, Subject: request.Subject, Method: request.Method,
@@ -142,6 +146,10 @@ func writeResult(w http.ResponseWriter, result payments.Result) {
 		httpserver.WriteReplay(w, result.Response)
 		return
 	default:
+	}
+	if invalid := result.Invalid; invalid != nil {
+		httpserver.WriteProblem(w, *invalidField(invalid.Field, invalid.Problem))
+		return
 	}
 	kind, ok := answerTo[result.Outcome]
 	if !ok {

@@ -258,7 +258,9 @@ func TestFF05_InDoubtIsAskedByTheRetry(t *testing.T) {
 	charge := h.get("/v1/charges/" + chargeID)
 	require.Equal(t, "in_doubt", charge.field(t, "status"))
 
-	// Only the key that started the charge, or the reconciler, may end it.
+	h.exec("UPDATE payments.movements SET direct = true")
+
+	// A direct debit blocks its order. Only the key that started the charge, or the reconciler, may end it.
 	other := h.charge("k2", chargeBody("order-1", 1000))
 	require.Equal(t, http.StatusConflict, other.status, other.body)
 	require.Equal(t, "charge_in_progress", other.field(t, "code"))

@@ -108,18 +108,18 @@ func TestLostAnswersOfTheDatabase(t *testing.T) {
 	t.Parallel()
 	for _, silent := range []bool{false, true} {
 		name := map[bool]string{false: "connection cut", true: "connection silent"}[silent]
-		t.Run("to begin_charge, "+name, func(t *testing.T) {
+		t.Run("to start_charge, "+name, func(t *testing.T) {
 			t.Parallel()
 			db := pgtest.New(t)
 			wire, appURL := wired(t, db.AppURL)
 			h := setupOn(t, db.URL, appURL)
-			require.Equal(t, http.StatusNotFound, h.get("/v1/orders/none").status, "the api key is known now")
+			require.Equal(t, http.StatusCreated, h.charge("k0", chargeBody("order-0", 1000)).status, "the caches are filled now")
 			wire.silent.Store(silent)
 			wire.lose.Store(1)
 			got := h.charge("k1", chargeBody("order-1", 1000))
 			require.Equal(t, http.StatusCreated, got.status, got.body)
 			require.Equal(t, 1, h.charges("order-1"))
-			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.charges"))
+			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.charges WHERE order_id = 'order-1'"))
 			require.True(t, h.charge("k1", chargeBody("order-1", 1000)).replayed())
 		})
 		t.Run("to finish_charge, "+name, func(t *testing.T) {

@@ -107,7 +107,7 @@ func withLimits(limits payments.Limits) option {
 
 func setup(t *testing.T, options ...option) *harness {
 	t.Helper()
-	db := pgtest.New(t)
+	db := pgtest.Audited(t)
 	return setupOn(t, db.URL, db.AppURL, options...)
 }
 
@@ -309,7 +309,7 @@ func (h *harness) notifyOnce(orderID, event string) {
 // told applies a notification that the simulator does not send.
 func (h *harness) told(provider string, n psp.Notification) {
 	h.t.Helper()
-	effect, err := h.service.ApplyNotification(h.t.Context(), provider, n)
+	effect, err := h.service.ApplyNotification(h.t.Context(), "", provider, n)
 	require.NoError(h.t, err)
 	require.True(h.t, effect.Acknowledged(), effect)
 }
@@ -365,7 +365,7 @@ func (h *harness) holderDies() {
 // timePasses makes every request to move money so old that it can have no effect.
 func (h *harness) timePasses() {
 	h.t.Helper()
-	h.exec("UPDATE payments.movements SET sent_at = sent_at - interval '1 hour'")
+	h.exec("UPDATE payments.movements SET sent_at = sent_at - interval '25 hours'")
 }
 
 // later lets so much time pass for the buyers of all orders.

@@ -124,7 +124,7 @@ func TestMetricsOfOrdersRefundsAndNotifications(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, http.StatusBadRequest, forged.status)
 	require.Equal(t, http.StatusCreated, h.post("/v1/refunds", "rk1", refundBody("order-1", "", 300)).status)
-	h.exec("UPDATE payments.orders SET amount = 999")
+	h.exec("UPDATE payments.movements SET amount = 999 WHERE kind = 'charge'")
 	h.notifyOnce("order-1", "finished")
 	h.exec("UPDATE payments.outbox SET created_at = now() - interval '1 hour'")
 	h.exec("UPDATE payments.cases SET opened_at = now() - interval '2 hours'")

@@ -129,8 +129,9 @@ paths:
       operationId: cancelOrder
       summary: Cancel an order
       description: |
-        Repeating it is harmless, so that it needs no idempotency key. A charge that waits for its buyer is closed at the
-        provider first; a buyer who is faster pays the order.
+        Repeating it is harmless, so it needs no idempotency key. Stock is released at once, unless a debit is unresolved.
+        Pending charges are closed at their providers first. A payment made before the cancel still pays the order; a later
+        one sends `payment_not_taken`, and is refunded or becomes a case.
       tags: [payments]
       responses:
         '200':
@@ -902,6 +903,9 @@ components:
         trade_no: { type: string, description: The provider's number. }
         number: { type: string, description: 'Our number at the provider: out_trade_no, invoiceNo.' }
         payable_until: { type: string, format: date-time, description: Until when the buyer can use next_action; then charge again. }
+        debit_in_progress:
+          type: boolean
+          description: True while a pending charge waits for a debit to finish, such as a bank debit. The order takes no other charge meanwhile.
         next_action:
           description: What the buyer's client needs to go on, such as code_url, prepay_id, client_secret or payment_url.
           type: object

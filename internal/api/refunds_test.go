@@ -131,10 +131,9 @@ func TestRefundThatAlipayDoesNotShowYet(t *testing.T) {
 	h := setup(t, withProvider(only("alipay", func(p psp.Provider) psp.Provider { return lateRefunds{p, &hidden} })))
 	h.paidOrder("order-1", 1000)
 	h.arm("refund", "error_after", 1)
-	for range 2 {
-		got := h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 300))
-		require.Equal(t, http.StatusGatewayTimeout, got.status, got.body)
-	}
+	got := h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 300))
+	require.Equal(t, http.StatusGatewayTimeout, got.status, got.body)
+	require.Equal(t, payments.LeftInDoubt, h.reconcile()[0].Outcome)
 	hidden.Store(false)
 	require.Equal(t, http.StatusCreated, h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 300)).status)
 	count, _ := h.refunds("order-1")
@@ -177,8 +176,10 @@ func TestRefundToldAfterItsKeyWasFreed(t *testing.T) {
 		providerCases["wechat"].paid(t, h, "wechat", "order-1", 1000)
 		h.armFor("wechat", "refund", "error_after")
 		first := h.post("/v1/refunds", "rk1", refundBody("order-1", "", 300))
-		require.Equal(t, map[bool]int{false: http.StatusServiceUnavailable, true: http.StatusConflict}[before], first.status, first.body)
+		require.Equal(t, map[bool]int{false: http.StatusGatewayTimeout, true: http.StatusCreated}[before], first.status, first.body)
 		if !before {
+			h.timePasses()
+			require.Equal(t, payments.Released, h.reconcile()[0].Outcome)
 			tell(first.field(t, "refund_id").(string))
 		}
 		retried := h.post("/v1/refunds", "rk1", refundBody("order-1", "", 300))
@@ -209,7 +210,7 @@ func (u unseenRefunds) QueryRefund(_ context.Context, request psp.RefundRequest)
 func TestRefundThatFailsAfterItSucceeded(t *testing.T) {
 	t.Parallel()
 	event := func(kind psp.Event, key string) psp.Notification {
-		return psp.Notification{Event: kind, Key: "webhook:stripe:" + key, Mark: psp.Mark{OrderID: "order-1"}, RefundID: "r1", Refunded: fen(600)}
+		return psp.Notification{Event: kind, Key: "webhook:stripe:" + key, RefundID: "r1", Refunded: fen(600)}
 	}
 	made, returned := event(psp.EventRefundPartial, "made"), event(psp.EventRefundFailed, "returned")
 	again := event(psp.EventRefundFailed, "again")
@@ -223,7 +224,7 @@ func TestRefundThatFailsAfterItSucceeded(t *testing.T) {
 			require.Equal(t, http.StatusCreated, h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 600)).status)
 			require.Equal(t, "refunded", h.orderStatus("order-1"))
 			for _, n := range told {
-				h.told("stripe", n)
+				h.toldByStripe(n)
 			}
 			require.Equal(t, "partially_refunded", h.orderStatus("order-1"))
 			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'refund_failed' AND detail ->> 'refund_id' = 'r1'"))
@@ -233,8 +234,8 @@ func TestRefundThatFailsAfterItSucceeded(t *testing.T) {
 				"it is asked for again, and the simulator has given everything back")
 
 			returned := returned
-			returned.Key, returned.RefundID = returned.Key+"-r0", "r0"
-			h.told("stripe", returned)
+			returned.Key, returned.RefundID, returned.Refunded = returned.Key+"-r0", "r0", fen(400)
+			h.toldByStripe(returned)
 			require.Equal(t, "paid", h.orderStatus("order-1"))
 		})
 	}
@@ -246,8 +247,8 @@ func TestRefundThatFailsBeforeOurOwnEnd(t *testing.T) {
 	var h *harness
 	h = setup(t, withProvider(only("stripe", func(p psp.Provider) psp.Provider {
 		return earlyRefund{p, func(r psp.RefundRequest) {
-			h.told("stripe", psp.Notification{
-				Event: psp.EventRefundFailed, Key: "webhook:stripe:evt", Mark: psp.Mark{OrderID: r.Trade.Mark.OrderID}, RefundID: r.RefundID, Refunded: r.Money,
+			h.toldByStripe(psp.Notification{
+				Event: psp.EventRefundFailed, Key: "webhook:stripe:evt", RefundID: r.RefundID, Refunded: r.Money,
 			})
 		}}
 	})))
@@ -277,8 +278,8 @@ func TestPendingRefundThatFails(t *testing.T) {
 	t.Parallel()
 	for name, fails := range map[string]func(*harness){
 		"notification": func(h *harness) {
-			h.told("stripe", psp.Notification{
-				Event: psp.EventRefundFailed, Key: "webhook:stripe:evt", Mark: psp.Mark{OrderID: "order-1"}, RefundID: "r1", Refunded: fen(600),
+			h.toldByStripe(psp.Notification{
+				Event: psp.EventRefundFailed, Key: "webhook:stripe:evt", RefundID: "r1", Refunded: fen(600),
 				Code: "insufficient_funds",
 			})
 		},
@@ -379,7 +380,7 @@ func TestRefundAtAProviderThatWasRemoved(t *testing.T) {
 	h.arm("query", "drop_after", 1)
 	require.Equal(t, http.StatusGatewayTimeout, h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 300)).status)
 
-	stripe, _ := h.service.Provider("stripe")
+	stripe, _ := h.service.Provider("", "stripe")
 	var log bytes.Buffer
 	logger := slog.New(slog.NewJSONHandler(&log, nil))
 	service, err := payments.New(h.pool, []psp.Provider{stripe}, payments.DefaultLimits(), logger)
@@ -408,7 +409,7 @@ func TestRefundPastUsThatFails(t *testing.T) {
 	t.Parallel()
 	event := func(kind psp.Event, key, number string) psp.Notification {
 		return psp.Notification{
-			Event: kind, Key: "webhook:stripe:" + key, Mark: psp.Mark{OrderID: "order-1"}, RefundID: number, Refunded: fen(300), Code: "unknown",
+			Event: kind, Key: "webhook:stripe:" + key, RefundID: number, Refunded: fen(300), Code: "unknown",
 		}
 	}
 	made := func(number string) psp.Notification { return event(psp.EventRefundPartial, "made-"+number, number) }
@@ -429,7 +430,7 @@ func TestRefundPastUsThatFails(t *testing.T) {
 			h := setup(t)
 			require.Equal(t, http.StatusCreated, h.charge("k1", stripeCharge("order-1", "pm_card_visa")).status)
 			for _, n := range test.told {
-				h.told("stripe", n)
+				h.toldByStripe(n)
 			}
 			require.Equal(t, test.left, h.sum("SELECT coalesce(sum(amount), 0) FROM payments.refunds WHERE status = 'succeeded'"))
 			require.Equal(t, test.status, h.orderStatus("order-1"))
@@ -437,6 +438,13 @@ func TestRefundPastUsThatFails(t *testing.T) {
 			require.Empty(t, h.reconcile(), "nothing is left to ask")
 		})
 	}
+}
+
+// toldByStripe applies an event about the only charge.
+func (h *harness) toldByStripe(n psp.Notification) {
+	h.t.Helper()
+	require.NoError(h.t, h.owner.QueryRow(h.t.Context(), "SELECT number FROM payments.charges").Scan(&n.Number))
+	h.told("stripe", n)
 }
 
 // stripeEvent sends an event as Stripe does.
@@ -469,7 +477,8 @@ func TestRefundsInStripesDashboardAmongOurs(t *testing.T) {
 	given := func() int {
 		return h.sum("SELECT coalesce(sum(amount), 0) FROM payments.refunds WHERE status = 'succeeded'")
 	}
-	require.Equal(t, http.StatusCreated, h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 200)).status)
+	ours := h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 200))
+	require.Equal(t, http.StatusCreated, ours.status)
 	total("evt_1", 300)
 	refund("evt_2", "refund.created", "re_1", "succeeded", 300, "{}")
 	require.Equal(t, 500, given())
@@ -477,7 +486,7 @@ func TestRefundsInStripesDashboardAmongOurs(t *testing.T) {
 
 	refund("evt_3", "refund.failed", "re_1", "failed", 300, "{}")
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'refund_failed' AND detail ->> 'refund_id' = 're_1'"))
-	refund("evt_4", "refund.failed", "re_2", "failed", 200, `{"order_id":"order-1","refund_id":"r1"}`)
+	refund("evt_4", "refund.failed", ours.field(t, "trade_no").(string), "failed", 200, `{"order_id":"order-1","refund_id":"r1"}`)
 	total("evt_5", 500)
 	require.Zero(t, given())
 	require.Equal(t, "paid", h.orderStatus("order-1"))
@@ -565,7 +574,7 @@ func TestRefundPastUsWhileOursIsOpen(t *testing.T) {
 	var acknowledged, known atomic.Bool
 	tell := func() {
 		if !acknowledged.Load() {
-			effect, err := h.service.ApplyNotification(t.Context(), "alipay", made)
+			effect, err := h.service.ApplyNotification(t.Context(), "", "alipay", made)
 			acknowledged.Store(err == nil && effect.Acknowledged())
 		}
 	}
@@ -588,8 +597,8 @@ func TestNumberedRefundPastUsWhileOursIsOpen(t *testing.T) {
 	h := setup(t, withProvider(only("stripe", func(p psp.Provider) psp.Provider { return lostRefunds{p, func() {}, &known} })))
 	require.Equal(t, http.StatusCreated, h.charge("k1", stripeCharge("order-1", "pm_card_visa")).status)
 	require.Equal(t, http.StatusGatewayTimeout, h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 1000)).status)
-	h.told("stripe", psp.Notification{
-		Event: psp.EventRefundPartial, Key: "webhook:stripe:made", Mark: psp.Mark{OrderID: "order-1"}, RefundID: "re_1", Refunded: fen(1000),
+	h.toldByStripe(psp.Notification{
+		Event: psp.EventRefundPartial, Key: "webhook:stripe:made", RefundID: "re_1", Refunded: fen(1000),
 	})
 	require.Equal(t, "refunded", h.orderStatus("order-1"))
 	known.Store(true)

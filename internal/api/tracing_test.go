@@ -130,7 +130,7 @@ func TestOneTraceAcrossHTTPSQLAndProvider(t *testing.T) {
 			below := func(parent tracetest.SpanStub, span tracetest.SpanStub) {
 				require.Equal(t, parent.SpanContext.SpanID(), span.Parent.SpanID(), span.Name)
 			}
-			for _, sql := range []string{"payments.begin_charge", "payments.finish"} {
+			for _, sql := range []string{"payments.start_charge", "payments.finish_attempt"} {
 				call := o.one(sql)
 				below(request, call)
 				require.Equal(t, "postgresql", attribute(call, "db.system.name"))
@@ -181,7 +181,7 @@ func TestTraceOfTheReconciler(t *testing.T) {
 	require.False(t, root.Parent.IsValid())
 	require.Equal(t, "succeeded", attribute(root, "payonce.outcome"))
 	require.Equal(t, root.SpanContext.SpanID(), o.one("alipay query").Parent.SpanID())
-	require.Equal(t, root.SpanContext.SpanID(), o.one("payments.finish").Parent.SpanID())
+	require.Equal(t, root.SpanContext.SpanID(), o.one("payments.finish_attempt").Parent.SpanID())
 	for _, span := range o.spans() {
 		require.Equal(t, root.SpanContext.TraceID(), span.SpanContext.TraceID(), span.Name)
 	}

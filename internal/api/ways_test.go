@@ -142,7 +142,7 @@ func TestFF47_TwoProgramsAtOneAccount(t *testing.T) {
 			h := waiting(t, func(o *setupOptions) { o.limits.NumberPrefix = prefix })
 			got := h.charge("k1", way("wechat", "native", "order-1"))
 			require.Equal(t, prefix+"order-1", got.field(t, "number"))
-			effect, err := h.service.ApplyNotification(t.Context(), "wechat", psp.Notification{
+			effect, err := h.service.ApplyNotification(t.Context(), "", "wechat", psp.Notification{
 				Event: psp.EventPaid, Key: "webhook:wechat:1", Number: "order-1", TradeNo: "1", Money: fen(1000),
 				Mark: psp.Mark{ChargeID: "ch_0123456789abcdef0123456789abcdef", OrderID: "order-1"},
 			})

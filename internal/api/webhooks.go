@@ -31,7 +31,7 @@ var errUnclear = errors.New("another request still works on this order")
 // before; in every other case it sends it again.
 func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	name := mux.Vars(r)["provider"]
-	provider, ok := api.payments.Provider(name)
+	provider, ok := api.payments.Provider("", name)
 	if !ok {
 		httpserver.WriteProblem(w, httpserver.NotFound.Problem())
 		return
@@ -50,13 +50,19 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	info.Outcome = notificationFailed.Code()
 	defer func() { api.payments.Metrics().Notification(name, info.Outcome) }()
 	notification, err := provider.ParseNotification(r.Context(), r.Header, body)
+	if errors.Is(err, psp.ErrLookupFailed) {
+		api.log.WarnContext(r.Context(), "could not apply a notification; the provider will send it again", "provider", name, "error", httpserver.Brief(err.Error()))
+		httpserver.RetryAfter(w, time.Second)
+		httpserver.WriteProblem(w, notificationFailed.Problem())
+		return
+	}
 	if err != nil {
 		info.Outcome = notificationInvalid.Code()
 		api.log.WarnContext(r.Context(), "notification refused", "provider", name, "error", httpserver.Brief(err.Error()))
 		httpserver.WriteProblem(w, notificationInvalid.Problem())
 		return
 	}
-	if notification.Event == psp.EventOther {
+	if notification.Event == psp.EventOther && len(notification.More) == 0 {
 		info.Outcome = string(psp.EventOther)
 		acknowledge(w, provider)
 		return
@@ -84,7 +90,7 @@ func (api *API) notify(ctx context.Context, provider string, n psp.Notification)
 	var effect payments.Effect
 	var err error
 	_, _ = backoff.Retry(ctx, func() (struct{}, error) {
-		effect, err = api.payments.ApplyNotification(ctx, provider, n)
+		effect, err = api.payments.ApplyNotification(ctx, "", provider, n)
 		if err == nil && effect == payments.Unclear {
 			return struct{}{}, errUnclear
 		}

@@ -101,6 +101,39 @@ var cases = map[string]advice{
 			"请重新发起退款；若买家的银行卡或账户已失效，请改用银行转账。完成后关闭本事项。",
 		},
 	},
+	"refunded_twice": {
+		i18n.Text{"Possibly refunded twice", "可能重复退款"},
+		i18n.Text{
+			"A refund[ of {amount}] was carried out twice, or after it had been reported as failed and another refund was made.",
+			"一笔退款[{amount}]被执行了两次，或在被判定为失败且已另行退款之后又成功了。",
+		},
+		i18n.Text{
+			"Do not refund again. Compare the order's refunds in {portal} with what the buyer is owed, and ask the buyer to repay any excess. Then close this case.",
+			"请勿再次退款。请在{portal}核对该订单的退款与应退金额，如有多退，请联系买家退还。完成后关闭本事项。",
+		},
+	},
+	"refunded_at_provider": {
+		i18n.Text{"Payment already refunded", "付款已被退回"},
+		i18n.Text{
+			"The buyer paid[ {amount}], but {provider} reports that some or all of it has been refunded since.",
+			"买家已付款[{amount}]，但{provider}显示该笔款项已被部分或全部退回。",
+		},
+		i18n.Text{
+			"Do not deliver yet. Look up the payment[ {trade_no}] in {portal}, and deliver only what is still paid for. Then close this case.",
+			"请暂缓发货。请在{portal}查询该笔付款[（交易号{trade_no}）]，仅对未退款的部分发货。完成后关闭本事项。",
+		},
+	},
+	"unverified_payment": {
+		i18n.Text{"Payment of unclear origin", "付款来源待核实"},
+		i18n.Text{
+			"A payment under this order's number may belong to another system on the same provider account. Nothing was refunded.",
+			"使用该订单号的一笔付款可能属于同一支付账户下的其他系统，因此未做退款。",
+		},
+		i18n.Text{
+			"Check the buyer and the goods of each payment of this order, starting in {portal}[ with {trade_no}]. Leave another system's payment alone. Money should go back only if your own buyer paid twice, or after the order closed. Then close this case.",
+			"请核对该订单每笔付款的买家和商品，先在{portal}查询[交易号{trade_no}]。属于其他系统的付款请勿处理；仅当确为您的买家重复付款或在订单关闭后付款时才应退回。完成后关闭本事项。",
+		},
+	},
 	"refund_undelivered": {
 		i18n.Text{"Refund is stuck", "退款异常"},
 		i18n.Text{

@@ -111,8 +111,8 @@ func (r *running) charge(provider, key, orderID string) int {
 // server would ask again by itself in two seconds; it is made to wait.
 func (r *running) inDoubt(key, orderID string) {
 	r.t.Helper()
-	_, err := r.conn.Exec(r.t.Context(), `CREATE OR REPLACE FUNCTION payments.inquiry_wait(p_inquiries int, p_pending boolean)
-		RETURNS interval LANGUAGE sql IMMUTABLE AS $$ SELECT '1 hour'::interval $$`)
+	_, err := r.conn.Exec(r.t.Context(), `CREATE OR REPLACE FUNCTION payments.schedule_query(p_attempt payments.movements, p_in_flight_window interval DEFAULT NULL)
+		RETURNS timestamptz LANGUAGE sql AS $$ SELECT now() + '1 hour' WHERE p_attempt.status NOT IN ('succeeded', 'failed') $$`)
 	require.NoError(r.t, err)
 	require.NoError(r.t, r.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "charge", Fault: "drop_after"}))
 	require.NoError(r.t, r.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "drop_after"}))

@@ -1,247 +1,170 @@
 package payments
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
 	"time"
 
-	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// Result is how a request to move money ended.
-type Result struct {
-	Outcome guard.Outcome
-	// Response is set for outcomes Completed and Replay.
-	Response   guard.Response
-	RetryAfter time.Duration
-	// Movement is the charge or refund once there is one, and for OrderPaid and
-	// RefundExists.
-	Movement Movement
-	// Code is the provider's code behind Released, Rejected and LeftInDoubt.
-	Code string
-	// Recovered tells that an earlier holder's work was taken over and ended
-	// without moving money again.
-	Recovered bool
-}
-
-// attempt takes a claimed charge or refund to its end.
+// attempt is one holder's work on a claimed charge or refund.
 type attempt struct {
 	*Service
 
 	movement Movement
 	holder   guard.Holder
 	respond  Respond
-	// move asks the provider to move the money; nil: this attempt only asks what became of it.
-	move func(context.Context) psp.Result
-	// began is before the claim: what is held is held from then on, also where this
-	// server was paused since and does not know that its lease is over.
-	began time.Time
-	// quiet: no earlier request to move this money can be on its way still, so
-	// that the provider's "no such trade" counts.
-	quiet bool
-	// answered: the provider answered this attempt's request to move the money.
-	answered bool
-	lease    *guard.Lease
-	// sent: this attempt asked the provider to move the money.
+	// send asks the provider to move the money. Nil: this holder may only query.
+	send func(context.Context) psp.Result
+	// claimedAt is before the claim, so that it also bounds a server that was paused and does
+	// not know that its lease has ended.
+	claimedAt time.Time
+	lease     *guard.Lease
+
 	sent bool
+	// inFlight: this holder sent a request whose result is unknown.
+	inFlight bool
 }
 
-// run goes on when the client hangs up: once the key is claimed the work is
-// done to its end, under a deadline below the lease.
-func (a *attempt) run(ctx context.Context, recovered bool) (Result, error) {
-	ctx = context.WithoutCancel(ctx)
-	a.lease = guard.KeepLease(ctx, a.settling, a.holder, a.limits.Lease, a.log)
-	// A panic on the way must not leave the next request waiting for the
-	// lease, nor free the key: the money may have moved.
-	defer func() {
-		if !a.lease.Ended() {
-			_ = a.leave(ctx, LeftInDoubt, psp.Result{Code: "interrupted"})
-		}
-	}()
-	if a.movement.Status != Processing {
-		result, err := a.finish(ctx) // it is decided, and only has to be answered
-		result.Recovered = recovered
-		return result, err
+// runClaim continues after start_charge or start_refund: it runs a if the key was claimed.
+func (s *Service) runClaim(ctx context.Context, work metrics.Work, row resultRow, a attempt, request guard.Request) Result {
+	claim := row.guard.Result()
+	s.metrics.Claim(work, string(claim.Outcome))
+	if claim.Outcome != guard.Claimed {
+		return row.result()
 	}
-	result, err := a.end(ctx, a.moved(ctx, recovered))
-	result.Recovered = recovered && !a.sent
-	return result, err
-}
-
-// moved asks the provider to move the money, or, where an earlier holder may
-// have done that, what became of it. The answer is in doubt only when asking
-// what became of it failed too, or when the provider does not know a trade that
-// an unanswered request may still make.
-func (a *attempt) moved(ctx context.Context, recovered bool) psp.Result {
-	ctx, cancel := context.WithTimeout(ctx, a.limits.Deadline)
-	defer cancel()
-	defer context.AfterFunc(a.halted, cancel)()
-	if recovered {
-		if result := a.inquired(ctx, a.quiet); a.move == nil || result.Verdict != psp.NotFound {
-			return result
-		}
+	if claim.Recovered {
+		s.metrics.TakeOver(work, metrics.Request)
 	}
-	latest, ours := time.Now().Add(a.limits.Deadline*2/3), a.began.Add(a.limits.Lease-settleTime)
-	if ours.Before(latest) {
-		latest = ours
+	a.Service, a.holder = s, guard.Holder{Scope: request.Scope, Key: request.Key, Fence: claim.Fence}
+	if !*row.maySend {
+		a.send = nil
 	}
-	callCtx, cancelCall := context.WithDeadline(ctx, latest)
-	defer cancelCall()
-	a.sent = true
-	result := a.move(callCtx)
-	if result.Verdict != psp.InDoubt {
-		return result
-	}
-	a.answered = result.Code != "" && !result.Underway
-	a.tell(ctx, result.Code)
-	answer := a.inquired(ctx, a.answered)
-	if answer.Verdict == psp.InDoubt && answer.Code == "" {
-		answer.Code = result.Code
-	}
-	return answer
-}
-
-// tell has the journal say that the provider is asked, for whoever reads the
-// order's story. The money does not depend on it: it is tried once.
-func (a *attempt) tell(ctx context.Context, code string) {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
-	defer cancel()
-	chargeID, refundID := a.movement.ID, ""
-	if a.movement.Kind == Refund {
-		chargeID, refundID = a.movement.ChargeID, a.movement.ID
-	}
-	var known bool
-	if err := a.settling.QueryRow(ctx, journalUnansweredSQL, a.holder.Scope, chargeID, refundID, code).Scan(&known); err != nil {
-		a.log.WarnContext(ctx, "could not write into the journal that a provider did not answer", "error", err)
-	}
-}
-
-// inquired takes only a plain answer; an inquiry that failed leaves it in doubt.
-func (a *attempt) inquired(ctx context.Context, quiet bool) psp.Result {
-	result := believed(a.asked(ctx, a.movement), quiet)
-	if result.Verdict == psp.Transient {
-		result.Verdict = psp.InDoubt
-	}
+	result := a.run(ctx, claim.Recovered)
+	s.metrics.Ended(work, endOf(result.Outcome, a.movement.Status))
 	return result
 }
 
-// end records the provider's verdict.
-func (a *attempt) end(ctx context.Context, result psp.Result) (Result, error) {
-	switch result.Verdict {
-	case psp.Succeeded:
-		a.movement.decide(Succeeded, result)
-	case psp.Pending:
-		a.movement.decide(Pending, result)
-	case psp.Terminal:
-		a.movement.decide(Failed, result)
-	case psp.Transient:
-		if result.Err == nil {
-			return a.leave(ctx, Rejected, result), nil
+// run calls the provider and ends the claim. It continues when the client hangs up.
+func (a *attempt) run(ctx context.Context, recovered bool) Result {
+	ctx = context.WithoutCancel(ctx)
+	a.lease = guard.KeepLease(ctx, a.settling, a.holder, a.limits.Lease, a.log)
+	// After a panic the retry should not wait for the lease, and the money may have moved.
+	defer func() {
+		if !a.lease.Ended() {
+			a.inFlight = a.sent
+			a.finish(ctx, &report{Result: psp.Result{Code: "interrupted"}})
 		}
-		return a.leave(ctx, Released, result), nil
-	case psp.NotFound:
-		return a.leave(ctx, Released, result), nil
-	case psp.InDoubt:
-		return a.leave(ctx, LeftInDoubt, result), nil
+	}()
+	var r *report
+	if a.movement.Status == Processing { // otherwise it only needs its response
+		r = new(a.callProvider(ctx, recovered))
+	}
+	result := a.finish(ctx, r)
+	result.Recovered = recovered && !a.sent
+	return result
+}
+
+// callProvider sends the request, after a status query if an earlier holder may have sent it,
+// and queries again if the result is unknown.
+func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
+	ctx, cancel := context.WithTimeout(ctx, a.limits.Deadline)
+	defer cancel()
+	defer context.AfterFunc(a.halted, cancel)()
+	if queryFirst {
+		found := a.queryStatus(ctx, a.movement)
+		if found.decisive() {
+			return found
+		}
+		if ctx.Err() != nil || !a.mayResend(found) {
+			return a.cancelOverdue(ctx, found)
+		}
+	}
+
+	left := min(a.limits.Deadline*2/3, a.limits.Lease-settleTime-time.Since(a.claimedAt))
+	sending, cancelSend := context.WithTimeout(ctx, left)
+	defer cancelSend()
+	a.sent, a.movement.sentAt = true, clock.Now()
+	sent := report{a.send(sending), sendCall}
+	if sent.Verdict != psp.InDoubt {
+		return sent
+	}
+	a.inFlight = !sent.Replayed
+	a.journalStatusQuery(ctx, sent.Code)
+	found := a.queryStatus(ctx, a.movement)
+	if !found.decisive() { // the request's own error says more than "not found"
+		found.Code, found.Message, found.RequestID = cmp.Or(sent.Code, found.Code), sent.Message, sent.RequestID
+		found.Spent, found.RetryAfter = found.Spent || sent.Spent, max(found.RetryAfter, sent.RetryAfter)
+	}
+	return found
+}
+
+// mayResend tells whether the same reference can be sent again without moving money twice.
+func (a *attempt) mayResend(found report) bool {
+	m, policy := a.movement, a.policyOf(a.movement)
+	switch {
+	case a.send == nil, found.Spent, found.Verdict != psp.NotFound:
+		return false
+	case !m.movesMoney(), !m.sentBefore, found.Barred:
+		return true
+	case m.Kind == Refund:
+		return policy.ResendRefund
 	default:
-		return a.leave(ctx, LeftInDoubt, result), nil
-	}
-	return a.finish(ctx)
-}
-
-// finish ends the movement with a stored response. One that a notification has
-// moved on meanwhile is answered as it then is.
-func (a *attempt) finish(ctx context.Context) (Result, error) {
-	for {
-		response, err := a.respond(a.movement)
-		if err != nil {
-			return a.unrecorded(ctx, err), nil
-		}
-		var done answerRow
-		err = a.lease.End(ctx, func(ctx context.Context) error {
-			done = answerRow{}
-			return a.store(ctx, response, &done)
-		})
-		if err != nil {
-			return a.unrecorded(ctx, err), nil
-		}
-		result := done.result()
-		if result.Outcome == guard.Completed {
-			result.Response = response
-		}
-		if result.Outcome != superseded {
-			return result, nil
-		}
-		a.movement = done.movement.movement()
+		return policy.ResendCharge
 	}
 }
 
-func (a *attempt) store(ctx context.Context, response guard.Response, into *answerRow) error {
+// cancelOverdue cancels a direct debit that has had no result for too long, where the provider
+// asks for that. Otherwise it returns the undecided query.
+func (a *attempt) cancelOverdue(ctx context.Context, found report) report {
 	m := a.movement
-	headers, err := guard.EncodeHeaders(response.Headers)
-	if err != nil {
-		return err
+	if after := a.policyOf(m).CancelAfter; m.Kind == Charge && m.trade().Direct && after > 0 && clock.Now().Sub(m.CreatedAt) > after {
+		if closed := a.closeCharge(ctx, m, "closed"); closed.decisive() || closed.Barred {
+			return closed
+		}
 	}
-	next, err := nextAction(m)
-	if err != nil {
-		return err
-	}
-	var payableUntil *time.Time
-	if !m.PayableUntil.IsZero() {
-		payableUntil = &m.PayableUntil
-	}
-	err = a.settling.QueryRow(ctx, finishSQL, a.holder.Scope, a.holder.Key, a.holder.Fence, m.OrderID, m.ID, string(m.Status),
-		m.TradeNo, next, payableUntil, m.FailureCode, m.FailureMessage, response.Status, headers, response.Body,
-		a.limits.GiveBack).Scan(into.targets()...)
-	if err != nil {
-		return fmt.Errorf("finish %s %s: %w", m.Kind, m.ID, err)
-	}
-	return nil
+	found.Code, found.Message = cmp.Or(m.FailureCode, found.Code), cmp.Or(m.FailureMessage, found.Message)
+	return found
 }
 
-// nextAction is what the buyer is shown, as it is stored.
-func nextAction(m Movement) (string, error) {
-	if len(m.Next) == 0 {
-		return "{}", nil
+// evidenceOf adds what only the holder knows to a report.
+func (a *attempt) evidenceOf(r report) *evidence {
+	m := a.movement
+	e := r.evidence(m)
+	e.FirstRequest = r.call == sendCall && r.Verdict == psp.Succeeded && e.Mark == "" && m.Kind == Charge && !m.sentBefore
+	if r.Verdict == psp.Succeeded || r.Verdict == psp.Pending {
+		return e
 	}
-	shown := make(map[string]string, len(m.Next))
-	for name, value := range m.Next {
-		shown[postgres.Text(name)] = postgres.Text(value)
+	e.InFlight = a.inFlight
+	if m.movesMoney() {
+		policy := a.policyOf(m)
+		window := policy.ChargeWindow
+		if m.Kind == Refund {
+			window = policy.RefundWindow
+		}
+		// A request leaves up to one deadline after its time was recorded, and this report is
+		// as old as the claim, which takes longer than another deadline only on a paused server.
+		e.InFlightWindow = interval(window + a.limits.Deadline + max(a.limits.Deadline, time.Since(a.claimedAt)))
 	}
-	next, err := json.Marshal(shown)
-	if err != nil {
-		return "", fmt.Errorf("encode the next action of %s: %w", m.ID, err)
-	}
-	return string(next), nil
+	return e
 }
 
-// leave ends the attempt without a verdict: the key is free, or the next request asks.
-func (a *attempt) leave(ctx context.Context, outcome guard.Outcome, result psp.Result) Result {
-	how := "unsent"
-	if outcome == LeftInDoubt {
-		how = string(InDoubt)
+// journalStatusQuery records the status query in the order's timeline. No money depends on it,
+// so it is tried once.
+func (a *attempt) journalStatusQuery(ctx context.Context, code string) {
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+	m := a.movement
+	params := journalUnansweredParams{Merchant: m.merchant, ChargeID: m.ID, Code: code}
+	if m.Kind == Refund {
+		params.ChargeID, params.RefundID = m.ChargeID, m.ID
 	}
-	var held bool
-	err := a.lease.End(ctx, func(ctx context.Context) error {
-		return a.settling.QueryRow(ctx, leaveSQL, a.holder.Scope, a.holder.Key, a.holder.Fence, a.movement.OrderID, a.movement.ID,
-			how, result.Code, result.Message, a.answered).Scan(&held)
-	})
-	if err != nil {
-		return a.unrecorded(ctx, err)
+	var known bool
+	if err := a.settling.QueryRow(ctx, journalUnanswered.SQL, journalUnanswered.Args(params)...).Scan(&known); err != nil {
+		a.log.WarnContext(ctx, "could not write into the journal that a provider did not answer", "error", err)
 	}
-	if !held {
-		// Another holder took over: its answer counts, and the retry gets it.
-		return Result{Outcome: guard.Conflict, RetryAfter: time.Second}
-	}
-	return Result{Outcome: outcome, Movement: a.movement, RetryAfter: time.Second, Code: result.Code}
-}
-
-// unrecorded is the answer when the database could not be told how a movement
-// ended: it is in doubt until the lease is over, and then asked about.
-func (a *attempt) unrecorded(ctx context.Context, err error) Result {
-	a.log.ErrorContext(ctx, "could not save how a payment ended; will ask the provider again after the lease", "error", err)
-	return Result{Outcome: LeftInDoubt, Movement: a.movement, RetryAfter: time.Second}
 }

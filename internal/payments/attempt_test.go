@@ -19,13 +19,9 @@ import (
 // silent never tells what became of a charge; the first request ends only when
 // the lease is being extended.
 type silent struct {
-	psp.Provider
+	stub
 	extending chan struct{}
 }
-
-func (silent) Name() string { return "alipay" }
-
-func (silent) Numbers(string) psp.Numbers { return psp.Numbers{} }
 
 func (s silent) Charge(context.Context, psp.ChargeRequest) psp.Result {
 	<-s.extending
@@ -38,7 +34,7 @@ func (silent) Query(context.Context, psp.Trade) psp.Result { return psp.Result{V
 // provider at once.
 func TestRetryOfAChargeInDoubtDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
-	slow := pgtest.Overtake("guard.extend", "payments.leave")
+	slow := pgtest.Overtake("guard.extend", "payments.finish_attempt")
 	limits := payments.DefaultLimits()
 	limits.Deadline, limits.Lease = 100*time.Millisecond, 10100*time.Millisecond
 	service, err := payments.New(slow.Pool(t, pgtest.New(t)), []psp.Provider{silent{extending: slow.Waiting}}, limits,

@@ -39,15 +39,15 @@ type crowd struct {
 }
 
 // enter waits for its turn at an order, but not for long.
-func (c *crowds) enter(ctx context.Context, orderID string) (leave func(), entered bool) {
+func (c *crowds) enter(ctx context.Context, order string) (leave func(), entered bool) {
 	c.mu.Lock()
-	here := c.at[orderID]
+	here := c.at[order]
 	if here == nil {
 		here = &crowd{inside: make(chan struct{}, maxCrowd)}
 		if c.at == nil {
 			c.at = map[string]*crowd{}
 		}
-		c.at[orderID] = here
+		c.at[order] = here
 	}
 	here.number++
 	c.mu.Unlock()
@@ -55,7 +55,7 @@ func (c *crowds) enter(ctx context.Context, orderID string) (leave func(), enter
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if here.number--; here.number == 0 {
-			delete(c.at, orderID)
+			delete(c.at, order)
 		}
 	}
 	leave = func() { <-here.inside; gone() }
@@ -79,9 +79,9 @@ func (c *crowds) enter(ctx context.Context, orderID string) (leave func(), enter
 // answer was lost: the caller may hold the key then. The client hanging up must
 // not make that happen. busy: the order is locked, and nothing was begun.
 func (s *Service) begin(
-	ctx context.Context, orderID string, call func(ctx context.Context, again bool) error,
+	ctx context.Context, order string, call func(ctx context.Context, again bool) error,
 ) (busy bool, err error) {
-	leave, entered := s.orders.enter(ctx, orderID)
+	leave, entered := s.orders.enter(ctx, order)
 	if !entered {
 		return true, nil
 	}

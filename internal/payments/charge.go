@@ -25,6 +25,7 @@ type ChargeRequest struct {
 	Subject  string
 	Method   string
 	Fields   map[string]string
+	Metadata map[string]string
 }
 
 // terms is a hash of what the provider is told besides: with the same terms, a buyer
@@ -45,94 +46,57 @@ func (r ChargeRequest) terms() string {
 // An error means that the database did not answer: nothing was charged, or
 // what was charged is in doubt and its key is still held.
 func (s *Service) ChargeOrder(ctx context.Context, request ChargeRequest, respond Respond) (Result, error) {
-	provider, ok := s.providers[request.Provider]
+	accountName := s.AccountOf(request.Guard.Scope)
+	account := s.account(accountName)
+	provider, ok := account.Providers[request.Provider]
 	if !ok {
 		return Result{}, fmt.Errorf("charge order %s: provider %s is not configured", request.OrderID, request.Provider)
 	}
-	chargeID, err := newID("ch_")
+	installation, err := s.installationID(ctx)
 	if err != nil {
 		return Result{}, err
 	}
-	number, spare := provider.Numbers(request.Method).For(s.limits.NumberPrefix, request.OrderID, chargeID)
-	var row answerRow
-	began := time.Now()
-	call := func(ctx context.Context, again bool) error {
-		row = answerRow{}
-		return s.db.QueryRow(ctx, beginChargeSQL, request.Guard.Scope, request.Guard.Key, request.Guard.Path,
-			request.Guard.Hash, request.Guard.Scope, request.OrderID, chargeID, request.Provider, request.Method, request.terms(),
-			request.Money.Amount, request.Money.Currency, number, spare, s.limits.Lease, s.limits.TTL, s.limits.checkout(), again,
-			s.limits.quiet()).Scan(row.targets()...)
+	toSend := psp.ChargeRequest{Money: request.Money, Subject: request.Subject, Method: request.Method, Fields: request.Fields}
+	params := startChargeParams{
+		Merchant: request.Guard.Scope, Key: request.Guard.Key, Path: request.Guard.Path, Hash: request.Guard.Hash,
+		OrderID: request.OrderID, ChargeID: newChargeID(installation, account.NumberPrefix, request),
+		Provider: request.Provider, Account: accountName, Method: request.Method, Terms: request.terms(), Direct: provider.DebitsDirectly(toSend),
+		Amount: request.Money.Amount, Currency: request.Money.Currency, Metadata: encodeStrings(request.Metadata),
+		Lease: s.limits.Lease, TTL: s.limits.TTL, Checkout: s.limits.Checkout,
 	}
-	busy, err := s.begin(ctx, request.OrderID, call)
-	if postgres.Taken(err, "movements_number") {
-		number = spare
-		busy, err = s.begin(ctx, request.OrderID, call)
-	}
-	if busy || err != nil {
-		return s.busyOr(ctx, err, "begin a charge on order "+request.OrderID)
-	}
-	s.claimed(metrics.Charge, row.guard.Result())
-	holder := guard.Holder{Scope: request.Guard.Scope, Key: request.Guard.Key, Fence: row.guard.Result().Fence}
-	if row.result().Outcome == closeFirst {
-		left := row.movement.movement()
-		row = answerRow{}
-		if began, err = s.replace(ctx, holder, left, request, chargeID, [2]string{number, spare}, &row); err != nil {
-			return Result{}, err
+	params.Number, params.Stem = provider.Numbers(request.Method).For(account.NumberPrefix, request.OrderID, params.ChargeID)
+	for {
+		var row resultRow
+		claimedAt := time.Now()
+		busy, err := s.begin(ctx, request.Guard.Scope+"\n"+request.OrderID, func(ctx context.Context, again bool) error {
+			row, params.Again = resultRow{}, again
+			return s.db.QueryRow(ctx, startCharge.SQL, startCharge.Args(params)...).Scan(row.targets()...)
+		})
+		if params.Number != "" && postgres.Taken(err, "movements_number") {
+			params.Number = ""
+			continue
 		}
-	}
-	begun := row.result()
-	if begun.Outcome != guard.Claimed {
-		return begun, nil
-	}
-	charge := begun.Movement
-	if row.number != nil { // it is new
-		var ends time.Time
-		if row.ends != nil {
-			ends = *row.ends
+		if busy || err != nil {
+			return s.busyOr(ctx, err, "begin a charge on order "+request.OrderID)
 		}
-		charge = Movement{
-			ID: chargeID, Kind: Charge, OrderID: request.OrderID, Provider: request.Provider, Number: *row.number, Method: request.Method,
-			Money: request.Money, Status: Processing, PayableUntil: ends, CreatedAt: *row.at, UpdatedAt: *row.at,
+		started := row.result()
+		if started.Outcome == queryFirst || started.Outcome == closeFirst {
+			if _, _, err := s.checkFirst(ctx, started); err != nil {
+				return Result{}, err
+			}
+			params.Checked = started.Movement.ID
+			continue
 		}
+		charge := started.Movement
+		if row.number != nil {
+			charge = row.newCharge(params, request.Metadata)
+		}
+		toSend.Number, toSend.Mark, toSend.ExpiresAt = charge.Number, charge.trade().Mark, charge.PayableUntil
+		return s.runClaim(ctx, metrics.Charge, row, attempt{
+			movement: charge, respond: respond, claimedAt: claimedAt,
+			send: func(ctx context.Context) psp.Result {
+				return s.logResult(ctx, charge, "charge", s.providerOf(ctx, charge).Charge(ctx, toSend))
+			},
+		}, request.Guard), nil
 	}
-	a := attempt{Service: s, movement: charge, holder: holder, respond: respond, began: began, quiet: row.isQuiet()}
-	a.move = func(ctx context.Context) psp.Result {
-		return s.checked(ctx, charge, "charge", s.providerOf(ctx, charge).Charge(ctx, psp.ChargeRequest{
-			Number: charge.Number, Mark: psp.Mark{ChargeID: charge.ID, OrderID: charge.OrderID}, Money: charge.Money,
-			Subject: request.Subject, Method: charge.Method, Fields: request.Fields, ExpiresAt: charge.PayableUntil,
-		}))
-	}
-	result, err := a.run(ctx, row.guard.Result().Recovered)
-	s.metrics.Ended(metrics.Charge, endOf(result.Outcome, a.movement.Status))
-	return result, err
-}
-
-// replace closes the charge that the buyer left, as far as its provider closes any on
-// request, and starts the new one. The key is held meanwhile, and anew from the time that
-// is returned.
-func (s *Service) replace(
-	ctx context.Context, holder guard.Holder, left Movement, request ChargeRequest, chargeID string, numbers [2]string, into *answerRow,
-) (began time.Time, err error) {
-	ctx = context.WithoutCancel(ctx)
-	closing, cancel := context.WithTimeout(ctx, s.limits.Deadline/2)
-	defer cancel()
-	became := "open"
-	result := s.closed(closing, left)
-	switch result.Verdict { //nolint:exhaustive // whatever else it says, the buyer can still pay
-	case psp.Succeeded:
-		became = string(Succeeded)
-	case psp.Terminal:
-		became = "closed"
-	}
-	began = time.Now()
-	err = postgres.Again(ctx, settleTime, callTime, func(ctx context.Context) error {
-		*into = answerRow{}
-		return s.settling.QueryRow(ctx, replaceChargeSQL, holder.Scope, holder.Key, holder.Fence, left.OrderID, left.ID, became,
-			result.TradeNo, chargeID, request.Provider, request.Method, request.terms(), numbers[0], numbers[1], s.limits.GiveBack,
-			s.limits.Lease, s.limits.checkout()).Scan(into.targets()...)
-	})
-	if err != nil {
-		return began, fmt.Errorf("replace charge %s of order %s: %w", left.ID, left.OrderID, err)
-	}
-	return began, nil
 }

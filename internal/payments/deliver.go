@@ -18,12 +18,12 @@ func (s *Service) Deliver(ctx context.Context, merchant, refundID string, fields
 	if err != nil {
 		return psp.Result{}, err
 	}
-	provider, configured := s.providerOf(ctx, refund).(counted)
+	provider, configured := s.providerOf(ctx, refund).(instrumented)
 	deliverer, can := provider.Provider.(psp.Deliverer)
 	if !configured || !can {
 		return psp.Result{}, fmt.Errorf("refund %s at %s: %w", refundID, refund.Provider, ErrNoOtherAccount)
 	}
-	return s.logged(ctx, refund, "deliver", provider.count(ctx, "deliver", func(ctx context.Context) psp.Result {
+	return s.logResult(ctx, refund, "deliver", provider.call(ctx, "deliver", func(ctx context.Context) psp.Result {
 		return deliverer.Deliver(ctx, refund.refund(""), fields)
 	})), nil
 }

@@ -8,46 +8,41 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
-
-	"github.com/payonce/payonce/internal/lab/pgtest"
 )
-
-func TestMain(m *testing.M) { pgtest.Main(m) }
 
 // The events of one order's life, as calls on order $1. The API's own answer is
 // one of them: it may come before any notification or after all.
 var events = map[string]string{
 	"answer":  `SELECT test.answer($1)`,
-	"paid":    `SELECT payments.apply_notification('alipay', 'webhook:alipay:' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
-	"waiting": `SELECT payments.apply_notification('alipay', 'webhook:alipay:' || $1 || ':w', 'waiting', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
-	"failed":  `SELECT payments.apply_notification('alipay', 'webhook:alipay:' || $1 || ':f', 'failed', $1, 't', 1000, 'CNY', NULL, NULL, NULL, 'X')`,
-	"closed":  `SELECT payments.apply_notification('alipay', 'webhook:alipay:' || $1 || ':c', 'closed', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
-	"partial": `SELECT payments.apply_notification('alipay', 'webhook:alipay:' || $1 || ':r1', 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r1', NULL, 500, NULL)`,
-	"full":    `SELECT payments.apply_notification('alipay', 'webhook:alipay:' || $1 || ':r2', 'refund_full', $1, 't', 1000, 'CNY', $1 || '-r2', NULL, 1000, NULL)`,
+	"paid":    `SELECT test.notify('alipay', 'webhook:alipay:' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
+	"waiting": `SELECT test.notify('alipay', 'webhook:alipay:' || $1 || ':w', 'waiting', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
+	"failed":  `SELECT test.notify('alipay', 'webhook:alipay:' || $1 || ':f', 'failed', $1, 't', 1000, 'CNY', NULL, NULL, NULL, 'X')`,
+	"closed":  `SELECT test.notify('alipay', 'webhook:alipay:' || $1 || ':c', 'closed', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
+	"partial": `SELECT test.notify('alipay', 'webhook:alipay:' || $1 || ':r1', 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r1', NULL, 500, NULL)`,
+	"full":    `SELECT test.notify('alipay', 'webhook:alipay:' || $1 || ':r2', 'refund_full', $1, 't', 1000, 'CNY', $1 || '-r2', NULL, 1000, NULL)`,
 }
 
 // wechatEvents are those of WeChat Pay: it tells the amount of each refund and
 // not the total, and of refunds that did not arrive or were closed.
 var wechatEvents = map[string]string{
 	"answer":    `SELECT test.answer($1)`,
-	"paid":      `SELECT payments.apply_notification('wechat', 'webhook:wechat:' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
-	"unarrived": `SELECT payments.apply_notification('wechat', 'webhook:wechat:' || $1 || ':r1:ABNORMAL', 'refund_undelivered', $1, 't', 1000, 'CNY', $1 || '-r1', 500, NULL, 'ABNORMAL')`,
-	"refused":   `SELECT payments.apply_notification('wechat', 'webhook:wechat:' || $1 || ':r3:CLOSED', 'refund_failed', $1, 't', 1000, 'CNY', $1 || '-r3', 300, NULL, 'CLOSED')`,
-	"partial":   `SELECT payments.apply_notification('wechat', 'webhook:wechat:' || $1 || ':r1', 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r1', 500, NULL, NULL)`,
-	"rest":      `SELECT payments.apply_notification('wechat', 'webhook:wechat:' || $1 || ':r2', 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r2', 500, NULL, NULL)`,
+	"paid":      `SELECT test.notify('wechat', 'webhook:wechat:' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
+	"unarrived": `SELECT test.notify('wechat', 'webhook:wechat:' || $1 || ':r1:ABNORMAL', 'refund_undelivered', $1, 't', 1000, 'CNY', $1 || '-r1', 500, NULL, 'ABNORMAL')`,
+	"refused":   `SELECT test.notify('wechat', 'webhook:wechat:' || $1 || ':r3:CLOSED', 'refund_failed', $1, 't', 1000, 'CNY', $1 || '-r3', 300, NULL, 'CLOSED')`,
+	"partial":   `SELECT test.notify('wechat', 'webhook:wechat:' || $1 || ':r1', 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r1', 500, NULL, NULL)`,
+	"rest":      `SELECT test.notify('wechat', 'webhook:wechat:' || $1 || ':r2', 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r2', 500, NULL, NULL)`,
 }
 
 // twoctwopEvents are those of 2C2P: each attempt of the buyer's has a number of
 // its own, and refunds are asked about instead of told.
 var twoctwopEvents = map[string]string{
 	"answer":  `SELECT test.answer($1)`,
-	"paid":    `SELECT payments.apply_notification('2c2p', 'webhook:2c2p:' || $1 || ':2', 'paid', $1, '2', 1000, 'CNY', NULL, NULL, NULL, '0000')`,
-	"settled": `SELECT payments.apply_notification('2c2p', 'webhook:2c2p:' || $1 || ':2:4110', 'paid', $1, '2', 1000, 'CNY', NULL, NULL, NULL, '4110')`,
-	"waiting": `SELECT payments.apply_notification('2c2p', 'webhook:2c2p:' || $1 || ':2:0001', 'waiting', $1, '2', 1000, 'CNY', NULL, NULL, NULL, '0001')`,
-	"failed":  `SELECT payments.apply_notification('2c2p', 'webhook:2c2p:' || $1 || ':1:4005', 'failed', $1, '1', 1000, 'CNY', NULL, NULL, NULL, '4005')`,
-	"closed":  `SELECT payments.apply_notification('2c2p', 'webhook:2c2p:' || $1 || ':1:0003', 'closed', $1, '1', 1000, 'CNY', NULL, NULL, NULL, '0003')`,
+	"paid":    `SELECT test.notify('2c2p', 'webhook:2c2p:' || $1 || ':2', 'paid', $1, '2', 1000, 'CNY', NULL, NULL, NULL, '0000')`,
+	"settled": `SELECT test.notify('2c2p', 'webhook:2c2p:' || $1 || ':2:4110', 'paid', $1, '2', 1000, 'CNY', NULL, NULL, NULL, '4110')`,
+	"waiting": `SELECT test.notify('2c2p', 'webhook:2c2p:' || $1 || ':2:0001', 'waiting', $1, '2', 1000, 'CNY', NULL, NULL, NULL, '0001')`,
+	"failed":  `SELECT test.notify('2c2p', 'webhook:2c2p:' || $1 || ':1:4005', 'failed', $1, '1', 1000, 'CNY', NULL, NULL, NULL, '4005')`,
+	"closed":  `SELECT test.notify('2c2p', 'webhook:2c2p:' || $1 || ':1:0003', 'closed', $1, '1', 1000, 'CNY', NULL, NULL, NULL, '0003')`,
 }
 
 // stripeEvents are those of Stripe: it numbers its events, and tells each refund as it
@@ -55,13 +50,13 @@ var twoctwopEvents = map[string]string{
 // was cancelled are of no effect and come here as what they might be taken for.
 var stripeEvents = map[string]string{
 	"answer":     `SELECT test.answer($1)`,
-	"paid":       `SELECT payments.apply_notification('stripe', 'webhook:stripe:evt_' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
-	"failed":     `SELECT payments.apply_notification('stripe', 'webhook:stripe:evt_f' || $1, 'failed', $1, 't', 1000, 'CNY', NULL, NULL, NULL, 'card_declined')`,
-	"closed":     `SELECT payments.apply_notification('stripe', 'webhook:stripe:evt_c' || $1, 'closed', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
-	"partial":    `SELECT payments.apply_notification('stripe', 'webhook:stripe:evt_r1' || $1, 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r1', 500, NULL, NULL)`,
-	"part again": `SELECT payments.apply_notification('stripe', 'webhook:stripe:evt_u1' || $1, 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r1', 500, NULL, NULL)`,
-	"rest":       `SELECT payments.apply_notification('stripe', 'webhook:stripe:evt_r2' || $1, 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r2', 500, NULL, NULL)`,
-	"refused":    `SELECT payments.apply_notification('stripe', 'webhook:stripe:evt_r3' || $1, 'refund_failed', $1, 't', 1000, 'CNY', $1 || '-r3', 300, NULL, 'failed')`,
+	"paid":       `SELECT test.notify('stripe', 'webhook:stripe:evt_' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
+	"failed":     `SELECT test.notify('stripe', 'webhook:stripe:evt_f' || $1, 'failed', $1, 't', 1000, 'CNY', NULL, NULL, NULL, 'card_declined')`,
+	"closed":     `SELECT test.notify('stripe', 'webhook:stripe:evt_c' || $1, 'closed', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
+	"partial":    `SELECT test.notify('stripe', 'webhook:stripe:evt_r1' || $1, 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r1', 500, NULL, NULL)`,
+	"part again": `SELECT test.notify('stripe', 'webhook:stripe:evt_u1' || $1, 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r1', 500, NULL, NULL)`,
+	"rest":       `SELECT test.notify('stripe', 'webhook:stripe:evt_r2' || $1, 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r2', 500, NULL, NULL)`,
+	"refused":    `SELECT test.notify('stripe', 'webhook:stripe:evt_r3' || $1, 'refund_failed', $1, 't', 1000, 'CNY', $1 || '-r3', 300, NULL, 'failed')`,
 }
 
 // lives are what happens to orders, for each provider in its own events, and
@@ -96,30 +91,7 @@ var lives = []struct {
 const begin = `WITH o AS (
 	INSERT INTO payments.orders (order_id, merchant, amount, currency, status, created_at, updated_at)
 	VALUES ($1, 'm', 1000, 'CNY', 'pending', now(), now()) RETURNING order_id
-) INSERT INTO payments.order_items (merchant, order_id, sku, quantity) SELECT 'shop', order_id, $2, 1 FROM o`
-
-const charge = `SELECT payments.begin_charge(p_scope => 'm', p_key => $1::text, p_request_path => 'POST /v1/charges',
-	p_request_hash => sha256('a'), p_merchant => 'm', p_order_id => $1, p_charge_id => 'ch_' || $1, p_provider => $2::text, p_method => '',
-	p_terms => '', p_amount => 1000, p_currency => 'CNY', p_number => $1, p_spare => $1 || '-spare')`
-
-// answer ends the charge as the API does: pending, unless a notification knew
-// better, which it then answers.
-const answer = `CREATE SCHEMA test;
-CREATE FUNCTION test.answer(p_order text) RETURNS text LANGUAGE plpgsql AS $$
-DECLARE
-	v_fence  bigint := (SELECT i.fence FROM guard.inspect('m', p_order) AS i);
-	v_result payments.answer;
-BEGIN
-	v_result := payments.finish('m', p_order, v_fence, p_order, 'ch_' || p_order, 'pending', 't', '{}', NULL, NULL, NULL, 201, '{}', 'pending');
-	IF v_result.outcome = 'superseded' THEN
-		v_result := payments.finish('m', p_order, v_fence, p_order, 'ch_' || p_order, (v_result.movement).status, 't', '{}', NULL, NULL, NULL,
-			201, '{}', convert_to((v_result.movement).status, 'UTF8'));
-	END IF;
-	IF v_result.outcome <> 'completed' THEN
-		RAISE EXCEPTION 'answer: %', v_result.outcome;
-	END IF;
-	RETURN v_result.outcome;
-END $$`
+) INSERT INTO payments.order_items (merchant, order_id, sku, quantity) SELECT 'm', order_id, $2, 1 FROM o`
 
 // permutations calls do with every order of the names; equal names are not
 // told apart.
@@ -143,19 +115,6 @@ func permutations(names []string, do func([]string)) {
 		left[name]++
 	}
 	rest(nil, left)
-}
-
-func setup(t *testing.T) (db *pgtest.DB, pool *pgxpool.Pool) {
-	t.Helper()
-	db = pgtest.New(t)
-	pool, err := pgxpool.New(t.Context(), db.URL)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
-	_, err = pool.Exec(t.Context(), answer)
-	require.NoError(t, err)
-	_, err = pool.Exec(t.Context(), "SELECT payments.set_stock('tea-' || n, 1000000) FROM generate_series(0, 3) AS n")
-	require.NoError(t, err)
-	return db, pool
 }
 
 // Whatever the order of the events is, including two deliveries of the payment,
@@ -221,9 +180,11 @@ func TestEveryOrderOfEventsEndsTheSame(t *testing.T) {
 		require.Zero(t, elsewhere, "%s orders that are not %s", of.provider, of.end)
 	}
 	for what, sql := range map[string]string{
-		"order not paid":           `SELECT count(*) FROM payments.orders WHERE paid_charge_id IS NULL`,
-		"charge not succeeded":     `SELECT count(*) FROM payments.charges WHERE status <> 'succeeded'`,
-		"confirmation not once":    `SELECT count(*) FROM payments.orders AS o WHERE 1 <> (SELECT count(*) FROM payments.outbox AS b WHERE b.order_id = o.order_id AND b.kind = 'order_confirmation')`,
+		"order not paid":       `SELECT count(*) FROM payments.orders WHERE paid_charge_id IS NULL`,
+		"charge not succeeded": `SELECT count(*) FROM payments.charges WHERE status <> 'succeeded'`,
+		"confirmation not once": `SELECT count(*) FROM payments.orders AS o WHERE (SELECT (j.detail ->> 'event' <> 'refund_full')::int FROM payments.journal AS j
+			WHERE j.order_id = o.order_id AND j.detail ->> 'event' ~ '^(paid|refund)' ORDER BY j.entry_id LIMIT 1) -- none if first seen refunded
+			<> (SELECT count(*) FROM payments.outbox AS b WHERE b.order_id = o.order_id AND b.kind = 'order_confirmation')`,
 		"payment not once":         `SELECT count(*) FROM payments.orders AS o WHERE 1 <> (SELECT count(*) FROM payments.journal AS j WHERE j.order_id = o.order_id AND j.event = 'charge_succeeded')`,
 		"refunds not the capture":  `SELECT count(*) FROM payments.orders AS o WHERE o.amount <> (SELECT sum(r.amount) FROM payments.refunds AS r WHERE r.order_id = o.order_id AND r.status = 'succeeded')`,
 		"stock not taken once":     `SELECT count(*) FROM payments.order_items WHERE stock <> 'taken'`,
@@ -250,10 +211,8 @@ func TestFF27_TwoChannelsPayOneOrder(t *testing.T) {
 	exec(begin, "o1", "tea-0")
 	exec(charge, "o1", "alipay")
 	exec(events["answer"], "o1") // Alipay's trade waits for the buyer, who turns to WeChat Pay.
-	exec(`SELECT payments.begin_charge('m', 'k2', 'POST /v1/charges', sha256('b'), 'm', 'o1', 'ch_2', 'wechat', '', '', 1000, 'CNY', 'o1', 's')`)
-	exec(`SELECT payments.replace_charge('m', 'k2', (SELECT fence FROM guard.inspect('m', 'k2')), 'o1', 'ch_o1', 'open', NULL, 'ch_2', 'wechat', '', '', 'o1', 's')`)
-	exec(`SELECT payments.finish('m', 'k2', (SELECT fence FROM guard.inspect('m', 'k2')), 'o1', 'ch_2', 'pending', NULL, '{}', NULL, NULL, NULL, 201, '{}', '')`)
-	wechat := `SELECT payments.apply_notification('wechat', 'webhook:wechat:4200', 'paid', 'o1', '4200', 1000, 'CNY', NULL, NULL, NULL, NULL)`
+	exec(`SELECT test.start('o1', 'k2', 'wechat', false, 'ch_o1'), test.finish('k2', '{"result": "pending"}')`)
+	wechat := `SELECT test.notify('wechat', 'webhook:wechat:4200', 'paid', 'o1', '4200', 1000, 'CNY', NULL, NULL, NULL, NULL)`
 	exec(wechat)
 	for range 3 {
 		exec(events["paid"], "o1")

@@ -9,20 +9,24 @@ import (
 	"github.com/payonce/payonce/internal/lab/pgtest"
 )
 
+const checkViolation = "23514"
+
 // What happened to money stays: the tables' owner, too, neither changes the
-// journal nor deletes an order that was charged.
+// journal nor deletes an order that was charged, nor stores an impossible amount or state.
 func TestEvidenceStays(t *testing.T) {
 	t.Parallel()
 	owner := pgtest.New(t).Conn(t)
-	_, err := owner.Exec(t.Context(), "ALTER TABLE payments.movements DROP CONSTRAINT order_exists") // of the tests alone
-	require.NoError(t, err)
-	_, err = owner.Exec(t.Context(), charge, "o1", "alipay")
+	_, err := owner.Exec(t.Context(), charge, "o1", "alipay")
 	require.NoError(t, err)
 	for statement, code := range map[string]string{
 		"UPDATE payments.journal SET event = 'nothing'":     guard.JournalIsAppendOnly,
 		"DELETE FROM payments.journal":                      guard.JournalIsAppendOnly,
 		"TRUNCATE payments.journal":                         guard.JournalIsAppendOnly,
 		"DELETE FROM payments.orders WHERE order_id = 'o1'": guard.OrderHasCharges,
+		"UPDATE payments.orders SET amount = -5":            checkViolation,
+		"UPDATE payments.orders SET status = 'banana'":      checkViolation,
+		"UPDATE payments.movements SET amount = 0":          checkViolation,
+		"UPDATE payments.movements SET status = 'banana'":   checkViolation,
 	} {
 		_, err := owner.Exec(t.Context(), statement)
 		require.Equal(t, code, guard.SQLState(err), statement)
@@ -45,11 +49,11 @@ func TestWhatANotificationDecidedIsNotInDoubt(t *testing.T) {
 		_, err := owner.Exec(t.Context(), charge, id, "wechat")
 		require.NoError(t, err)
 	}
-	_, err := owner.Exec(t.Context(), answer)
+	_, err := owner.Exec(t.Context(), helpers)
 	require.NoError(t, err)
 	_, err = owner.Exec(t.Context(), `SELECT test.answer('paid'), test.answer('pending');
-		SELECT payments.apply_notification('wechat', 'event', 'paid', 'paid', 't', 1000, 'CNY', NULL, NULL, NULL, NULL);
-		SELECT payments.leave('m', 'lost', i.fence, 'lost', 'ch_lost', 'in_doubt', 'timeout', NULL) FROM guard.inspect('m', 'lost') AS i`)
+		SELECT test.notify('wechat', 'event', 'paid', 'paid', 't', 1000, 'CNY', NULL, NULL, NULL, NULL);
+		SELECT test.finish('lost', '{"result": "unknown", "in_flight": true}')`)
 	require.NoError(t, err)
 	var inDoubt []string
 	require.NoError(t, owner.QueryRow(t.Context(), "SELECT array_agg(order_id) FROM payments.operator_in_doubt()").Scan(&inDoubt))

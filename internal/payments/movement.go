@@ -2,7 +2,6 @@ package payments
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -52,7 +51,18 @@ type Movement struct {
 	FailureMessage string
 	CreatedAt      time.Time
 	UpdatedAt      time.Time
+	// Debiting says that a pending charge waits for a debit in progress, not for its buyer.
+	Debiting bool
+	Metadata map[string]string
 
+	// attemptID is the row's ID. It differs from ID for the later attempts of a refund.
+	attemptID              string
+	merchant, account, key string
+	fence                  int64
+	direct                 *bool
+	// sentBefore: an earlier holder sent a request whose result is unknown.
+	sentBefore bool
+	sentAt     time.Time
 	// charge is what a refund's provider needs to find its charge.
 	charge *Movement
 }
@@ -78,62 +88,41 @@ func (s *Service) Movement(ctx context.Context, merchant string, kind Kind, id s
 func (m Movement) trade() psp.Trade {
 	return psp.Trade{
 		Number: m.Number, Mark: psp.Mark{ChargeID: m.ID, OrderID: m.OrderID}, Money: m.Money, Method: m.Method,
-		TradeNo: m.TradeNo, StartedAt: m.CreatedAt, ExpiresAt: m.PayableUntil,
+		TradeNo: m.TradeNo, StartedAt: m.CreatedAt, SentAt: m.sentAt, ExpiresAt: m.PayableUntil,
+		Direct: m.direct != nil && *m.direct,
 	}
 }
 
 func (m Movement) refund(reason string) psp.RefundRequest {
 	request := psp.RefundRequest{RefundID: m.Number, Money: m.Money, Reason: reason}
+	if m.direct != nil { // a released version may have stored the ID of an earlier try
+		request.TradeNo = m.TradeNo
+	}
 	if m.charge != nil {
 		request.Trade = m.charge.trade()
 	}
 	return request
 }
 
-// decide takes over the provider's verdict.
-func (m *Movement) decide(status Status, result psp.Result) {
-	m.Status, m.TradeNo = status, result.TradeNo
-	if m.Kind == Charge {
-		m.Next = result.Next
-		if !result.PayableUntil.IsZero() {
-			m.PayableUntil = result.PayableUntil
-		}
+// movesMoney tells whether our request alone can move the money. For an attempt of a released
+// version that is unknown, and so assumed.
+func (m Movement) movesMoney() bool { return m.direct == nil || *m.direct }
+
+// anticipate sets the state that a provider's result usually leads to, for the response.
+func (m *Movement) anticipate(result psp.Result) {
+	switch result.Verdict {
+	case psp.Succeeded:
+		m.Status, m.FailureCode, m.FailureMessage = Succeeded, "", ""
+	case psp.Pending:
+		m.Status, m.FailureCode, m.FailureMessage = Pending, "", ""
+		m.Next, m.Debiting = result.Next, result.Debiting
+	case psp.Terminal:
+		m.Status, m.FailureCode, m.FailureMessage = Failed, result.Code, result.Message
+	default:
+		return
 	}
-	m.FailureCode, m.FailureMessage = "", "" // of an earlier doubt
-	if status == Failed {
-		m.FailureCode, m.FailureMessage = result.Code, result.Message
+	m.TradeNo = result.TradeNo
+	if !result.PayableUntil.IsZero() {
+		m.PayableUntil = result.PayableUntil
 	}
-}
-
-// absent stands for a provider that is not configured any more: no refund gets to
-// it, and nobody can ask what became of an earlier one.
-type absent struct{ psp.Provider }
-
-var errAbsent = errors.New("the provider is no longer configured")
-
-func (absent) Charge(context.Context, psp.ChargeRequest) psp.Result {
-	return psp.Result{Verdict: psp.Transient, Err: errAbsent}
-}
-
-func (absent) Query(context.Context, psp.Trade) psp.Result { return psp.Result{Err: errAbsent} }
-
-func (absent) Close(context.Context, psp.Trade) psp.Result { return psp.Result{Err: errAbsent} }
-
-func (absent) Refund(context.Context, psp.RefundRequest) psp.Result {
-	return psp.Result{Verdict: psp.Transient, Err: errAbsent}
-}
-
-func (absent) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
-	return psp.Result{Err: errAbsent}
-}
-
-// providerOf is the provider of a movement, or one that does nothing.
-func (s *Service) providerOf(ctx context.Context, m Movement) psp.Provider {
-	provider, ok := s.providers[m.Provider]
-	if !ok {
-		s.log.ErrorContext(ctx, string(m.Kind)+" not possible: its provider is no longer configured",
-			"provider", m.Provider, "order_id", m.OrderID, string(m.Kind)+"_id", m.ID)
-		return absent{}
-	}
-	return provider
 }

@@ -3,7 +3,6 @@ package payments
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -11,7 +10,7 @@ import (
 // Effect is what a notification did.
 type Effect string
 
-// The effects of payments.apply_notification. Only the first four are to be
+// The effects of payments.apply_webhook. Only the first four are to be
 // acknowledged; anything else the provider shall send again.
 const (
 	Applied   Effect = "applied"
@@ -29,26 +28,39 @@ func (e Effect) Acknowledged() bool {
 	return e == Applied || e == Duplicate || e == Recorded || e == Foreign
 }
 
-// ApplyNotification applies a verified notification, once. An error means that nothing
-// happened.
-func (s *Service) ApplyNotification(ctx context.Context, provider string, n psp.Notification) (Effect, error) {
-	var effect Effect
-	var paidAt *time.Time
-	if !n.PaidAt.IsZero() {
-		paidAt = &n.PaidAt
-	}
-	// Money goes back by a refund or by a dispute.
-	backID, back, why := n.RefundID, n.Refunded, n.Code
-	var respondBy *time.Time
-	if n.DisputeID != "" {
-		backID, back, why = n.DisputeID, n.Disputed, n.Reason
-		if !n.RespondBy.IsZero() {
-			respondBy = &n.RespondBy
+// ApplyNotification applies a verified webhook of a provider account, once. After an error it
+// is safe to deliver it again.
+func (s *Service) ApplyNotification(ctx context.Context, account, provider string, n psp.Notification) (Effect, error) {
+	for _, more := range n.More {
+		if effect, err := s.ApplyNotification(ctx, account, provider, more); err != nil || !effect.Acknowledged() {
+			return effect, err
 		}
 	}
-	err := s.db.QueryRow(ctx, notificationSQL, provider, n.Key, string(n.Event), n.Mark.OrderID, n.TradeNo,
-		n.Money.Amount, n.Money.Currency, backID, back.Amount, n.RefundedTotal.Amount, why, s.limits.EventTTL, n.Number,
-		n.Mark.ChargeID, paidAt, s.limits.NumberPrefix, s.limits.GiveBack, respondBy).Scan(&effect)
+	if n.Event == psp.EventOther {
+		return Applied, nil
+	}
+	e := evidence{
+		Provider: provider, Account: account, Number: text(n.Number), TradeNo: text(n.TradeNo),
+		Mark: text(n.Mark.ChargeID), OrderID: text(n.Mark.OrderID), PaidAt: n.PaidAt, Code: text(n.Code),
+		Currency: text(n.Money.Currency), OtherAmount: n.OtherMoney.Amount, OtherCurrency: text(n.OtherMoney.Currency),
+		RefundNumber: text(n.RefundID), RefundTradeNo: text(n.RefundTradeNo), RefundAmount: n.Refunded.Amount, RefundedTotal: n.RefundedTotal.Amount,
+		DisputeID: text(n.DisputeID), DisputeAmount: n.Disputed.Amount, RespondBy: n.RespondBy, ReportedAt: n.ReportedAt,
+	}
+	if n.Money.Currency != "" {
+		e.Amount = &n.Money.Amount
+	}
+	if n.DisputeID != "" {
+		e.Code = text(n.Reason)
+	}
+	encoded, err := e.encode()
+	if err != nil {
+		return "", err
+	}
+	var effect Effect
+	err = s.db.QueryRow(ctx, applyWebhook.SQL, applyWebhook.Args(applyWebhookParams{
+		EventKey: n.Key, Event: string(n.Event), Evidence: encoded,
+		Prefix: s.account(account).NumberPrefix, TTL: s.limits.EventTTL, AutoRefund: s.limits.GiveBack,
+	})...).Scan(&effect)
 	if err != nil {
 		return "", fmt.Errorf("apply notification %s: %w", n.Key, err)
 	}

@@ -22,7 +22,7 @@ func TestOnlyTheOrdersOwnAmountPaysIt(t *testing.T) {
 	_, err = pool.Exec(t.Context(), charge, "o1", "alipay")
 	require.NoError(t, err)
 	tell := func(key string, event psp.Event, paid money.Money) payments.Effect {
-		effect, err := service.ApplyNotification(t.Context(), "alipay", psp.Notification{
+		effect, err := service.ApplyNotification(t.Context(), "", "alipay", psp.Notification{
 			Event: event, Key: key, Number: "o1", TradeNo: key, Money: paid,
 		})
 		require.NoError(t, err)

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
-
-const operatorTakeSQL = `SELECT ` + answerColumns + `
-  FROM payments.operator_take(p_scope => $1::text, p_key => $2::text, p_action => $3::text, p_actor => $4::text,
-       p_reason => $5::text, p_force => $6::boolean) AS r`
 
 // errNothingToEnd is an error of the caller.
 var errNothingToEnd = errors.New("this key started no charge and no refund")
@@ -28,8 +25,10 @@ type ByHand struct {
 
 // TakeByHand takes an open key over for a person.
 func (s *Service) TakeByHand(ctx context.Context, o guard.Operation) (ByHand, error) {
-	var row answerRow
-	err := s.db.QueryRow(ctx, operatorTakeSQL, o.Scope, o.Key, o.Action, o.Actor, o.Reason, o.Force).Scan(row.targets()...)
+	var row resultRow
+	err := s.db.QueryRow(ctx, operatorTake.SQL, operatorTake.Args(operatorTakeParams{
+		Scope: o.Scope, Key: o.Key, Action: o.Action, Actor: o.Actor, Reason: o.Reason, Force: o.Force,
+	})...).Scan(row.targets()...)
 	if err != nil {
 		return ByHand{}, fmt.Errorf("take over the key: %w", err)
 	}
@@ -50,11 +49,11 @@ func (s *Service) EndByHand(ctx context.Context, taken ByHand, verdict psp.Resul
 	// Once it is begun it is ended, whatever becomes of the person's terminal.
 	ctx = context.WithoutCancel(ctx)
 	a := attempt{
-		Service: s, movement: taken.Movement, holder: taken.Holder, respond: respond,
+		Service: s, movement: taken.Movement, holder: taken.Holder, respond: respond, claimedAt: time.Now(),
 		lease: guard.KeepLease(ctx, s.settling, taken.Holder, s.limits.Lease, s.log),
 	}
 	if taken.Movement.Status != Processing {
-		return a.finish(ctx)
+		return a.finish(ctx, nil), nil
 	}
-	return a.end(ctx, verdict)
+	return a.finish(ctx, &report{verdict, operatorCall}), nil
 }

@@ -5,18 +5,16 @@ package payments
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
 
-	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/money"
@@ -43,6 +41,7 @@ const (
 
 	superseded guard.Outcome = "superseded"
 	closeFirst guard.Outcome = "close_first"
+	queryFirst guard.Outcome = "query_first"
 )
 
 const (
@@ -70,7 +69,7 @@ func SQLOutcomes() []guard.Outcome {
 	return []guard.Outcome{
 		OrderTaken, OrderMismatch, OrderPaid, OrderClosed, OutOfStock, ChargeInProgress,
 		OrderUnknown, OrderNotPaid, RefundExceedsCapture, RefundMismatch, RefundExists, RefundInProgress, ChargeDisputed,
-		superseded, closeFirst,
+		Released, LeftInDoubt, superseded, closeFirst, queryFirst,
 	}
 }
 
@@ -119,24 +118,28 @@ type Limits struct {
 	// GiveBack: a payment that its order cannot take, since it is paid or closed, is
 	// refunded by itself. Otherwise a person decides.
 	GiveBack bool
-}
-
-// checkout is Checkout as SQL takes it: null is for ever.
-func (l Limits) checkout() *time.Duration {
-	if l.Checkout == 0 {
-		return nil
-	}
-	return &l.Checkout
+	// PaceRefunds keeps the time that a provider wants between two refunds of one payment.
+	PaceRefunds bool
 }
 
 // minCheckout is above the five minutes in which WeChat Pay closes no new order
 // (pay.weixin.qq.com/wiki/doc/api/native.php?chapter=9_3).
 const minCheckout = 10 * time.Minute
 
-// quiet is how long a request to move money that got no answer may take effect
-// all the same: after it, the provider's "no such trade" counts. Alipay has
-// refunds asked about no earlier than ten seconds after they were sent.
-func (l Limits) quiet() time.Duration { return 2 * l.Deadline }
+// The longest lease and TTL that the guard accepts.
+const (
+	maxLease = 24 * time.Hour
+	maxTTL   = 3600 * 24 * time.Hour
+)
+
+// withinGuard moves the limits to the nearest ones that the guard accepts.
+func (l Limits) withinGuard() Limits {
+	l.Lease = min(l.Lease, maxLease)
+	l.Deadline = min(l.Deadline, l.Lease-settleTime)
+	l.TTL = min(max(l.TTL, l.Lease), maxTTL)
+	l.EventTTL = min(max(l.EventTTL, time.Minute), maxTTL)
+	return l
+}
 
 // DefaultLimits hold a claim for 60 seconds, give a provider 30 of them, keep a
 // response for 24 hours, know a notification for 30 days and give a buyer a day to
@@ -144,7 +147,7 @@ func (l Limits) quiet() time.Duration { return 2 * l.Deadline }
 func DefaultLimits() Limits {
 	return Limits{
 		Lease: 60 * time.Second, TTL: 24 * time.Hour, EventTTL: 30 * 24 * time.Hour, Deadline: 30 * time.Second,
-		Checkout: 24 * time.Hour,
+		Checkout: 24 * time.Hour, PaceRefunds: true,
 	}
 }
 
@@ -154,7 +157,9 @@ type Service struct {
 	// begun may wait for one.
 	db, settling guard.DB
 	pool         *pgxpool.Pool // for lists
-	providers    map[string]psp.Provider
+	shared       Account
+	accounts     atomic.Pointer[accounts]
+	installation atomic.Pointer[string]
 	metrics      *metrics.Metrics
 	tracer       trace.Tracer
 	limits       Limits
@@ -175,15 +180,14 @@ func New(pool *pgxpool.Pool, providers []psp.Provider, limits Limits, log *slog.
 		return nil, fmt.Errorf("--checkout-time is %s, but must be at least %s, or 0 for no limit", limits.Checkout, minCheckout)
 	}
 	measured := metrics.New(pool, log, guard.KeyMetrics, BacklogMetrics)
-	byName := make(map[string]psp.Provider, len(providers))
-	for _, provider := range providers {
-		byName[provider.Name()] = counted{provider, measured}
-	}
 	halted, halt := context.WithCancel(context.Background())
-	return &Service{
+	s := &Service{
 		db: postgres.Storing{DB: postgres.NewBounded(pool, busyWait)}, settling: postgres.Storing{DB: postgres.NewBounded(pool, settleTime)},
-		pool: pool, providers: byName, metrics: measured, tracer: noop.Tracer{}, limits: limits, log: log, halted: halted, halt: halt,
-	}, nil
+		pool: pool, metrics: measured, tracer: noop.Tracer{}, limits: limits.withinGuard(), log: log, halted: halted, halt: halt,
+	}
+	s.shared = Account{Providers: s.instrument(providers), NumberPrefix: limits.NumberPrefix}
+	s.SetMerchants(nil)
+	return s, nil
 }
 
 // Trace has each inquiry that nobody requested begin a trace. Requests bring
@@ -197,26 +201,10 @@ func (s *Service) Metrics() *metrics.Metrics { return s.metrics }
 // left in doubt at once, so that a server can stop without waiting for them.
 func (s *Service) Halt() { s.halt() }
 
-// Provider finds a provider by its name in the API.
-func (s *Service) Provider(name string) (psp.Provider, bool) {
-	provider, ok := s.providers[name]
-	return provider, ok
-}
-
 // Ready tells whether the database can do what a charge needs: it has to run a
 // function of the guard, since PL/pgSQL may be missing where SQL works.
 func (s *Service) Ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	return guard.Ready(ctx, s.db)
-}
-
-// newID makes a number that grows with time, which keeps new rows together in
-// their index.
-func newID(prefix string) (string, error) {
-	id, err := uuid.NewV7()
-	if err != nil {
-		return "", fmt.Errorf("make an id: %w", err)
-	}
-	return fmt.Sprintf("%s%012x%s", prefix, clock.Now().UnixMilli(), hex.EncodeToString(id[6:])), nil
 }

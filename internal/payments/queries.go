@@ -1,11 +1,9 @@
 package payments
 
 import (
-	"fmt"
 	"time"
 
-	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/database/postgres"
 )
 
 const (
@@ -14,47 +12,7 @@ const (
 	// A result without a movement, which is that of most charges, has two nulls here.
 	movementColumnList = `pg_catalog.to_json(r.movement), pg_catalog.to_json(r.charge)`
 
-	answerColumns = guardColumns + `, r.quiet, r.number, r.at, r.expires_at, ` + movementColumnList
-
-	beginChargeSQL = `SELECT ` + answerColumns + `
-  FROM payments.begin_charge(p_scope => $1::text, p_key => $2::text, p_request_path => $3::text, p_request_hash => $4::bytea,
-       p_merchant => $5::text, p_order_id => $6::text, p_charge_id => $7::text, p_provider => $8::text, p_method => $9::text,
-       p_terms => $10::text, p_amount => $11::bigint, p_currency => $12::text, p_number => $13::text, p_spare => $14::text,
-       p_lease => $15::interval, p_ttl => $16::interval, p_checkout => $17::interval, p_again => $18::boolean,
-       p_quiet => $19::interval) AS r`
-
-	replaceChargeSQL = `SELECT ` + answerColumns + `
-  FROM payments.replace_charge(p_scope => $1::text, p_key => $2::text, p_fence => $3::bigint, p_order_id => $4::text,
-       p_old_id => $5::text, p_closed => $6::text, p_trade_no => nullif($7::text, ''), p_charge_id => $8::text,
-       p_provider => $9::text, p_method => $10::text, p_terms => $11::text, p_number => $12::text, p_spare => $13::text,
-       p_give_back => $14::boolean, p_lease => $15::interval, p_checkout => $16::interval) AS r`
-
-	beginRefundSQL = `SELECT ` + answerColumns + `
-  FROM payments.begin_refund(p_scope => $1::text, p_key => $2::text, p_request_path => $3::text, p_request_hash => $4::bytea,
-       p_merchant => $5::text, p_order_id => $6::text, p_refund_id => nullif($7::text, ''), p_new_id => $8::text,
-       p_amount => $9::bigint, p_lease => $10::interval, p_ttl => $11::interval, p_again => $12::boolean,
-       p_quiet => $13::interval) AS r`
-
-	finishSQL = `SELECT ` + answerColumns + `
-  FROM payments.finish(p_scope => $1::text, p_key => $2::text, p_fence => $3::bigint, p_order_id => $4::text,
-       p_movement_id => $5::text, p_status => $6::text, p_trade_no => nullif($7::text, ''), p_next_action => $8::jsonb,
-       p_payable_until => $9::timestamptz, p_code => nullif($10::text, ''), p_message => nullif($11::text, ''),
-       p_response_status => $12::int, p_response_headers => $13::jsonb, p_response_body => $14::bytea,
-       p_give_back => $15::boolean) AS r`
-
-	leaveSQL = `SELECT payments.leave(p_scope => $1::text, p_key => $2::text, p_fence => $3::bigint, p_order_id => $4::text,
-       p_movement_id => $5::text, p_how => $6::text, p_code => nullif($7::text, ''), p_message => nullif($8::text, ''),
-       p_answered => $9::boolean)`
-
-	journalUnansweredSQL = `SELECT payments.journal_unanswered(p_merchant => $1::text, p_charge_id => $2::text,
-       p_refund_id => nullif($3::text, ''), p_code => nullif($4::text, ''))`
-
-	notificationSQL = `SELECT payments.apply_notification(p_provider => $1::text, p_event_key => $2::text, p_event => $3::text,
-       p_order_id => nullif($4::text, ''), p_trade_no => nullif($5::text, ''), p_amount => CASE WHEN $7::text <> '' THEN $6::bigint END,
-       p_currency => nullif($7::text, ''), p_refund_id => nullif($8::text, ''), p_refunded => nullif($9::bigint, 0),
-       p_refunded_total => nullif($10::bigint, 0), p_code => nullif($11::text, ''), p_ttl => $12::interval,
-       p_number => nullif($13::text, ''), p_charge_id => nullif($14::text, ''), p_paid_at => $15::timestamptz,
-       p_prefix => $16::text, p_give_back => $17::boolean, p_respond_by => $18::timestamptz)`
+	resultColumns = guardColumns + `, r.quiet, r.number, r.at, r.expires_at, ` + movementColumnList
 
 	createOrderSQL = `SELECT ` + guardColumns + `
   FROM payments.create_order(p_merchant => $1::text, p_key => $2::text, p_request_path => $3::text,
@@ -72,19 +30,14 @@ const (
  WHERE pg_catalog.current_setting('synchronous_standby_names') <> ''`
 
 	listDueSQL = `SELECT d.merchant, d.order_id, d.movement_id
-  FROM payments.list_due(p_providers => $1::text[], p_movement_id => nullif($2::text, ''), p_batch => $3::int) AS d`
+  FROM payments.list_due(p_providers => $1::text[], p_movement_id => nullif($2::text, ''), p_batch => $3::int,
+       p_merchant => nullif($4::text, '')) AS d`
 
-	takeSQL = `SELECT r.task, r.scope, r.fence, r.quiet, ` + movementColumnList + `
-  FROM payments.take(p_scope => $1::text, p_order_id => $2::text, p_movement_id => $3::text, p_lease => $4::interval,
-       p_ttl => $5::interval, p_quiet => $6::interval, p_checkout => $7::interval) AS r`
+	listExpiredSQL = `SELECT o.merchant, o.order_id, '' FROM payments.list_expired_orders() AS o`
 
-	recordSQL = `SELECT payments.record(p_order_id => $1::text, p_movement_id => $2::text, p_status => $3::text,
-       p_trade_no => nullif($4::text, ''), p_code => nullif($5::text, ''), p_message => nullif($6::text, ''),
-       p_give_back => $7::boolean)`
+	expireOrderSQL = `SELECT payments.expire_order(p_merchant => $1::text, p_order_id => $2::text)`
 
-	listExpiredSQL = `SELECT '', o, '' FROM payments.list_expired() AS o`
-
-	expireOrderSQL = `SELECT payments.expire_order(p_order_id => $1::text)`
+	getInstallationSQL = `SELECT payments.get_installation()`
 
 	settleCasesSQL = `SELECT payments.settle_cases()`
 
@@ -116,109 +69,122 @@ const (
 // connection is made.
 func Statements() []string {
 	return []string{
-		beginChargeSQL, replaceChargeSQL, beginRefundSQL, finishSQL, leaveSQL, journalUnansweredSQL,
-		listDueSQL, takeSQL, recordSQL, notificationSQL,
+		startCharge.SQL, startRefund.SQL, finishAttempt.SQL, journalUnanswered.SQL,
+		listDueSQL, claimDueMovement.SQL, recordEvidence.SQL, applyWebhook.SQL, getInstallationSQL,
 		createOrderSQL, cancelOrderSQL, getMovementSQL, getOrderSQL, listOrdersSQL, authorizeSQL,
 	}
 }
 
-// movementColumns are a movement, and the charge that a refund is of, as they are stored;
-// null where a result has none.
-type movementColumns struct{ row, charge *movementRow }
-
-// movementRow is a row of payments.movements.
-type movementRow struct {
-	ID             string            `json:"movement_id"`
-	Kind           Kind              `json:"kind"`
-	OrderID        string            `json:"order_id"`
-	ChargeID       string            `json:"of_id"`
-	Key            string            `json:"idempotency_key"`
-	Provider       string            `json:"provider"`
-	Number         *string           `json:"number"`
-	Attempt        *int32            `json:"attempt"`
-	Method         string            `json:"method"`
-	Amount         int64             `json:"amount"`
-	Currency       string            `json:"currency"`
-	Status         Status            `json:"status"`
-	TradeNo        string            `json:"trade_no"`
-	Next           map[string]string `json:"next_action"`
-	PayableUntil   time.Time         `json:"payable_until"`
-	FailureCode    string            `json:"failure_code"`
-	FailureMessage string            `json:"failure_message"`
-	CreatedAt      time.Time         `json:"created_at"`
-	UpdatedAt      time.Time         `json:"updated_at"`
+type startChargeParams struct {
+	Merchant string        `sql:"p_merchant,text"`
+	Key      string        `sql:"p_key,text"`
+	Path     string        `sql:"p_request_path,text"`
+	Hash     []byte        `sql:"p_request_hash,bytea"`
+	OrderID  string        `sql:"p_order_id,text"`
+	ChargeID string        `sql:"p_charge_id,text"`
+	Provider string        `sql:"p_provider,text"`
+	Amount   int64         `sql:"p_amount,bigint"`
+	Currency string        `sql:"p_currency,text"`
+	Number   string        `sql:"p_number,text,null"`
+	Stem     string        `sql:"p_stem,text"`
+	Direct   bool          `sql:"p_direct,boolean"`
+	Account  string        `sql:"p_account,text"`
+	Method   string        `sql:"p_method,text"`
+	Terms    string        `sql:"p_terms,text"`
+	Metadata string        `sql:"p_metadata,jsonb,null"`
+	Lease    time.Duration `sql:"p_lease,interval"`
+	TTL      time.Duration `sql:"p_ttl,interval"`
+	Checkout time.Duration `sql:"p_checkout,interval,null"`
+	Again    bool          `sql:"p_again,boolean"`
+	Checked  string        `sql:"p_checked,text,null"`
 }
 
-func (c *movementColumns) targets() []any { return []any{&c.row, &c.charge} }
+var startCharge = postgres.Named[startChargeParams](`SELECT ` + resultColumns + ` FROM payments.start_charge(...) AS r`)
 
-func (c *movementColumns) movement() Movement {
-	m := c.row.movement()
-	if charge := c.charge.movement(); charge.ID != "" {
-		m.charge = &charge
-	}
-	return m
+type startRefundParams struct {
+	Merchant string        `sql:"p_merchant,text"`
+	Key      string        `sql:"p_key,text"`
+	Path     string        `sql:"p_request_path,text"`
+	Hash     []byte        `sql:"p_request_hash,bytea"`
+	OrderID  string        `sql:"p_order_id,text"`
+	RefundID string        `sql:"p_refund_id,text,null"`
+	Token    string        `sql:"p_token,text"`
+	Amount   int64         `sql:"p_amount,bigint"`
+	Accounts string        `sql:"p_accounts,jsonb"`
+	Metadata string        `sql:"p_metadata,jsonb,null"`
+	Lease    time.Duration `sql:"p_lease,interval"`
+	TTL      time.Duration `sql:"p_ttl,interval"`
+	Again    bool          `sql:"p_again,boolean"`
+	Checked  string        `sql:"p_checked,text,null"`
 }
 
-// movement has no ID where there is none: PostgreSQL has a null for that, and a row of nulls.
-func (r *movementRow) movement() Movement {
-	if r == nil || r.ID == "" {
-		return Movement{}
-	}
-	return Movement{
-		ID: r.ID, Kind: r.Kind, OrderID: r.OrderID, ChargeID: r.ChargeID, Provider: r.Provider,
-		Number: numberOf(r.Number, r.Provider, r.OrderID, r.Attempt), Method: r.Method,
-		Money: money.Money{Amount: r.Amount, Currency: r.Currency}, Status: r.Status, TradeNo: r.TradeNo, Next: r.Next,
-		PayableUntil: r.PayableUntil, FailureCode: r.FailureCode, FailureMessage: r.FailureMessage,
-		CreatedAt: r.CreatedAt, UpdatedAt: r.UpdatedAt,
-	}
+var startRefund = postgres.Named[startRefundParams](`SELECT ` + resultColumns + ` FROM payments.start_refund(...) AS r`)
+
+type finishAttemptParams struct {
+	Merchant        string `sql:"p_merchant,text"`
+	Key             string `sql:"p_key,text"`
+	Fence           int64  `sql:"p_fence,bigint"`
+	OrderID         string `sql:"p_order_id,text"`
+	MovementID      string `sql:"p_movement_id,text"`
+	Evidence        string `sql:"p_evidence,jsonb,null"`
+	Status          string `sql:"p_status,text,null"`
+	ResponseStatus  int    `sql:"p_response_status,int,null"`
+	ResponseHeaders string `sql:"p_response_headers,jsonb,null"`
+	ResponseBody    []byte `sql:"p_response_body,bytea,null"`
+	AutoRefund      bool   `sql:"p_auto_refund,boolean"`
 }
 
-// numberOf is our number at the provider. A charge of schema version 3 has none of its
-// own: the order's, and at Stripe the attempt with it.
-func numberOf(number *string, provider, orderID string, attempt *int32) string {
-	switch {
-	case number != nil:
-		return *number
-	case provider == "stripe" && attempt != nil:
-		return fmt.Sprintf("%s/%d", orderID, *attempt)
-	default:
-		return orderID
-	}
+var finishAttempt = postgres.Named[finishAttemptParams](`SELECT ` + resultColumns + ` FROM payments.finish_attempt(...) AS r`)
+
+type recordEvidenceParams struct {
+	Merchant   string `sql:"p_merchant,text"`
+	OrderID    string `sql:"p_order_id,text"`
+	MovementID string `sql:"p_movement_id,text"`
+	Evidence   string `sql:"p_evidence,jsonb"`
+	Fence      *int64 `sql:"p_fence,bigint,null"`
+	AutoRefund bool   `sql:"p_auto_refund,boolean"`
 }
 
-// answerRow is one row of payments.answer.
-type answerRow struct {
-	guard    guard.Columns
-	quiet    *bool
-	number   *string
-	at, ends *time.Time
-	movement movementColumns
+var recordEvidence = postgres.Named[recordEvidenceParams](`SELECT ` + movementColumnList + ` FROM payments.record_evidence(...) AS r`)
+
+type applyWebhookParams struct {
+	EventKey   string        `sql:"p_event_key,text"`
+	Event      string        `sql:"p_event,text"`
+	Evidence   string        `sql:"p_evidence,jsonb"`
+	Prefix     string        `sql:"p_prefix,text"`
+	TTL        time.Duration `sql:"p_ttl,interval"`
+	AutoRefund bool          `sql:"p_auto_refund,boolean"`
 }
 
-func (r *answerRow) targets() []any {
-	return append(append(r.guard.Targets(), &r.quiet, &r.number, &r.at, &r.ends), r.movement.targets()...)
+var applyWebhook = postgres.Named[applyWebhookParams](`SELECT payments.apply_webhook(...)`)
+
+type claimDueMovementParams struct {
+	Merchant   string        `sql:"p_merchant,text"`
+	OrderID    string        `sql:"p_order_id,text"`
+	MovementID string        `sql:"p_movement_id,text"`
+	Lease      time.Duration `sql:"p_lease,interval"`
+	TTL        time.Duration `sql:"p_ttl,interval"`
+	Checkout   time.Duration `sql:"p_checkout,interval,null"`
 }
 
-func (r *answerRow) result() Result {
-	result := resultOf(r.guard.Result())
-	result.Movement = r.movement.movement()
-	return result
+var claimDueMovement = postgres.Named[claimDueMovementParams](`SELECT coalesce(r.task, ''), r.fence, ` + movementColumnList + ` FROM payments.claim_due_movement(...) AS r`)
+
+type journalUnansweredParams struct {
+	Merchant string `sql:"p_merchant,text"`
+	ChargeID string `sql:"p_charge_id,text"`
+	RefundID string `sql:"p_refund_id,text,null"`
+	Code     string `sql:"p_code,text,null"`
 }
 
-func (r *answerRow) isQuiet() bool { return r.quiet != nil && *r.quiet }
+var journalUnanswered = postgres.Named[journalUnansweredParams](`SELECT payments.journal_unanswered(...)`)
 
-// taskRow is one row of payments.task; all are null when there is nothing to do.
-type taskRow struct {
-	task, scope *string
-	fence       *int64
-	quiet       *bool
-	movement    movementColumns
+type operatorTakeParams struct {
+	Scope  string `sql:"p_scope,text"`
+	Key    string `sql:"p_key,text"`
+	Action string `sql:"p_action,text"`
+	Actor  string `sql:"p_actor,text"`
+	Reason string `sql:"p_reason,text"`
+	Force  bool   `sql:"p_force,boolean"`
 }
 
-func (r *taskRow) targets() []any {
-	return append([]any{&r.task, &r.scope, &r.fence, &r.quiet}, r.movement.targets()...)
-}
-
-func resultOf(answer guard.Result) Result {
-	return Result{Outcome: answer.Outcome, Response: answer.Response, RetryAfter: answer.RetryAfter}
-}
+var operatorTake = postgres.Named[operatorTakeParams](`SELECT ` + resultColumns + ` FROM payments.operator_take(...) AS r`)

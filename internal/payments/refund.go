@@ -2,6 +2,9 @@ package payments
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
 	"time"
 
 	"github.com/payonce/payonce/internal/guard"
@@ -9,51 +12,77 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// RefundRequest is a client's request to give money back, validated.
+// RefundRequest is a client's request for a refund, validated.
 type RefundRequest struct {
 	Guard   guard.Request
 	OrderID string
-	// RefundID is the client's refund number; empty: one is made.
+	// RefundID is the client's ID of the refund; if empty, one is derived.
 	RefundID string
 	// Amount is in minor units of the order's currency.
-	Amount int64
-	Reason string
+	Amount   int64
+	Reason   string
+	Metadata map[string]string
 }
 
-// RefundOrder claims the key and, when it is claimed, refunds. Errors as ChargeOrder.
+// RefundOrder claims the key and, if it gets it, refunds. Errors are as for ChargeOrder.
 func (s *Service) RefundOrder(ctx context.Context, request RefundRequest, respond Respond) (Result, error) {
-	newRefundID, err := newID("rf_")
+	accounts, err := s.describeAccounts(request.Guard.Scope)
 	if err != nil {
 		return Result{}, err
 	}
-	var row answerRow
-	began := time.Now()
-	busy, err := s.begin(ctx, request.OrderID, func(ctx context.Context, again bool) error {
-		row = answerRow{}
-		return s.db.QueryRow(ctx, beginRefundSQL, request.Guard.Scope, request.Guard.Key, request.Guard.Path,
-			request.Guard.Hash, request.Guard.Scope, request.OrderID, request.RefundID, newRefundID, request.Amount, s.limits.Lease,
-			s.limits.TTL, again, s.limits.quiet()).Scan(row.targets()...)
-	})
-	if busy || err != nil {
-		return s.busyOr(ctx, err, "begin a refund of order "+request.OrderID)
+	params := startRefundParams{
+		Merchant: request.Guard.Scope, Key: request.Guard.Key, Path: request.Guard.Path, Hash: request.Guard.Hash,
+		OrderID: request.OrderID, RefundID: request.RefundID, Token: rand.Text(), Amount: request.Amount, Accounts: accounts,
+		Metadata: encodeStrings(request.Metadata), Lease: s.limits.Lease, TTL: s.limits.TTL,
 	}
-	begun := row.result()
-	s.claimed(metrics.Refund, row.guard.Result())
-	if begun.Outcome != guard.Claimed {
-		return begun, nil
+	for {
+		var row resultRow
+		claimedAt := time.Now()
+		busy, err := s.begin(ctx, request.Guard.Scope+"\n"+request.OrderID, func(ctx context.Context, again bool) error {
+			row, params.Again = resultRow{}, again
+			return s.db.QueryRow(ctx, startRefund.SQL, startRefund.Args(params)...).Scan(row.targets()...)
+		})
+		if busy || err != nil {
+			return s.busyOr(ctx, err, "begin a refund of order "+request.OrderID)
+		}
+		started := row.result()
+		if started.Outcome != queryFirst {
+			return s.runClaim(ctx, metrics.Refund, row, attempt{
+				movement: started.Movement, respond: respond, claimedAt: claimedAt,
+				send: func(ctx context.Context) psp.Result { return s.sendRefund(ctx, started.Movement, request.Reason) },
+			}, request.Guard), nil
+		}
+		found, earlier, err := s.checkFirst(ctx, started)
+		if err != nil {
+			return Result{}, err
+		}
+		if !found.decisive() && found.Verdict != psp.NotFound {
+			return Result{Outcome: LeftInDoubt, Movement: earlier, Code: found.Code, RetryAfter: max(time.Second, found.RetryAfter)}, nil
+		}
+		params.Checked = earlier.attemptID
 	}
-	refund := begun.Movement
-	a := attempt{
-		Service: s, movement: refund, respond: respond, began: began, quiet: row.isQuiet(),
-		holder: guard.Holder{Scope: request.Guard.Scope, Key: request.Guard.Key, Fence: row.guard.Result().Fence},
-		move:   func(ctx context.Context) psp.Result { return s.givenBack(ctx, refund, request.Reason) },
-	}
-	result, err := a.run(ctx, row.guard.Result().Recovered)
-	s.metrics.Ended(metrics.Refund, endOf(result.Outcome, a.movement.Status))
-	return result, err
 }
 
-// givenBack asks the provider to make a refund.
-func (s *Service) givenBack(ctx context.Context, m Movement, reason string) psp.Result {
-	return s.logged(ctx, m, "refund", s.providerOf(ctx, m).Refund(ctx, m.refund(reason)))
+// describeAccounts returns p_accounts of start_refund for the accounts that a payment of this
+// merchant may have used.
+func (s *Service) describeAccounts(merchant string) (string, error) {
+	type rules struct {
+		Prefix     string              `json:"prefix"`
+		RefundGaps map[string]interval `json:"refund_gaps"`
+	}
+	described := map[string]rules{}
+	for _, name := range []string{"", s.AccountOf(merchant)} {
+		account, gaps := s.account(name), map[string]interval{}
+		for _, provider := range account.Providers {
+			if gap := provider.Policy().RefundGap; gap > 0 && s.limits.PaceRefunds {
+				gaps[provider.Name()] = interval(gap)
+			}
+		}
+		described[name] = rules{account.NumberPrefix, gaps}
+	}
+	encoded, err := json.Marshal(described)
+	if err != nil {
+		return "", fmt.Errorf("describe the provider accounts: %w", err)
+	}
+	return string(encoded), nil
 }

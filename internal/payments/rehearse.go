@@ -2,6 +2,7 @@ package payments
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
@@ -14,19 +15,20 @@ import (
 // a provider; to be rolled back.
 func Rehearse(ctx context.Context, tx pgx.Tx) error {
 	const merchant, path = "rehearsal", "POST /v1/charges"
-	id, err := newID("")
-	if err != nil {
-		return err
-	}
-	hash := sha256.Sum256(nil)
-	var begun, done answerRow
-	err = tx.QueryRow(ctx, beginChargeSQL, merchant, id, path, hash[:], merchant, id, id, "none", "", "", 1, "CNY", id, id,
-		time.Minute, time.Minute, nil, false, time.Minute).Scan(begun.targets()...)
+	id, hash := rand.Text(), sha256.Sum256(nil)
+	var started, finished resultRow
+	err := tx.QueryRow(ctx, startCharge.SQL, startCharge.Args(startChargeParams{
+		Merchant: merchant, Key: id, Path: path, Hash: hash[:], OrderID: id, ChargeID: id, Provider: "none", Number: id,
+		Amount: 1, Currency: "CNY", Lease: time.Minute, TTL: time.Minute,
+	})...).Scan(started.targets()...)
 	if err != nil {
 		return fmt.Errorf("begin a charge to be rolled back: %w", err)
 	}
-	err = tx.QueryRow(ctx, finishSQL, merchant, id, begun.guard.Result().Fence, id, id, string(Succeeded), "none", "{}", nil,
-		"", "", http.StatusCreated, "{}", []byte("{}"), false).Scan(done.targets()...)
+	err = tx.QueryRow(ctx, finishAttempt.SQL, finishAttempt.Args(finishAttemptParams{
+		Merchant: merchant, Key: id, Fence: started.guard.Result().Fence, OrderID: id, MovementID: id,
+		Evidence: fmt.Sprintf(`{"result":"succeeded","mark":%q,"amount":1,"currency":"CNY"}`, id),
+		Status:   string(Succeeded), ResponseStatus: http.StatusCreated,
+	})...).Scan(finished.targets()...)
 	if err != nil {
 		return fmt.Errorf("finish a charge to be rolled back: %w", err)
 	}

@@ -12,12 +12,14 @@ BEGIN
          WHERE p.pronamespace = 'payments'::pg_catalog.regnamespace
            AND p.proname IN (
                'list_due_merchants', 'claim_events', 'record_delivery', 'list_events', 'list_movements', 'list_stock', 'change_stock', 'find_short_item',
-               'authorize', 'begin_charge', 'replace_charge', 'begin_refund', 'finish', 'leave', 'journal_unanswered',
-               'create_order', 'cancel_order', 'get_order', 'list_orders', 'get_movement', 'apply_notification',
-               'statement_add', 'statement_end', 'statement_due', 'statement_overdue', 'list_due', 'take', 'record', 'list_expired', 'expire_order', 'settle_cases', 'backlog', 'next_deadline', 'unasked',
+               'authorize', 'get_installation', 'start_charge', 'start_refund', 'finish_attempt', 'record_evidence', 'journal_unanswered',
+               'create_order', 'cancel_order', 'get_order', 'list_orders', 'get_movement', 'apply_webhook',
+               'statement_add', 'statement_end', 'statement_due', 'statement_overdue', 'list_due', 'claim_due_movement', 'list_expired_orders', 'expire_order', 'settle_cases', 'backlog', 'next_deadline', 'unasked',
+               -- of schema version 7
+               'begin_charge', 'begin_refund', 'finish', 'leave', 'take', 'apply_notification',
                -- of schema version 3
                'authenticate', 'finish_charge', 'release_charge', 'abandon_charge', 'finish_refund', 'release_refund', 'abandon_refund', 'get_charge',
-               'claim_due_charge', 'claim_due_refund', 'record_charge_inquiry', 'record_refund_inquiry')
+               'claim_due_charge', 'claim_due_refund')
     LOOP
         EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO payonce_app', v_function);
     END LOOP;

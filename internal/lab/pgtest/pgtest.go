@@ -8,7 +8,7 @@ package pgtest
 
 import (
 	"context"
-	_ "embed" // the constraints that all tests run with
+	_ "embed" // invariants.sql
 	"fmt"
 	"net/url"
 	"os"
@@ -22,8 +22,8 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-//go:embed checks.sql
-var checks string
+//go:embed invariants.sql
+var invariants string
 
 // appRole is a login role that may do what payonce_app may and no more.
 const (
@@ -67,6 +67,19 @@ type DB struct {
 func New(t testing.TB) *DB {
 	t.Helper()
 	return sharedServer(t).database(t, true)
+}
+
+// Audited is New, and fails the test if a row breaks invariants.sql when the test ends.
+func Audited(t testing.TB) *DB {
+	t.Helper()
+	db := New(t)
+	conn := db.Conn(t)
+	t.Cleanup(func() {
+		if _, err := conn.Exec(context.WithoutCancel(t.Context()), invariants); err != nil {
+			t.Errorf("audit the test database: %v", err)
+		}
+	})
+	return db
 }
 
 // Empty gives the test a database without our schemas.
@@ -201,9 +214,6 @@ func (s *server) makeTemplate(ctx context.Context) error {
 	defer func() { _ = template.Close(ctx) }()
 	if err := migrations.Apply(ctx, template); err != nil {
 		return err
-	}
-	if _, err := template.Exec(ctx, checks); err != nil {
-		return fmt.Errorf("add the checks of the tests: %w", err)
 	}
 	return nil
 }

@@ -51,7 +51,10 @@ const orderID = "order 1/茶"
 // renumber makes the charge a new one for the same order.
 func (s *setup) renumber() {
 	mark := psp.Mark{ChargeID: fmt.Sprintf("ch_%032x", rand.Uint64()), OrderID: orderID} //nolint:gosec // guards nothing
-	_, number := s.Numbers(s.charge.Method).For("", orderID, mark.ChargeID)
+	number, stem := s.Numbers(s.charge.Method).For("", orderID, mark.ChargeID)
+	if number == "" {
+		number = stem + mark.ChargeID[len(mark.ChargeID)-6:]
+	}
 	s.charge.Number, s.charge.Mark, s.trade.Number, s.trade.Mark = number, mark, number, mark
 }
 

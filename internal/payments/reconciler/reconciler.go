@@ -45,15 +45,19 @@ func New(service *payments.Service, respond payments.Respond, log *slog.Logger) 
 func (r *Reconciler) Run(ctx context.Context) {
 	r.tellUnasked(ctx)
 	var running sync.WaitGroup
-	providers := r.service.Providers()
-	for _, provider := range providers {
-		for range workers {
-			running.Go(func() {
-				repeat(ctx, pollEvery*time.Duration(len(providers)), func() { _, _ = r.drain(ctx, provider) })
-			})
-		}
-	}
 	running.Go(func() { repeat(ctx, expireEvery, func() { r.expire(ctx) }) })
+	started := map[string]bool{}
+	repeat(ctx, pollEvery, func() { // a reload of the merchants may add a provider
+		providers := r.service.Providers()
+		for _, provider := range providers {
+			for i := 0; i < workers && !started[provider]; i++ {
+				running.Go(func() {
+					repeat(ctx, pollEvery*time.Duration(len(providers)), func() { _ = r.drain(ctx, func(payments.Inquiry) {}, provider) })
+				})
+			}
+			started[provider] = true
+		}
+	})
 	running.Wait()
 }
 
@@ -82,7 +86,8 @@ func (r *Reconciler) expire(ctx context.Context) {
 // error of the first inquiry that could not be recorded with it.
 func (r *Reconciler) Once(ctx context.Context) ([]payments.Inquiry, error) {
 	r.tellUnasked(ctx)
-	found, err := r.drain(ctx, r.service.Providers()...)
+	var found []payments.Inquiry
+	err := r.drain(ctx, func(inquiry payments.Inquiry) { found = append(found, inquiry) }, r.service.Providers()...)
 	r.expire(ctx)
 	return found, err
 }
@@ -101,32 +106,31 @@ func (r *Reconciler) tellUnasked(ctx context.Context) {
 }
 
 // drain does all that is due at the providers.
-func (r *Reconciler) drain(ctx context.Context, providers ...string) ([]payments.Inquiry, error) {
-	var found []payments.Inquiry
+func (r *Reconciler) drain(ctx context.Context, report func(payments.Inquiry), providers ...string) error {
 	for ctx.Err() == nil {
-		inquiry, due, err := r.inquire(ctx, providers, "")
+		inquiry, due, err := r.inquire(ctx, providers, "", "")
 		if err != nil {
 			if ctx.Err() == nil {
 				r.log.ErrorContext(ctx, "could not find out how charges and refunds ended, will retry", "error", err)
 			}
-			return found, err
+			return err
 		}
 		if !due {
-			return found, nil
+			return nil
 		}
-		found = append(found, inquiry)
+		report(inquiry)
 	}
-	return found, ctx.Err()
+	return ctx.Err()
 }
 
 // Ask asks about one charge or refund, for a person; false: it is not due, because
 // it has ended or because somebody asks about it right now.
-func (r *Reconciler) Ask(ctx context.Context, id string) (payments.Inquiry, bool, error) {
-	return r.inquire(ctx, r.service.Providers(), id)
+func (r *Reconciler) Ask(ctx context.Context, merchant, id string) (payments.Inquiry, bool, error) {
+	return r.inquire(ctx, r.service.Providers(), merchant, id)
 }
 
-func (r *Reconciler) inquire(ctx context.Context, providers []string, id string) (payments.Inquiry, bool, error) {
-	inquiry, due, err := r.service.Inquire(ctx, providers, id, r.respond)
+func (r *Reconciler) inquire(ctx context.Context, providers []string, merchant, id string) (payments.Inquiry, bool, error) {
+	inquiry, due, err := r.service.Inquire(ctx, providers, merchant, id, r.respond)
 	if due && err == nil {
 		m := inquiry.Movement
 		r.log.InfoContext(ctx, string(m.Kind)+" reconciled", "order_id", m.OrderID, string(m.Kind)+"_id", m.ID,

@@ -1,7 +1,6 @@
 package psp
 
 import (
-	"crypto/rand"
 	"encoding/base64"
 	"regexp"
 	"strings"
@@ -13,36 +12,25 @@ type Numbers struct {
 	Min, Max int
 	// Also are the characters that a number may have beside letters and digits.
 	Also string
-	// Separator stands before the random end of a spare number.
+	// Separator stands before the suffix of a derived reference.
 	Separator string
 }
 
-// randomLength makes two spare numbers of one order equal once in a billion.
-const randomLength = 6
+// suffixLength is how many characters the SQL function payments.derive_reference adds to a stem.
+const suffixLength = 6
 
-// For makes two numbers for a charge: the order's own, and a spare one for when
-// that is taken, of which only the start is the order's. The random end stays
-// unique also when the database was restored from a backup, where a counted one
-// would name old trades again. Both begin with prefix, by which several programs
-// that share a merchant account keep apart.
-func (n Numbers) For(prefix, orderID, chargeID string) (first, spare string) {
+// For returns the reference that an order's first charge prefers, which is empty if the provider
+// does not accept the order ID, and the stem from which all others are derived. Both start with
+// prefix, which separates systems that share a provider account.
+func (n Numbers) For(prefix, orderID, chargeID string) (first, stem string) {
 	if n.Max == 0 {
-		return chargeID, chargeID
+		return chargeID, ""
 	}
-	if first = prefix + orderID; !n.takes(first) {
-		first = n.spare(prefix + orderID)
+	stem = n.cleaned(prefix + orderID)
+	if stem == prefix+orderID && len(stem) >= n.Min && len(stem) <= n.Max {
+		first = stem
 	}
-	return first, n.spare(prefix + orderID)
-}
-
-func (n Numbers) takes(number string) bool {
-	return len(number) >= n.Min && len(number) <= n.Max && n.cleaned(number) == number
-}
-
-func (n Numbers) spare(start string) string {
-	start = n.cleaned(start)
-	start = start[:min(len(start), n.Max-len(n.Separator)-randomLength)]
-	return start + n.Separator + strings.ToLower(rand.Text()[:randomLength])
+	return first, stem[:min(len(stem), n.Max-len(n.Separator)-suffixLength)] + n.Separator
 }
 
 // cleaned leaves out what the provider does not take.

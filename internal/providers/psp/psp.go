@@ -267,6 +267,10 @@ type Provider interface {
 	Validate(ChargeRequest) error
 	// Numbers says which numbers the provider takes for a charge by this method.
 	Numbers(method string) Numbers
+	Policy() Policy
+	// DebitsDirectly tells whether this request alone can move money, without the buyer acting
+	// on a code or link from the response.
+	DebitsDirectly(ChargeRequest) bool
 	Charge(context.Context, ChargeRequest) Result
 	// Query asks what became of a trade, by our order number.
 	Query(context.Context, Trade) Result

@@ -67,8 +67,8 @@ func TestNumbers(t *testing.T) {
 	provider, _, _ := setup(t, nil)
 	for method, most := range map[string]int{"": 20, "QR": 20, "PPQR": 20, "CC": 50} {
 		for _, orderID := range []string{"order-1", "茶 2", strings.Repeat("o", 64)} {
-			first, spare := provider.Numbers(method).For("", orderID, ours.ChargeID)
-			for _, number := range []string{first, spare} {
+			_, stem := provider.Numbers(method).For("", orderID, ours.ChargeID)
+			for _, number := range []string{stem + (method + "aaaaaa")[:6], stem + (method + "777777")[:6]} {
 				require.LessOrEqual(t, len(number), most)
 				request := order(number, 1000)
 				request.Method = method

@@ -17,6 +17,9 @@ BEGIN
         'paid_after_close',   -- paid after the order was closed
         'refund_failed',      -- the buyer did not get a refund that had been promised
         'refund_undelivered', -- its money waits at the provider until somebody says where to
+        'refunded_twice',     -- a refund succeeded twice, or after it had been replaced
+        'refunded_at_provider', -- a payment was already refunded when it was reported
+        'unverified_payment', -- it cannot be proven that a payment is ours
         'dispute',            -- the buyer's bank took the money back: object in time, or not
         'fraud_warning',      -- a dispute is likely; a refund now can spare it
         -- What a provider's statement says otherwise:

@@ -1,86 +1,75 @@
--- Stores another charge of an order under the first number that is free. One whose
--- request its provider never had is sent again as it was, under the same number.
+-- Opens the charge that the buyer is asked to pay: a new attempt under the first free reference,
+-- or a recent one with the same terms that the provider never applied.
 --
 -- Locks: stock. The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.add_charge(
-    p_scope     text,
-    p_key       text,
-    p_fence     bigint,
-    p_order     payments.orders,
-    p_charge_id text,
-    p_provider  text,
-    p_method    text,
-    p_terms     text,
-    p_number    text,
-    p_spare     text,
-    p_lease     interval,
-    p_checkout  interval
+    p_order   payments.orders,
+    p_request payments.movements,
+    p_stem    text,
+    p_lease   interval
 )
-RETURNS payments.answer
+RETURNS payments.movement_result
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_now     timestamptz;
+    v_now     timestamptz := clock_timestamp();
+    v_ends    timestamptz := p_order.expires_at;
     v_attempt int;
+    v_ordinal int;
     v_number  text;
-    v_ends    timestamptz;
     v_row     payments.movements;
 BEGIN
     IF NOT payments.reserve_stock(p_merchant => p_order.merchant, p_order_id => p_order.order_id) THEN
-        RETURN payments.refuse(p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_outcome => 'out_of_stock');
-    END IF;
-    v_now := clock_timestamp();
-    -- Should the earlier request arrive after all, the provider sees by the number that
-    -- this is the same payment. After an hour none arrives any more.
-    UPDATE payments.movements AS m
-       SET status = 'processing', idempotency_key = p_key, fence = p_fence, failure_kind = NULL, failure_code = NULL,
-           failure_message = NULL, due_at = v_now + p_lease, sent_at = v_now, updated_at = v_now
-     WHERE m.order_id = p_order.order_id
-       AND m.movement_id = (
-           SELECT u.movement_id
-             FROM payments.movements AS u
-            WHERE u.order_id = p_order.order_id AND u.kind = 'charge' AND u.failure_kind = 'unsent' AND u.number IS NOT NULL
-              AND u.provider = p_provider AND u.method = p_method AND u.terms = p_terms
-              AND u.updated_at > v_now - interval '1 hour' AND coalesce(u.payable_until > v_now, true)
-            ORDER BY u.updated_at DESC
-            LIMIT 1)
-    RETURNING m.* INTO v_row;
-    IF FOUND THEN
-        UPDATE payments.orders AS o
-           SET status = 'processing', open_charge_id = v_row.movement_id, plain = false, due_at = NULL, updated_at = v_now
-         WHERE o.order_id = p_order.order_id;
-        RETURN ROW('claimed', p_fence, false, NULL, NULL, NULL, NULL, true, NULL, NULL, NULL, v_row, NULL)::payments.answer;
+        RETURN payments.reject_request(p_request => p_request, p_outcome => 'out_of_stock');
     END IF;
 
-    v_ends := CASE WHEN p_order.ends THEN p_order.expires_at ELSE v_now + p_checkout END;
-    SELECT 1 + count(*)::int INTO v_attempt
-      FROM payments.movements AS m WHERE m.order_id = p_order.order_id AND m.kind = 'charge';
-    FOREACH v_number IN ARRAY ARRAY[p_number, p_spare] LOOP
-        -- A charge of schema version 3 has its order's number, and no column for it.
-        CONTINUE WHEN v_number <> p_spare AND EXISTS (
-            SELECT FROM payments.movements AS m
-             WHERE m.order_id = p_order.order_id AND m.kind = 'charge' AND m.provider = p_provider AND m.number IS NULL);
-        INSERT INTO payments.movements (
-            movement_id, order_id, merchant, idempotency_key, fence, provider, method, terms, number, amount, currency,
-            attempt, status, payable_until, due_at, sent_at, created_at, updated_at)
-        VALUES (
-            p_charge_id, p_order.order_id, p_order.merchant, p_key, p_fence, p_provider, p_method, p_terms, v_number, p_order.amount,
-            p_order.currency, v_attempt, 'processing', v_ends, v_now + p_lease, v_now, v_now, v_now)
-        ON CONFLICT DO NOTHING;
-        IF FOUND THEN
-            UPDATE payments.orders AS o
-               SET status = 'processing', open_charge_id = p_charge_id, plain = false, due_at = NULL, updated_at = v_now,
-                   expires_at = v_ends
-             WHERE o.order_id = p_order.order_id;
-            RETURN ROW('claimed', p_fence, false, NULL, NULL, NULL, NULL, true, v_number, v_now, v_ends, NULL, NULL)::payments.answer;
+    -- Should the earlier request arrive after all, the provider recognizes the reference, if it still remembers it.
+    SELECT * INTO v_row
+      FROM payments.movements AS m
+     WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id AND m.kind = 'charge' AND m.failure_kind = 'unsent'
+       AND NOT m.spent AND m.number IS NOT NULL AND m.created_at > v_now - interval '12 hours' AND m.updated_at > v_now - interval '1 hour'
+       AND (m.provider, m.account, m.method, m.terms) = (p_request.provider, p_request.account, p_request.method, p_request.terms)
+       AND coalesce(m.payable_until > v_now, true)
+     ORDER BY m.updated_at DESC
+     LIMIT 1;
+    IF FOUND THEN
+        v_row := payments.resume_movement(p_attempt => v_row, p_fence => p_request.fence, p_lease => p_lease, p_request => p_request);
+    ELSE
+        v_ends := CASE WHEN p_order.ends THEN p_order.expires_at ELSE p_request.payable_until END;
+        SELECT 1 + count(*)::int,
+               1 + (count(*) FILTER (WHERE m.provider = p_request.provider AND m.account = p_request.account AND m.idempotency_key <> ''))::int
+          INTO v_attempt, v_ordinal
+          FROM payments.movements AS m
+         WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id AND m.kind = 'charge';
+        v_number := CASE WHEN v_ordinal = 1 OR p_request.number = p_request.movement_id THEN p_request.number END;
+        FOR v_next IN v_ordinal..v_ordinal + 9 LOOP
+            v_number := coalesce(v_number, payments.derive_reference(p_stem => p_stem, p_charge_id => p_request.movement_id, p_ordinal => v_next));
+            INSERT INTO payments.movements AS m (
+                movement_id, order_id, merchant, idempotency_key, fence, provider, account, method, terms, number, direct, amount, currency,
+                metadata, attempt, status, payable_until, due_at, sent_at, created_at, updated_at)
+            VALUES (
+                p_request.movement_id, p_order.order_id, p_order.merchant, p_request.idempotency_key, p_request.fence, p_request.provider,
+                p_request.account, p_request.method, p_request.terms, v_number, p_request.direct, p_order.amount, p_order.currency,
+                p_request.metadata, v_attempt, 'processing', v_ends, v_now + interval '5 seconds', v_now, v_now, v_now)
+            ON CONFLICT DO NOTHING
+            RETURNING m.* INTO v_row;
+            EXIT WHEN FOUND;
+            v_number := NULL;
+        END LOOP;
+        IF v_row.movement_id IS NULL THEN
+            RAISE EXCEPTION 'other charges use this charge ID, or all of its references' USING ERRCODE = 'IK104';
         END IF;
-    END LOOP;
-    RAISE EXCEPTION 'p_number and p_spare are other charges'' numbers' USING ERRCODE = 'IK104';
+    END IF;
+
+    UPDATE payments.orders AS o
+       SET status = 'processing', open_charge_id = v_row.movement_id, plain = false, due_at = NULL, expires_at = v_ends, updated_at = v_now
+     WHERE o.merchant = p_order.merchant AND o.order_id = p_order.order_id AND o.open_charge_id IS DISTINCT FROM v_row.movement_id;
+    RETURN payments.build_result(p_outcome => 'claimed', p_fence => p_request.fence, p_attempt => v_row);
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.add_charge(text, text, bigint, payments.orders, text, text, text, text, text, text, interval, interval) IS
-'Internal: a new charge beside the earlier ones of its order, which is then the one to pay.';
+COMMENT ON FUNCTION payments.add_charge(payments.orders, payments.movements, text, interval) IS
+'Internal: reserves stock and stores or reopens the attempt for p_request.';

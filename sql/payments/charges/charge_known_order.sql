@@ -1,85 +1,88 @@
--- What a claimed key may do with an order that is there already.
+-- Decides what a claimed key may do with an order that exists.
 --
 -- Locks: the order, its movements, stock. The caller holds the key.
 CREATE OR REPLACE FUNCTION payments.charge_known_order(
-    p_scope     text,
-    p_key       text,
-    p_fence     bigint,
+    p_request   payments.movements,
     p_recovered boolean,
-    p_merchant  text,
-    p_order_id  text,
-    p_charge_id text,
-    p_provider  text,
-    p_method    text,
-    p_terms     text,
-    p_amount    bigint,
-    p_currency  text,
-    p_number    text,
-    p_spare     text,
+    p_stem      text,
     p_lease     interval,
-    p_checkout  interval,
-    p_quiet     interval
+    p_checked   text
 )
-RETURNS payments.answer
+RETURNS payments.movement_result
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_now     timestamptz;
-    v_order   payments.orders;
-    v_row     payments.movements;
-    v_outcome text;
+    c_query_gap CONSTANT interval := interval '3 seconds';
+    c_patience  CONSTANT interval := interval '5 seconds';
+    v_now       timestamptz;
+    v_order     payments.orders;
+    v_row       payments.movements;
+    v_same      boolean;
+    v_outcome   text;
 BEGIN
-    SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.order_id = p_order_id FOR NO KEY UPDATE;
-    v_now := clock_timestamp();
-    IF v_order.merchant <> p_merchant THEN
-        RETURN payments.refuse(p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_outcome => 'order_taken');
-    ELSIF v_order.amount <> p_amount OR v_order.currency <> p_currency THEN
-        RETURN payments.refuse(p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_outcome => 'order_mismatch');
+    SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_request.merchant AND o.order_id = p_request.order_id FOR NO KEY UPDATE;
+    IF NOT FOUND THEN
+        RETURN payments.reject_request(p_request => p_request, p_outcome => 'order_taken');
+    ELSIF v_order.amount <> p_request.amount OR v_order.currency <> p_request.currency THEN
+        RETURN payments.reject_request(p_request => p_request, p_outcome => 'order_mismatch');
     END IF;
+    v_now := clock_timestamp();
 
-    -- What this key began and never answered goes first, and the payment that it made
-    -- before its response expired.
+    -- The key's own attempt goes first: one without a response, or its payment after the response has expired.
     SELECT * INTO v_row
       FROM payments.movements AS m
-     WHERE m.order_id = p_order_id AND m.kind = 'charge' AND m.idempotency_key = p_key
+     WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND m.kind = 'charge' AND m.idempotency_key = p_request.idempotency_key
        AND (m.movement_id = v_order.paid_charge_id
             OR v_order.paid_charge_id IS NULL
-               AND (m.status IN ('processing', 'in_doubt') OR p_recovered AND m.failure_kind IS DISTINCT FROM 'unsent'))
-     ORDER BY m.created_at DESC
+               AND (p_recovered AND m.failure_kind IS DISTINCT FROM 'unsent'
+                    OR m.status IN ('processing', 'in_doubt') AND m.provider = p_request.provider AND m.method = p_request.method))
+     ORDER BY m.status IN ('processing', 'in_doubt') DESC, m.created_at DESC
      LIMIT 1;
     IF FOUND THEN
-        RETURN payments.go_on(p_movement => v_row, p_fence => p_fence, p_lease => p_lease, p_quiet => p_quiet);
+        RETURN payments.resume_request(p_order => v_order, p_attempt => v_row, p_fence => p_request.fence, p_lease => p_lease);
     END IF;
 
+    -- The payment; otherwise a charge that blocks the order; otherwise the one that the buyer is asked to pay.
     SELECT * INTO v_row
       FROM payments.movements AS m
-     WHERE m.order_id = p_order_id AND m.movement_id = coalesce(v_order.paid_charge_id, v_order.open_charge_id);
+     WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id
+       AND (m.movement_id IN (v_order.paid_charge_id, v_order.open_charge_id) OR payments.blocks_order(p_charge => m))
+     ORDER BY m.status = 'succeeded' DESC, payments.blocks_order(p_charge => m) DESC
+     LIMIT 1;
+    v_same := v_row.status = 'pending' AND v_row.movement_id = v_order.open_charge_id AND coalesce(v_row.payable_until > v_now, true)
+              AND (v_row.provider, v_row.method, v_row.terms) = (p_request.provider, p_request.method, p_request.terms);
     IF v_order.paid_charge_id IS NOT NULL THEN
         v_outcome := 'order_paid';
     ELSIF v_order.status = 'closed' OR v_order.cancelled_at IS NOT NULL OR v_order.expires_at <= v_now THEN
         v_outcome := 'order_closed';
         v_row := NULL;
-    ELSIF v_row.status IN ('processing', 'in_doubt') THEN
-        v_outcome := 'charge_in_progress';
-    ELSIF v_row.status = 'pending' AND v_row.provider = p_provider AND v_row.method = p_method AND v_row.terms = p_terms
-        AND coalesce(v_row.payable_until > v_now, true)
+    ELSIF (v_same OR v_row.debiting) AND p_checked IS NULL AND coalesce(v_row.queried_at < v_now - c_query_gap, true) THEN
+        UPDATE payments.movements AS m SET queried_at = v_now WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id;
+        v_outcome := 'query_first';
+    ELSIF v_same THEN
+        RETURN payments.build_result(p_outcome => 'claimed', p_fence => p_request.fence, p_attempt => v_row);
+    ELSIF payments.blocks_order(p_charge => v_row)
+        -- A double tap waits for the code that is being made. A buyer may leave a provider that hangs.
+        OR v_row.status = 'processing' AND v_row.earlier_sent_at IS NULL
+           AND (v_row.provider = p_request.provider OR v_row.sent_at > v_now - c_patience)
+        OR v_row.status = 'pending' AND v_row.movement_id <> p_checked
     THEN
-        -- The same terms are the same charge, which the caller only has to answer.
-        RETURN ROW('claimed', p_fence, false, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, v_row, NULL)::payments.answer;
-    ELSIF v_row.status = 'pending' THEN
-        RETURN ROW('close_first', p_fence, false, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, v_row, NULL)::payments.answer;
+        v_outcome := 'charge_in_progress';
+    ELSIF v_row.status = 'pending' AND p_checked IS NULL THEN
+        v_outcome := 'close_first';
     ELSE
-        RETURN payments.add_charge(
-            p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_order => v_order, p_charge_id => p_charge_id,
-            p_provider => p_provider, p_method => p_method, p_terms => p_terms, p_number => p_number, p_spare => p_spare,
-            p_lease => p_lease, p_checkout => p_checkout);
+        -- The reconciler closes what the buyer has left.
+        IF v_row.status = 'pending' THEN
+            PERFORM payments.request_status_query(p_attempt => v_row);
+        END IF;
+        RETURN payments.add_charge(p_order => v_order, p_request => p_request, p_stem => p_stem, p_lease => p_lease);
     END IF;
-    RETURN payments.refuse(p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_outcome => v_outcome, p_movement => v_row);
+    RETURN payments.reject_request(p_request => p_request, p_outcome => v_outcome, p_attempt => v_row);
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.charge_known_order(text, text, bigint, boolean, text, text, text, text, text, text, bigint, text, text, text, interval, interval, interval) IS
-'Internal: the part of begin_charge for an order that exists.';
+COMMENT ON FUNCTION payments.charge_known_order(payments.movements, boolean, text, interval, text) IS
+'Internal: the part of start_charge for an order that exists. p_request is the attempt that is asked for.';

@@ -26,7 +26,7 @@ AS $function$
 DECLARE
     -- At Stripe the number is the intent's idempotency key.
     v_number text := p_order_id || CASE p_provider WHEN 'stripe' THEN '/1' ELSE '' END;
-    v_answer payments.answer;
+    v_answer payments.movement_result;
     v_result payments.charge_result;
 BEGIN
     v_answer := payments.begin_charge(

@@ -23,7 +23,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_answer payments.answer;
+    v_answer payments.movement_result;
     v_refund payments.movements;
     v_charge payments.movements;
     v_result payments.refund_result;

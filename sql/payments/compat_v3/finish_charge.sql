@@ -21,7 +21,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_answer payments.answer;
+    v_answer payments.movement_result;
     v_result payments.charge_result;
 BEGIN
     v_answer := payments.finish(

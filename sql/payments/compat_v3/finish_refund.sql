@@ -20,7 +20,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_answer payments.answer;
+    v_answer payments.movement_result;
 BEGIN
     v_answer := payments.finish(
         p_scope => p_merchant, p_key => p_key, p_fence => p_fence,

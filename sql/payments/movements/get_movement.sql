@@ -1,6 +1,6 @@
 -- A charge or a refund in its present state, for its merchant only.
 CREATE OR REPLACE FUNCTION payments.get_movement(p_merchant text, p_movement_id text, p_kind text)
-RETURNS payments.answer
+RETURNS payments.movement_result
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
@@ -8,23 +8,21 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_answer payments.answer;
+    v_row payments.movements;
 BEGIN
-    SELECT m INTO v_answer.movement
-      FROM payments.movements AS m
-     WHERE m.movement_id = p_movement_id AND m.merchant = p_merchant AND m.kind = p_kind;
-    IF NOT FOUND THEN
-        RETURN v_answer;
+    SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.kind = p_kind;
+    IF v_row.superseded THEN
+        SELECT * INTO STRICT v_row
+          FROM payments.movements AS m
+         WHERE m.merchant = p_merchant AND m.order_id = v_row.order_id AND NOT m.superseded
+           AND coalesce(m.retry_of, m.movement_id) = coalesce(v_row.retry_of, v_row.movement_id);
     END IF;
-    SELECT m INTO v_answer.charge
-      FROM payments.movements AS m
-     WHERE m.order_id = (v_answer.movement).order_id AND m.movement_id = (v_answer.movement).of_id;
-    IF current_setting('synchronous_standby_names') <> '' AND (v_answer.movement).status IN ('succeeded', 'failed') THEN -- see guard.claim
+    IF current_setting('synchronous_standby_names') <> '' AND v_row.status IN ('succeeded', 'failed') THEN -- see guard.claim
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
-    RETURN v_answer;
+    RETURN payments.build_result(p_outcome => NULL, p_attempt => v_row);
 END;
 $function$;
 
 COMMENT ON FUNCTION payments.get_movement(text, text, text) IS
-'The charge or refund as it is now; movement is null when it does not exist or belongs to another merchant.';
+'The charge, or the attempt that represents the refund; movement is null if it does not exist or belongs to another merchant.';

@@ -15,7 +15,7 @@ BEGIN
     RETURN QUERY
     SELECT m.merchant, m.idempotency_key
       FROM payments.movements AS m
-     WHERE m.due_at IS NOT NULL AND m.status NOT IN ('processing', 'in_doubt');
+     WHERE m.due_at IS NOT NULL AND m.rechecks = 0 AND m.status NOT IN ('processing', 'in_doubt');
 END;
 $function$;
 

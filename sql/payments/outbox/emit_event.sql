@@ -43,7 +43,7 @@ BEGIN
            AND (e.reference = p_reference OR e.kind = 'refund_failed' AND NOT v_outdated);
     END IF;
 
-    SELECT o.status INTO v_status FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
+    SELECT o.status::text INTO v_status FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
     v_snapshot := payments.build_payload(p_merchant => p_merchant, p_order_id => p_order_id, p_kind => p_kind, p_reference => p_reference);
     INSERT INTO payments.outbox (merchant, order_id, kind, reference, occurrence, order_status, snapshot, created_at, due_at, withdrawn_at)
     VALUES (p_merchant, p_order_id, p_kind, p_reference, v_earlier + 1, v_status, v_snapshot, v_created_at, v_now,

@@ -1,6 +1,6 @@
 -- Lists the movements whose end nobody has recorded, longest due first. Without a
 -- lock: whoever takes one looks again.
-CREATE OR REPLACE FUNCTION payments.list_due(p_providers text[], p_movement_id text DEFAULT NULL, p_batch int DEFAULT 20)
+CREATE OR REPLACE FUNCTION payments.list_due(p_providers text[], p_movement_id text DEFAULT NULL, p_batch int DEFAULT 20, p_merchant text DEFAULT NULL)
 RETURNS TABLE (
     merchant    text,
     order_id    text,
@@ -19,11 +19,12 @@ BEGIN
     SELECT m.merchant, m.order_id, m.movement_id
       FROM payments.movements AS m
      WHERE m.due_at <= v_now AND m.provider = ANY (p_providers)
-       AND (p_movement_id IS NULL OR m.movement_id = p_movement_id)
+       AND (p_movement_id IS NULL OR p_movement_id IN (m.movement_id, m.retry_of))
+       AND (p_merchant IS NULL OR m.merchant = p_merchant)
      ORDER BY m.due_at
      LIMIT p_batch;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.list_due(text[], text, int) IS
+COMMENT ON FUNCTION payments.list_due(text[], text, int, text) IS
 'Names at most p_batch charges and refunds at the given providers that a reconciler has to take, or the one with p_movement_id.';

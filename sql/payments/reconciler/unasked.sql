@@ -13,7 +13,7 @@ BEGIN
         SELECT coalesce(jsonb_object_agg(n.provider, n.number), '{}')
           FROM (SELECT m.provider, count(*) AS number
                   FROM payments.movements AS m
-                 WHERE m.due_at IS NOT NULL AND m.provider <> ALL (p_providers)
+                 WHERE m.due_at IS NOT NULL AND m.rechecks = 0 AND m.provider <> ALL (p_providers)
                  GROUP BY m.provider) AS n);
 END;
 $function$;

@@ -1,57 +1,67 @@
--- Stores a refund, or opens one again that was refused or never sent: it keeps its
--- number, since a new one might give the money back twice. Only one that the
--- provider had made, and that came back, gets another.
+-- Stores a refund attempt. A failed one is sent again under its reference, since a new one could
+-- refund twice; only a reference that the provider has used up is followed by a new attempt.
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.add_refund(
-    p_scope     text,
-    p_key       text,
-    p_fence     bigint,
-    p_order     payments.orders,
-    p_again     payments.movements,
-    p_refund_id text,
-    p_spare     text,
-    p_amount    bigint,
-    p_lease     interval
+    p_order   payments.orders,
+    p_charge  payments.movements,
+    p_request payments.movements,
+    p_failed  payments.movements,
+    p_prefix  text,
+    p_lease   interval
 )
-RETURNS payments.answer
+RETURNS payments.movement_result
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_now    timestamptz := clock_timestamp();
-    v_row    payments.movements;
-    v_charge payments.movements;
+    v_now      timestamptz := clock_timestamp();
+    v_retry_of text := coalesce(p_failed.retry_of, p_failed.movement_id);
+    v_id       text := p_request.movement_id;
+    v_attempt  int := coalesce(p_failed.attempt + 1, 1);
+    v_earlier  bigint;
+    v_derived  text;
+    v_number   text;
+    v_row      payments.movements;
 BEGIN
-    SELECT * INTO STRICT v_charge
-      FROM payments.movements AS m WHERE m.order_id = p_order.order_id AND m.movement_id = p_order.paid_charge_id;
-    IF p_again.movement_id IS NOT NULL THEN
-        UPDATE payments.movements AS m
-           SET status = 'processing', idempotency_key = p_key, fence = p_fence,
-               number = CASE WHEN m.failure_kind = 'returned' THEN p_spare ELSE m.number END,
-               failure_kind = NULL, failure_code = NULL, failure_message = NULL, due_at = v_now + p_lease, sent_at = v_now, updated_at = v_now
-         WHERE m.order_id = p_order.order_id AND m.movement_id = p_again.movement_id
-        RETURNING m.* INTO v_row;
+    IF p_failed.failure_kind IN ('unsent', 'refused') AND NOT p_failed.spent THEN
+        v_row := payments.resume_movement(p_attempt => p_failed, p_fence => p_request.fence, p_lease => p_lease, p_request => p_request);
     ELSE
-        INSERT INTO payments.movements AS m (
-            movement_id, kind, order_id, of_id, merchant, idempotency_key, fence, provider, number, amount, currency, status,
-            due_at, sent_at, created_at, updated_at)
-        VALUES (
-            p_refund_id, 'refund', p_order.order_id, v_charge.movement_id, p_order.merchant, p_key, p_fence, v_charge.provider,
-            p_refund_id, p_amount, p_order.currency, 'processing', v_now + p_lease, v_now, v_now, v_now)
-        ON CONFLICT DO NOTHING
-        RETURNING m.* INTO v_row;
-        IF NOT FOUND THEN
-            RETURN payments.refuse(p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_outcome => 'refund_mismatch');
+        IF v_id IS NULL THEN
+            -- The count lets a key be used again after its TTL.
+            SELECT count(*) INTO v_earlier
+              FROM payments.movements AS m
+             WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id AND m.kind = 'refund' AND m.terms = md5(p_request.idempotency_key);
+            v_id := 'rf_' || payments.derive_digits(
+                p_parts => ARRAY[p_order.merchant, p_order.order_id, p_request.idempotency_key, p_request.amount::text, v_earlier::text]);
         END IF;
+        v_derived := 'rf_' || payments.derive_digits(p_parts => ARRAY[p_order.merchant, p_order.order_id, coalesce(v_retry_of, v_id), v_attempt::text]);
+        v_id := CASE WHEN v_retry_of IS NULL THEN v_id ELSE v_derived END;
+        FOREACH v_number IN ARRAY ARRAY[p_prefix || v_id, p_prefix || v_derived, v_derived] LOOP
+            -- What every provider accepts.
+            CONTINUE WHEN v_number !~ '^[A-Za-z0-9_-]{1,64}$';
+            INSERT INTO payments.movements AS m (
+                movement_id, kind, retry_of, attempt, order_id, of_id, merchant, idempotency_key, terms, fence, token, provider, account, number,
+                direct, amount, currency, metadata, status, due_at, sent_at, created_at, updated_at)
+            VALUES (
+                v_id, 'refund', v_retry_of, v_attempt, p_order.order_id, p_charge.movement_id, p_order.merchant, p_request.idempotency_key,
+                md5(p_request.idempotency_key), p_request.fence, p_request.token, p_charge.provider, p_charge.account, v_number, true,
+                p_request.amount, p_order.currency, coalesce(p_request.metadata, p_failed.metadata), 'processing', v_now + p_lease, v_now, v_now, v_now)
+            ON CONFLICT DO NOTHING
+            RETURNING m.* INTO v_row;
+            EXIT WHEN FOUND;
+        END LOOP;
+        IF v_row.movement_id IS NULL THEN
+            RETURN payments.reject_request(p_request => p_request, p_outcome => 'refund_mismatch');
+        END IF;
+        UPDATE payments.movements AS m SET superseded = true WHERE m.merchant = p_order.merchant AND m.movement_id = p_failed.movement_id;
     END IF;
-    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
-    VALUES (p_order.merchant, p_order.order_id, v_charge.movement_id, 'refund_started', payments.detail(p_movement => v_row), v_now);
-    RETURN ROW('claimed', p_fence, false, NULL, NULL, NULL, NULL, true, NULL, NULL, NULL, v_row, v_charge)::payments.answer;
+    PERFORM payments.write_journal(p_attempt => v_row, p_event => 'refund_started');
+    RETURN payments.build_result(p_outcome => 'claimed', p_fence => p_request.fence, p_attempt => v_row);
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.add_refund(text, text, bigint, payments.orders, payments.movements, text, text, bigint, interval) IS
-'Internal: the refund that a new request asks for. p_again: the one of that number that had failed.';
+COMMENT ON FUNCTION payments.add_refund(payments.orders, payments.movements, payments.movements, payments.movements, text, interval) IS
+'Internal: stores or reopens the attempt for p_request. p_failed: the latest attempt of the same refund, if there is one.';

@@ -1,74 +1,81 @@
--- What each event does to a charge and its order. Events may come late and in any
--- order. False: nothing happened, since work that is going on has to end first.
+-- Applies a webhook to the charge that it names, then to the refund or dispute.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.apply_event(
-    p_order          payments.orders,
-    p_charge         payments.movements,
-    p_event          text,
-    p_event_key      text,
-    p_trade_no       text,
-    p_refund_id      text,
-    p_refunded       bigint,
-    p_refunded_total bigint,
-    p_code           text,
-    p_give_back      boolean,
-    p_respond_by     timestamptz
+    p_event_key   text,
+    p_event       text,
+    p_evidence    payments.evidence,
+    p_auto_refund boolean
 )
-RETURNS boolean
+RETURNS text
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_now    timestamptz := clock_timestamp();
-    v_status text := CASE WHEN p_event = 'waiting' THEN 'pending' WHEN p_event IN ('failed', 'closed') THEN 'failed' ELSE 'succeeded' END;
-    v_charge payments.movements := p_charge;
+    v_now     timestamptz := clock_timestamp();
+    v_match   payments.match := payments.match_attempt(p_evidence => p_evidence);
+    v_charge  payments.movements := v_match.charge;
+    v_payment payments.evidence := p_evidence;
+    v_order   payments.orders;
+    v_id      text;
 BEGIN
-    IF p_refunded_total > (
-        SELECT coalesce(sum(m.amount) FILTER (WHERE m.status IN ('pending', 'succeeded') OR p_refund_id IN (m.movement_id, m.number)), 0)
-          FROM payments.movements AS m
-         WHERE m.order_id = p_order.order_id AND m.kind = 'refund' AND m.of_id = v_charge.movement_id
-        HAVING bool_or(m.status IN ('processing', 'in_doubt') AND NOT coalesce(p_refund_id IN (m.movement_id, m.number), false)))
-    THEN
-        -- The total holds one that was made past us, or the one of ours whose end
-        -- nobody knows yet. Once that one has its end, it tells.
-        RETURN false;
-    END IF;
-    IF v_charge.status = 'succeeded' AND v_charge.trade_no <> p_trade_no AND v_status = 'succeeded' THEN
-        -- The buyer paid twice on one page of the provider's.
+    IF v_match.outcome NOT IN ('matched', 'other_payment') THEN
+        PERFORM payments.apply_evidence(p_merchant => v_charge.merchant, p_movement_id => v_charge.movement_id, p_evidence => p_evidence);
+        RETURN CASE WHEN v_match.outcome = 'foreign' THEN 'foreign' ELSE 'recorded' END;
+    ELSIF v_charge.direct AND v_charge.debiting AND p_event = 'paid' THEN
+        -- A cancel that may be running would reverse this payment. The result of the cancel decides.
+        SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id;
+        IF payments.closes_at(p_order => v_order, p_charge => v_charge) <= v_now THEN
+            RETURN 'conflict';
+        END IF;
+    ELSIF v_match.outcome = 'other_payment' AND p_evidence.result = 'succeeded' THEN
+        -- The buyer paid twice on one payment page.
+        v_id := payments.charge_id_at(p_at => v_now) || substr(replace(gen_random_uuid()::text, '-', ''), 13);
         INSERT INTO payments.movements AS m (
-            movement_id, order_id, merchant, idempotency_key, fence, provider, amount, currency, status, trade_no, due_at, created_at,
-            updated_at)
+            movement_id, order_id, merchant, idempotency_key, fence, provider, account, direct, amount, currency, status, trade_no, created_at, updated_at)
         VALUES (
-            payments.charge_id_at(p_at => v_now) || substr(replace(gen_random_uuid()::text, '-', ''), 13), p_order.order_id, p_order.merchant, '', 0, v_charge.provider,
-            p_order.amount, p_order.currency, 'processing', p_trade_no, v_now, v_now, v_now)
+            v_id, v_charge.order_id, v_charge.merchant, '', 0, v_charge.provider, v_charge.account, false, v_charge.amount, v_charge.currency,
+            'processing', p_evidence.trade_no, v_now, v_now)
         RETURNING m.* INTO v_charge;
+        v_payment.paid_at := NULL; -- earlier than this row
     END IF;
-    INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
-    VALUES (p_order.merchant, p_order.order_id, v_charge.movement_id, 'notified',
-            jsonb_build_object('provider', v_charge.provider, 'event', p_event, 'key', p_event_key), v_now);
-    PERFORM payments.advance(
-        p_order_id => p_order.order_id, p_movement_id => v_charge.movement_id, p_status => v_status,
-        p_failure_kind => CASE p_event WHEN 'closed' THEN 'closed' END, p_trade_no => p_trade_no,
-        p_code => CASE v_status WHEN 'failed' THEN coalesce(p_code, p_event) END, p_give_back => p_give_back,
-        p_completes => false);
 
-    IF p_event IN ('refund_partial', 'refund_full', 'refund_failed', 'refund_undelivered') THEN
-        PERFORM payments.refund_told(
-            p_order_id => p_order.order_id, p_charge_id => v_charge.movement_id, p_event => p_event,
-            p_refund_id => coalesce(p_refund_id, p_event_key), p_refunded => p_refunded, p_refunded_total => p_refunded_total,
-            p_code => p_code);
+    IF p_evidence.result = 'unknown' OR p_evidence.result <> 'succeeded' AND v_charge.trade_no <> p_evidence.trade_no THEN
+        -- The report is not final, or is about another try under this reference.
+        IF v_charge.status IN ('pending', 'in_doubt') THEN
+            PERFORM payments.request_status_query(p_attempt => v_charge);
+        END IF;
+        v_payment.result := 'unknown';
+    ELSIF p_event IN ('refund_partial', 'refund_full') THEN
+        v_payment.refunded := true;
+        v_payment.refunded_total := coalesce(p_evidence.refunded_total, p_evidence.refund_amount);
     END IF;
-    IF p_event IN ('dispute_opened', 'dispute_won', 'dispute_lost', 'fraud_warning') THEN
-        PERFORM payments.dispute_told(
-            p_charge => v_charge, p_event => p_event, p_dispute_id => coalesce(p_refund_id, p_event_key), p_amount => p_refunded,
-            p_reason => p_code, p_respond_by => p_respond_by);
+    v_payment.code := coalesce(p_evidence.code, p_event);
+    -- A webhook that has to wait comes again.
+    PERFORM 1 FROM payments.journal AS j
+      WHERE j.merchant = v_charge.merchant AND j.order_id = v_charge.order_id AND j.event = 'notified' AND j.detail ->> 'key' = p_event_key
+        AND p_evidence.refunded_total IS NOT NULL;
+    IF NOT FOUND THEN
+        PERFORM payments.write_journal(p_attempt => v_charge, p_event => 'notified',
+                                       p_detail => jsonb_build_object('provider', v_charge.provider, 'event', p_event, 'key', p_event_key));
     END IF;
-    RETURN true;
+    v_charge := payments.apply_evidence(p_merchant => v_charge.merchant, p_movement_id => v_charge.movement_id, p_evidence => v_payment,
+                                        p_auto_refund => p_auto_refund);
+
+    IF v_charge.status <> 'succeeded' OR p_evidence.result <> 'succeeded' OR p_event IN ('paid', 'finished') THEN
+        RETURN 'applied';
+    ELSIF starts_with(p_event, 'refund_') THEN
+        RETURN CASE WHEN payments.apply_refund_event(p_charge => v_charge, p_event => p_event, p_evidence => p_evidence)
+                    THEN 'applied' ELSE 'conflict' END;
+    END IF;
+    v_payment.code := p_evidence.code;
+    v_payment.dispute_id := coalesce(p_evidence.dispute_id, p_event_key);
+    PERFORM payments.apply_dispute_event(p_charge => v_charge, p_event => p_event, p_evidence => v_payment);
+    RETURN 'applied';
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.apply_event(payments.orders, payments.movements, text, text, text, text, bigint, bigint, text, boolean, timestamptz) IS
-'Internal: the effect of one event of a notification.';
+COMMENT ON FUNCTION payments.apply_event(text, text, payments.evidence, boolean) IS
+'Internal: returns the effect of a webhook about a known charge, as apply_webhook does.';

@@ -17,10 +17,8 @@ GRANT EXECUTE ON FUNCTION guard.claim(text, text, text, bytea, interval, interva
 
 -- Each charge is a new one, whatever else the order has.
 CREATE OR REPLACE FUNCTION payments.charge_known_order(
-    p_scope text, p_key text, p_fence bigint, p_recovered boolean, p_merchant text, p_order_id text, p_charge_id text, p_provider text,
-    p_method text, p_terms text, p_amount bigint, p_currency text, p_number text, p_spare text, p_lease interval, p_checkout interval,
-    p_quiet interval)
-RETURNS payments.answer
+    p_request payments.movements, p_recovered boolean, p_stem text, p_lease interval, p_checked text)
+RETURNS payments.movement_result
 LANGUAGE plpgsql
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
@@ -28,15 +26,13 @@ AS $function$
 DECLARE
     v_order payments.orders;
 BEGIN
-    SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.order_id = p_order_id FOR NO KEY UPDATE;
-    RETURN payments.add_charge(
-        p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_order => v_order, p_charge_id => p_charge_id, p_provider => p_provider,
-        p_method => p_method, p_terms => p_terms, p_number => p_number, p_spare => p_spare, p_lease => p_lease, p_checkout => p_checkout);
+    SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.order_id = p_request.order_id FOR NO KEY UPDATE;
+    RETURN payments.add_charge(v_order, p_request, p_stem, p_lease);
 END;
 $function$;
 
 -- And what the order cannot take is forgotten.
-CREATE OR REPLACE FUNCTION payments.not_taken(p_charge payments.movements, p_why text, p_paid_by text, p_give_back boolean)
+CREATE OR REPLACE FUNCTION payments.handle_excess_payment(p_charge payments.movements, p_paid_by payments.movements, p_auto_refund boolean)
 RETURNS void
 LANGUAGE sql
 SECURITY DEFINER

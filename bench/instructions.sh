@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# Counts the instructions that PostgreSQL runs for the two calls of a charge, commits included.
+# Unlike a time, the count repeats on a busy machine. Needs valgrind; run it as a normal user.
+#
+# usage: bench/instructions.sh PAYONCE [SQL]
+# PAYONCE is the program whose schema is measured, of this version or of schema version 7.
+# SQL runs first, for example to drop a constraint.
+set -euo pipefail
+PATH=$(pg_config --bindir):$PATH
+work=$(mktemp -d)
+trap 'pg_ctl stop -s -D "$work/data" 2>/dev/null || true; rm -rf "$work"' EXIT
+url="postgres:///postgres?host=$work"
+
+initdb --no-sync --auth trust --encoding UTF8 --locale C -D "$work/data" >/dev/null
+pg_ctl start -s -D "$work/data" -l "$work/log" -o "-c listen_addresses= -k $work -F"
+"$1" migrate --database-url "$url" >/dev/null 2>"$work/error" || { cat "$work/error" >&2; exit 1; }
+psql -q -v ON_ERROR_STOP=1 "$url" -c "${2:-}" -f "$(dirname "$0")/instructions.sql" -c "CALL charge_orders(1000, 'succeeded')"
+pg_ctl stop -s -D "$work/data"
+
+count() {
+    echo "CALL charge_orders($1, '$2')" |
+        valgrind --tool=callgrind --callgrind-out-file="$work/count" postgres --single -F -D "$work/data" postgres >"$work/log" 2>&1
+    if grep ERROR "$work/log" >&2; then return 1; fi
+    sed -n 's/^summary: //p' "$work/count"
+}
+count 1 pending >/dev/null # the first start rebuilds caches
+for status in succeeded pending; do
+    few=$(count 20 $status)
+    many=$(count 220 $status)
+    echo "$status: $(((many - few) / 200)) instructions per charge"
+done

@@ -1,0 +1,101 @@
+package payments
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// Account is a listed merchant's set of provider accounts. The account named "" is the one from
+// the environment, which all other merchants share.
+type Account struct {
+	Providers map[string]psp.Provider
+	// NumberPrefix starts all its references at the providers.
+	NumberPrefix string
+}
+
+// accounts is never changed once it is in use.
+type accounts struct {
+	byName    map[string]Account
+	providers []string
+}
+
+// SetMerchants replaces the listed merchants. Requests that are running keep their providers.
+func (s *Service) SetMerchants(merchants map[string]Account) {
+	next := &accounts{byName: map[string]Account{"": s.shared}}
+	names := maps.Clone(s.shared.Providers)
+	for merchant, account := range merchants {
+		account.Providers = s.instrument(slices.Collect(maps.Values(account.Providers)))
+		next.byName[merchant] = account
+		maps.Copy(names, account.Providers)
+	}
+	next.providers = slices.Sorted(maps.Keys(names))
+	s.accounts.Store(next)
+}
+
+func (s *Service) account(name string) Account { return s.accounts.Load().byName[name] }
+
+// AccountOf names the account that a merchant's new charges use.
+func (s *Service) AccountOf(merchant string) string {
+	if _, listed := s.accounts.Load().byName[merchant]; listed {
+		return merchant
+	}
+	return ""
+}
+
+// Provider finds a provider of an account by its name in the API.
+func (s *Service) Provider(account, name string) (psp.Provider, bool) {
+	provider, ok := s.account(account).Providers[name]
+	return provider, ok
+}
+
+// ProvidersOf lists the providers of one account.
+func (s *Service) ProvidersOf(account string) []string {
+	return slices.Sorted(maps.Keys(s.account(account).Providers))
+}
+
+// Providers lists the providers that any account has.
+func (s *Service) Providers() []string { return slices.Clone(s.accounts.Load().providers) }
+
+// providerOf returns the provider account that an attempt was made with.
+func (s *Service) providerOf(ctx context.Context, m Movement) psp.Provider {
+	provider, ok := s.Provider(m.account, m.Provider)
+	if !ok {
+		s.log.ErrorContext(ctx, string(m.Kind)+" not possible: its provider is no longer configured",
+			"provider", m.Provider, "account", m.account, "order_id", m.OrderID, string(m.Kind)+"_id", m.ID)
+		return absent{}
+	}
+	return provider
+}
+
+func (s *Service) policyOf(m Movement) psp.Policy {
+	if provider, ok := s.Provider(m.account, m.Provider); ok {
+		return provider.Policy()
+	}
+	return psp.Policy{ChargeWindow: maxTTL, RefundWindow: maxTTL} // nothing can be concluded
+}
+
+// absent stands for a provider that is no longer configured: nothing reaches it, and no status
+// query has a result.
+type absent struct{ psp.Provider }
+
+var errAbsent = errors.New("the provider is no longer configured")
+
+func (absent) Charge(context.Context, psp.ChargeRequest) psp.Result {
+	return psp.Result{Verdict: psp.Transient, Err: errAbsent}
+}
+
+func (absent) Query(context.Context, psp.Trade) psp.Result { return psp.Result{Err: errAbsent} }
+
+func (absent) Close(context.Context, psp.Trade) psp.Result { return psp.Result{Err: errAbsent} }
+
+func (absent) Refund(context.Context, psp.RefundRequest) psp.Result {
+	return psp.Result{Verdict: psp.Transient, Err: errAbsent}
+}
+
+func (absent) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
+	return psp.Result{Err: errAbsent}
+}

@@ -1,0 +1,85 @@
+package payments
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// checkTime bounds the status query or close that precedes a new attempt, so that a provider
+// that hangs does not keep a buyer from paying with another.
+const checkTime = 5 * time.Second
+
+// queryStatus asks the provider where an attempt stands.
+func (s *Service) queryStatus(ctx context.Context, m Movement) report {
+	provider := s.providerOf(ctx, m)
+	if m.Kind == Refund {
+		return report{s.logResult(ctx, m, "query_refund", provider.QueryRefund(ctx, m.refund(""))), queryCall}
+	}
+	return report{s.logResult(ctx, m, "query", provider.Query(ctx, m.trade())), queryCall}
+}
+
+// closeCharge asks the provider to make a charge unpayable. code becomes its failure code.
+func (s *Service) closeCharge(ctx context.Context, m Movement, code string) report {
+	result := s.logResult(ctx, m, "close", s.providerOf(ctx, m).Close(ctx, m.trade()))
+	if result.Verdict == psp.Terminal && !result.Reversed {
+		result.Code = code
+	}
+	return report{result, closeCall}
+}
+
+func (s *Service) sendRefund(ctx context.Context, m Movement, reason string) psp.Result {
+	return s.logResult(ctx, m, "refund", s.providerOf(ctx, m).Refund(ctx, m.refund(reason)))
+}
+
+func (s *Service) logResult(ctx context.Context, m Movement, operation string, result psp.Result) psp.Result {
+	fields := []any{
+		"operation", operation, "provider", m.Provider, "order_id", m.OrderID, string(m.Kind) + "_id", m.ID, "number", m.Number,
+		"verdict", result.Verdict.String(), "code", result.Code, "error", result.Err,
+	}
+	if result.RequestID != "" {
+		fields = append(fields, "provider_request_id", result.RequestID)
+	}
+	if result.Message != "" {
+		fields = append(fields, "provider_message", fmt.Sprintf("%.300s", result.Message))
+	}
+	s.log.InfoContext(ctx, "provider answered", fields...)
+	return result
+}
+
+// checkFirst makes the call that outcome query_first or close_first asks for, and records its
+// result. It returns the attempt as it then is.
+func (s *Service) checkFirst(ctx context.Context, asked Result) (report, Movement, error) {
+	ctx = context.WithoutCancel(ctx)
+	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.limits.Deadline))
+	defer cancel()
+	var r report
+	if asked.Outcome == closeFirst {
+		r = s.closeCharge(bounded, asked.Movement, "replaced")
+	} else {
+		r = s.queryStatus(bounded, asked.Movement)
+	}
+	m, err := s.recordEvidence(ctx, asked.Movement, r.evidence(asked.Movement))
+	return r, m, err
+}
+
+// recordEvidence applies evidence without a key, and returns the attempt as it then is.
+func (s *Service) recordEvidence(ctx context.Context, m Movement, e *evidence) (Movement, error) {
+	encoded, err := e.encode()
+	if err != nil {
+		return Movement{}, err
+	}
+	params := recordEvidenceParams{
+		Merchant: m.merchant, OrderID: m.OrderID, MovementID: m.attemptID, Evidence: encoded, AutoRefund: s.limits.GiveBack,
+	}
+	if m.Status == Processing { // claimed by this caller
+		params.Fence = &m.fence
+	}
+	var row movementColumns
+	if err := s.settling.QueryRow(ctx, recordEvidence.SQL, recordEvidence.Args(params)...).Scan(row.targets()...); err != nil {
+		return Movement{}, fmt.Errorf("record the status of %s: %w", m.ID, err)
+	}
+	return row.movement(), nil
+}

@@ -1,0 +1,171 @@
+package payments
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// evidence is a provider's report in the form of the SQL type payments.evidence, which
+// documents the fields. Go only translates it: SQL decides what it proves.
+type evidence struct {
+	Source         string          `json:"source,omitempty"`
+	Result         string          `json:"result,omitempty"`
+	Conclusive     bool            `json:"conclusive,omitempty"`
+	InFlight       bool            `json:"in_flight,omitempty"`
+	InFlightWindow interval        `json:"in_flight_window,omitempty"`
+	FirstRequest   bool            `json:"first_request,omitempty"`
+	Spent          bool            `json:"spent,omitempty"`
+	RetryAfter     interval        `json:"retry_after,omitempty"`
+	Kind           Kind            `json:"kind,omitempty"`
+	Provider       string          `json:"provider,omitempty"`
+	Account        string          `json:"account,omitempty"`
+	Number         text            `json:"number,omitempty"`
+	TradeNo        text            `json:"trade_no,omitempty"`
+	Mark           text            `json:"mark,omitempty"`
+	OrderID        text            `json:"order_id,omitempty"`
+	Amount         *int64          `json:"amount,omitempty"`
+	Currency       text            `json:"currency,omitempty"`
+	OtherAmount    int64           `json:"other_amount,omitempty"`
+	OtherCurrency  text            `json:"other_currency,omitempty"`
+	PaidAt         time.Time       `json:"paid_at,omitzero"`
+	NextAction     map[string]text `json:"next_action,omitempty"`
+	PayableUntil   time.Time       `json:"payable_until,omitzero"`
+	Debiting       bool            `json:"debiting,omitempty"`
+	Refunded       bool            `json:"refunded,omitempty"`
+	RefundedTotal  int64           `json:"refunded_total,omitempty"`
+	RefundNumber   text            `json:"refund_number,omitempty"`
+	RefundTradeNo  text            `json:"refund_trade_no,omitempty"`
+	RefundAmount   int64           `json:"refund_amount,omitempty"`
+	Undelivered    bool            `json:"undelivered,omitempty"`
+	DisputeID      text            `json:"dispute_id,omitempty"`
+	DisputeAmount  int64           `json:"dispute_amount,omitempty"`
+	RespondBy      time.Time       `json:"respond_by,omitzero"`
+	ReportedAt     time.Time       `json:"reported_at,omitzero"`
+	Code           text            `json:"code,omitempty"`
+	Message        text            `json:"message,omitempty"`
+	RequestID      text            `json:"request_id,omitempty"`
+}
+
+// text comes from a provider, and may hold bytes that PostgreSQL cannot store.
+type text string
+
+func (t text) MarshalText() ([]byte, error) { return []byte(postgres.Text(string(t))), nil }
+
+type interval time.Duration
+
+func (i interval) MarshalText() ([]byte, error) {
+	return fmt.Appendf(nil, "%d ms", time.Duration(i).Milliseconds()), nil
+}
+
+// encode returns JSON for a parameter of type jsonb; empty for no evidence.
+func (e *evidence) encode() (string, error) {
+	if e == nil {
+		return "", nil
+	}
+	encoded, err := json.Marshal(e)
+	if err != nil {
+		return "", fmt.Errorf("encode the provider's report: %w", err)
+	}
+	return string(encoded), nil
+}
+
+// call is the kind of call that a result comes from.
+type call int
+
+const (
+	sendCall call = iota
+	queryCall
+	closeCall
+	operatorCall // a person looked it up
+)
+
+// report is a provider's result with the call that returned it.
+type report struct {
+	psp.Result
+
+	call call
+}
+
+// decisive tells whether the provider knows the attempt and said where it stands.
+func (r report) decisive() bool {
+	return r.Verdict == psp.Succeeded || r.Verdict == psp.Pending || r.Verdict == psp.Terminal
+}
+
+// invalidField returns the field of a refund that the provider can never accept.
+func (r report) invalidField() *psp.FieldError {
+	var invalid *psp.FieldError
+	if r.Verdict == psp.Transient && errors.As(r.Err, &invalid) {
+		return invalid
+	}
+	return nil
+}
+
+// evidence translates a report about m.
+func (r report) evidence(m Movement) *evidence {
+	e := &evidence{Spent: r.Spent, RetryAfter: interval(r.RetryAfter), Undelivered: r.Undelivered}
+	e.Result, e.Conclusive = r.classify(m)
+	switch r.call {
+	case queryCall, closeCall:
+		e.Source = "query"
+	case operatorCall:
+		e.Source, e.Conclusive = "operator", r.Verdict != psp.InDoubt
+	case sendCall: // the default
+	}
+	if plain := r.Verdict == psp.Pending && !r.Undelivered || r.Verdict == psp.Succeeded && r.Paid == m.Money; !plain {
+		e.Code, e.Message, e.RequestID = text(r.Code), text(r.Message), text(r.RequestID)
+	}
+	if r.invalidField() != nil {
+		e.Code, e.Spent = "field_invalid", true
+	}
+	if m.Kind == Refund {
+		e.Kind, e.RefundTradeNo, e.RefundAmount = Refund, text(r.TradeNo), r.Paid.Amount
+		return e
+	}
+	e.TradeNo, e.Mark, e.PaidAt = text(r.TradeNo), text(r.Mark.ChargeID), r.PaidAt
+	e.PayableUntil, e.Debiting = r.PayableUntil, r.Debiting
+	e.Refunded, e.RefundedTotal = r.Refunded, r.RefundedTotal.Amount
+	if r.Verdict == psp.Succeeded && r.Paid.Currency != "" {
+		e.Amount, e.Currency = &r.Paid.Amount, text(r.Paid.Currency)
+	}
+	if r.Verdict == psp.Pending && len(r.Next) > 0 {
+		e.NextAction = make(map[string]text, len(r.Next))
+		for name, value := range r.Next {
+			e.NextAction[postgres.Text(name)] = text(value)
+		}
+	}
+	return e
+}
+
+// classify names a verdict as the transition table does.
+func (r report) classify(m Movement) (result string, conclusive bool) {
+	switch r.Verdict {
+	case psp.Succeeded:
+		return "succeeded", false
+	case psp.Pending:
+		return "pending", false
+	case psp.NotFound:
+		return "not_applied", r.Barred
+	case psp.Transient:
+		if r.call == sendCall {
+			return "not_applied", false
+		}
+	case psp.Terminal:
+		ended := r.Ended || r.call == queryCall || r.call == closeCall
+		switch {
+		case r.Reversed, ended && m.Kind == Refund:
+			return "returned", true
+		case r.call == closeCall:
+			return "closed", true
+		case r.Again && m.key == "": // an automatic refund waits, such as for funds
+			return "not_applied", false
+		}
+		return "declined", ended
+	case psp.InDoubt:
+	}
+	return "unknown", false
+}

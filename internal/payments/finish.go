@@ -1,0 +1,113 @@
+package payments
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// Result is how a request to move money ended.
+type Result struct {
+	Outcome guard.Outcome
+	// Response is set for outcomes Completed and Replay.
+	Response   guard.Response
+	RetryAfter time.Duration
+	// Movement is the charge or refund once there is one, and for OrderPaid and RefundExists.
+	Movement Movement
+	// Code is the provider's code behind Released, Rejected and LeftInDoubt.
+	Code string
+	// Invalid goes with Released: the provider can never accept this field of the request.
+	Invalid *psp.FieldError
+	// Recovered says that an earlier holder's work was ended without sending it again.
+	Recovered bool
+}
+
+// finish hands a report, if there is one, to SQL and ends the claim. To save a round trip it
+// sends along the response that the report suggests; if SQL decides otherwise, it sends another.
+func (a *attempt) finish(ctx context.Context, r *report) Result {
+	var e *evidence
+	if r != nil {
+		e = a.evidenceOf(*r)
+		a.movement.anticipate(r.Result)
+	}
+	for {
+		result, err := a.store(ctx, e)
+		if err != nil {
+			a.log.ErrorContext(ctx, "could not save how a payment ended; will ask the provider again after the lease", "error", err)
+			return Result{Outcome: LeftInDoubt, Movement: a.movement, RetryAfter: time.Second}
+		}
+		if result.Movement.ID != "" {
+			a.movement = result.Movement
+		}
+		if result.Outcome != superseded {
+			return explain(result, r)
+		}
+		e = nil
+	}
+}
+
+// explain adds the provider's reason to a result without a stored response.
+func explain(result Result, r *report) Result {
+	if r == nil || result.Outcome != Released && result.Outcome != LeftInDoubt {
+		return result
+	}
+	result.Code, result.RetryAfter = result.Movement.FailureCode, max(result.RetryAfter, r.RetryAfter)
+	if result.Outcome == Released {
+		result.Invalid = r.invalidField()
+		if r.Verdict == psp.Transient && r.Err == nil {
+			result.Outcome = Rejected
+		}
+	}
+	return result
+}
+
+func (a *attempt) store(ctx context.Context, e *evidence) (Result, error) {
+	m := a.movement
+	encoded, err := e.encode()
+	if err != nil {
+		return Result{}, err
+	}
+	params := finishAttemptParams{
+		Merchant: a.holder.Scope, Key: a.holder.Key, Fence: a.holder.Fence, OrderID: m.OrderID, MovementID: m.attemptID,
+		Evidence: encoded, AutoRefund: a.limits.GiveBack,
+	}
+	var response guard.Response
+	if m.Status != Processing {
+		if response, err = a.respond(m); err != nil {
+			return Result{}, err
+		}
+		if params.ResponseHeaders, err = guard.EncodeHeaders(response.Headers); err != nil {
+			return Result{}, err
+		}
+		params.Status, params.ResponseStatus, params.ResponseBody = string(m.Status), response.Status, response.Body
+	}
+	var row resultRow
+	err = a.lease.End(ctx, func(ctx context.Context) error {
+		row = resultRow{}
+		return a.settling.QueryRow(ctx, finishAttempt.SQL, finishAttempt.Args(params)...).Scan(row.targets()...)
+	})
+	if err != nil {
+		return Result{}, fmt.Errorf("finish %s %s: %w", m.Kind, m.ID, err)
+	}
+	result := row.result()
+	if result.Outcome == guard.Completed {
+		result.Response = response
+	}
+	return result, nil
+}
+
+// endOf names how claimed work ended, for the metrics: where it stands when its
+// response is stored, else what became of its key.
+func endOf(outcome guard.Outcome, status Status) string {
+	switch outcome {
+	case guard.Completed, guard.Replay, "":
+		return string(status)
+	case guard.Conflict:
+		return "taken_over"
+	default:
+		return string(outcome)
+	}
+}

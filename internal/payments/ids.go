@@ -1,0 +1,42 @@
+package payments
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	"github.com/payonce/payonce/internal/clock"
+)
+
+// newChargeID makes an ID that grows with time and says whose charge it is. The SQL function
+// payments.owns_charge_id describes and reads it.
+func newChargeID(installation, prefix string, request ChargeRequest) string {
+	var random [3]byte
+	_, _ = rand.Read(random[:]) // never fails
+	return fmt.Sprintf("ch_%012x8%.5s%.6s%.8s", clock.Now().UnixMilli(), hex.EncodeToString(random[:]),
+		deriveDigits(installation, request.Guard.Key), deriveDigits(installation, prefix, request.Guard.Scope, request.OrderID))
+}
+
+// deriveDigits is the SQL function payments.derive_digits.
+func deriveDigits(parts ...string) string {
+	sum := sha256.Sum256([]byte(strings.Join(parts, "\n")))
+	return hex.EncodeToString(sum[:16])
+}
+
+// installationID is read from the database once.
+func (s *Service) installationID(ctx context.Context) (string, error) {
+	if known := s.installation.Load(); known != nil {
+		return *known, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+	var id string
+	if err := s.db.QueryRow(ctx, getInstallationSQL).Scan(&id); err != nil {
+		return "", fmt.Errorf("read the installation ID: %w", err)
+	}
+	s.installation.Store(&id)
+	return id, nil
+}

@@ -1,0 +1,145 @@
+package payments
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/money"
+)
+
+// movementColumns are a movement, and the charge that a refund is of, as they are stored;
+// null where a result has none.
+type movementColumns struct{ row, charge *movementRow }
+
+// movementRow is a row of payments.movements.
+type movementRow struct {
+	ID             string            `json:"movement_id"`
+	Kind           Kind              `json:"kind"`
+	OrderID        string            `json:"order_id"`
+	ChargeID       string            `json:"of_id"`
+	Key            string            `json:"idempotency_key"`
+	Provider       string            `json:"provider"`
+	Number         *string           `json:"number"`
+	Attempt        *int32            `json:"attempt"`
+	Method         string            `json:"method"`
+	Amount         int64             `json:"amount"`
+	Currency       string            `json:"currency"`
+	Status         Status            `json:"status"`
+	TradeNo        string            `json:"trade_no"`
+	Next           map[string]string `json:"next_action"`
+	PayableUntil   time.Time         `json:"payable_until"`
+	FailureCode    string            `json:"failure_code"`
+	FailureMessage string            `json:"failure_message"`
+	CreatedAt      time.Time         `json:"created_at"`
+	UpdatedAt      time.Time         `json:"updated_at"`
+	RetryOf        string            `json:"retry_of"`
+	Merchant       string            `json:"merchant"`
+	Account        string            `json:"account"`
+	Fence          int64             `json:"fence"`
+	Direct         *bool             `json:"direct"`
+	Debiting       bool              `json:"debiting"`
+	Metadata       map[string]string `json:"metadata"`
+	EarlierSentAt  time.Time         `json:"earlier_sent_at"`
+}
+
+func (c *movementColumns) targets() []any { return []any{&c.row, &c.charge} }
+
+func (c *movementColumns) movement() Movement {
+	m := c.row.movement()
+	if charge := c.charge.movement(); charge.ID != "" {
+		m.charge = &charge
+	}
+	return m
+}
+
+// movement has no ID where there is none: PostgreSQL has a null for that, and a row of nulls.
+func (r *movementRow) movement() Movement {
+	if r == nil || r.ID == "" {
+		return Movement{}
+	}
+	sentAt := r.UpdatedAt
+	if r.Status == Processing && !r.EarlierSentAt.IsZero() {
+		sentAt = r.EarlierSentAt
+	}
+	return Movement{
+		ID: cmp.Or(r.RetryOf, r.ID), Kind: r.Kind, OrderID: r.OrderID, ChargeID: r.ChargeID, Provider: r.Provider,
+		Number: numberOf(r.Number, r.Provider, r.OrderID, r.Attempt), Method: r.Method,
+		Money: money.Money{Amount: r.Amount, Currency: r.Currency}, Status: r.Status, TradeNo: r.TradeNo, Next: r.Next,
+		PayableUntil: r.PayableUntil, FailureCode: r.FailureCode, FailureMessage: r.FailureMessage,
+		CreatedAt: r.CreatedAt, UpdatedAt: r.UpdatedAt, Debiting: r.Debiting, Metadata: r.Metadata,
+		attemptID: r.ID, merchant: r.Merchant, account: r.Account, key: r.Key, fence: r.Fence, direct: r.Direct,
+		sentBefore: !r.EarlierSentAt.IsZero(), sentAt: sentAt,
+	}
+}
+
+// numberOf is our number at the provider. A charge of schema version 3 has none of its
+// own: the order's, and at Stripe the attempt with it.
+func numberOf(number *string, provider, orderID string, attempt *int32) string {
+	switch {
+	case number != nil:
+		return *number
+	case provider == "stripe" && attempt != nil:
+		return fmt.Sprintf("%s/%d", orderID, *attempt)
+	default:
+		return orderID
+	}
+}
+
+// resultRow is one row of payments.movement_result.
+type resultRow struct {
+	guard    guard.Columns
+	maySend  *bool
+	number   *string
+	at, ends *time.Time
+	movement movementColumns
+}
+
+func (r *resultRow) targets() []any {
+	return append(append(r.guard.Targets(), &r.maySend, &r.number, &r.at, &r.ends), r.movement.targets()...)
+}
+
+func (r *resultRow) result() Result {
+	result := resultOf(r.guard.Result())
+	result.Movement = r.movement.movement()
+	return result
+}
+
+// newCharge is the first charge of a new order, which start_charge does not send back.
+func (r *resultRow) newCharge(p startChargeParams, metadata map[string]string) Movement {
+	charge := Movement{
+		ID: p.ChargeID, Kind: Charge, OrderID: p.OrderID, Provider: p.Provider, Number: *r.number, Method: p.Method,
+		Money: money.Money{Amount: p.Amount, Currency: p.Currency}, Status: Processing, CreatedAt: *r.at, UpdatedAt: *r.at, Metadata: metadata,
+		attemptID: p.ChargeID, merchant: p.Merchant, account: p.Account, key: p.Key, direct: &p.Direct,
+	}
+	if r.ends != nil {
+		charge.PayableUntil = *r.ends
+	}
+	return charge
+}
+
+// taskRow is one row of payments.task. task is empty if another transaction has the attempt.
+type taskRow struct {
+	task     string
+	fence    *int64
+	movement movementColumns
+}
+
+func (r *taskRow) targets() []any {
+	return append([]any{&r.task, &r.fence}, r.movement.targets()...)
+}
+
+func resultOf(answer guard.Result) Result {
+	return Result{Outcome: answer.Outcome, Response: answer.Response, RetryAfter: answer.RetryAfter}
+}
+
+// encodeStrings returns JSON for a parameter of type jsonb; empty for an empty map.
+func encodeStrings(values map[string]string) string {
+	if len(values) == 0 {
+		return ""
+	}
+	encoded, _ := json.Marshal(values) // cannot fail for strings
+	return string(encoded)
+}

@@ -1,0 +1,180 @@
+package payments_test
+
+import (
+	"slices"
+	"testing"
+)
+
+var (
+	debitInDoubt = []step{
+		{`test.start('o', 'k', 'alipay', true)`, "claimed"},
+		{`test.finish('k', '{"result": "not_applied", "in_flight": true, "code": "SYSTEM_ERROR"}')`, "left_in_doubt in_doubt"},
+	}
+	codeShown = []step{
+		{`test.start('o', 'k', 'alipay', false)`, "claimed"},
+		{`test.finish('k', '{"result": "pending"}')`, "completed pending"},
+	}
+	orderPaid = then(codeShown, step{`test.event('paid')`, "applied"})
+	refunded  = then(orderPaid,
+		step{`test.refund('o', 'k1', 'r')`, "claimed"},
+		step{`test.finish('k1', '{"result": "succeeded", "refund_trade_no": "re_1"}')`, "completed succeeded"})
+	retryDebit = step{`test.start('o', 'k', 'alipay', true)`, "claimed"}
+)
+
+func then(before []step, steps ...step) []step { return slices.Concat(before, steps) }
+
+func TestAnAttemptKeepsItsReference(t *testing.T) {
+	t.Parallel()
+	bounce := step{`test.event('refund_failed', '{"refund_number": "r", "refund_trade_no": "re_1"}')`, "applied"}
+	runScenarios(t, map[string][]step{
+		"a returned refund is followed by a new attempt": then(refunded, bounce,
+			step{`test.summary()`, "paid 0; charge succeeded, refund returned; case refund_failed"},
+			step{`test.refund('o', 'k2', 'r')`, "claimed"},
+			step{`test.finish('k2', '{"result": "succeeded", "refund_trade_no": "re_2"}')`, "completed succeeded"},
+			bounce,
+			step{`test.event('refund_partial', '{"refund_number": "r", "refund_trade_no": "re_1"}')`, "applied"},
+			step{`test.summary()`, "partially_refunded 300; charge succeeded, refund returned, refund succeeded"},
+			step{`(movement).trade_no FROM payments.get_movement('m', 'r', 'refund')`, "re_2"},
+			step{`test.refund('o', 'k3', 'r')`, "refund_exists"},
+			step{`test.events()`, "order_confirmation, refund_notice, refund_failed, refund_notice"}),
+		"a declined refund is resent under its reference": then(orderPaid,
+			step{`test.refund('o', 'k1', 'r')`, "claimed"},
+			step{`test.finish('k1', '{"result": "declined"}')`, "completed refused"},
+			step{`test.refund('o', 'k2', 'r')`, "claimed"},
+			step{`string_agg(number, ' ') FROM payments.movements WHERE kind = 'refund'`, "r"}),
+		"a second refund from one request opens a case": then(refunded,
+			step{`test.event('refund_partial', '{"refund_number": "r", "refund_trade_no": "re_2", "refund_amount": 300}')`, "applied"},
+			step{`test.event('refund_partial', '{"refund_number": "r", "refund_trade_no": "re_2", "refund_amount": 300}')`, "applied"},
+			step{`test.summary()`, "partially_refunded 600; charge succeeded, refund succeeded, refund succeeded; case refunded_twice"}),
+		"a spent charge reference is replaced": {
+			{`test.start('o', 'k', 'alipay', false)`, "claimed"},
+			{`test.finish('k', '{"result": "not_applied", "spent": true}')`, "released unsent"},
+			{`test.start('o', 'k2', 'alipay', false)`, "claimed"},
+			{`number ~ '^o-[a-z2-7]{6}$' FROM payments.movements WHERE movement_id = 'ch_k2'`, "true"},
+		},
+	})
+}
+
+func TestEvidenceMatchesOneAttempt(t *testing.T) {
+	t.Parallel()
+	unpaid := step{`test.summary()`, "processing 0; charge pending"}
+	runScenarios(t, map[string][]step{
+		"an order ID alone": then(codeShown,
+			step{`test.event('refund_partial', '{"number": null, "mark": null, "order_id": "o", "refund_amount": 100}')`, "foreign"}, unpaid),
+		"another account": then(codeShown,
+			step{`test.event('paid', '{"account": "other"}')`, "recorded"},
+			step{`test.summary()`, "processing 0; charge pending; case unknown_order"}),
+		"another owner, then the same payment without a mark": then(codeShown,
+			step{`test.event('paid', '{"mark": "ch_theirs"}')`, "foreign"},
+			step{`test.event('paid', '{"mark": null}')`, "foreign"},
+			step{`test.summary()`, "pending 0; charge refused"}),
+		"an unmarked payment older than the charge": then(codeShown,
+			step{`test.event('paid', jsonb_build_object('mark', NULL, 'paid_at', now() - interval '5 min'))`, "recorded"},
+			step{`test.summary()`, "processing 0; charge pending; case earlier_payment"}),
+		"a total, then the refund in it": then(orderPaid,
+			step{`test.event('refund_partial', '{"refunded_total": 300}')`, "applied"},
+			step{`test.event('refund_partial', '{"refund_number": "re_1", "refund_amount": 300}')`, "applied"},
+			step{`test.summary()`, "partially_refunded 300; charge succeeded, refund succeeded"}),
+		"an older report of a dispute": then(orderPaid,
+			step{`test.event('dispute_won', '{"dispute_id": "d", "reported_at": "2030-01-02"}')`, "applied"},
+			step{`test.event('dispute_lost', '{"dispute_id": "d", "reported_at": "2030-01-01"}')`, "applied"},
+			step{`test.events()`, "order_confirmation, dispute_won"}),
+	})
+}
+
+func TestOnlyProofEndsDoubt(t *testing.T) {
+	t.Parallel()
+	runScenarios(t, map[string][]step{
+		"rejected resends neither end nor extend the window": then(debitInDoubt,
+			step{`test.age('6 min')`, ""}, retryDebit,
+			step{`test.finish('k', '{"result": "declined"}')`, "left_in_doubt in_doubt"},
+			step{`test.age('6 min')`, ""}, retryDebit,
+			step{`test.finish('k', '{"result": "not_applied"}')`, "released unsent"}),
+		"an unanswered resend extends it": then(debitInDoubt,
+			step{`test.age('1 hour')`, ""}, retryDebit,
+			step{`test.finish('k', '{"result": "not_applied", "in_flight": true}')`, "left_in_doubt in_doubt"}),
+		"a confirmed close ends it at once": then(debitInDoubt, retryDebit,
+			step{`test.finish('k', '{"result": "closed", "conclusive": true}')`, "completed closed"},
+			step{`due_at FROM payments.movements`, "null"}),
+		"a late success is looked for and recorded": then(debitInDoubt,
+			step{`test.age('1 hour')`, ""}, retryDebit,
+			step{`test.finish('k', '{"result": "not_applied"}')`, "released unsent"},
+			step{`test.age('1 hour')`, ""},
+			step{`task FROM payments.claim_due_movement('m', 'o', 'ch_k')`, "query"},
+			step{`(movement).status FROM payments.record_evidence('m', 'o', 'ch_k', '{"result": "succeeded"}')`, "succeeded"}),
+		"a stale query cannot release what another holder is sending": then(debitInDoubt, retryDebit,
+			step{`(movement).status FROM payments.record_evidence('m', 'o', 'ch_k', '{"result": "not_applied"}', 1)`, "processing"}),
+		"a webhook that came first is the result": {
+			retryDebit, {`test.event('paid')`, "applied"},
+			{`test.finish('k', '{"result": "unknown", "in_flight": true}')`, "completed succeeded"},
+		},
+		"the failure of a released server is checked first": then(orderPaid,
+			step{`outcome FROM payments.begin_refund('m', 'k1', 'p', sha256('a'), 'm', 'o', 'r', 'x', 300)`, "claimed"},
+			step{`payments.leave('m', 'k1', fence, 'o', 'r', 'unsent', NULL, NULL) FROM guard.inspect('m', 'k1')`, "true"},
+			step{`test.refund('o', 'k2', 'r')`, "query_first"},
+			step{`test.refund('o', 'k2', 'r', 'r')`, "claimed"},
+			step{`test.finish('k2', '{"result": "declined"}')`, "left_in_doubt in_doubt"}),
+	})
+}
+
+func TestOnlyWhatCanMoveMoneyBlocks(t *testing.T) {
+	t.Parallel()
+	runScenarios(t, map[string][]step{
+		"a direct debit in doubt": then(debitInDoubt, step{`test.start('o', 'k2', 'wechat', false)`, "charge_in_progress"}),
+		"a debit in progress": then(codeShown,
+			step{`test.start('o', 'k2', 'wechat', false)`, "close_first"},
+			step{`(movement).debiting FROM payments.record_evidence('m', 'o', 'ch_k', '{"result": "pending", "debiting": true}')`, "true"},
+			step{`test.start('o', 'k2', 'wechat', false, 'ch_k')`, "charge_in_progress"}),
+		"a code that nobody received": {
+			{`test.start('o', 'k', 'alipay', false)`, "claimed"},
+			{`test.finish('k', '{"result": "unknown", "in_flight": true}')`, "left_in_doubt in_doubt"},
+			{`test.start('o', 'k2', 'wechat', false)`, "claimed"},
+		},
+		"a cancelled order is not debited by a retry": then(debitInDoubt,
+			step{`payments.cancel_order('m', 'o')`, "closing"},
+			step{`quiet FROM payments.start_charge('m', 'k', 'POST /v1/charges', sha256('a'), 'o', 'ch_2', 'alipay', 1000, 'CNY', 'o', 'o', true)`, "false"}),
+	})
+}
+
+func TestAutomaticRefundsNeedProof(t *testing.T) {
+	t.Parallel()
+	cancelled := then(codeShown, step{`payments.cancel_order('m', 'o')`, "closing"})
+	paidElsewhere := then(codeShown,
+		step{`test.start('o', 'k2', 'wechat', false, 'ch_k')`, "claimed"},
+		step{`test.finish('k2', '{"result": "succeeded", "mark": "ch_k2"}')`, "completed succeeded"})
+	runScenarios(t, map[string][]step{
+		"paid before the cancel": then(cancelled,
+			step{`test.event('paid', jsonb_build_object('paid_at', now()))`, "applied"},
+			step{`test.summary()`, "paid 0; charge succeeded"}),
+		"paid after the cancel": then(cancelled,
+			step{`test.event('paid', jsonb_build_object('paid_at', now() + interval '90 min'))`, "applied"},
+			step{`test.summary()`, "closed 0; charge succeeded, refund processing"},
+			step{`test.events()`, "order_closed, payment_not_taken"}),
+		"paid at an unknown time": then(cancelled,
+			step{`test.event('paid')`, "applied"},
+			step{`test.summary()`, "closed 0; charge succeeded; case paid_after_close"}),
+		"a second payment with our mark": then(paidElsewhere,
+			step{`test.event('paid')`, "applied"},
+			step{`test.summary()`, "paid 0; charge succeeded, charge succeeded, refund processing"}),
+		"a second payment without a mark": then(paidElsewhere,
+			step{`test.event('paid', '{"mark": null}')`, "applied"},
+			step{`test.summary()`, "paid 0; charge succeeded, charge succeeded; case unverified_payment"}),
+		"a second payment that is refunded already": then(paidElsewhere,
+			step{`test.event('refund_full', '{"refunded_total": 1000}')`, "applied"},
+			step{`test.summary()`, "paid 0; charge succeeded, charge succeeded, refund succeeded"}),
+	})
+}
+
+func TestBackgroundWorkBacksOff(t *testing.T) {
+	t.Parallel()
+	runScenarios(t, map[string][]step{
+		"every state, on an order that has long expired": then(codeShown,
+			step{`test.age('30 days')`, ""},
+			step{`bool_and(payments.schedule_query(jsonb_populate_record(m, jsonb_build_object(
+			          'kind', k, 'status', s, 'inquiries', n, 'debiting', d))) >= now() + least(n, 20) * interval '2 s' + '1 s')
+			      FROM payments.movements AS m, unnest('{charge,refund}'::text[]) AS k, unnest('{in_doubt,pending}'::text[]) AS s,
+			           unnest('{0,1,5,20,100000}'::int[]) AS n, unnest('{t,f}'::bool[]) AS d`, "true"}),
+		"Retry-After": then(codeShown,
+			step{`(movement).due_at >= now() + '30 min' FROM payments.record_evidence('m', 'o', 'ch_k', '{"result": "unknown", "retry_after": "30 min"}')`, "true"}),
+	})
+}

@@ -1,0 +1,147 @@
+package payments_test
+
+import (
+	"context"
+	"crypto/sha256"
+	"log/slog"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// stub describes a provider that debits directly.
+type stub struct{ psp.Provider }
+
+func (stub) Name() string { return "alipay" }
+func (stub) Numbers(string) psp.Numbers {
+	return psp.Numbers{Min: 1, Max: 32, Also: "-", Separator: "-"}
+}
+func (stub) Policy() psp.Policy                    { return psp.Policy{} }
+func (stub) DebitsDirectly(psp.ChargeRequest) bool { return true }
+
+// recorder gives one result to every request, and notes the references.
+type recorder struct {
+	stub
+	result     psp.Result
+	references []string
+	mark       psp.Mark
+}
+
+func (r *recorder) Charge(_ context.Context, request psp.ChargeRequest) psp.Result {
+	r.references, r.mark = append(r.references, request.Number), request.Mark
+	return r.result
+}
+
+func (r *recorder) Refund(_ context.Context, request psp.RefundRequest) psp.Result {
+	r.references = append(r.references, request.RefundID)
+	return r.result
+}
+
+func respond(payments.Movement) (guard.Response, error) {
+	return guard.Response{Status: http.StatusCreated}, nil
+}
+
+func keyed(key string) guard.Request {
+	hash := sha256.Sum256(nil)
+	return guard.Request{Scope: "m", Key: key, Path: "p", Hash: hash[:]}
+}
+
+var price = money.Money{Amount: 1000, Currency: "CNY"}
+
+func newService(t *testing.T, pool *pgxpool.Pool, limits payments.Limits) (*payments.Service, *recorder) {
+	t.Helper()
+	provider := &recorder{result: psp.Result{Verdict: psp.Succeeded}}
+	service, err := payments.New(pool, []psp.Provider{provider}, limits, slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	return service, provider
+}
+
+func chargeOrder(t *testing.T, service *payments.Service, key, orderID string) payments.Result {
+	t.Helper()
+	result, err := service.ChargeOrder(t.Context(), payments.ChargeRequest{Guard: keyed(key), Provider: "alipay", OrderID: orderID, Money: price}, respond)
+	require.NoError(t, err)
+	return result
+}
+
+func TestANewOrderWhoseNumberIsTaken(t *testing.T) {
+	t.Parallel()
+	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultLimits())
+	chargeOrder(t, service, "k1", "o/1")
+	taken := provider.references[0]
+	require.Regexp(t, `^o1-[a-z2-7]{6}$`, taken)
+	require.Equal(t, guard.Completed, chargeOrder(t, service, "k2", taken).Outcome)
+	require.Regexp(t, `^`+taken+`-[a-z2-7]{6}$`, provider.references[1])
+}
+
+// A database that has lost its rows derives the same references, and still knows its charge IDs.
+func TestReferencesFollowFromTheInstallation(t *testing.T) {
+	t.Parallel()
+	run := func(installation string) (*recorder, *pgxpool.Pool) {
+		pool := pgtest.New(t).Pool(t)
+		_, err := pool.Exec(t.Context(), "UPDATE payments.installation SET installation_id = $1", installation)
+		require.NoError(t, err)
+		require.NoError(t, payments.StoreAPIKey(t.Context(), pool, "sk_test_merchant", "m", ""))
+		service, provider := newService(t, pool, payments.DefaultLimits())
+		chargeOrder(t, service, "k", "o/1")
+		_, err = service.RefundOrder(t.Context(), payments.RefundRequest{Guard: keyed("r"), OrderID: "o/1", Amount: 300}, respond)
+		require.NoError(t, err)
+		require.Len(t, provider.references, 2)
+		return provider, pool
+	}
+	first, _ := run("a")
+	again, restored := run("a")
+	other, foreign := run("b")
+	require.Equal(t, first.references, again.references)
+	require.NotEqual(t, first.references[0], other.references[0])
+	require.NotEqual(t, first.references[1], other.references[1])
+	for pool, want := range map[*pgxpool.Pool]bool{restored: true, foreign: false} {
+		var owned bool
+		require.NoError(t, pool.QueryRow(t.Context(), "SELECT payments.owns_charge_id($1, '', 'o/1')", first.mark.ChargeID).Scan(&owned))
+		require.Equal(t, want, owned)
+	}
+}
+
+func TestRetryAfterPausesOneOperation(t *testing.T) {
+	t.Parallel()
+	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultLimits())
+	chargeOrder(t, service, "k0", "paid")
+	provider.result = psp.Result{Verdict: psp.Transient, Code: "rate_limit", RetryAfter: time.Hour}
+	for _, order := range []string{"o1", "o2"} {
+		result := chargeOrder(t, service, order, order)
+		require.Equal(t, payments.Rejected, result.Outcome)
+		require.Equal(t, "rate_limit", result.Code)
+		require.Greater(t, result.RetryAfter, time.Minute)
+	}
+	_, err := service.RefundOrder(t.Context(), payments.RefundRequest{Guard: keyed("r"), OrderID: "paid", RefundID: "r1", Amount: 1}, respond)
+	require.NoError(t, err)
+	require.Equal(t, []string{"paid", "o1", "r1"}, provider.references)
+}
+
+func TestEveryAcceptedLimitWorks(t *testing.T) {
+	t.Parallel()
+	pool := pgtest.New(t).Pool(t)
+	const day = 24 * time.Hour
+	for name, limits := range map[string]payments.Limits{
+		"ttl-below-lease":  {Lease: time.Minute, Deadline: 30 * time.Second, TTL: 20 * time.Second, EventTTL: time.Second},
+		"ttl-below-minute": {Lease: 15 * time.Second, Deadline: 5 * time.Second, TTL: 20 * time.Second},
+		"negative":         {Lease: time.Minute, Deadline: 30 * time.Second, TTL: -1, EventTTL: -1},
+		"huge":             {Lease: 3 * day, Deadline: 2 * day, TTL: 9000 * day, EventTTL: 9000 * day, Checkout: 9000 * day},
+	} {
+		service, _ := newService(t, pool, limits)
+		_, err := service.CreateOrder(t.Context(), payments.OrderRequest{Guard: keyed("o" + name), OrderID: name, Money: price}, guard.Response{Status: 201})
+		require.NoError(t, err, name)
+		require.Equal(t, guard.Completed, chargeOrder(t, service, name, name).Outcome, name)
+		effect, err := service.ApplyNotification(t.Context(), "", "alipay", psp.Notification{Event: psp.EventPaid, Key: name, Number: name, Money: price})
+		require.NoError(t, err, name)
+		require.Equal(t, payments.Applied, effect)
+	}
+}

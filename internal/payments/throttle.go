@@ -1,0 +1,81 @@
+package payments
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// maxPause bounds a provider's Retry-After.
+const maxPause = time.Hour
+
+// throttle keeps one server within the rate limits of one provider account.
+type throttle struct {
+	background, failedRefunds *rate.Limiter
+
+	mu     sync.Mutex
+	pauses map[string]pause // by operation
+}
+
+type pause struct {
+	until time.Time
+	code  string
+}
+
+func newThrottle(policy psp.Policy) *throttle {
+	return &throttle{
+		background: newLimiter(policy.QueriesPerSecond), failedRefunds: newLimiter(policy.FailedRefundsPerSecond),
+		pauses: map[string]pause{},
+	}
+}
+
+func newLimiter(perSecond int) *rate.Limiter {
+	if perSecond == 0 {
+		return rate.NewLimiter(rate.Inf, 0)
+	}
+	return rate.NewLimiter(rate.Limit(perSecond), perSecond)
+}
+
+// call makes a call, unless the provider has asked for a pause in this operation: then the
+// result is the rejection that the provider would send.
+func (t *throttle) call(operation string, call func() psp.Result) psp.Result {
+	t.mu.Lock()
+	paused := t.pauses[operation]
+	t.mu.Unlock()
+	if left := paused.until.Sub(clock.Now()); left > 0 {
+		return psp.Result{Verdict: psp.Transient, Code: paused.code, Message: "not sent: the provider's rate limit is reached", RetryAfter: left}
+	}
+
+	result := call()
+	result.RetryAfter = min(result.RetryAfter, maxPause)
+	now := clock.Now()
+	next := pause{now.Add(result.RetryAfter), result.Code}
+	failed := operation == "refund" && result.Verdict != psp.Succeeded && result.Verdict != psp.Pending
+	if limiter := t.failedRefunds; failed && limiter.Limit() != rate.Inf {
+		if limiter.ReserveN(now, 1); limiter.TokensAt(now) < 1 && result.RetryAfter < time.Second {
+			next = pause{now.Add(time.Second), "rate_limited"}
+		}
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if next.until.After(now) && next.until.After(t.pauses[operation].until) {
+		t.pauses[operation] = next
+	}
+	return result
+}
+
+// awaitTurn delays a call of the reconciler, so that buyers' requests keep most of the rate limit.
+func (t *throttle) awaitTurn(ctx context.Context) {
+	now := clock.Now()
+	if delay := t.background.ReserveN(now, 1).DelayFrom(now); delay > 0 {
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+		}
+	}
+}

@@ -1,0 +1,69 @@
+-- Credits a payment to its order. The first one pays it, unless it was made after a cancel.
+--
+-- Locks: stock. The caller has locked the order and the charge.
+CREATE OR REPLACE FUNCTION payments.credit_payment(
+    p_charge      payments.movements,
+    p_evidence    payments.evidence,
+    p_auto_refund boolean
+)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_order   payments.orders;
+    v_paid    payments.movements;
+    -- An impossible time, such as from a wrong time zone, is an unclear one.
+    v_paid_at timestamptz := CASE WHEN p_evidence.paid_at >= p_charge.created_at - interval '10 minutes' THEN p_evidence.paid_at END;
+    -- Nothing is refunded automatically if some of the money has gone back already.
+    v_refund  boolean := p_auto_refund AND p_evidence.refunded IS NOT TRUE AND p_evidence.dispute_amount IS NULL;
+BEGIN
+    SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
+    IF v_order.paid_charge_id IS NOT NULL THEN
+        SELECT * INTO STRICT v_paid FROM payments.movements AS m WHERE m.merchant = p_charge.merchant AND m.movement_id = v_order.paid_charge_id;
+        -- In schema version 3, two charges could be one payment at their provider.
+        IF v_paid.provider <> p_charge.provider OR v_paid.number IS NOT NULL OR p_charge.number IS NOT NULL
+            OR NOT coalesce(nullif(p_charge.trade_no, '') = nullif(v_paid.trade_no, ''), p_charge.attempt = v_paid.attempt)
+        THEN
+            PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => v_paid, p_auto_refund => v_refund);
+        END IF;
+        RETURN;
+    ELSIF v_order.cancelled_at IS NOT NULL AND (v_paid_at <= v_order.cancelled_at) IS NOT TRUE THEN
+        PERFORM payments.settle_order(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
+        PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => NULL, p_auto_refund => v_refund AND v_paid_at IS NOT NULL);
+        RETURN;
+    ELSIF v_order.cancelled_at IS NULL AND v_order.status = 'closed' AND p_auto_refund THEN
+        PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => NULL, p_auto_refund => v_refund);
+        RETURN;
+    END IF;
+
+    UPDATE payments.orders AS o
+       SET status = 'paid', paid_charge_id = p_charge.movement_id, open_charge_id = NULL, plain = false, due_at = NULL, updated_at = v_now
+     WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
+    -- A payment that may have been refunded in full does not confirm the order for delivery.
+    IF p_evidence.refunded IS NOT TRUE OR p_evidence.refunded_total < p_charge.amount THEN
+        PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'order_confirmation');
+    ELSIF p_evidence.refunded_total IS NULL THEN
+        PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'refunded_at_provider');
+    END IF;
+    -- The buyer may have another payment page open.
+    UPDATE payments.movements AS m
+       SET due_at = v_now
+     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.kind = 'charge' AND m.status = 'pending';
+    IF v_order.status = 'closed' THEN
+        PERFORM payments.open_case(p_merchant => p_charge.merchant, p_kind => 'paid_after_close', p_order_id => p_charge.order_id,
+                                   p_charge_id => p_charge.movement_id, p_event_key => p_charge.movement_id, p_detail => '{}');
+    END IF;
+    PERFORM 1 FROM payments.order_items AS i WHERE i.merchant = p_charge.merchant AND i.order_id = p_charge.order_id;
+    IF FOUND AND NOT payments.take_stock(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id) THEN
+        PERFORM payments.open_case(p_merchant => p_charge.merchant, p_kind => 'oversold', p_order_id => p_charge.order_id,
+                                   p_charge_id => p_charge.movement_id, p_event_key => p_charge.movement_id, p_detail => '{}');
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.credit_payment(payments.movements, payments.evidence, boolean) IS
+'Internal: pays the order of a charge that has succeeded, or treats the payment as an excess.';

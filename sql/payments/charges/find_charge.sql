@@ -1,0 +1,48 @@
+-- The look-up of match_attempt for charges.
+CREATE OR REPLACE FUNCTION payments.find_charge(p_evidence payments.evidence)
+RETURNS payments.movements
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_charge   payments.movements;
+    v_order_id text;
+BEGIN
+    IF p_evidence.number IS NULL THEN
+        SELECT * INTO v_charge
+          FROM payments.movements AS m
+         WHERE m.trade_no COLLATE "C" = p_evidence.trade_no AND m.provider = p_evidence.provider AND m.account = p_evidence.account
+           AND m.kind = 'charge'
+         ORDER BY m.status = 'succeeded' DESC, m.created_at
+         LIMIT 1;
+        RETURN v_charge;
+    END IF;
+
+    SELECT * INTO v_charge
+      FROM payments.movements AS m
+     WHERE m.number = p_evidence.number AND m.provider = p_evidence.provider AND m.account = p_evidence.account AND m.kind = 'charge';
+    IF FOUND AND (v_charge.trade_no <> p_evidence.trade_no) IS NOT TRUE THEN
+        RETURN v_charge;
+    END IF;
+
+    -- Two kinds of charge store no reference: a second payment on one payment page, and a charge
+    -- of schema version 3, whose reference is ORDER, or ORDER/ATTEMPT at Stripe.
+    v_order_id := coalesce(v_charge.order_id, CASE WHEN p_evidence.provider = 'stripe'
+                                                   THEN substring(p_evidence.number FROM '^(.*)/[0-9]+$') ELSE p_evidence.number END);
+    SELECT m.* INTO v_charge
+      FROM payments.movements AS m
+      JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id
+     WHERE m.order_id = v_order_id AND m.provider = p_evidence.provider AND m.account = p_evidence.account AND m.kind = 'charge'
+       AND (m.number = p_evidence.number OR m.number IS NULL AND (m.trade_no = p_evidence.trade_no OR m.idempotency_key <> ''))
+     ORDER BY m.trade_no = p_evidence.trade_no IS TRUE DESC, m.number IS NULL,
+              (m.trade_no <> p_evidence.trade_no AND m.status = 'succeeded') IS TRUE, m.movement_id = o.paid_charge_id IS TRUE DESC,
+              m.status = 'succeeded' DESC, m.status = 'failed', m.created_at DESC
+     LIMIT 1;
+    RETURN v_charge;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.find_charge(payments.evidence) IS
+'Internal: the charge with this reference or provider ID at this provider account; null if there is none.';

@@ -1,0 +1,44 @@
+-- Handles a payment that its order cannot take. A refund, and the advice to make one, need proof
+-- that this payment and the one that paid the order are both ours.
+--
+-- The caller has locked the order.
+CREATE OR REPLACE FUNCTION payments.handle_excess_payment(
+    p_charge      payments.movements,
+    p_paid_by     payments.movements,
+    p_auto_refund boolean
+)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now    timestamptz := clock_timestamp();
+    v_reason text := CASE WHEN p_paid_by.movement_id IS NULL THEN 'paid_after_close' ELSE 'second_payment' END;
+    v_id     text;
+    v_refund payments.movements;
+BEGIN
+    PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'payment_not_taken',
+                                p_reference => p_charge.movement_id);
+    IF p_charge.unmarked OR p_paid_by.unmarked THEN
+        PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'unverified_payment', p_paid_by => p_paid_by.movement_id);
+    ELSIF NOT p_auto_refund OR p_charge.number IS NULL THEN
+        -- Without a reference of its own, a refund could hit the payment beside it.
+        PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => v_reason, p_paid_by => p_paid_by.movement_id);
+    ELSE
+        v_id := 'rf_' || payments.derive_digits(p_parts => ARRAY[p_charge.provider, p_charge.account, p_charge.number]);
+        INSERT INTO payments.movements AS m (
+            movement_id, kind, order_id, of_id, merchant, idempotency_key, fence, provider, account, number, direct, amount, currency,
+            status, due_at, created_at, updated_at)
+        VALUES (
+            v_id, 'refund', p_charge.order_id, p_charge.movement_id, p_charge.merchant, '', 0, p_charge.provider, p_charge.account, v_id,
+            true, p_charge.amount, p_charge.currency, 'processing', v_now, v_now, v_now)
+        RETURNING m.* INTO v_refund;
+        PERFORM payments.write_journal(p_attempt => v_refund, p_event => 'payment_goes_back', p_detail => jsonb_build_object('why', v_reason));
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.handle_excess_payment(payments.movements, payments.movements, boolean) IS
+'Internal: stores the refund that the reconciler sends, or opens a case. p_paid_by: the order''s payment; null if the order is closed.';

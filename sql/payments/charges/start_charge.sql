@@ -1,0 +1,111 @@
+-- Starts a charge in one round trip: claims the key, stores the order and records the attempt.
+-- No provider may be asked to charge before it returns claimed. The common case, a new key and
+-- a new order, calls no other function, since calls cost more than rows.
+--
+-- Locks, in this order in every function of this schema: the key, the order, its movements,
+-- stock. A replay, a conflict and a mismatch lock and write nothing.
+CREATE OR REPLACE FUNCTION payments.start_charge(
+    p_merchant     text,
+    p_key          text,
+    p_request_path text,
+    p_request_hash bytea,
+    p_order_id     text,
+    p_charge_id    text,
+    p_provider     text,
+    p_amount       bigint,
+    p_currency     text,
+    p_number       text,
+    p_stem         text,
+    p_direct       boolean,
+    p_account      text DEFAULT '',
+    p_method       text DEFAULT '',
+    p_terms        text DEFAULT '',
+    p_metadata     jsonb DEFAULT NULL,
+    p_lease        interval DEFAULT '60 seconds',
+    p_ttl          interval DEFAULT '24 hours',
+    p_checkout     interval DEFAULT NULL,
+    p_again        boolean DEFAULT false,
+    p_checked      text DEFAULT NULL
+)
+RETURNS payments.movement_result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_fence   bigint := (date_part('epoch', v_now) * 1000000)::bigint;
+    v_claim   guard.result;
+    v_request payments.movements;
+BEGIN
+    IF ('' NOT IN (p_merchant, p_key, p_request_path) AND char_length(p_merchant) <= 255 AND char_length(p_key) <= 255
+        AND char_length(p_request_path) <= 2048 AND octet_length(p_request_hash) = 32
+        AND p_lease > interval '0' AND p_lease <= interval '1 day' AND p_ttl >= p_lease AND p_ttl <= interval '3600 days'
+        AND char_length(p_order_id) BETWEEN 1 AND 64 AND p_amount > 0 AND p_currency ~ '^[A-Z]{3}$') IS NOT TRUE
+    THEN
+        PERFORM guard.check_claim(p_scope => p_merchant, p_key => p_key, p_request_path => p_request_path,
+                                  p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+        PERFORM payments.check_order(p_order_id => p_order_id, p_amount => p_amount, p_currency => p_currency);
+    END IF;
+
+    -- As in guard.claim, which a test compares the row with.
+    INSERT INTO guard.idempotency_keys (
+        scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
+    VALUES (
+        p_merchant, p_key, p_request_path, p_request_hash, v_fence, v_now, v_now + p_lease, v_now, v_now + p_ttl)
+    ON CONFLICT (scope, key) DO NOTHING;
+    IF NOT FOUND THEN
+        v_claim := guard.claim(p_scope => p_merchant, p_key => p_key, p_request_path => p_request_path,
+                               p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+        IF v_claim.outcome <> 'claimed' THEN
+            RETURN payments.claim_failure_result(p_claim => v_claim, p_merchant => p_merchant, p_key => p_key, p_order_id => p_order_id,
+                                                 p_token => CASE WHEN p_again THEN p_charge_id END, p_lease => p_lease);
+        END IF;
+        v_fence := v_claim.fence;
+    END IF;
+
+    INSERT INTO payments.orders (
+        order_id, merchant, listed, amount, currency, status, open_charge_id, plain, metadata, expires_at, created_at, updated_at)
+    VALUES (
+        p_order_id, p_merchant, p_account <> '', p_amount, p_currency, 'processing', p_charge_id, true, p_metadata, v_now + p_checkout, v_now, v_now)
+    ON CONFLICT DO NOTHING;
+    IF FOUND AND p_number IS NOT NULL THEN
+        -- due_at is the first status query of schedule_query.
+        INSERT INTO payments.movements (
+            movement_id, order_id, merchant, idempotency_key, fence, provider, account, method, terms, number, direct, amount, currency,
+            metadata, status, payable_until, due_at, sent_at, created_at, updated_at)
+        VALUES (
+            p_charge_id, p_order_id, p_merchant, p_key, v_fence, p_provider, p_account, p_method, p_terms, p_number, p_direct, p_amount, p_currency,
+            p_metadata, 'processing', v_now + p_checkout, v_now + interval '5 seconds', v_now, v_now, v_now);
+        RETURN ROW('claimed', v_fence, false, NULL, NULL, NULL, NULL, true, p_number, v_now, v_now + p_checkout, NULL, NULL)::payments.movement_result;
+    END IF;
+
+    SELECT p_charge_id, p_charge_id, p_order_id, p_merchant, p_key, v_fence, p_provider, p_account, p_method, p_terms, p_number,
+           p_direct, p_amount::payments.positive_amount, p_currency, p_metadata, v_now + p_checkout
+      INTO v_request.movement_id, v_request.token, v_request.order_id, v_request.merchant, v_request.idempotency_key, v_request.fence,
+           v_request.provider, v_request.account, v_request.method, v_request.terms, v_request.number, v_request.direct,
+           v_request.amount, v_request.currency, v_request.metadata, v_request.payable_until;
+    RETURN payments.charge_known_order(p_request => v_request, p_recovered => v_claim.recovered IS TRUE, p_stem => p_stem,
+                                       p_lease => p_lease, p_checked => p_checked);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.start_charge(text, text, text, bytea, text, text, text, bigint, text, text, text, boolean, text, text, text, jsonb, interval, interval, interval, boolean, text) IS
+'Claims the key and starts a charge on the order, which is created if it does not exist. Outcomes beside those of guard.claim:
+  claimed             call the provider, then finish_attempt. If movement is set, continue with that attempt: when recovered, query
+                      the provider first; when its status is not processing, it only needs its response.
+  query_first         query movement at its provider, call record_evidence, and call again with its ID as p_checked.
+  close_first         the same, but close movement: the buyer chose another way to pay.
+  order_taken         the order ID belongs to another merchant.
+  order_mismatch      the order has another amount or currency.
+  order_paid          movement has paid the order.
+  order_closed        the order takes no more charges.
+  out_of_stock        an item is short; nothing is reserved.
+  charge_in_progress  another charge of the order may be moving money; retry after retry_after_ms.
+After all but claimed, the key is free again. Raises 55P03 if the order stays locked, and 23505 on movements_number if another order
+uses p_number: call again without it. p_number: the preferred reference; p_stem: the start of derived ones. p_direct: the request alone
+can move money. p_terms: a hash of the provider''s own fields. p_checkout: the order''s lifetime unless its merchant set one; null: no
+limit. p_again: the response to this same call was lost.';

@@ -1,0 +1,29 @@
+-- Builds the result of a function for charges and refunds.
+CREATE OR REPLACE FUNCTION payments.build_result(
+    p_outcome text,
+    p_fence   bigint DEFAULT NULL,
+    p_attempt payments.movements DEFAULT NULL
+)
+RETURNS payments.movement_result
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_result payments.movement_result;
+BEGIN
+    v_result.outcome := p_outcome;
+    v_result.fence := p_fence;
+    v_result.recovered := false;
+    v_result.quiet := true;
+    v_result.movement := p_attempt;
+    IF p_attempt.of_id IS NOT NULL THEN
+        SELECT m INTO v_result.charge FROM payments.movements AS m WHERE m.merchant = p_attempt.merchant AND m.movement_id = p_attempt.of_id;
+    END IF;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.build_result(text, bigint, payments.movements) IS
+'Internal: an outcome with its attempt and, for a refund, the charge.';

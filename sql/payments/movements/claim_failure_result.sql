@@ -1,0 +1,35 @@
+-- The result of a claim that did not get the key. If only the response to the caller's own
+-- earlier call was lost, it holds the key all the same.
+CREATE OR REPLACE FUNCTION payments.claim_failure_result(
+    p_claim    guard.result,
+    p_merchant text,
+    p_key      text,
+    p_order_id text,
+    p_token    text,
+    p_lease    interval
+)
+RETURNS payments.movement_result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_row payments.movements;
+BEGIN
+    IF p_claim.outcome = 'conflict' AND p_token IS NOT NULL THEN
+        SELECT * INTO v_row
+          FROM payments.movements AS m
+         WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND coalesce(m.token, m.movement_id) = p_token
+           AND m.idempotency_key = p_key AND m.status = 'processing';
+        -- This write also waits for a synchronous standby: no money moves on what only this server knows.
+        IF FOUND AND guard.extend(p_scope => p_merchant, p_key => p_key, p_fence => v_row.fence, p_lease => p_lease) THEN
+            RETURN payments.build_result(p_outcome => 'claimed', p_fence => v_row.fence, p_attempt => v_row);
+        END IF;
+    END IF;
+    RETURN payments.wrap_guard_result(p_result => p_claim);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.claim_failure_result(guard.result, text, text, text, text, interval) IS
+'Internal: what start_charge and start_refund return when the key was not claimed. p_token: known only to a caller that repeats its call.';

@@ -1,0 +1,35 @@
+-- The transition table. What it does not list changes nothing, so evidence may arrive late,
+-- twice and in any order. A state is the status, or the failure_kind of a failed attempt.
+CREATE OR REPLACE FUNCTION payments.list_transitions()
+RETURNS TABLE (kinds text[], states text[], evidence text, next_state text)
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN QUERY VALUES
+        ('{charge,refund}'::text[], '{processing}'::text[],                   'unknown',     'in_doubt'),
+        ('{charge,refund}', '{in_doubt}',                                     'resumed',     'processing'),
+        ('{charge,refund}', '{processing,in_doubt}',                          'not_applied', 'unsent'),
+        ('{charge,refund}', '{unsent}',                                       'resent',      'processing'),
+        ('{refund}',        '{refused}',                                      'resent',      'processing'),
+        ('{charge,refund}', '{processing,in_doubt,unsent}',                   'pending',     'pending'),
+        ('{refund}',        '{refused}',                                      'pending',     'pending'),
+        ('{charge,refund}', '{processing,in_doubt,pending}',                  'declined',    'refused'),
+        ('{charge}',        '{processing,in_doubt,pending}',                  'closed',      'closed'),
+        -- Success outranks every failure but one that follows a success.
+        ('{charge,refund}', '{processing,in_doubt,pending,unsent,refused}',   'succeeded',   'succeeded'),
+        ('{charge}',        '{closed}',                                       'succeeded',   'succeeded'),
+        ('{charge,refund}', '{processing,in_doubt,pending,unsent,refused}',   'returned',    'returned'),
+        ('{charge}',        '{closed}',                                       'returned',    'returned'),
+        ('{refund}',        '{succeeded}',                                    'returned',    'returned'),
+        -- A dispute succeeds when the merchant loses it. A decision can be reversed.
+        ('{dispute}',       '{processing}',                                   'pending',     'pending'),
+        ('{dispute}',       '{processing,pending,refused}',                   'succeeded',   'succeeded'),
+        ('{dispute}',       '{processing,pending,succeeded}',                 'declined',    'refused');
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.list_transitions() IS
+'Internal: which evidence moves which state where. apply_transition is its only reader.';

@@ -1,0 +1,61 @@
+-- The one matcher for responses, status queries, webhooks and statement lines. It finds the
+-- attempt by provider account and reference or provider ID, then checks ownership, amount
+-- and currency. An order ID alone matches nothing.
+CREATE OR REPLACE FUNCTION payments.match_attempt(p_evidence payments.evidence, p_attempt payments.movements DEFAULT NULL)
+RETURNS payments.match
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    c_clock_skew CONSTANT interval := interval '1 minute';
+    v_charge     payments.movements;
+    v_refund     payments.movements;
+    v_match      payments.match;
+BEGIN
+    IF p_attempt.kind = 'refund' THEN
+        v_refund := p_attempt;
+        SELECT * INTO STRICT v_charge FROM payments.movements AS m WHERE m.merchant = p_attempt.merchant AND m.movement_id = p_attempt.of_id;
+    ELSIF p_attempt.kind = 'charge' THEN
+        v_charge := p_attempt;
+    ELSE
+        v_charge := payments.find_charge(p_evidence => p_evidence);
+    END IF;
+
+    v_match.outcome := CASE
+        WHEN v_charge.movement_id IS NULL THEN 'unknown'
+        -- The last eight digits of a charge ID name its owner. A second payment on one page has no mark of its own.
+        WHEN right(p_evidence.mark, 8) <> right(v_charge.movement_id, 8) AND v_charge.idempotency_key <> ''
+            AND (v_charge.number IS NOT NULL OR starts_with(p_evidence.mark, 'ch_')) THEN 'foreign'
+        WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' THEN 'foreign'
+        WHEN (p_evidence.amount, p_evidence.currency) <> (v_charge.amount, v_charge.currency)
+            AND (p_evidence.other_amount, p_evidence.other_currency) IS DISTINCT FROM (v_charge.amount, v_charge.currency) THEN 'amount_mismatch'
+        -- Without a mark, only the time reveals another system's payment under our reference.
+        WHEN p_evidence.mark IS NULL AND v_charge.status <> 'succeeded' AND p_evidence.paid_at IS NOT NULL
+            AND (p_evidence.paid_at < v_charge.created_at - c_clock_skew OR p_evidence.first_request OR v_charge.failure_code = 'earlier_payment')
+            THEN 'earlier_payment'
+        WHEN v_charge.status = 'succeeded' AND v_charge.trade_no <> p_evidence.trade_no THEN 'other_payment'
+        ELSE 'matched' END;
+
+    IF v_match.outcome = 'matched' AND p_evidence.kind = 'refund' THEN
+        IF v_refund.movement_id IS NULL THEN
+            v_refund := payments.find_refund(p_charge => v_charge, p_evidence => p_evidence);
+        END IF;
+        v_match.outcome := CASE
+            WHEN v_refund.movement_id IS NULL THEN 'unknown_refund'
+            -- A released version kept the provider ID of an earlier try when it renewed the reference.
+            WHEN v_refund.trade_no <> p_evidence.refund_trade_no AND v_refund.number = p_evidence.refund_number
+                AND v_refund.trade_no IS DISTINCT FROM v_charge.trade_no
+                AND (v_refund.direct IS NOT NULL OR v_refund.status = 'succeeded') THEN 'other_refund'
+            WHEN v_refund.amount <> p_evidence.refund_amount THEN 'amount_mismatch'
+            ELSE 'matched' END;
+    END IF;
+    v_match.charge := v_charge;
+    v_match.refund := v_refund;
+    RETURN v_match;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.match_attempt(payments.evidence, payments.movements) IS
+'Internal: the attempt that evidence is about. p_attempt: the evidence is the result of a call for this attempt, so only the checks run.';

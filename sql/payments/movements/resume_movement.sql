@@ -1,0 +1,45 @@
+-- Hands an attempt to a new holder, which may send the same reference again. The time is
+-- recorded first; apply_evidence takes it back if the holder leaves nothing in flight.
+--
+-- The caller holds the key, if there is one, and has locked the order.
+CREATE OR REPLACE FUNCTION payments.resume_movement(
+    p_attempt payments.movements,
+    p_fence   bigint,
+    p_lease   interval,
+    p_request payments.movements DEFAULT NULL
+)
+RETURNS payments.movements
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now      timestamptz := clock_timestamp();
+    v_evidence payments.evidence;
+    v_row      payments.movements;
+BEGIN
+    v_evidence.result := CASE WHEN p_request.token IS NULL THEN 'resumed' ELSE 'resent' END;
+    v_row := payments.apply_transition(p_attempt => p_attempt, p_evidence => v_evidence);
+    IF v_row.status = 'processing' THEN
+        v_row.earlier_sent_at := CASE
+            WHEN isfinite(p_attempt.sent_at) THEN p_attempt.sent_at
+            -- A released version took any error code as proof that nothing was in flight.
+            WHEN p_attempt.direct IS NULL AND p_attempt.idempotency_key <> '' AND p_attempt.failure_kind IS DISTINCT FROM 'refused'
+                THEN p_attempt.updated_at END;
+        v_row.sent_at := v_now;
+    END IF;
+    UPDATE payments.movements AS m
+       SET fence = p_fence, token = coalesce(p_request.token, ''), idempotency_key = coalesce(p_request.idempotency_key, m.idempotency_key),
+           direct = coalesce(p_request.direct, m.direct), metadata = coalesce(p_request.metadata, m.metadata),
+           earlier_sent_at = v_row.earlier_sent_at, sent_at = v_row.sent_at, due_at = v_now + p_lease
+     WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id
+    RETURNING m.* INTO v_row;
+    -- The fast path of finish_attempt is for a first holder only.
+    UPDATE payments.orders AS o SET plain = false WHERE o.merchant = v_row.merchant AND o.order_id = v_row.order_id AND o.plain AND v_row.kind = 'charge';
+    RETURN v_row;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.resume_movement(payments.movements, bigint, interval, payments.movements) IS
+'Internal: returns the attempt under its new fence. p_request: a new request reopens this failed attempt under the same reference.';

@@ -1,0 +1,99 @@
+-- Claims one due attempt for the reconciler, with its key if that has no response yet. It waits
+-- for no lock, so it cannot deadlock: what another transaction has locked is left to it.
+--
+-- Locks: the order, the attempt, the key, each only if it is free.
+CREATE OR REPLACE FUNCTION payments.claim_due_movement(
+    p_merchant    text,
+    p_order_id    text,
+    p_movement_id text,
+    p_lease       interval DEFAULT '60 seconds',
+    p_ttl         interval DEFAULT '24 hours',
+    p_checkout    interval DEFAULT NULL
+)
+RETURNS payments.task
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now   timestamptz;
+    v_order payments.orders;
+    v_row   payments.movements;
+    v_key   guard.idempotency_keys;
+    v_task  payments.task;
+BEGIN
+    SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE SKIP LOCKED;
+    IF NOT FOUND THEN
+        RETURN NULL;
+    END IF;
+    v_now := clock_timestamp();
+    SELECT * INTO v_row
+      FROM payments.movements AS m
+     WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.due_at <= v_now
+       FOR NO KEY UPDATE SKIP LOCKED;
+    IF NOT FOUND THEN
+        RETURN NULL;
+    END IF;
+
+    -- Only the key with this fence belongs to the attempt.
+    SELECT * INTO v_key
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_merchant AND k.key = v_row.idempotency_key AND k.fence = v_row.fence AND k.completed_at IS NULL;
+    v_task.task := 'query';
+    IF v_key.lease_until > v_now THEN
+        v_task.task := 'skip';
+        v_row.due_at := least(v_key.lease_until, v_now + interval '10 seconds');
+    ELSIF v_key.key IS NOT NULL THEN
+        PERFORM 1
+           FROM guard.idempotency_keys AS k
+          WHERE k.scope = p_merchant AND k.key = v_key.key AND k.fence = v_key.fence AND k.lease_until = v_key.lease_until AND k.completed_at IS NULL
+            FOR NO KEY UPDATE SKIP LOCKED;
+        IF NOT FOUND THEN
+            RETURN NULL;
+        END IF;
+        UPDATE guard.idempotency_keys AS k
+           SET fence = k.fence + 1, locked_at = v_now, lease_until = v_now + p_lease, expires_at = v_now + p_ttl
+         WHERE k.scope = p_merchant AND k.key = v_key.key
+        RETURNING k.fence INTO v_task.fence;
+    ELSIF v_row.status IN ('succeeded', 'failed') AND v_row.rechecks = 0 THEN
+        v_task.task := 'skip';
+        v_row.due_at := NULL;
+    END IF;
+
+    IF v_task.task <> 'skip' AND (v_task.fence IS NOT NULL OR v_row.status IN ('processing', 'in_doubt')) THEN
+        IF v_row.idempotency_key = '' THEN
+            v_task.task := CASE WHEN v_row.sent_at IS NULL THEN 'send' ELSE 'resend' END;
+        END IF;
+        v_row := payments.resume_movement(p_attempt => v_row, p_fence => coalesce(v_task.fence, v_row.fence), p_lease => p_lease);
+        v_row.inquiries := v_row.inquiries + 1;
+        IF v_row.status = 'processing' AND v_task.task <> 'send' THEN
+            PERFORM payments.write_journal(p_attempt => v_row, p_event => v_row.kind || '_taken_over', p_detail => '{"by": "reconciler"}');
+        END IF;
+    ELSIF v_task.task <> 'skip' THEN
+        IF v_row.kind = 'charge' AND v_row.status = 'pending' THEN
+            -- An order of schema version 3 has no expiry.
+            IF v_order.expires_at IS NULL AND p_checkout IS NOT NULL AND v_order.open_charge_id = p_movement_id THEN
+                v_order.expires_at := v_row.created_at + p_checkout;
+                UPDATE payments.orders AS o SET expires_at = v_order.expires_at WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
+            END IF;
+            v_task.task := CASE WHEN payments.closes_at(p_order => v_order, p_charge => v_row) <= v_now THEN 'close' ELSE 'query' END;
+        END IF;
+        v_row.inquiries := v_row.inquiries + 1;
+        v_row.rechecks := greatest(v_row.rechecks - 1, 0);
+        v_row.due_at := payments.schedule_query(p_attempt => v_row);
+    END IF;
+    UPDATE payments.movements AS m
+       SET inquiries = v_row.inquiries, rechecks = v_row.rechecks, due_at = v_row.due_at
+     WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
+    v_task.scope := p_merchant;
+    v_task.movement := v_row;
+    v_task.charge := (payments.build_result(p_outcome => NULL, p_attempt => v_row)).charge;
+    RETURN v_task;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.claim_due_movement(text, text, text, interval, interval, interval) IS
+'Claims an attempt that list_due named; null if another transaction has it. With a fence, end the task with finish_attempt; otherwise
+with record_evidence. p_checkout: the lifetime of an order that has no expiry.';

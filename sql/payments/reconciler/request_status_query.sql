@@ -1,0 +1,23 @@
+-- For a report that proves nothing by itself. An attempt that somebody holds is left to its holder.
+--
+-- Locks: the attempt.
+CREATE OR REPLACE FUNCTION payments.request_status_query(p_attempt payments.movements)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now timestamptz := clock_timestamp();
+BEGIN
+    UPDATE payments.movements AS m
+       SET due_at = least(m.due_at, v_now), rechecks = CASE WHEN m.status IN ('succeeded', 'failed') THEN greatest(m.rechecks, 1) ELSE m.rechecks END
+     WHERE m.merchant = p_attempt.merchant AND m.movement_id = p_attempt.movement_id AND m.status <> 'processing'
+       -- Queries go by our reference.
+       AND (m.idempotency_key <> '' OR m.kind = 'refund');
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.request_status_query(payments.movements) IS
+'Internal: has the reconciler query a charge or refund now, also one that has a final state.';

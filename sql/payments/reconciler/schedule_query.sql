@@ -1,0 +1,42 @@
+-- The one schedule of status queries. The result always lies in the future, and the waits grow,
+-- so every background step makes progress or backs off.
+CREATE OR REPLACE FUNCTION payments.schedule_query(p_attempt payments.movements, p_in_flight_window interval DEFAULT NULL)
+RETURNS timestamptz
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now      timestamptz := clock_timestamp();
+    v_count    int := least(p_attempt.inquiries, 30);
+    v_wait     interval;
+    v_order    payments.orders;
+    v_deadline timestamptz;
+BEGIN
+    IF p_attempt.status IN ('succeeded', 'failed') THEN
+        RETURN v_now + ('{1 day, 2 hours, 10 minutes}'::interval[])[p_attempt.rechecks];
+    ELSIF p_attempt.status <> 'pending' THEN
+        v_deadline := p_attempt.sent_at + p_in_flight_window + interval '1 second';
+        RETURN least(v_now + least(interval '2 seconds' * pow(2, v_count), '1 hour'), CASE WHEN v_deadline > v_now THEN v_deadline END);
+    ELSIF p_attempt.kind = 'refund' THEN
+        RETURN v_now + least(interval '1 minute' * pow(2, v_count), '1 day');
+    ELSIF p_attempt.debiting AND p_attempt.payable_until BETWEEN v_now AND v_now + interval '2 minutes' THEN
+        -- The buyer is at the till.
+        RETURN v_now + interval '4 seconds';
+    END IF;
+
+    v_wait := least(interval '5 seconds' * pow(1.5::float8, v_count), '1 day');
+    SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_attempt.merchant AND o.order_id = p_attempt.order_id;
+    -- Be there when the charge should close. If it cannot be closed then, back off from that time.
+    FOREACH v_deadline IN ARRAY ARRAY[v_order.expires_at, v_order.cancelled_at, payments.closes_at(p_order => NULL, p_charge => p_attempt)] LOOP
+        IF isfinite(v_deadline) THEN
+            v_wait := least(v_wait, CASE WHEN v_deadline > v_now THEN v_deadline - v_now ELSE greatest(v_now - v_deadline, '30 seconds') END);
+        END IF;
+    END LOOP;
+    RETURN v_now + greatest(v_wait, '1 second');
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.schedule_query(payments.movements, interval) IS
+'Internal: when the reconciler next queries an attempt; null: never.';

@@ -1,0 +1,39 @@
+-- Stores a refund that payonce did not ask for, such as one from the provider's dashboard.
+--
+-- The caller has locked the order, and applies the evidence next.
+CREATE OR REPLACE FUNCTION payments.add_external_refund(
+    p_charge   payments.movements,
+    p_number   text,
+    p_trade_no text,
+    p_amount   bigint
+)
+RETURNS payments.movements
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now timestamptz := clock_timestamp();
+    v_id  text;
+    v_row payments.movements;
+BEGIN
+    -- Where it is free, the provider's reference becomes the refund ID, so that start_refund knows that this refund exists.
+    FOREACH v_id IN ARRAY ARRAY[p_number, 'rf_' || replace(gen_random_uuid()::text, '-', '')] LOOP
+        CONTINUE WHEN (char_length(v_id) <= 64) IS NOT TRUE;
+        INSERT INTO payments.movements AS m (
+            movement_id, kind, order_id, of_id, merchant, idempotency_key, fence, provider, account, number, trade_no, direct,
+            amount, currency, status, sent_at, created_at, updated_at)
+        VALUES (
+            v_id, 'refund', p_charge.order_id, p_charge.movement_id, p_charge.merchant, '', 0, p_charge.provider, p_charge.account, v_id,
+            coalesce(p_trade_no, p_number), false, p_amount, p_charge.currency, 'processing', '-infinity', v_now, v_now)
+        ON CONFLICT DO NOTHING
+        RETURNING m.* INTO v_row;
+        EXIT WHEN FOUND;
+    END LOOP;
+    RETURN v_row;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.add_external_refund(payments.movements, text, text, bigint) IS
+'Internal: stores an external refund of a charge. One that is known only from a total has no trade_no.';

@@ -1,0 +1,40 @@
+-- What a payment's refunded total has above all known refunds was refunded outside payonce.
+--
+-- The caller has locked the order.
+CREATE OR REPLACE FUNCTION payments.record_refunded_total(
+    p_charge payments.movements,
+    p_total  bigint,
+    p_number text DEFAULT NULL
+)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_amount   bigint;
+    v_unclear  boolean;
+    v_evidence payments.evidence;
+    v_row      payments.movements;
+BEGIN
+    SELECT least(p_total, p_charge.amount) - coalesce(sum(m.amount) FILTER (WHERE m.status IN ('pending', 'succeeded')), 0)::bigint,
+           bool_or(m.status IN ('processing', 'in_doubt') AND m.sent_at IS NOT NULL)
+      INTO v_amount, v_unclear
+      FROM payments.movements AS m
+     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.kind = 'refund' AND m.of_id = p_charge.movement_id;
+    IF v_amount <= 0 THEN
+        RETURN true;
+    ELSIF v_unclear THEN
+        RETURN false;
+    END IF;
+    v_row := payments.add_external_refund(p_charge => p_charge, p_number => p_number, p_trade_no => NULL, p_amount => v_amount);
+    v_evidence.source := 'webhook';
+    v_evidence.result := 'succeeded';
+    PERFORM payments.apply_evidence(p_merchant => v_row.merchant, p_movement_id => v_row.movement_id, p_evidence => v_evidence);
+    RETURN true;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.record_refunded_total(payments.movements, bigint, text) IS
+'Internal: records the difference as an external refund. False: the total may include a refund of ours that has no result yet.';

@@ -1,0 +1,78 @@
+-- Brings an order, its cases and its events in line with a refund attempt that has a new result.
+--
+-- The caller has locked the order.
+CREATE OR REPLACE FUNCTION payments.settle_refund(p_refund payments.movements, p_before text)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now      timestamptz := clock_timestamp();
+    v_id       text := coalesce(p_refund.retry_of, p_refund.movement_id);
+    v_order    payments.orders;
+    v_total    bigint;
+    v_current  payments.movements;
+    v_repeated boolean;
+BEGIN
+    SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_refund.merchant AND o.order_id = p_refund.order_id;
+    SELECT least(coalesce(sum(m.amount) FILTER (WHERE m.status = 'succeeded'), 0), v_order.amount)::bigint,
+           -- Another attempt of this refund, or a refund that was made in the belief that this one had failed.
+           bool_or(m.movement_id <> p_refund.movement_id
+                   AND (coalesce(m.retry_of, m.movement_id) = v_id AND m.status IN ('pending', 'succeeded')
+                        OR p_before = 'failed' AND m.status <> 'failed' AND m.updated_at >= p_refund.created_at))
+      INTO v_total, v_repeated
+      FROM payments.movements AS m
+     WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND m.kind = 'refund' AND m.of_id = p_refund.of_id;
+    UPDATE payments.orders AS o
+       SET refunded = v_total, updated_at = v_now,
+           status = CASE WHEN v_total = 0 THEN 'paid' WHEN v_total < o.amount THEN 'partially_refunded' ELSE 'refunded' END
+     WHERE o.merchant = p_refund.merchant AND o.order_id = p_refund.order_id AND o.paid_charge_id = p_refund.of_id AND o.refunded <> v_total;
+
+    -- The latest attempt that has not failed represents the refund; otherwise the latest one.
+    SELECT * INTO STRICT v_current
+      FROM payments.movements AS m
+     WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND coalesce(m.retry_of, m.movement_id) = v_id
+     ORDER BY m.status = 'failed', m.attempt DESC
+     LIMIT 1;
+    UPDATE payments.movements AS m
+       SET superseded = NOT m.superseded
+     WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND coalesce(m.retry_of, m.movement_id) = v_id
+       AND m.superseded = (m.movement_id = v_current.movement_id);
+
+    -- Cases about money that should go back end when all of it has.
+    UPDATE payments.cases AS c
+       SET detail = c.detail || jsonb_build_object('refunded', v_total), resolved_at = CASE WHEN v_total = v_order.amount THEN v_now END
+     WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
+       AND (v_total > 0 OR c.detail ? 'refunded')
+       AND (c.kind = 'fraud_warning'
+            OR c.kind IN ('second_payment', 'paid_after_close', 'unverified_payment') AND p_refund.of_id IS DISTINCT FROM v_order.paid_charge_id);
+
+    IF p_refund.status <> 'failed' THEN
+        -- Their advice would now refund twice.
+        UPDATE payments.cases AS c
+           SET resolved_at = v_now
+         WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.resolved_at IS NULL AND c.detail ->> 'refund_id' = v_id
+           AND (c.kind = 'refund_failed' OR c.kind = 'refund_undelivered' AND p_refund.status = 'succeeded');
+        -- The refund of an excess payment does not change the order, and payment_not_taken has announced it.
+        IF p_refund.status = 'succeeded' AND p_refund.of_id = v_order.paid_charge_id THEN
+            PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id, p_kind => 'refund_notice',
+                                        p_reference => p_refund.movement_id);
+        END IF;
+        IF v_repeated THEN
+            PERFORM payments.open_refund_case(p_refund => p_refund, p_kind => 'refunded_twice');
+        END IF;
+    ELSIF p_before <> 'failed' AND p_refund.failure_kind <> 'unsent' THEN
+        PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id, p_kind => 'refund_failed',
+                                    p_reference => p_refund.movement_id);
+        -- The buyer was promised the money, or no client is there to see the failure.
+        IF v_current.status = 'failed' AND (p_before IN ('pending', 'succeeded') OR p_refund.idempotency_key = '') THEN
+            PERFORM payments.open_refund_case(p_refund => p_refund, p_kind => 'refund_failed', p_code => p_refund.failure_code);
+        END IF;
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.settle_refund(payments.movements, text) IS
+'Internal: what follows when a refund attempt is accepted, succeeds or fails. p_before: its previous status.';

@@ -1,0 +1,113 @@
+-- Starts a refund in one round trip: claims the key, checks the amount against the payment and
+-- records the attempt. No provider may be asked to refund before it returns claimed.
+--
+-- Locks: the key, the order, its movements. A replay, a conflict and a mismatch lock and write nothing.
+CREATE OR REPLACE FUNCTION payments.start_refund(
+    p_merchant     text,
+    p_key          text,
+    p_request_path text,
+    p_request_hash bytea,
+    p_order_id     text,
+    p_refund_id    text,
+    p_token        text,
+    p_amount       bigint,
+    p_accounts     jsonb DEFAULT '{}',
+    p_metadata     jsonb DEFAULT NULL,
+    p_lease        interval DEFAULT '60 seconds',
+    p_ttl          interval DEFAULT '24 hours',
+    p_again        boolean DEFAULT false,
+    p_checked      text DEFAULT NULL
+)
+RETURNS payments.movement_result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_claim     guard.result;
+    v_order     payments.orders;
+    v_charge    payments.movements;
+    v_request   payments.movements;
+    v_row       payments.movements;
+    v_running   boolean;
+    v_disputed  boolean;
+    v_committed bigint;
+    v_wait      interval;
+    v_outcome   text;
+BEGIN
+    v_claim := guard.claim(p_scope => p_merchant, p_key => p_key, p_request_path => p_request_path,
+                           p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+    IF v_claim.outcome <> 'claimed' THEN
+        RETURN payments.claim_failure_result(p_claim => v_claim, p_merchant => p_merchant, p_key => p_key, p_order_id => p_order_id,
+                                             p_token => CASE WHEN p_again THEN p_token END, p_lease => p_lease);
+    END IF;
+    SELECT p_refund_id, p_token, p_merchant, p_key, v_claim.fence, true, p_amount::payments.positive_amount, p_metadata
+      INTO v_request.movement_id, v_request.token, v_request.merchant, v_request.idempotency_key, v_request.fence, v_request.direct,
+           v_request.amount, v_request.metadata;
+    SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
+    IF NOT FOUND THEN
+        RETURN payments.reject_request(p_request => v_request, p_outcome => 'order_unknown');
+    END IF;
+
+    -- The attempt that represents this refund. Without a refund_id, that is one which this key
+    -- started and stored no response for, whatever has become of the key since.
+    SELECT * INTO v_row
+      FROM payments.movements AS m
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.kind = 'refund' AND NOT m.superseded
+       AND (coalesce(m.retry_of, m.movement_id) = p_refund_id OR m.direct IS NULL AND m.number = p_refund_id
+            OR p_refund_id IS NULL AND m.fence <> 0 AND m.idempotency_key = p_key AND m.amount = p_amount)
+     ORDER BY m.created_at DESC
+     LIMIT 1;
+    SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
+    -- A refund without a result may be this one under another key. A pending one is known at the provider.
+    SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'in_doubt')), bool_or(m.kind = 'dispute'), coalesce(sum(m.amount), 0)::bigint,
+           max(m.created_at) FILTER (WHERE m.direct) + (p_accounts #>> ARRAY[v_charge.account, 'refund_gaps', v_charge.provider])::interval
+               - clock_timestamp()
+      INTO v_running, v_disputed, v_committed, v_wait
+      FROM payments.movements AS m
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id AND m.status <> 'failed';
+
+    IF v_row.amount <> p_amount AND v_row.failure_code IS DISTINCT FROM 'field_invalid' THEN
+        v_outcome := 'refund_mismatch';
+    ELSIF v_row.idempotency_key = p_key AND v_row.failure_kind IS DISTINCT FROM 'unsent' THEN
+        RETURN payments.resume_request(p_order => v_order, p_attempt => v_row, p_fence => v_claim.fence, p_lease => p_lease);
+    ELSIF v_row.status IN ('pending', 'succeeded') THEN
+        v_outcome := 'refund_exists';
+    ELSIF v_charge.movement_id IS NULL THEN
+        v_outcome := 'order_not_paid';
+    ELSIF v_row.of_id <> v_charge.movement_id THEN
+        v_outcome := 'refund_mismatch';
+    ELSIF v_running THEN
+        v_outcome := 'refund_in_progress';
+    ELSIF v_row.status = 'failed' AND (v_row.direct IS NULL OR isfinite(v_row.sent_at)) AND v_row.movement_id IS DISTINCT FROM p_checked THEN
+        -- A released version recorded this failure, or only time proved it: the provider may have applied the refund.
+        v_outcome := 'query_first';
+    ELSIF v_disputed THEN
+        v_outcome := 'charge_disputed';
+    ELSIF p_amount > v_charge.amount - v_committed THEN
+        v_outcome := 'refund_exceeds_capture';
+    ELSIF v_wait > interval '0' THEN
+        RETURN payments.reject_request(p_request => v_request, p_outcome => 'refund_in_progress', p_wait => v_wait);
+    ELSE
+        RETURN payments.add_refund(p_order => v_order, p_charge => v_charge, p_request => v_request, p_failed => v_row, p_lease => p_lease,
+                                   p_prefix => coalesce(p_accounts #>> ARRAY[v_charge.account, 'prefix'], ''));
+    END IF;
+    RETURN payments.reject_request(p_request => v_request, p_outcome => v_outcome, p_attempt => v_row);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, text, bigint, jsonb, jsonb, interval, interval, boolean, text) IS
+'Claims the key and starts a refund of a paid order. Without p_refund_id, one is derived. Outcomes beside those of guard.claim:
+  claimed, query_first    as in start_charge. movement is the refund, charge its payment.
+  order_unknown           this merchant has no such order.
+  order_not_paid          nothing was captured.
+  refund_exceeds_capture  the refunds would exceed the payment.
+  refund_mismatch         the refund ID belongs to another payment or amount.
+  refund_exists           the refund was made under another key, see movement.
+  refund_in_progress      another refund of the order has no result yet, or is too recent for the provider; retry after retry_after_ms.
+  charge_disputed         the payment is disputed.
+After all but claimed, the key is free again. p_accounts: {account: {"prefix": text, "refund_gaps": {provider: interval}}}. p_token: random,
+and the same when p_again says that the response to this same call was lost.';

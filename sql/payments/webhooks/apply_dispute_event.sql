@@ -1,0 +1,78 @@
+-- Applies a webhook about a dispute, or about a warning, which moves no money.
+--
+-- The caller has locked the order; the charge has succeeded.
+CREATE OR REPLACE FUNCTION payments.apply_dispute_event(
+    p_charge   payments.movements,
+    p_event    text,
+    p_evidence payments.evidence
+)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now      timestamptz := clock_timestamp();
+    v_id       text := 'dp_' || replace(gen_random_uuid()::text, '-', '');
+    v_amount   bigint := coalesce(CASE WHEN (p_evidence.currency <> p_charge.currency) IS NOT TRUE THEN p_evidence.dispute_amount END, p_charge.amount);
+    v_evidence payments.evidence := p_evidence;
+    v_detail   jsonb;
+    v_old      payments.movements;
+    v_row      payments.movements;
+BEGIN
+    SELECT jsonb_strip_nulls(jsonb_build_object(
+               'provider', p_charge.provider, 'dispute_id', p_evidence.dispute_id, 'trade_no', p_charge.trade_no, 'amount', v_amount,
+               'reason', p_evidence.code, 'respond_by', p_evidence.respond_by, 'refunded', sum(m.amount)))
+      INTO v_detail
+      FROM payments.movements AS m
+     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
+       AND m.status = 'succeeded';
+
+    IF starts_with(p_event, 'dispute_') THEN
+        SELECT * INTO v_old
+          FROM payments.movements AS m
+         WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'dispute'
+           AND m.trade_no = p_evidence.dispute_id;
+        IF NOT FOUND THEN
+            INSERT INTO payments.movements AS m (
+                movement_id, kind, order_id, of_id, merchant, idempotency_key, fence, provider, account, number, direct, amount, currency,
+                status, trade_no, sent_at, created_at, updated_at)
+            VALUES (
+                v_id, 'dispute', p_charge.order_id, p_charge.movement_id, p_charge.merchant, '', 0, p_charge.provider, p_charge.account, v_id,
+                false, v_amount, p_charge.currency, 'processing', p_evidence.dispute_id, '-infinity', v_now, v_now)
+            RETURNING m.* INTO v_old;
+        ELSIF p_evidence.reported_at < v_old.queried_at THEN
+            RETURN;
+        END IF;
+        UPDATE payments.movements AS m
+           SET queried_at = coalesce(p_evidence.reported_at, m.queried_at)
+         WHERE m.merchant = v_old.merchant AND m.movement_id = v_old.movement_id;
+        v_evidence.result := CASE WHEN p_event = 'dispute_opened' THEN 'pending' WHEN p_event = 'dispute_lost' THEN 'succeeded' ELSE 'declined' END;
+        v_row := payments.apply_transition(p_attempt => v_old, p_evidence => v_evidence);
+        IF v_row.status = v_old.status THEN
+            RETURN;
+        END IF;
+        PERFORM payments.write_journal(p_attempt => v_row, p_event => p_event, p_detail => v_detail);
+    END IF;
+
+    IF p_event IN ('fraud_warning', 'dispute_opened') THEN
+        PERFORM payments.open_case(
+            p_merchant => p_charge.merchant, p_kind => CASE WHEN p_event = 'dispute_opened' THEN 'dispute' ELSE p_event END,
+            p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id, p_event_key => p_evidence.dispute_id, p_detail => v_detail);
+    END IF;
+    IF v_row.movement_id IS NOT NULL THEN
+        -- The event takes its reason and deadline from the case.
+        PERFORM payments.emit_event(p_merchant => v_row.merchant, p_order_id => v_row.order_id, p_kind => p_event, p_reference => v_row.movement_id);
+    END IF;
+    -- A dispute ends every warning about its payment; a decision ends its own case.
+    UPDATE payments.cases AS c
+       SET resolved_at = v_now, detail = c.detail || jsonb_build_object('ended', p_event)
+     WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.charge_id = p_charge.movement_id AND c.resolved_at IS NULL
+       AND (c.kind = 'fraud_warning' AND (starts_with(p_event, 'dispute_') OR p_event = 'warning_closed' AND c.event_key = p_evidence.dispute_id)
+            OR c.kind = 'dispute' AND p_event IN ('dispute_won', 'dispute_lost') AND c.event_key = p_evidence.dispute_id);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.apply_dispute_event(payments.movements, text, payments.evidence) IS
+'Internal: records a dispute, sends its event, and opens or resolves its case. A report older than the stored one changes nothing.';

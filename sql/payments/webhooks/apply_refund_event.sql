@@ -1,0 +1,74 @@
+-- Applies a webhook about a refund: an attempt of ours, or a refund made outside payonce.
+--
+-- The caller has locked the order; the charge has succeeded.
+CREATE OR REPLACE FUNCTION payments.apply_refund_event(
+    p_charge   payments.movements,
+    p_event    text,
+    p_evidence payments.evidence
+)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_evidence payments.evidence := p_evidence;
+    v_name     text := coalesce(p_evidence.refund_number, p_evidence.refund_trade_no);
+    v_match    payments.match;
+    v_refund   payments.movements;
+BEGIN
+    v_evidence.kind := 'refund';
+    v_evidence.result := CASE WHEN p_event = 'refund_failed' THEN 'returned' WHEN p_event = 'refund_undelivered' THEN 'pending' ELSE 'succeeded' END;
+    v_evidence.undelivered := p_event = 'refund_undelivered';
+    v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => p_charge);
+    v_refund := v_match.refund;
+
+    IF v_match.outcome = 'unknown_refund' THEN
+        -- A released version replaced the reference of a returned refund in its row: this event is about that earlier try.
+        PERFORM 1 FROM payments.movements AS m
+          WHERE m.merchant = p_charge.merchant AND m.movement_id = v_name AND m.of_id = p_charge.movement_id AND m.terms = '';
+        IF FOUND THEN
+            RETURN true;
+        END IF;
+        -- A total may have revealed this refund before its own webhook names it.
+        UPDATE payments.movements AS m
+           SET trade_no = coalesce(p_evidence.refund_trade_no, v_name)
+         WHERE m.merchant = p_charge.merchant AND m.movement_id = (
+                   SELECT min(r.movement_id)
+                     FROM payments.movements AS r
+                    WHERE r.merchant = p_charge.merchant AND r.order_id = p_charge.order_id AND r.of_id = p_charge.movement_id
+                      AND r.kind = 'refund' AND r.idempotency_key = '' AND r.status = 'succeeded' AND r.amount = p_evidence.refund_amount
+                      AND (NOT r.direct AND r.trade_no IS NULL OR starts_with(coalesce(r.trade_no, r.number), 'webhook:')))
+        RETURNING m.* INTO v_refund;
+    END IF;
+    IF v_match.outcome = 'other_refund' THEN
+        -- The provider made two refunds from one request.
+        v_refund := payments.add_external_refund(p_charge => p_charge, p_number => p_evidence.refund_trade_no, p_trade_no => NULL,
+                                                 p_amount => coalesce(p_evidence.refund_amount, v_refund.amount));
+        IF v_evidence.result = 'succeeded' THEN
+            PERFORM payments.open_refund_case(p_refund => v_refund, p_kind => 'refunded_twice');
+        END IF;
+    ELSIF v_refund.movement_id IS NULL AND p_evidence.refund_amount IS NOT NULL THEN
+        v_refund := payments.add_external_refund(p_charge => p_charge, p_number => v_name, p_trade_no => p_evidence.refund_trade_no,
+                                                 p_amount => p_evidence.refund_amount);
+    END IF;
+
+    IF v_refund.movement_id IS NOT NULL THEN
+        PERFORM payments.apply_evidence(p_merchant => v_refund.merchant, p_movement_id => v_refund.movement_id, p_evidence => v_evidence);
+        v_name := NULL;
+    ELSIF v_evidence.result <> 'succeeded' THEN
+        -- The amount is unknown, so there is nothing to record but the case.
+        PERFORM payments.open_case(
+            p_merchant => p_charge.merchant, p_kind => p_event, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
+            p_event_key => v_name, p_detail => jsonb_strip_nulls(jsonb_build_object('refund_id', v_name, 'failure_code', p_evidence.code)));
+    END IF;
+    IF p_evidence.refunded_total IS NULL OR v_evidence.result <> 'succeeded' THEN
+        RETURN true;
+    END IF;
+    RETURN payments.record_refunded_total(p_charge => p_charge, p_total => p_evidence.refunded_total, p_number => v_name);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.apply_refund_event(payments.movements, text, payments.evidence) IS
+'Internal: records a refund that a webhook reports. False: its total cannot be explained yet, so the webhook must come again.';

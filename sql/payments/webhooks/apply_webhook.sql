@@ -1,0 +1,82 @@
+-- Applies a provider's webhook in one transaction with its de-duplication key. A second delivery
+-- waits for the first and is a duplicate; one that fails leaves no trace.
+--
+-- Locks: the event's key, the order, its movements, stock.
+CREATE OR REPLACE FUNCTION payments.apply_webhook(
+    p_event_key   text,
+    p_event       text,
+    p_evidence    jsonb,
+    p_prefix      text DEFAULT '',
+    p_ttl         interval DEFAULT '30 days',
+    p_auto_refund boolean DEFAULT false
+)
+RETURNS text
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    c_scope    CONSTANT text := 'webhook';
+    v_evidence payments.evidence := jsonb_populate_record(NULL::payments.evidence, '{"account": ""}' || p_evidence);
+    -- Providers' event IDs are unique per account only.
+    v_key      text := p_event_key || coalesce('@' || left(md5(nullif(v_evidence.account, '')), 16), '');
+    v_claim    guard.result;
+    v_charge   payments.movements;
+    v_effect   text;
+BEGIN
+    -- A refund or a dispute also proves its own payment.
+    v_evidence.result := CASE
+        WHEN p_event = 'waiting' THEN 'unknown'
+        WHEN p_event = 'failed' THEN 'declined'
+        WHEN p_event = 'closed' THEN 'closed'
+        WHEN p_event IN ('paid', 'finished', 'refund_partial', 'refund_full', 'refund_failed', 'refund_undelivered',
+                         'dispute_opened', 'dispute_won', 'dispute_lost', 'fraud_warning', 'warning_closed') THEN 'succeeded' END;
+    IF v_evidence.result IS NULL THEN
+        RAISE EXCEPTION 'p_event is not a known webhook event' USING ERRCODE = 'IK101';
+    END IF;
+    v_evidence.source := 'webhook';
+    v_evidence.kind := 'charge';
+    v_evidence.conclusive := true;
+    IF p_event = 'paid' AND num_nulls(v_evidence.amount, v_evidence.currency) > 0 THEN
+        v_evidence.amount := 0; -- matches no order
+    END IF;
+
+    -- What differs between two deliveries (times, signatures) is not part of the key.
+    v_claim := guard.claim(p_scope => c_scope, p_key => v_key, p_request_path => 'POST /webhooks/' || v_evidence.provider,
+                           p_request_hash => sha256(convert_to(p_event_key, 'UTF8')), p_lease => least(p_ttl, '1 minute'), p_ttl => p_ttl);
+    IF v_claim.outcome = 'replay' THEN
+        RETURN 'duplicate';
+    ELSIF v_claim.outcome <> 'claimed' THEN
+        RETURN v_claim.outcome;
+    END IF;
+
+    v_charge := payments.find_charge(p_evidence => v_evidence);
+    IF v_charge.movement_id IS NULL THEN
+        v_effect := payments.record_unknown_payment(p_event_key => p_event_key, p_event => p_event, p_evidence => v_evidence, p_prefix => p_prefix);
+    ELSE
+        PERFORM 1 FROM payments.orders AS o WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id FOR NO KEY UPDATE;
+        v_effect := payments.apply_event(p_event_key => v_key, p_event => p_event, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
+    END IF;
+
+    IF v_effect = 'conflict' THEN
+        PERFORM guard.release(p_scope => c_scope, p_key => v_key, p_fence => v_claim.fence);
+    ELSE
+        -- Nobody receives this response: it leads an operator from the key to the order.
+        PERFORM guard.complete(
+            p_scope => c_scope, p_key => v_key, p_fence => v_claim.fence, p_status => 200, p_body => NULL,
+            p_headers => CASE WHEN v_effect <> 'foreign' THEN jsonb_strip_nulls(jsonb_build_object(
+                'merchant', v_charge.merchant, 'order_id', coalesce(v_charge.order_id, v_evidence.order_id, v_evidence.number))) END);
+    END IF;
+    RETURN v_effect;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.apply_webhook(text, text, jsonb, text, interval, boolean) IS
+'Applies one verified webhook, once per provider account and p_event_key within p_ttl. Acknowledge it after applied, duplicate, recorded
+(not applied; a case is open if money moved) and foreign (another system''s). After conflict, mismatch or an error, have it delivered again.
+p_event: waiting (query the provider), paid, finished, failed, closed, refund_partial, refund_full, refund_failed, refund_undelivered,
+dispute_opened, dispute_won, dispute_lost, fraud_warning or warning_closed. p_evidence: fields of payments.evidence. p_prefix: the start
+of this account''s references. p_auto_refund as in finish_attempt.';

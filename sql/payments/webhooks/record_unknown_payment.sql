@@ -1,0 +1,39 @@
+-- Handles a webhook that matches no charge. Money that may be ours opens a case.
+CREATE OR REPLACE FUNCTION payments.record_unknown_payment(
+    p_event_key text,
+    p_event     text,
+    p_evidence  payments.evidence,
+    p_prefix    text
+)
+RETURNS text
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_order_id text := coalesce(p_evidence.order_id, p_evidence.number);
+    v_ours     boolean := payments.owns_charge_id(p_charge_id => p_evidence.mark, p_prefix => p_prefix, p_order_id => p_evidence.order_id);
+    v_merchant text;
+BEGIN
+    -- Without owner digits, only a payment under our prefix may be ours.
+    IF coalesce(v_ours, starts_with(p_evidence.number, p_prefix) AND p_event IN ('paid', 'finished', 'waiting', 'failed', 'closed')) IS NOT TRUE THEN
+        RETURN 'foreign';
+    END IF;
+    IF p_evidence.result = 'succeeded' THEN
+        SELECT o.merchant INTO v_merchant
+          FROM payments.orders AS o
+         WHERE o.order_id = v_order_id AND (o.merchant = p_evidence.account OR p_evidence.account = '' AND NOT o.listed)
+           FOR NO KEY UPDATE;
+        PERFORM payments.open_case(
+            p_merchant => coalesce(v_merchant, p_evidence.account), p_order_id => v_order_id, p_charge_id => NULL,
+            p_kind => CASE WHEN v_merchant IS NULL THEN 'unknown_order' ELSE 'unknown_charge' END,
+            p_event_key => coalesce(CASE WHEN p_event = 'paid' THEN p_evidence.trade_no END, p_event_key),
+            p_detail => payments.describe_evidence(p_evidence => p_evidence) || jsonb_build_object('event', p_event));
+    END IF;
+    RETURN 'recorded';
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.record_unknown_payment(text, text, payments.evidence, text) IS
+'Internal: returns foreign or recorded, as apply_webhook does.';
