@@ -59,7 +59,7 @@ func TestPaymentFoundRefundedIsNotConfirmed(t *testing.T) {
 		p.advance(time.Minute)
 		p.deliver(p.takeWebhooks())
 		p.expectEvents("order_confirmation", 0)
-		if p.provider == "wechat" { // its query reports no refunded amount
+		if p.provider == "wechat" || p.provider == "2c2p" { // their queries report no refunded amount
 			p.expectCases("refunded_at_provider")
 			return
 		}

@@ -69,3 +69,17 @@ func TestPaymentReversedByTheCancelConfirmsNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestCancelAppliedAfterAnErrorIsNoticed(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayCode)
+	p.start()
+	p.fail("close", "error_then_apply", 1)
+	p.advance(65 * time.Second)
+	p.act("pay")
+	p.advance(time.Minute)
+	p.runLateWork()
+	p.advance(time.Hour)
+	p.expectLedger("charge 1000", "refund 1000")
+	require.NotEqual(t, "paid", p.orderStatus("order1"))
+}

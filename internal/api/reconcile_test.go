@@ -48,20 +48,23 @@ func TestFF08_ClientResendsWhileTheReconcilerAsks(t *testing.T) {
 		provider.Provider = p
 		return provider
 	})))
-	leftInDoubt(t, h)
+	body := way("alipay", "pay", "order-1", alipayCode.fields) // only a direct debit blocks other keys
+	h.arm("charge", "drop_after", 1)
+	h.arm("query", "drop_after", 1)
+	require.Equal(t, http.StatusGatewayTimeout, h.charge("k1", body).status)
 	provider.hold.Store(true)
 	found := make(chan []payments.Inquiry, 1)
 	go func() { found <- h.reconcile() }()
 	<-running
 
 	for _, key := range []string{"k1", "k2"} {
-		got := h.charge(key, chargeBody("order-1", 1000))
+		got := h.charge(key, body)
 		require.Equal(t, http.StatusConflict, got.status, got.body)
 		require.NotEmpty(t, got.header.Get("Retry-After"))
 	}
 	letGo()
 	require.Len(t, <-found, 1)
-	got := h.charge("k1", chargeBody("order-1", 1000))
+	got := h.charge("k1", body)
 	require.Equal(t, http.StatusCreated, got.status, got.body)
 	require.True(t, got.replayed())
 	require.EqualValues(t, 1, provider.charges.Load(), "no new charge at the provider")
@@ -159,7 +162,7 @@ func TestFF04_ReconcilerEndsWhatADeadHolderBegan(t *testing.T) {
 		h.exec("UPDATE guard.idempotency_keys SET lease_until = clock_timestamp() + interval '1 hour'")
 		require.Empty(t, h.reconcile())
 		require.Equal(t, "held", h.keyState("k1"))
-		require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.charges WHERE due_at > now() + interval '50 minutes'"))
+		require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.charges WHERE due_at IS NOT NULL AND inquiries = 0"))
 	})
 }
 

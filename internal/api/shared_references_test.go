@@ -27,7 +27,16 @@ func TestAnotherSystemsPassbackDoesNotPayTheOrder(t *testing.T) {
 func TestUnmarkedPaymentBeforeTheFirstRequestDoesNotPayTheOrder(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, []payMethod{alipayQR, alipayCode, wechatQR, twoctwopHosted}, func(t *testing.T, p *purchase) {
-		checkForeignPayment(t, p, "")
+		_, err := p.simulator.Pay(pspsim.Payment{Provider: p.provider, OutTradeNo: "order1", Amount: 1000, Currency: "CNY"})
+		require.NoError(t, err)
+		p.expect(p.tap("k1"), http.StatusGatewayTimeout, "provider_code", "earlier_payment")
+		p.fail("query", "error_before", 1)
+		for range 3 {
+			p.advance(2 * time.Minute)
+		}
+		p.expectEvents("order_confirmation", 0)
+		p.expectCases("earlier_payment")
+		p.expectLedger("charge 1000")
 	})
 }
 

@@ -148,7 +148,8 @@ func TestFF47_TwoProgramsAtOneAccount(t *testing.T) {
 			})
 			require.NoError(t, err)
 			require.Equal(t, payments.Foreign, effect)
-			require.Equal(t, "processing", h.orderStatus("order-1"))
+			// Without a prefix, the other program has used up the reference of our charge.
+			require.Equal(t, map[string]string{"": "pending", "t": "processing"}[prefix], h.orderStatus("order-1"))
 			require.Zero(t, h.sum("SELECT count(*) FROM payments.cases"))
 		})
 	}
@@ -276,7 +277,6 @@ func TestCancelOrder(t *testing.T) {
 	}
 	require.Equal(t, http.StatusNotFound, cancel("nobodys").status)
 	require.Equal(t, http.StatusCreated, h.charge("k1", way("wechat", "native", "order-1")).status)
-	h.tellSim("/clock", map[string]string{"pass": "10m"}, &struct{}{}) // WeChat Pay closes no order of the first five minutes
 	got := cancel("order-1")
 	require.Equal(t, http.StatusAccepted, got.status, got.body)
 	require.Equal(t, "processing", got.field(t, "status"))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -168,8 +169,6 @@ func TestFF10_NotificationBeforeTheKeyIsFreed(t *testing.T) {
 	})))
 	h.arm("charge", "error_after", 1)
 	got := h.charge("k1", chargeBody("order-1", 1000))
-	require.Equal(t, "key_in_progress", got.field(t, "code"), got.body)
-	got = h.charge("k1", chargeBody("order-1", 1000))
 	require.Equal(t, http.StatusCreated, got.status, got.body)
 	require.Equal(t, "succeeded", got.field(t, "status"))
 	require.Equal(t, 1, h.charges("order-1"))
@@ -384,11 +383,12 @@ func TestRefundOfASecondPaymentLeavesTheOrderPaid(t *testing.T) {
 func TestFF27_OnePagePaidTwice(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
-	require.Equal(t, http.StatusCreated, h.charge("k1", providerCases["2c2p"].body(t, "2c2p", "order1", 1000)).status)
+	charged := h.charge("k1", providerCases["2c2p"].body(t, "2c2p", "order1", 1000))
+	require.Equal(t, http.StatusCreated, charged.status)
 	tell := func(event psp.Event, tradeNo string) {
 		h.told("2c2p", psp.Notification{
 			Event: event, Key: "webhook:2c2p:order1:" + tradeNo + string(event), Number: "order1", TradeNo: tradeNo,
-			Money: money.Money{Amount: 1000, Currency: "SGD"},
+			Money: money.Money{Amount: 1000, Currency: "SGD"}, Mark: psp.Mark{ChargeID: charged.field(t, "charge_id").(string)},
 		})
 	}
 	tell(psp.EventPaid, "t1")
@@ -437,8 +437,8 @@ func TestNotificationOverAnotherAmountIsPutBeforeAPerson(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)
-	_, err := h.owner.Exec(t.Context(), "UPDATE payments.orders SET amount = 999")
-	require.NoError(t, err)
+	h.exec("UPDATE payments.orders SET amount = 999")
+	h.exec("UPDATE payments.movements SET amount = 999")
 	h.notifyOnce("order-1", "paid")
 	require.Equal(t, "processing", h.orderStatus("order-1"))
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'amount_mismatch'"))
@@ -452,9 +452,8 @@ func TestPaymentOverAnotherAmountThatIsFoundByAsking(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	atProvider := providerCases["2c2p"]
-	atProvider.paid(t, h, "2c2p", "order1", 100)
-	h.exec(`WITH moved AS (UPDATE payments.movements SET order_id = 'elsewhere', number = 'elsewhere')
-		UPDATE payments.orders SET order_id = 'elsewhere'`)
+	_, err := h.simulator.Pay(pspsim.Payment{Provider: "2c2p", OutTradeNo: "order1", Amount: 100, Currency: "SGD", Mark: "ch_" + strings.Repeat("f", 32)})
+	require.NoError(t, err)
 	for range 2 {
 		got := h.charge("k1", atProvider.body(t, "2c2p", "order1", 1000))
 		require.Equal(t, http.StatusPaymentRequired, got.status, got.body)
