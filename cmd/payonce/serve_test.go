@@ -101,6 +101,8 @@ type silent struct {
 
 func (s silent) Name() string { return "alipay" }
 
+func (silent) Policy() psp.Policy { return psp.Policy{} }
+
 func (s silent) Query(ctx context.Context, _ psp.Trade) psp.Result {
 	s.asked <- struct{}{}
 	<-ctx.Done()

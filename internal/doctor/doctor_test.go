@@ -117,7 +117,7 @@ var inAnyDatabase = []proof{
 	{KeysUnlogged, sql(`ALTER TABLE guard.idempotency_keys SET UNLOGGED`)},
 	{GrantsMissing, sql(`REVOKE EXECUTE ON FUNCTION guard.claim FROM payonce_app`)},
 	{GrantsMissing, sql(`REVOKE USAGE ON SCHEMA guard FROM payonce_app`)},
-	{GrantsMissing, sql(`DROP FUNCTION payments.finish`)},
+	{GrantsMissing, sql(`DROP FUNCTION payments.finish_attempt`)},
 	{RoleWithoutGrants, func(t *testing.T, conn *pgx.Conn) *pgx.Conn {
 		run(t, conn, `CREATE ROLE payonce_onlooker LOGIN PASSWORD 'payonce_onlooker'`)
 		t.Cleanup(func() { _, _ = conn.Exec(context.WithoutCancel(t.Context()), `DROP ROLE payonce_onlooker`) })

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pgtest"
@@ -243,31 +244,34 @@ func TestStrayReadsAreSeen(t *testing.T) {
 const paymentCalls = `
 SELECT payments.create_order('m', 'order ' || $1, 'POST /v1/orders', sha256('a'), $1, 10, 'EUR',
     ARRAY[('tea', 1)]::payments.order_item[], 201, NULL, NULL);
-SELECT payments.begin_charge('m', 'charge ' || $1, 'POST /v1/charges', sha256('a'), 'm', $1, 'ch_' || $1, 'alipay', '', '', 10, 'EUR', 'ch_' || $1, 's' || 'ch_' || $1);
+SELECT payments.start_charge('m', 'charge ' || $1, 'POST /v1/charges', sha256('a'), $1, 'ch_' || $1, 'alipay', 10, 'EUR', 'ch_' || $1, '', false);
 SELECT payments.journal_unanswered('m', 'ch_' || $1, NULL, 'timeout');
-SELECT payments.leave('m', 'charge ' || $1, guard_fence('charge ' || $1), $1, 'ch_' || $1, 'in_doubt', 'timeout', NULL);
-SELECT payments.begin_charge('m', 'charge ' || $1, 'POST /v1/charges', sha256('a'), 'm', $1, 'ch_x' || $1, 'alipay', '', '', 10, 'EUR', 'ch_x' || $1, 's' || 'ch_x' || $1);
-SELECT payments.leave('m', 'charge ' || $1, guard_fence('charge ' || $1), $1, 'ch_' || $1, 'unsent', 'timeout', NULL);
-SELECT payments.begin_charge('m', 'left ' || $1, 'POST /v1/charges', sha256('a'), 'm', $1, 'ch1_' || $1, 'alipay', '', '', 10, 'EUR', 'ch1_' || $1, 's' || 'ch1_' || $1);
-SELECT payments.finish('m', 'left ' || $1, guard_fence('left ' || $1), $1, 'ch_' || $1, 'pending', 't1', NULL, NULL, NULL, NULL, 201, NULL, NULL);
-SELECT payments.begin_charge('m', 'charge ' || $1, 'POST /v1/charges', sha256('a'), 'm', $1, 'ch2_' || $1, 'wechat', '', '', 10, 'EUR', 'ch2_' || $1, 's' || 'ch2_' || $1);
-SELECT payments.replace_charge('m', 'charge ' || $1, guard_fence('charge ' || $1), $1, 'ch_' || $1, 'closed', NULL, 'ch2_' || $1, 'alipay', '', '',
-    'ch2_' || $1, 'sch2_' || $1);
-SELECT payments.finish('m', 'charge ' || $1, guard_fence('charge ' || $1), $1, 'ch2_' || $1, 'succeeded', 't', NULL, NULL, NULL, NULL, 201, NULL, NULL);
-SELECT payments.begin_charge('m', 'again ' || $1, 'POST /v1/charges', sha256('a'), 'm', $1, 'ch3_' || $1, 'stripe', '', '', 10, 'EUR', 'ch3_' || $1, 's' || 'ch3_' || $1);
-SELECT payments.begin_refund('m', 'refund ' || $1, 'POST /v1/refunds', sha256('a'), 'm', $1, NULL, 're_' || $1, 4);
-SELECT payments.leave('m', 'refund ' || $1, guard_fence('refund ' || $1), $1, 're_' || $1, 'in_doubt', 'timeout', NULL);
-SELECT payments.begin_refund('m', 'refund ' || $1, 'POST /v1/refunds', sha256('a'), 'm', $1, NULL, 're_x', 4);
-SELECT payments.leave('m', 'refund ' || $1, guard_fence('refund ' || $1), $1, 're_' || $1, 'unsent', 'timeout', NULL);
-SELECT payments.begin_refund('m', 'refund ' || $1, 'POST /v1/refunds', sha256('a'), 'm', $1, 're_' || $1, NULL, 4);
-SELECT payments.finish('m', 'refund ' || $1, guard_fence('refund ' || $1), $1, 're_' || $1, 'succeeded', 't', NULL, NULL, NULL, NULL, 201, NULL, NULL);
-SELECT payments.apply_notification('alipay', 'refund event ' || $1, 'refund_partial', $1, 't', 10, 'EUR', 're2_' || $1, 3, NULL, NULL);
-SELECT payments.apply_notification('alipay', 'closed event ' || $1, 'closed', $1, 't', 10, 'EUR', NULL, NULL, NULL, NULL);
-SELECT payments.apply_notification('alipay', 'lost event ' || $1, 'paid', 'no ' || $1, 't', 10, 'EUR', NULL, NULL, NULL, NULL);
-SELECT payments.begin_charge('m', 'due ' || $1, 'POST /v1/charges', sha256('a'), 'm', 'due ' || $1, 'ch4_' || $1, 'alipay', '', '', 10, 'EUR', 'ch4_' || $1, 's' || 'ch4_' || $1, '1 microsecond');
-SELECT payments.take(d.merchant, d.order_id, d.movement_id) FROM payments.list_due(ARRAY['alipay']) AS d;
-SELECT payments.record('due ' || $1, 'ch4_' || $1, 'unsent', NULL, NULL, NULL);
-SELECT payments.expire_order(o) FROM payments.list_expired() AS o;
+SELECT payments.finish_attempt('m', 'charge ' || $1, guard_fence('charge ' || $1), $1, 'ch_' || $1, '{"result": "unknown"}');
+SELECT payments.start_charge('m', 'charge ' || $1, 'POST /v1/charges', sha256('a'), $1, 'ch_x' || $1, 'alipay', 10, 'EUR', 'ch_x' || $1, '', false);
+SELECT payments.finish_attempt('m', 'charge ' || $1, guard_fence('charge ' || $1), $1, 'ch_' || $1, '{"result": "not_applied"}');
+SELECT payments.start_charge('m', 'left ' || $1, 'POST /v1/charges', sha256('a'), $1, 'ch1_' || $1, 'alipay', 10, 'EUR', 'ch1_' || $1, '', false);
+SELECT payments.finish_attempt('m', 'left ' || $1, guard_fence('left ' || $1), $1, 'ch_' || $1, '{"result": "pending"}', 'pending', 201);
+SELECT payments.start_charge('m', 'charge ' || $1, 'POST /v1/charges', sha256('a'), $1, 'ch2_' || $1, 'alipay', 10, 'EUR', 'ch2_' || $1, '', false);
+SELECT payments.record_evidence('m', $1, 'ch_' || $1, '{"result": "closed"}');
+SELECT payments.start_charge('m', 'charge ' || $1, 'POST /v1/charges', sha256('a'), $1, 'ch2_' || $1, 'alipay', 10, 'EUR', 'ch2_' || $1, '', false);
+SELECT payments.finish_attempt('m', 'charge ' || $1, guard_fence('charge ' || $1), $1, 'ch2_' || $1, '{"result": "succeeded"}', 'succeeded', 201);
+SELECT payments.start_charge('m', 'again ' || $1, 'POST /v1/charges', sha256('a'), $1, 'ch3_' || $1, 'alipay', 10, 'EUR', 'ch3_' || $1, '', false);
+SELECT payments.start_refund('m', 'refund ' || $1, 'POST /v1/refunds', sha256('a'), $1, 're_' || $1, 'token', 4);
+SELECT payments.finish_attempt('m', 'refund ' || $1, guard_fence('refund ' || $1), $1, 're_' || $1, '{"result": "unknown"}');
+SELECT payments.start_refund('m', 'refund ' || $1, 'POST /v1/refunds', sha256('a'), $1, 're_' || $1, 'token', 4);
+SELECT payments.finish_attempt('m', 'refund ' || $1, guard_fence('refund ' || $1), $1, 're_' || $1, '{"result": "not_applied"}');
+SELECT payments.start_refund('m', 'refund ' || $1, 'POST /v1/refunds', sha256('a'), $1, 're_' || $1, 'token', 4);
+SELECT payments.finish_attempt('m', 'refund ' || $1, guard_fence('refund ' || $1), $1, 're_' || $1, '{"result": "succeeded"}', 'succeeded', 201);
+SELECT payments.apply_webhook('refund event ' || $1, 'refund_partial', jsonb_build_object('provider', 'alipay', 'number', 'ch2_' || $1, 'amount', 10, 'currency', 'EUR',
+    'refund_number', 're2_' || $1, 'refund_amount', 3));
+SELECT payments.apply_webhook('closed event ' || $1, 'closed', jsonb_build_object('provider', 'alipay', 'number', 'ch2_' || $1, 'amount', 10, 'currency', 'EUR'));
+SELECT payments.apply_webhook('lost event ' || $1, 'paid', jsonb_build_object('provider', 'alipay', 'number', 'no ' || $1, 'amount', 10, 'currency', 'EUR'));
+SELECT payments.start_charge('m', 'due ' || $1, 'POST /v1/charges', sha256('a'), 'due ' || $1, 'ch4_' || $1, 'alipay', 10, 'EUR', 'ch4_' || $1, '', false);
+SELECT payments.finish_attempt('m', 'due ' || $1, guard_fence('due ' || $1), 'due ' || $1, 'ch4_' || $1, '{"result": "pending"}', 'pending', 201);
+SELECT payments.apply_webhook('waiting event ' || $1, 'waiting', jsonb_build_object('provider', 'alipay', 'number', 'ch4_' || $1, 'amount', 10, 'currency', 'EUR'));
+SELECT payments.claim_due_movement(d.merchant, d.order_id, d.movement_id) FROM payments.list_due(ARRAY['alipay']) AS d;
+SELECT payments.record_evidence('m', 'due ' || $1, 'ch4_' || $1, '{"result": "closed"}');
+SELECT payments.expire_order(o.merchant, o.order_id) FROM payments.list_expired_orders() AS o;
 SELECT payments.create_order('m', 'cancelled ' || $1, 'POST /v1/orders', sha256('a'), 'cancelled ' || $1, 10, 'EUR', NULL, 201, NULL, NULL);
 SELECT payments.cancel_order('m', 'cancelled ' || $1);
 SELECT payments.authenticate(sha256('key'));
@@ -297,6 +301,10 @@ func TestPaymentsNeverScan(t *testing.T) {
 			for _, n := range session.plansOf(t, call) {
 				require.NotEqual(t, "Seq Scan", n.Type, "%s: %s", n.Relation, call)
 				require.Less(t, n.Cost, 1e9, "%s: %s", n.Type, call)
+				if !strings.Contains(call, "payments.list_orders") && !strings.Contains(call, "payments.claim_events") {
+					assert.NotContains(t, []string{"orders_created", "outbox_feed", "outbox_pending", "cases_merchant"}, n.Index,
+						"reads all rows of the merchant: %s", call)
+				}
 			}
 		}
 	}

@@ -17,10 +17,11 @@ $gate$;
     v_function record;
 BEGIN
     FOR v_function IN
-        SELECT p.prosrc AS body, pg_catalog.pg_get_functiondef(p.oid) AS definition
+        -- A STABLE function would not see the new version after its wait.
+        SELECT p.prosrc AS body, pg_catalog.replace(pg_catalog.pg_get_functiondef(p.oid), E'\n STABLE ', E'\n ') AS definition
           FROM pg_catalog.pg_proc AS p
           JOIN pg_catalog.pg_language AS l ON l.oid = p.prolang AND l.lanname = 'plpgsql'
-         WHERE p.pronamespace = 'payments'::pg_catalog.regnamespace AND p.provolatile = 'v' AND p.prosecdef
+         WHERE p.pronamespace = 'payments'::pg_catalog.regnamespace AND p.provolatile <> 'i' AND p.prosecdef
            AND p.proconfig @> ARRAY['search_path=pg_catalog, pg_temp'] AND p.prosrc NOT LIKE '%-- upgrade gate%'
            AND pg_catalog.has_function_privilege(pg_catalog.to_regrole('payonce_app'), p.oid, 'EXECUTE')
     LOOP

@@ -8,7 +8,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 BEGIN
-    RETURN (SELECT i.installation_id FROM payments.installation AS i);
+    RETURN (SELECT i.installation_id FROM payments.installation AS i WHERE i.only_row);
 END;
 $function$;
 
