@@ -13,7 +13,7 @@ import (
 const notified = `
 SELECT payments.begin_charge('shop', 'Key-1', 'POST /v1/charges', sha256('x'), 'shop', 'Órder\1', 'ch_01a2939da68b7905b38e47c4c18737a7', 'stripe',
        '', '', 1234, 'CNY', 'Órder\1', 'spare-1');
-SELECT payments.apply_notification(p_provider => 'stripe', p_event_key => 'webhook:stripe:evt_1', p_event => 'paid', p_order_id => 'Órder\1',
+SELECT payments.apply_notification(p_provider => 'stripe', p_event_key => 'webhook:stripe:evt_1', p_event => 'paid', p_order_id => 'Órder\1', p_number => 'Órder\1',
        p_trade_no => 'pi_1', p_amount => 1234, p_currency => 'CNY', p_refund_id => NULL, p_refunded => NULL, p_refunded_total => NULL, p_code => NULL);
 SELECT payments.apply_notification(p_provider => 'stripe', p_event_key => 'webhook:stripe:evt_2', p_event => 'finished', p_order_id => 'nobodys', p_number => 'ch_2',
        p_trade_no => 'pi_2', p_amount => 1234, p_currency => 'CNY', p_refund_id => NULL, p_refunded => NULL, p_refunded_total => NULL, p_code => NULL)`
