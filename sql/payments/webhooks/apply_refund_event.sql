@@ -41,6 +41,16 @@ BEGIN
                       AND r.kind = 'refund' AND r.idempotency_key = '' AND r.status = 'succeeded' AND r.amount = p_evidence.refund_amount
                       AND (NOT r.direct AND r.trade_no IS NULL OR starts_with(coalesce(r.trade_no, r.number), 'webhook:')))
         RETURNING m.* INTO v_refund;
+        IF NOT FOUND AND v_evidence.result = 'succeeded' THEN
+            -- Or together with others: a total that covers the whole payment includes every refund.
+            PERFORM 1 FROM payments.movements AS m
+              WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
+                AND m.kind = 'refund' AND m.status = 'succeeded'
+             HAVING sum(m.amount) >= p_charge.amount AND bool_or(NOT m.direct AND m.trade_no IS NULL);
+            IF FOUND THEN
+                RETURN true;
+            END IF;
+        END IF;
     END IF;
     IF v_match.outcome = 'other_refund' THEN
         -- The provider made two refunds from one request.
