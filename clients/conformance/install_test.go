@@ -181,4 +181,6 @@ func TestInstallGo(t *testing.T) {
 	p.followReadme("go", "main.go", "", "go build; exec ./shop")
 	p.checkScript("go run github.com/payonce/payonce/clients/go/cmd/payonce-guard")
 	p.checkRecipe(`cd "$ROOT"; ` + p.readBlock("docs/sql.md", "-f clients/guard.sql"))
+	p.run(`mkdir earlier; cd earlier; go mod init earlier
+		go get github.com/payonce/payonce/examples/middleware/nethttp; go build github.com/payonce/payonce/examples/middleware/nethttp`)
 }
