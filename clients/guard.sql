@@ -1,4 +1,4 @@
--- payonce: the guard alone, version 8.
+-- payonce: the guard alone, version 9.
 --
 -- Idempotency keys in PostgreSQL 15 or newer: claim a key before the work,
 -- store the response with it, replay that response to every retry. Nothing
@@ -80,8 +80,8 @@ BEGIN
     END IF;
     IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
         EXECUTE 'SELECT guard.version()' INTO v_installed;
-        IF v_installed > 8 THEN
-            RAISE EXCEPTION 'guard version % is installed, this file has the older version 8', v_installed
+        IF v_installed > 9 THEN
+            RAISE EXCEPTION 'guard version % is installed, this file has the older version 9', v_installed
                 USING ERRCODE = 'object_not_in_prerequisite_state';
         END IF;
     END IF;
@@ -2022,7 +2022,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN 8;
+    RETURN 9;
 END;
 $function$;
 
@@ -2034,7 +2034,7 @@ COMMENT ON FUNCTION guard.version() IS
 DO $do$
 DECLARE
     c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
-    c_gone   CONSTANT text := 'Gone since version 8.';
+    c_gone   CONSTANT text := 'Gone since version 9.';
     v_schema text;
     v_old    record;
     v_type   pg_catalog.regtype;
@@ -2126,6 +2126,8 @@ BEGIN
         FOR v_type IN
             SELECT c.reltype FROM pg_catalog.pg_class AS c
              WHERE c.relnamespace = v_schema::pg_catalog.regnamespace AND c.relkind = 'c'
+            UNION ALL
+            SELECT t.oid FROM pg_catalog.pg_type AS t WHERE t.typnamespace = v_schema::pg_catalog.regnamespace AND t.typtype = 'd'
         LOOP
             EXECUTE pg_catalog.format('REVOKE USAGE ON TYPE %1$s FROM PUBLIC; GRANT USAGE ON TYPE %1$s TO payonce_app', v_type);
         END LOOP;
