@@ -28,7 +28,7 @@ linters:
             - "**/migrations/*.go"
             - "**/cmd/payonce/*.go"
             - "!**/internal/lab/**/*.go"
-            - "!**/cmd/payonce/dev.go"
+            - "!**/cmd/payonce/dev*.go"
             - "!**/cmd/payonce/demo.go"
             - "!**/cmd/payonce/unguarded.go"
             - "!**/bench/**/*.go"
@@ -48,6 +48,7 @@ linters:
           deny:
             - {pkg: github.com/payonce/payonce/internal/api, desc: entry point}
             - {pkg: github.com/payonce/payonce/internal/console, desc: entry point}
+            - {pkg: github.com/payonce/payonce/internal/merchants, desc: entry point}
             - {pkg: github.com/payonce/payonce/internal/proxy, desc: entry point}
         # Only entry points import a service.
         services:
@@ -55,7 +56,7 @@ linters:
             - "**/internal/**"
             - "!**/internal/lab/**"
             - "!**/bench/**"
-            - "!**/internal/{api,console,proxy,operator/timeline}/**"
+            - "!**/internal/{api,console,merchants,proxy,operator/timeline}/**"
             - "!$test"
           deny:
             - {pkg: github.com/payonce/payonce/internal/doctor, desc: service layer}

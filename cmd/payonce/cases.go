@@ -49,6 +49,7 @@ why. ` + casesHelp,
 		},
 	}
 	s.databaseFlags(cmd.Flags())
+	cmd.Flags().StringVar(&filter.Merchant, "merchant", "", "only cases of this merchant")
 	cmd.Flags().StringVar(&filter.Kind, "kind", "", "only cases of this kind, such as second_payment")
 	cmd.Flags().StringVar(&filter.OrderID, "order", "", "only cases of this order")
 	cmd.Flags().StringVar(&filter.State, "state", "open", "only cases that are open or resolved; empty: both")

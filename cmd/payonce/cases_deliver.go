@@ -40,6 +40,7 @@ confirmed, no such open case, or the provider does not take the account.`,
 		},
 	}
 	b.databaseFlags(cmd.Flags())
+	b.merchantsFlag(cmd.Flags())
 	cmd.Flags().StringVar(&account, "account", "", "file with the account as the provider wants it, JSON")
 	cmd.Flags().StringVar(&b.operation.Actor, "actor", accountName(), "who does it; it is journalled")
 	cmd.Flags().BoolVar(&b.yes, "yes", false, "do not ask")

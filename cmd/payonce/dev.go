@@ -69,7 +69,8 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 		return fmt.Errorf("listen for the simulator: %w (choose another address with --sim-listen or PAYONCE_SIM_LISTEN)", err)
 	}
 	server := "http://" + s.listen
-	stopSimulator := simulate(listener, pspsim.Options{Keys: keys, NotifyURL: server, Logger: log, Buyer: buyer}, log)
+	options := pspsim.Options{Keys: keys, NotifyURL: server, Logger: log, Buyer: buyer}
+	stopSimulator := simulate(listener, options, log)
 	defer stopSimulator()
 	simulator := "http://" + listener.Addr().String()
 	if s.outboxURL == "" {
@@ -77,16 +78,24 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 	}
 	environment := keys.Environment(simulator, server)
 	environment["PAYONCE_ALIPAY_LINK_LIFETIME"] = "30m"
-	all, err := providers.Configured(func(name string) string { return environment[name] }, s.tracing.Client())
+	source, err := s.serverSource(lookupIn(environment))
 	if err != nil {
 		return err
 	}
-	return s.serve(ctx, all, log, func(databaseURL, address string) error {
+	dev := simulated{Providers: environment, Merchants: map[string]map[string]string{}}
+	source.Simulated = func(merchant string) (_ providers.Environment, err error) {
+		if dev.Merchants[merchant] == nil {
+			dev.Merchants[merchant], err = s.simulateMerchant(ctx, merchant, options)
+		}
+		return lookupIn(dev.Merchants[merchant]), errors.Join(err, s.leaveSimulated(dev))
+	}
+	return s.serve(ctx, source.Load, log, func(databaseURL, address string) error {
 		err := withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
 			return payments.StoreAPIKey(ctx, conn, apiKey, "dev", "development")
 		})
 		if err == nil {
-			err = s.leaveSimulated(simulated{databaseURL, environment})
+			dev.DatabaseURL = databaseURL
+			err = s.leaveSimulated(dev)
 		}
 		if err != nil {
 			return err

@@ -12,7 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/doctor"
-	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/migrations"
 )
 
 func newDoctor() *cobra.Command {
@@ -25,6 +26,9 @@ func newDoctor() *cobra.Command {
 that can lose payments in a crash or failover, a schema of another version, missing
 rights, charges without a result, messages that are not delivered. It changes nothing.
 docs/operations.md lists all that it can find.
+
+With --merchants it validates that file, and finds unresolved payments whose provider
+account is missing.
 
 With --ask-providers it also has each configured provider answer one signed call
 that moves no money, and says which setting is wrong. That needs no database.
@@ -47,6 +51,7 @@ problems or warnings.`,
 		},
 	}
 	s.databaseFlags(cmd.Flags())
+	s.merchantsFlag(cmd.Flags())
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object")
 	cmd.Flags().BoolVar(&askProviders, "ask-providers", false, "also ask each configured provider whether its settings are right")
 	return cmd
@@ -56,12 +61,14 @@ problems or warnings.`,
 // worth telling also when the database cannot be reached, and there need be none yet.
 func (s *settings) examine(ctx context.Context, askProviders bool) (report doctor.Report, err error) {
 	url, noDatabase := s.findDatabase(ctx)
-	if askProviders {
-		all, err := providers.Configured(s.providersOf(url), nil)
-		if err != nil {
+	var set merchants.Set
+	if askProviders || s.merchantsFile != "" {
+		if set, err = s.loadMerchants(url); err != nil {
 			return report, err
 		}
-		report = doctor.AskProviders(ctx, all)
+	}
+	if askProviders {
+		report = doctor.AskAccounts(ctx, set.Providers())
 		if noDatabase != nil {
 			return report, nil //nolint:nilerr // there may be no database yet
 		}
@@ -72,6 +79,15 @@ func (s *settings) examine(ctx context.Context, askProviders bool) (report docto
 	err = withConnection(ctx, url, func(conn *pgx.Conn) error {
 		examined, err := doctor.Examine(ctx, conn)
 		report = examined.With(report)
+		if err != nil || s.merchantsFile == "" {
+			return err
+		}
+		// Examine has already reported a schema of another version.
+		if have, want, err := migrations.Versions(ctx, conn); err != nil || have != want {
+			return err
+		}
+		accounts, err := doctor.CheckAccounts(ctx, conn, set.Providers())
+		report = report.With(accounts)
 		return err
 	})
 	return report, err

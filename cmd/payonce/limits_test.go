@@ -142,7 +142,7 @@ func TestServeOverTLS(t *testing.T) {
 	defer stop()
 	address, ended := make(chan string, 1), make(chan error, 1)
 	go func() {
-		ended <- s.serve(ctx, nil, slog.New(slog.DiscardHandler), func(_, at string) error {
+		ended <- s.serve(ctx, sharedOnly(nil), slog.New(slog.DiscardHandler), func(_, at string) error {
 			address <- at
 			return nil
 		})
@@ -171,5 +171,5 @@ func TestServeOverTLS(t *testing.T) {
 	require.NoError(t, <-ended)
 
 	s.tlsKey = ""
-	require.ErrorContains(t, s.serve(t.Context(), nil, slog.New(slog.DiscardHandler), nil), "only possible together")
+	require.ErrorContains(t, s.serve(t.Context(), sharedOnly(nil), slog.New(slog.DiscardHandler), nil), "only possible together")
 }

@@ -47,7 +47,7 @@ PAYONCE_DATABASE_URL_FILE.`,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return fromEnvironment(cmd) },
 	}
 	root.AddCommand(newServe(), newDev(), newMigrate(), newSQL(), newAPIKey(), newReconcile(), newProxy(), newDoctor(),
-		newKeys(), newOrders(), newPayments(), newRefunds(), newCases(), newEvents(), newStatement(), newDemo(), newUnguarded(), newVersion(),
+		newKeys(), newOrders(), newPayments(), newRefunds(), newCases(), newEvents(), newStock(), newStatement(), newDemo(), newUnguarded(), newVersion(),
 		newHealthcheck())
 	root.SetVersionTemplate("payonce {{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {

@@ -57,7 +57,7 @@ func TestServeIsTraced(t *testing.T) {
 	defer stop()
 	ready, ended := make(chan string, 1), make(chan error, 1)
 	go func() {
-		ended <- s.serve(ctx, all, log, func(databaseURL, address string) error {
+		ended <- s.serve(ctx, sharedOnly(all), log, func(databaseURL, address string) error {
 			ready <- address
 			return withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
 				return payments.StoreAPIKey(ctx, conn, "sk_test", "shop", "")

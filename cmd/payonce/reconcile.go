@@ -18,7 +18,6 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
-	"github.com/payonce/payonce/internal/providers"
 )
 
 func newReconcile() *cobra.Command {
@@ -32,7 +31,7 @@ that is due and records the result. It can move money: it sends queued refunds,
 and closes or cancels payments that have expired or were replaced. It never
 charges a buyer. serve does the same continuously; both may run at once.
 
-The providers are configured by the environment, as for serve. Beside ` + "`payonce dev`" + `
+The providers are configured by the environment and --merchants, as for serve. Beside ` + "`payonce dev`" + `
 they are its simulated ones.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -46,6 +45,7 @@ they are its simulated ones.`,
 		},
 	}
 	s.databaseFlags(cmd.Flags())
+	s.merchantsFlag(cmd.Flags())
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object a line")
 	return cmd
 }
@@ -56,7 +56,7 @@ func (s *settings) service(ctx context.Context) (service *payments.Service, done
 	if err != nil {
 		return nil, nil, err
 	}
-	all, err := providers.Configured(s.providersOf(url), nil)
+	set, err := s.loadMerchants(url)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -66,10 +66,11 @@ func (s *settings) service(ctx context.Context) (service *payments.Service, done
 	}
 	limits := payments.DefaultLimits()
 	limits.Checkout = 0 // serve knows how long its buyers have
-	if service, err = payments.New(pool, all, limits, warnings()); err != nil {
+	if service, err = payments.New(pool, set[""].Providers, limits, warnings()); err != nil {
 		pool.Close()
 		return nil, nil, err
 	}
+	service.SetMerchants(set.Accounts())
 	return service, pool.Close, nil
 }
 
@@ -81,24 +82,23 @@ func warnings() *slog.Logger {
 // simulated is what `payonce dev` leaves beside its keys, for commands that work on
 // the same database and have to ask the same providers.
 type simulated struct {
-	DatabaseURL string            `json:"database_url"`
-	Providers   map[string]string `json:"providers"`
+	DatabaseURL string                       `json:"database_url"`
+	Providers   map[string]string            `json:"providers"`
+	Merchants   map[string]map[string]string `json:"merchants,omitempty"`
 }
 
 func (s *settings) simulatedFile() string { return filepath.Join(s.dataDir, "keys", "simulator.json") }
 
-// providersOf configures the providers that a database's charges were made with.
-func (s *settings) providersOf(databaseURL string) providers.Environment {
-	var dev simulated
+// readSimulated reports whether payonce dev serves this database, and with which providers.
+func (s *settings) readSimulated(databaseURL string) (dev simulated, ok bool) {
 	content, err := os.ReadFile(s.simulatedFile())
-	if err != nil || json.Unmarshal(content, &dev) != nil || dev.DatabaseURL != databaseURL {
-		return os.Getenv
-	}
-	return func(name string) string { return dev.Providers[name] }
+	ok = err == nil && json.Unmarshal(content, &dev) == nil && dev.DatabaseURL == databaseURL
+	return dev, ok
 }
 
 // inquiryLine is what the command tells of one charge or refund.
 type inquiryLine struct {
+	Merchant string          `json:"merchant"`
 	OrderID  string          `json:"order_id"`
 	ID       string          `json:"id"`
 	Provider string          `json:"provider"`
@@ -108,7 +108,7 @@ type inquiryLine struct {
 
 func lineOf(inquiry payments.Inquiry) inquiryLine {
 	m := inquiry.Movement
-	return inquiryLine{OrderID: m.OrderID, ID: m.ID, Provider: m.Provider, Status: m.Status, Key: inquiry.Outcome}
+	return inquiryLine{Merchant: m.Merchant(), OrderID: m.OrderID, ID: m.ID, Provider: m.Provider, Status: m.Status, Key: inquiry.Outcome}
 }
 
 func printInquiries(out io.Writer, found []payments.Inquiry, asJSON bool) error {
@@ -126,10 +126,10 @@ func printInquiries(out io.Writer, found []payments.Inquiry, asJSON bool) error 
 		return err
 	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(table, "ORDER\tCHARGE OR REFUND\tPROVIDER\tSTATUS\tKEY")
+	_, _ = fmt.Fprintln(table, "ORDER\tCHARGE OR REFUND\tPROVIDER\tSTATUS\tKEY\tMERCHANT")
 	for _, inquiry := range found {
 		l := lineOf(inquiry)
-		_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", l.OrderID, l.ID, l.Provider, l.Status, l.Key)
+		_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", l.OrderID, l.ID, l.Provider, l.Status, l.Key, shown(l.Merchant))
 	}
 	return table.Flush()
 }

@@ -15,14 +15,12 @@ import (
 
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/console"
-	"github.com/payonce/payonce/internal/doctor"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
+	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/outbox"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
-	"github.com/payonce/payonce/internal/providers"
-	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/version"
 )
 
@@ -43,12 +41,12 @@ on those of each. The database needs the schema that payonce migrate makes.`,
 				return err
 			}
 			defer stopTracing()
-			all, err := providers.Configured(os.Getenv, s.tracing.Client())
+			source, err := s.serverSource(os.Getenv)
 			if err != nil {
 				return err
 			}
 			s.warnOfPrivateDatabase(cmd.Context(), log)
-			return s.serve(cmd.Context(), all, log, nil)
+			return s.serve(cmd.Context(), source.Load, log, nil)
 		},
 	}
 	s.serverFlags(cmd.Flags())
@@ -60,14 +58,13 @@ on those of each. The database needs the schema that payonce migrate makes.`,
 // called once, with the URL of the database and the API's address, when the
 // API is about to answer.
 func (s *settings) serve(
-	ctx context.Context, all []psp.Provider, log *slog.Logger, ready func(databaseURL, address string) error,
+	ctx context.Context, load merchantLoader, log *slog.Logger, ready func(databaseURL, address string) error,
 ) error {
-	var receiver outbox.Receiver
-	if s.outboxURL != "" {
-		var err error
-		if receiver, err = outbox.NewReceiver(s.outboxURL, s.outboxSecret); err != nil {
-			return fmt.Errorf("--outbox-url, --outbox-secret: %w", err)
-		}
+	reloads, stopReloads := s.notifyReloads()
+	defer stopReloads()
+	set, err := load()
+	if err != nil {
+		return err
 	}
 	url, stopDatabase, err := s.openDatabase(ctx, log)
 	if err != nil {
@@ -86,10 +83,12 @@ func (s *settings) serve(
 	if err != nil {
 		return err
 	}
-	service, err := payments.New(pool, all, s.limits, log)
+	service, err := payments.New(pool, set[""].Providers, s.limits, log)
 	if err != nil {
 		return err
 	}
+	service.SetMerchants(set.Accounts())
+	sender := outbox.NewSender(pool, set.Endpoints(), nil, log)
 	served := api.New(service, payments.NewAPIKeys(pool), log)
 	service.Trace(s.tracing.Tracer())
 	reconciler := reconciler.New(service, api.Stored, log)
@@ -113,17 +112,28 @@ func (s *settings) serve(
 	background, stopBackground := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { guard.Purge(background, pool, s.purgeEvery, log) })
-	if s.outboxURL != "" {
-		running.Go(func() { outbox.NewSender(pool, outbox.Endpoints{"": receiver}, nil, log).Run(background) })
+	if s.outboxURL != "" || s.merchantsFile != "" {
+		running.Go(func() { sender.Run(background) })
 	}
 	running.Go(func() { reconciler.Run(background) })
-	running.Go(func() { closing.Run(background, all, log) })
-	running.Go(func() { doctor.WatchCertificates(background, all, log) })
+	reloading := reloader{
+		signals: reloads, load: load, log: log,
+		apply: func(set merchants.Set) {
+			sender.SetEndpoints(set.Endpoints())
+			service.SetMerchants(set.Accounts())
+		},
+		jobs: []func(context.Context, merchants.Set){
+			func(ctx context.Context, set merchants.Set) { closing.Run(ctx, set[""].Providers, log) },
+			func(ctx context.Context, set merchants.Set) { watchAccounts(ctx, pool, set, log) },
+		},
+	}
+	running.Go(func() { reloading.run(background, set) })
 	defer running.Wait()
 	defer stopBackground()
 	// The reconciler may wait for a provider; it gets as long as requests do.
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(s.drainDelay+s.stopWithin, service.Halt) })()
-	log.InfoContext(ctx, "serving the API", "address", listener.Addr().String(), "providers", service.Providers(), "version", version.Get().Version)
+	log.InfoContext(ctx, "serving the API", "address", listener.Addr().String(), "providers", service.Providers(),
+		"merchants", len(set)-1, "version", version.Get().Version)
 	return s.run(ctx, listener, handler, stopping{drain: served.Drain, halt: service.Halt})
 }
 

@@ -123,7 +123,7 @@ func TestStopHaltsTheReconciler(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	provider, ended := silent{asked: make(chan struct{})}, make(chan error, 1)
 	go func() {
-		ended <- s.serve(ctx, []psp.Provider{provider}, slog.New(slog.NewTextHandler(t.Output(), nil)), nil)
+		ended <- s.serve(ctx, sharedOnly([]psp.Provider{provider}), slog.New(slog.NewTextHandler(t.Output(), nil)), nil)
 	}()
 	select {
 	case <-provider.asked:

@@ -33,11 +33,12 @@ type settings struct {
 	purgeEvery  time.Duration
 	outboxURL   string
 	// outboxSecret signs what is posted there.
-	outboxSecret string
-	stopWithin   time.Duration
-	drainDelay   time.Duration
-	console      consoleSettings
-	fees         string
+	outboxSecret  string
+	stopWithin    time.Duration
+	drainDelay    time.Duration
+	console       consoleSettings
+	merchantsFile string
+	fees          string
 
 	// tracing is nil when it is off.
 	tracing *tracing.Tracing
@@ -85,6 +86,7 @@ func (s *settings) serverFlags(flags *pflag.FlagSet) {
 	s.databaseFlags(flags)
 	s.listenerFlags(flags)
 	s.consoleFlags(flags)
+	s.merchantsFlag(flags)
 	limits := payments.DefaultLimits()
 	flags.DurationVar(&s.limits.Lease, "lease", limits.Lease, "how long a server may work on a request before another one may take it over")
 	flags.DurationVar(&s.limits.TTL, "key-ttl", limits.TTL, "how long a retry with the same key gets the stored answer")

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/reconciliation"
 )
@@ -48,7 +47,8 @@ func (s *settings) fetchStatements(cmd *cobra.Command, day time.Time) error {
 	if err != nil {
 		return err
 	}
-	all, err := providers.Configured(s.providersOf(url), nil)
+	set, err := s.loadMerchants(url)
+	all := set[""].Providers
 	if err != nil {
 		return err
 	}

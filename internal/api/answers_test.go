@@ -56,7 +56,7 @@ func TestEveryOutcomeHasItsAnswer(t *testing.T) {
 	// Answered by the stored response, or never leaving package payments.
 	noRow := []guard.Outcome{guard.Claimed, guard.Completed, guard.Replay, "superseded", "close_first", "query_first"}
 	expected := append(guard.Outcomes(), payments.SQLOutcomes()...)
-	expected = append(expected, payments.Rejected, payments.OrderBusy)
+	expected = append(expected, payments.Rejected, payments.OrderBusy, payments.SKUUnknown, payments.StockOutOfRange)
 	for _, outcome := range expected {
 		_, ok := answerTo[outcome]
 		require.Equal(t, !slices.Contains(noRow, outcome), ok, outcome)

@@ -47,6 +47,15 @@ func (api *API) routes() *mux.Router {
 	router.HandleFunc("/v1/orders/{id}/cancel", api.cancelOrder).Methods(http.MethodPost)
 	router.HandleFunc("/v1/orders", api.postOrder).Methods(http.MethodPost)
 	router.HandleFunc("/v1/orders", api.listOrders).Methods(http.MethodGet, http.MethodHead)
+	router.HandleFunc("/v1/charges", api.listMovements(payments.Charge)).Methods(http.MethodGet, http.MethodHead)
+	router.HandleFunc("/v1/refunds", api.listMovements(payments.Refund)).Methods(http.MethodGet, http.MethodHead)
+	router.HandleFunc("/v1/disputes", api.listMovements(payments.Dispute)).Methods(http.MethodGet, http.MethodHead)
+	router.HandleFunc("/v1/events", api.listEvents).Methods(http.MethodGet, http.MethodHead)
+	router.HandleFunc("/v1/stock", api.listStock).Methods(http.MethodGet, http.MethodHead)
+	router.HandleFunc("/v1/stock/{sku}", api.getStock).Methods(http.MethodGet, http.MethodHead)
+	router.HandleFunc("/v1/stock/{sku}", api.putStock).Methods(http.MethodPut)
+	router.HandleFunc("/v1/stock/{sku}/adjustments", api.adjustStock).Methods(http.MethodPost)
+	router.HandleFunc("/webhooks/{provider}/{merchant}", api.postWebhook).Methods(http.MethodPost)
 	router.HandleFunc("/webhooks/{provider}", api.postWebhook).Methods(http.MethodPost)
 	router.HandleFunc("/healthz", api.healthz).Methods(http.MethodGet, http.MethodHead)
 	router.HandleFunc("/readyz", api.readyz).Methods(http.MethodGet, http.MethodHead)
@@ -141,7 +150,7 @@ func needed(r *http.Request) payments.Right {
 	switch {
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
 		return payments.MayRead
-	case r.URL.Path == "/v1/refunds":
+	case r.URL.Path == "/v1/refunds", strings.HasPrefix(r.URL.Path, "/v1/stock/"):
 		return payments.MayRefund
 	}
 	return payments.MayCharge
@@ -150,7 +159,7 @@ func needed(r *http.Request) payments.Right {
 // mayOnly says what a key may do that may not do all.
 var mayOnly = map[payments.Right]string{
 	payments.MayRead:   "This api key may read; it may not charge, change an order or refund.",
-	payments.MayCharge: "This api key may read and charge; it may not refund.",
+	payments.MayCharge: "This api key may read and charge; it may not refund or change stock.",
 }
 
 // guarded reads what every guarded call needs before its body: the merchant

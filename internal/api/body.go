@@ -149,11 +149,19 @@ func (f *fields) amount() int64 {
 }
 
 func (f *fields) money() money.Money {
-	m := money.Money{Amount: f.amount(), Currency: f.text("currency", required)}
+	m := money.Money{Amount: f.amount(), Currency: strings.Map(upperASCII, f.text("currency", required))}
 	if _, err := money.Exponent(m.Currency); err != nil {
-		f.refuse("currency", "must be an ISO 4217 code in capitals")
+		f.refuse("currency", "must be an ISO 4217 code, such as USD or usd")
 	}
 	return m
+}
+
+// upperASCII leaves other letters alone: strings.ToUpper would turn some of them into ASCII.
+func upperASCII(r rune) rune {
+	if r >= 'a' && r <= 'z' {
+		return r - 'a' + 'A'
+	}
+	return r
 }
 
 // future reads a time to come; zero where there is none.

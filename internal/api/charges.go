@@ -30,9 +30,10 @@ type chargeBody struct {
 	// PayableUntil is until when the buyer can use next_action.
 	PayableUntil time.Time `json:"payable_until,omitzero"`
 	// DebitInProgress says that a pending charge waits for the bank, not for the buyer to pay.
-	DebitInProgress bool      `json:"debit_in_progress,omitempty"`
-	FailureCode     string    `json:"failure_code,omitempty"`
-	CreatedAt       time.Time `json:"created_at"`
+	DebitInProgress bool              `json:"debit_in_progress,omitempty"`
+	FailureCode     string            `json:"failure_code,omitempty"`
+	CreatedAt       time.Time         `json:"created_at"`
+	Metadata        map[string]string `json:"metadata,omitempty"`
 }
 
 func bodyOf(charge payments.Movement) chargeBody {
@@ -40,7 +41,7 @@ func bodyOf(charge payments.Movement) chargeBody {
 		ChargeID: charge.ID, OrderID: charge.OrderID, Provider: charge.Provider, Method: charge.Method,
 		Status: charge.Status, Amount: charge.Money.Amount, Currency: charge.Money.Currency, TradeNo: charge.TradeNo,
 		Number: charge.Number, PayableUntil: charge.PayableUntil.UTC(), NextAction: charge.Next, FailureCode: charge.FailureCode, CreatedAt: charge.CreatedAt.UTC(),
-		DebitInProgress: charge.Debiting,
+		DebitInProgress: charge.Debiting, Metadata: charge.Metadata,
 	}
 }
 
@@ -64,6 +65,10 @@ func (api *API) postCharge(w http.ResponseWriter, r *http.Request) {
 	}
 	info.Outcome = string(result.Outcome)
 	api.countedCharge(result)
+	if result.Outcome == payments.OutOfStock {
+		api.writeOutOfStock(w, r, request, result)
+		return
+	}
 	writeResult(w, result)
 }
 
@@ -84,6 +89,7 @@ func (api *API) readCharge(
 		Subject:  fields.text("subject", optional),
 		Method:   fields.text("method", optional),
 		Money:    fields.money(),
+		Metadata: fields.metadata(),
 	}
 	request.Fields = fields.rest()
 	if refused := fields.refused(); refused != nil {
@@ -91,6 +97,9 @@ func (api *API) readCharge(
 	}
 	account := api.payments.AccountOf(guarded.Scope)
 	provider, ok := api.payments.Provider(account, request.Provider)
+	if !ok && len(api.payments.ProvidersOf(account)) == 0 {
+		return payments.ChargeRequest{}, invalidField("provider", "is not configured: merchant "+guarded.Scope+" is not in the merchants file")
+	}
 	if !ok {
 		return payments.ChargeRequest{}, invalidField("provider", "must be one that is configured here: "+strings.Join(api.payments.ProvidersOf(account), ", "))
 	}

@@ -26,6 +26,8 @@ security:
 tags:
   - name: payments
     description: Orders, charges and refunds of the merchant whose api key is sent.
+  - name: stock
+    description: What orders with `items` reserve. Merchants that are not in the merchants file share one stock.
   - name: notifications
     description: For the payment providers.
   - name: operation
@@ -279,6 +281,40 @@ paths:
         '502': { $ref: '#/components/responses/ProviderRejected' }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/OutcomeUnknown' }
+    get:
+      operationId: listCharges
+      summary: Charges, newest first
+      tags: [payments]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+        - $ref: '#/components/parameters/OrderFilter'
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/Cursor'
+      responses:
+        '200':
+          description: One page.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/ChargePage' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '500': { $ref: '#/components/responses/InternalError' }
+        '503': { $ref: '#/components/responses/DatabaseAway' }
+    head:
+      operationId: headCharges
+      summary: As GET, without the body
+      tags: [payments]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+      responses:
+        '200': { $ref: '#/components/responses/Head' }
+        '400': { $ref: '#/components/responses/Head' }
+        '401': { $ref: '#/components/responses/Head' }
+        '500': { $ref: '#/components/responses/Head' }
+        '503': { $ref: '#/components/responses/Head' }
   /v1/charges/{id}:
     parameters:
       - name: id
@@ -387,6 +423,41 @@ paths:
         '502': { $ref: '#/components/responses/ProviderRejected' }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/OutcomeUnknown' }
+    get:
+      operationId: listRefunds
+      summary: Refunds, newest first
+      description: A refund that was retried appears once, with its current attempt.
+      tags: [payments]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+        - $ref: '#/components/parameters/OrderFilter'
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/Cursor'
+      responses:
+        '200':
+          description: One page.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/RefundPage' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '500': { $ref: '#/components/responses/InternalError' }
+        '503': { $ref: '#/components/responses/DatabaseAway' }
+    head:
+      operationId: headRefunds
+      summary: As GET, without the body
+      tags: [payments]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+      responses:
+        '200': { $ref: '#/components/responses/Head' }
+        '400': { $ref: '#/components/responses/Head' }
+        '401': { $ref: '#/components/responses/Head' }
+        '500': { $ref: '#/components/responses/Head' }
+        '503': { $ref: '#/components/responses/Head' }
   /v1/refunds/{id}:
     parameters:
       - name: id
@@ -422,6 +493,224 @@ paths:
         '404': { $ref: '#/components/responses/Head' }
         '500': { $ref: '#/components/responses/Head' }
         '503': { $ref: '#/components/responses/Head' }
+  /v1/disputes:
+    get:
+      operationId: listDisputes
+      summary: Disputes, newest first
+      tags: [payments]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+        - $ref: '#/components/parameters/OrderFilter'
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/Cursor'
+      responses:
+        '200':
+          description: One page.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/DisputePage' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '500': { $ref: '#/components/responses/InternalError' }
+        '503': { $ref: '#/components/responses/DatabaseAway' }
+    head:
+      operationId: headDisputes
+      summary: As GET, without the body
+      tags: [payments]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+      responses:
+        '200': { $ref: '#/components/responses/Head' }
+        '400': { $ref: '#/components/responses/Head' }
+        '401': { $ref: '#/components/responses/Head' }
+        '500': { $ref: '#/components/responses/Head' }
+        '503': { $ref: '#/components/responses/Head' }
+  /v1/events:
+    get:
+      operationId: listEvents
+      summary: Events, oldest first
+      description: The same events as the merchant webhooks. Store `next` and poll with it. A cursor never skips an event; after a restore it may repeat some.
+      tags: [payments]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/Cursor'
+      responses:
+        '200':
+          description: One page.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/EventPage' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '500': { $ref: '#/components/responses/InternalError' }
+        '503': { $ref: '#/components/responses/DatabaseAway' }
+    head:
+      operationId: headEvents
+      summary: As GET, without the body
+      tags: [payments]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+      responses:
+        '200': { $ref: '#/components/responses/Head' }
+        '400': { $ref: '#/components/responses/Head' }
+        '401': { $ref: '#/components/responses/Head' }
+        '500': { $ref: '#/components/responses/Head' }
+        '503': { $ref: '#/components/responses/Head' }
+  /v1/stock:
+    get:
+      operationId: listSkus
+      summary: Stock, by SKU
+      tags: [stock]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/Cursor'
+      responses:
+        '200':
+          description: One page.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/StockPage' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '500': { $ref: '#/components/responses/InternalError' }
+        '503': { $ref: '#/components/responses/DatabaseAway' }
+    head:
+      operationId: headSkus
+      summary: As GET, without the body
+      tags: [stock]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+      responses:
+        '200': { $ref: '#/components/responses/Head' }
+        '400': { $ref: '#/components/responses/Head' }
+        '401': { $ref: '#/components/responses/Head' }
+        '500': { $ref: '#/components/responses/Head' }
+        '503': { $ref: '#/components/responses/Head' }
+  /v1/stock/{sku}:
+    parameters:
+      - $ref: '#/components/parameters/Sku'
+    get:
+      operationId: getStock
+      summary: The stock of a SKU
+      tags: [stock]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+      responses:
+        '200':
+          description: The stock.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Stock' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '404': { $ref: '#/components/responses/SkuUnknown' }
+        '500': { $ref: '#/components/responses/InternalError' }
+        '503': { $ref: '#/components/responses/DatabaseAway' }
+    head:
+      operationId: headStock
+      summary: As GET, without the body
+      tags: [stock]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+      responses:
+        '200': { $ref: '#/components/responses/Head' }
+        '400': { $ref: '#/components/responses/Head' }
+        '401': { $ref: '#/components/responses/Head' }
+        '404': { $ref: '#/components/responses/Head' }
+        '500': { $ref: '#/components/responses/Head' }
+        '503': { $ref: '#/components/responses/Head' }
+    put:
+      operationId: setStock
+      summary: Set the units on hand
+      description: Creates the SKU if it is new. `on_hand` includes reserved units. Needs an API key with all permissions.
+      tags: [stock]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+        - $ref: '#/components/parameters/OptionalIdempotencyKey'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [on_hand]
+              additionalProperties: false
+              properties:
+                on_hand: { type: integer, format: int64, minimum: 0, maximum: 9007199254740991 }
+            example: { on_hand: 10 }
+      responses:
+        '200':
+          description: The stock after the change.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+            Idempotency-Replayed: { $ref: '#/components/headers/IdempotencyReplayed' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Stock' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/NotPermitted' }
+        '409': { $ref: '#/components/responses/StockConflict' }
+        '413': { $ref: '#/components/responses/TooLarge' }
+        '422': { $ref: '#/components/responses/KeyReused' }
+        '500': { $ref: '#/components/responses/InternalError' }
+        '503': { $ref: '#/components/responses/DatabaseAway' }
+  /v1/stock/{sku}/adjustments:
+    parameters:
+      - $ref: '#/components/parameters/Sku'
+    post:
+      operationId: adjustStock
+      summary: Add or remove units, once per key
+      description: Needs an API key with all permissions.
+      tags: [stock]
+      parameters:
+        - $ref: '#/components/parameters/RequestId'
+        - $ref: '#/components/parameters/IdempotencyKey'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [delta]
+              additionalProperties: false
+              properties:
+                delta: { type: integer, format: int64, minimum: -9007199254740991, maximum: 9007199254740991 }
+            example: { delta: -1 }
+      responses:
+        '200':
+          description: The stock after the change.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+            Idempotency-Replayed: { $ref: '#/components/headers/IdempotencyReplayed' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Stock' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/NotPermitted' }
+        '404': { $ref: '#/components/responses/SkuUnknown' }
+        '409': { $ref: '#/components/responses/StockConflict' }
+        '413': { $ref: '#/components/responses/TooLarge' }
+        '422': { $ref: '#/components/responses/KeyReused' }
+        '500': { $ref: '#/components/responses/InternalError' }
+        '503': { $ref: '#/components/responses/DatabaseAway' }
   /webhooks/{provider}:
     parameters:
       - name: provider
@@ -433,6 +722,74 @@ paths:
     post:
       operationId: notify
       summary: A provider's notification
+      description: |
+        The body and the headers are the provider's own, signed by it. Acknowledged once the notification took effect, or
+        had done so before; in any other case the provider sends it again.
+      tags: [notifications]
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              description: Alipay's parameters with `sign` and `sign_type`.
+              type: object
+              additionalProperties: { type: string }
+          application/json:
+            schema:
+              description: A WeChat Pay v3 notification, a Stripe event, or a 2C2P payload.
+              type: object
+      responses:
+        '200':
+          description: |
+            Acknowledged, to the byte as each provider wants it: `success` (Alipay), `{"code":"SUCCESS"}` (WeChat Pay),
+            `{}` (Stripe), `OK` (2C2P).
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+          content:
+            text/plain:
+              schema: { type: string, enum: [success, OK] }
+            application/json:
+              schema:
+                type: object
+                unevaluatedProperties: false
+                properties:
+                  code: { const: SUCCESS }
+        '400':
+          description: Forged, stale or for another account. Nothing was written.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+          content:
+            application/problem+json:
+              schema:
+                oneOf:
+                  - $ref: '#/components/schemas/notification_invalid'
+                  - $ref: '#/components/schemas/body_malformed'
+        '404': { $ref: '#/components/responses/NotFound' }
+        '413': { $ref: '#/components/responses/TooLarge' }
+        '500': { $ref: '#/components/responses/InternalError' }
+        '503':
+          description: Not applied now, and not acknowledged, so that the provider sends it again.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+            Retry-After: { $ref: '#/components/headers/RetryAfter' }
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/notification_failed' }
+  /webhooks/{provider}/{merchant}:
+    parameters:
+      - name: provider
+        in: path
+        required: true
+        description: A provider that is configured here.
+        schema: { $ref: '#/components/schemas/Provider' }
+      - { name: merchant, in: path, required: true, description: Selects the keys that verify the body., schema: { type: string } }
+      - $ref: '#/components/parameters/RequestId'
+    post:
+      operationId: notifyMerchant
+      summary: A provider's notification for a listed merchant
       description: |
         The body and the headers are the provider's own, signed by it. Acknowledged once the notification took effect, or
         had done so before; in any other case the provider sends it again.
@@ -634,6 +991,16 @@ components:
       required: false
       description: An id for the logs; made here when it is missing, longer than 128 characters or not printable ASCII.
       schema: { type: string }
+    OptionalIdempotencyKey:
+      { name: Idempotency-Key, in: header, description: Keeps a late retry from undoing a sale., schema: { type: string } }
+    Sku:
+      { name: sku, in: path, required: true, example: tea, schema: { type: string, minLength: 1, maxLength: 128 } }
+    OrderFilter:
+      { name: order_id, in: query, description: Only those of this order., schema: { $ref: '#/components/schemas/Id' } }
+    Limit:
+      { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 100, default: 100 } }
+    Cursor:
+      { name: cursor, in: query, description: "`next` of the previous page.", schema: { type: string } }
     OrderId:
       name: id
       in: path
@@ -702,6 +1069,26 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/not_found' }
+    SkuUnknown:
+      description: No stock has been set for this SKU.
+      headers:
+        X-Request-Id: { $ref: '#/components/headers/RequestId' }
+        Cache-Control: { $ref: '#/components/headers/CacheControl' }
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/sku_unknown' }
+    StockConflict:
+      description: The stock would be out of range, or the key is in use.
+      headers:
+        X-Request-Id: { $ref: '#/components/headers/RequestId' }
+        Cache-Control: { $ref: '#/components/headers/CacheControl' }
+        Retry-After: { $ref: '#/components/headers/RetryAfter' }
+      content:
+        application/problem+json:
+          schema:
+            oneOf:
+              - $ref: '#/components/schemas/stock_out_of_range'
+              - $ref: '#/components/schemas/key_in_progress'
     TooLarge:
       description: The body is larger than the call takes. Told before the claim; the key is not used up.
       headers:
@@ -783,6 +1170,16 @@ components:
       type: string
       pattern: '^[A-Z]{3}$'
       description: ISO 4217 code in capitals.
+    RequestCurrency:
+      type: string
+      pattern: '^[A-Za-z]{3}$'
+      description: ISO 4217 code in upper or lower case. Responses use upper case.
+    Metadata:
+      description: Your own data. It is returned with the object and its events, never changes, and is not sent to the provider.
+      type: object
+      maxProperties: 50
+      propertyNames: { minLength: 1, maxLength: 40 }
+      additionalProperties: { type: string, maxLength: 500 }
     Provider:
       type: string
       enum: [alipay, wechat, stripe, 2c2p]
@@ -804,16 +1201,17 @@ components:
       additionalProperties: false
       properties:
         order_id:
-          description: Made here when it is left out. Unique in one deployment; where the provider takes it, also the number there.
+          description: Made here when it is left out. Unique per listed merchant, and among all unlisted ones; where the provider takes it, also the number there.
           $ref: '#/components/schemas/Id'
         amount: { $ref: '#/components/schemas/Amount' }
-        currency: { $ref: '#/components/schemas/Currency' }
+        currency: { $ref: '#/components/schemas/RequestCurrency' }
+        metadata: { $ref: '#/components/schemas/Metadata' }
         expires_at:
           description: When the order closes if it is not paid. Left out, it closes some time after its last charge.
           type: string
           format: date-time
         items:
-          description: What is sold. A charge reserves it all, or is refused.
+          description: What is sold. A charge reserves it all, or is refused. Set the stock first with `PUT /v1/stock/{sku}`.
           type: array
           maxItems: 100
           items: { $ref: '#/components/schemas/Item' }
@@ -826,6 +1224,7 @@ components:
         status: { const: pending }
         amount: { $ref: '#/components/schemas/Amount' }
         currency: { $ref: '#/components/schemas/Currency' }
+        metadata: { $ref: '#/components/schemas/Metadata' }
         items:
           type: array
           items: { $ref: '#/components/schemas/Item' }
@@ -843,6 +1242,7 @@ components:
         status: { $ref: '#/components/schemas/OrderStatus' }
         amount: { $ref: '#/components/schemas/Amount' }
         currency: { $ref: '#/components/schemas/Currency' }
+        metadata: { $ref: '#/components/schemas/Metadata' }
         paid_charge_id: { type: string, description: The charge that paid it. }
         open_charge_id: { type: string, description: The charge that the buyer is asked to pay. }
         refunded: { type: integer, format: int64, minimum: 0, description: How much of the payment went back. }
@@ -858,7 +1258,8 @@ components:
         order_id: { $ref: '#/components/schemas/Id' }
         provider: { $ref: '#/components/schemas/Provider' }
         amount: { $ref: '#/components/schemas/Amount' }
-        currency: { $ref: '#/components/schemas/Currency' }
+        currency: { $ref: '#/components/schemas/RequestCurrency' }
+        metadata: { $ref: '#/components/schemas/Metadata' }
         subject: { type: string, maxLength: 1024, description: What the buyer reads. }
         method: { type: string, maxLength: 1024, description: The provider's way of paying; empty for its default. }
         return_url: { type: string, maxLength: 1024, description: 'Where the buyer comes back to from a page of Alipay''s, Stripe''s or 2C2P''s.' }
@@ -900,6 +1301,7 @@ components:
           enum: [processing, pending, succeeded, failed, in_doubt]
         amount: { $ref: '#/components/schemas/Amount' }
         currency: { $ref: '#/components/schemas/Currency' }
+        metadata: { $ref: '#/components/schemas/Metadata' }
         trade_no: { type: string, description: The provider's number. }
         number: { type: string, description: 'Our number at the provider: out_trade_no, invoiceNo.' }
         payable_until: { type: string, format: date-time, description: Until when the buyer can use next_action; then charge again. }
@@ -923,6 +1325,7 @@ components:
           description: The refund number. Equal numbers are one refund; made here when it is left out.
           $ref: '#/components/schemas/Id'
         amount: { $ref: '#/components/schemas/Amount' }
+        metadata: { $ref: '#/components/schemas/Metadata' }
         reason: { type: string, maxLength: 1024 }
     Refund:
       type: object
@@ -938,9 +1341,86 @@ components:
           enum: [processing, pending, succeeded, failed, in_doubt]
         amount: { $ref: '#/components/schemas/Amount' }
         currency: { $ref: '#/components/schemas/Currency' }
+        metadata: { $ref: '#/components/schemas/Metadata' }
         trade_no: { type: string, description: The provider's number of the refund. }
         failure_code: { type: string, description: The provider's reason. }
         created_at: { type: string, format: date-time }
+    Dispute:
+      type: object
+      unevaluatedProperties: false
+      required: [dispute_id, order_id, charge_id, provider, status, amount, currency, created_at]
+      properties:
+        dispute_id: { type: string, description: "The provider's ID." }
+        order_id: { $ref: '#/components/schemas/Id' }
+        charge_id: { type: string }
+        provider: { $ref: '#/components/schemas/Provider' }
+        status: { enum: [open, won, lost] }
+        amount: { $ref: '#/components/schemas/Amount' }
+        currency: { $ref: '#/components/schemas/Currency' }
+        reason: { type: string }
+        respond_by: { type: string, format: date-time }
+        created_at: { type: string, format: date-time }
+    Stock:
+      type: object
+      unevaluatedProperties: false
+      required: [sku, on_hand, reserved, available]
+      properties:
+        sku: { type: string }
+        on_hand: { type: integer, format: int64, minimum: 0, description: "Includes the reserved units." }
+        reserved: { type: integer, format: int64, minimum: 0, description: "Held by open charges." }
+        available: { type: integer, format: int64, minimum: 0 }
+    Event:
+      type: object
+      unevaluatedProperties: false
+      required: [id, order_id, kind, payload, merchant, created_at, sequence]
+      properties:
+        id: { type: string, description: "Drop an event whose ID you have already processed." }
+        order_id: { type: string }
+        kind: { type: string, description: "docs/webhooks.md lists the kinds and their payloads. Ignore those you do not know." }
+        reference: { type: string }
+        payload: { type: object }
+        merchant: { type: string }
+        created_at: { type: string, format: date-time }
+        sequence: { type: integer, format: int64, minimum: 0, description: "Increases within an order, with gaps." }
+        order_status: { $ref: '#/components/schemas/OrderStatus' }
+        metadata: { $ref: '#/components/schemas/Metadata' }
+        withdrawn_at: { type: string, format: date-time, description: "When a later event superseded this one. Do not act on it." }
+    EventPage:
+      type: object
+      unevaluatedProperties: false
+      required: [events, next, has_more]
+      properties:
+        events: { type: array, items: { $ref: '#/components/schemas/Event' } }
+        next: { type: string, description: "The cursor for the next call, also on an empty page." }
+        has_more: { type: boolean, description: "True: call again without waiting." }
+    ChargePage:
+      type: object
+      unevaluatedProperties: false
+      required: [charges]
+      properties:
+        charges: { type: array, items: { $ref: '#/components/schemas/Charge' } }
+        next: { type: string, description: "The cursor of the next page; absent on the last." }
+    RefundPage:
+      type: object
+      unevaluatedProperties: false
+      required: [refunds]
+      properties:
+        refunds: { type: array, items: { $ref: '#/components/schemas/Refund' } }
+        next: { type: string, description: "The cursor of the next page; absent on the last." }
+    DisputePage:
+      type: object
+      unevaluatedProperties: false
+      required: [disputes]
+      properties:
+        disputes: { type: array, items: { $ref: '#/components/schemas/Dispute' } }
+        next: { type: string, description: "The cursor of the next page; absent on the last." }
+    StockPage:
+      type: object
+      unevaluatedProperties: false
+      required: [stock]
+      properties:
+        stock: { type: array, items: { $ref: '#/components/schemas/Stock' } }
+        next: { type: string, description: "The cursor of the next page; absent on the last." }
     Problem:
       type: object
       description: An RFC 9457 problem. The schemas below are the problems there are, each with its page.
@@ -956,6 +1436,7 @@ components:
         order_id: { type: string }
         charge_id: { type: string }
         refund_id: { type: string }
+        sku: { type: string, description: The SKU that is unknown or short. }
         provider_code: { type: string, description: The provider's code. }
         provider_message: { type: string, description: The provider's explanation. }
     body_malformed:
@@ -1332,6 +1813,28 @@ components:
             status: { const: 503 }
             code: { const: server_busy }
             retry: { const: same_key }
+    sku_unknown:
+      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#sku_unknown' }
+      unevaluatedProperties: false
+      allOf:
+        - $ref: '#/components/schemas/Problem'
+        - properties:
+            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#sku_unknown' }
+            title: { const: 'There is no such SKU' }
+            status: { const: 404 }
+            code: { const: sku_unknown }
+            retry: { const: changed_request }
+    stock_out_of_range:
+      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#stock_out_of_range' }
+      unevaluatedProperties: false
+      allOf:
+        - $ref: '#/components/schemas/Problem'
+        - properties:
+            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#stock_out_of_range' }
+            title: { const: 'The stock would be out of range' }
+            status: { const: 409 }
+            code: { const: stock_out_of_range }
+            retry: { const: changed_request }
     stopping:
       externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#stopping' }
       unevaluatedProperties: false

@@ -29,9 +29,10 @@ type orderBody struct {
 	// ExpiresAt is when the order closes if it is not paid.
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	// CancelledAt stands from the cancellation on, also while the order is not closed yet.
-	CancelledAt time.Time `json:"cancelled_at,omitzero"`
-	CreatedAt   time.Time `json:"created_at"`
-	UpdatedAt   time.Time `json:"updated_at"`
+	CancelledAt time.Time         `json:"cancelled_at,omitzero"`
+	CreatedAt   time.Time         `json:"created_at"`
+	UpdatedAt   time.Time         `json:"updated_at"`
+	Metadata    map[string]string `json:"metadata,omitempty"`
 }
 
 func orderBodyOf(order payments.Order) orderBody {
@@ -39,7 +40,7 @@ func orderBodyOf(order payments.Order) orderBody {
 		OrderID: order.ID, Status: order.Status, Amount: order.Money.Amount, Currency: order.Money.Currency,
 		PaidChargeID: order.PaidChargeID, OpenChargeID: order.OpenChargeID, Refunded: order.Refunded, Disputed: order.Disputed,
 		ExpiresAt: order.ExpiresAt.UTC(), CancelledAt: order.CancelledAt.UTC(),
-		CreatedAt: order.CreatedAt.UTC(), UpdatedAt: order.UpdatedAt.UTC(),
+		CreatedAt: order.CreatedAt.UTC(), UpdatedAt: order.UpdatedAt.UTC(), Metadata: order.Metadata,
 	}
 }
 
@@ -56,6 +57,7 @@ type createdOrder struct {
 	Amount   int64                `json:"amount"`
 	Currency string               `json:"currency"`
 	Items    []payments.OrderItem `json:"items,omitempty"`
+	Metadata map[string]string    `json:"metadata,omitempty"`
 }
 
 // postOrder is POST /v1/orders.
@@ -72,7 +74,7 @@ func (api *API) postOrder(w http.ResponseWriter, r *http.Request) {
 	request.Hash = raw.hash
 	order := payments.OrderRequest{
 		Guard: request, OrderID: fields.id("order_id", optional), Money: fields.money(), Items: fields.items(),
-		ExpiresAt: fields.future("expires_at"),
+		ExpiresAt: fields.future("expires_at"), Metadata: fields.metadata(),
 	}
 	fields.refuseRest()
 	if refused := fields.refused(); refused != nil {
@@ -100,7 +102,7 @@ func (api *API) createOrder(ctx context.Context, order payments.OrderRequest) (p
 	}
 	body, err := json.Marshal(createdOrder{
 		OrderID: order.OrderID, Status: "pending", Amount: order.Money.Amount, Currency: order.Money.Currency,
-		Items: order.Items,
+		Items: order.Items, Metadata: order.Metadata,
 	})
 	if err != nil {
 		return payments.Result{}, fmt.Errorf("encode the answer for order %s: %w", order.OrderID, err)
@@ -132,7 +134,7 @@ func (f *fields) items() []payments.OrderItem {
 		}
 	}
 	for _, item := range items {
-		if item.SKU == "" || len([]rune(item.SKU)) > maxSKU || !storable(item.SKU) {
+		if !isSKU(item.SKU) {
 			f.refuse("items", "must each have a sku of 1 to 128 characters without U+0000")
 		}
 		if item.Quantity < 1 || item.Quantity > maxQuantity {

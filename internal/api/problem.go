@@ -38,6 +38,9 @@ var answerTo = map[guard.Outcome]httpserver.Kind{
 		Says("It was cancelled, or its time was over. Make a new order."),
 	payments.OutOfStock: httpserver.NewKind("out_of_stock", http.StatusConflict, "The goods of the order are not there in full", httpserver.RetrySameKey).
 		Says("Nothing was reserved and nobody was charged. Try again when there is more stock."),
+	payments.SKUUnknown: httpserver.NewKind("sku_unknown", http.StatusNotFound, "There is no such SKU", httpserver.RetryChanged),
+	payments.StockOutOfRange: httpserver.NewKind("stock_out_of_range", http.StatusConflict, "The stock would be out of range", httpserver.RetryChanged).
+		Says("Nothing was changed. on_hand must be at least the reserved units, at least 0, and at most 9007199254740991."),
 	payments.ChargeInProgress: httpserver.NewKind("charge_in_progress", http.StatusConflict, "Another charge on this order is not resolved yet", httpserver.RetrySameKey).
 		Says("Try again with the same key in a moment. The buyer is not charged twice."),
 	payments.OrderUnknown: httpserver.NewKind("order_unknown", http.StatusNotFound, "There is no such order", httpserver.RetryNever).
@@ -71,6 +74,7 @@ type problem struct {
 	OrderID         string `json:"order_id,omitempty"`
 	ChargeID        string `json:"charge_id,omitempty"`
 	RefundID        string `json:"refund_id,omitempty"`
+	SKU             string `json:"sku,omitempty"`
 	ProviderCode    string `json:"provider_code,omitempty"`
 	ProviderMessage string `json:"provider_message,omitempty"`
 }

@@ -22,8 +22,9 @@ type refundBody struct {
 	Currency string          `json:"currency"`
 	TradeNo  string          `json:"trade_no,omitempty"`
 	// FailureCode is the provider's reason.
-	FailureCode string    `json:"failure_code,omitempty"`
-	CreatedAt   time.Time `json:"created_at"`
+	FailureCode string            `json:"failure_code,omitempty"`
+	CreatedAt   time.Time         `json:"created_at"`
+	Metadata    map[string]string `json:"metadata,omitempty"`
 }
 
 // postRefund is POST /v1/refunds.
@@ -44,6 +45,7 @@ func (api *API) postRefund(w http.ResponseWriter, r *http.Request) {
 		RefundID: fields.id("refund_id", optional),
 		Amount:   fields.amount(),
 		Reason:   fields.text("reason", optional),
+		Metadata: fields.metadata(),
 	}
 	fields.refuseRest()
 	if refused := fields.refused(); refused != nil {
@@ -65,7 +67,7 @@ func refundBodyOf(refund payments.Movement) refundBody {
 	return refundBody{
 		RefundID: refund.ID, OrderID: refund.OrderID, ChargeID: refund.ChargeID, Provider: refund.Provider,
 		Status: refund.Status, Amount: refund.Money.Amount, Currency: refund.Money.Currency, TradeNo: refund.TradeNo,
-		FailureCode: refund.FailureCode, CreatedAt: refund.CreatedAt.UTC(),
+		FailureCode: refund.FailureCode, CreatedAt: refund.CreatedAt.UTC(), Metadata: refund.Metadata,
 	}
 }
 

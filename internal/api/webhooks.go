@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
@@ -26,13 +27,14 @@ const (
 
 var errUnclear = errors.New("another request still works on this order")
 
-// postWebhook is POST /webhooks/{provider}. The provider gets its
+// postWebhook is POST /webhooks/{provider}, with /{merchant} for a listed one. The provider gets its
 // acknowledgement only when the notification took effect, or had done so
 // before; in every other case it sends it again.
 func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	name := mux.Vars(r)["provider"]
-	provider, ok := api.payments.Provider("", name)
-	if !ok {
+	account, err := url.PathUnescape(mux.Vars(r)["merchant"])
+	provider, ok := api.payments.Provider(account, name)
+	if err != nil || !ok {
 		httpserver.WriteProblem(w, httpserver.NotFound.Problem())
 		return
 	}
@@ -51,14 +53,14 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	defer func() { api.payments.Metrics().Notification(name, info.Outcome) }()
 	notification, err := provider.ParseNotification(r.Context(), r.Header, body)
 	if errors.Is(err, psp.ErrLookupFailed) {
-		api.log.WarnContext(r.Context(), "could not apply a notification; the provider will send it again", "provider", name, "error", httpserver.Brief(err.Error()))
+		api.log.WarnContext(r.Context(), "could not apply a notification; the provider will send it again", "provider", name, "account", account, "error", httpserver.Brief(err.Error()))
 		httpserver.RetryAfter(w, time.Second)
 		httpserver.WriteProblem(w, notificationFailed.Problem())
 		return
 	}
 	if err != nil {
 		info.Outcome = notificationInvalid.Code()
-		api.log.WarnContext(r.Context(), "notification refused", "provider", name, "error", httpserver.Brief(err.Error()))
+		api.log.WarnContext(r.Context(), "notification refused", "provider", name, "account", account, "error", httpserver.Brief(err.Error()))
 		httpserver.WriteProblem(w, notificationInvalid.Problem())
 		return
 	}
@@ -68,9 +70,9 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	info.OrderID = cmp.Or(notification.Mark.OrderID, notification.Number)
-	effect, err := api.notify(r.Context(), name, notification)
+	effect, err := api.notify(r.Context(), account, name, notification)
 	if err != nil {
-		api.log.ErrorContext(r.Context(), "could not apply a notification; the provider will send it again", "provider", name, "error", err)
+		api.log.ErrorContext(r.Context(), "could not apply a notification; the provider will send it again", "provider", name, "account", account, "error", err)
 	}
 	if err == nil {
 		info.Outcome = string(effect)
@@ -86,11 +88,11 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 // notify applies a notification. One that has to wait for work of ours, such as a
 // refund that is on its way, gets a moment for that: providers count what is not
 // acknowledged.
-func (api *API) notify(ctx context.Context, provider string, n psp.Notification) (payments.Effect, error) {
+func (api *API) notify(ctx context.Context, account, provider string, n psp.Notification) (payments.Effect, error) {
 	var effect payments.Effect
 	var err error
 	_, _ = backoff.Retry(ctx, func() (struct{}, error) {
-		effect, err = api.payments.ApplyNotification(ctx, "", provider, n)
+		effect, err = api.payments.ApplyNotification(ctx, account, provider, n)
 		if err == nil && effect == payments.Unclear {
 			return struct{}{}, errUnclear
 		}

@@ -51,6 +51,7 @@ const (
 	RefundsOverdue       Code = "refunds_overdue"
 	OutboxBacklog        Code = "outbox_backlog"
 	CasesOpen            Code = "cases_open"
+	AccountMissing       Code = "account_missing"
 	ProviderUnreachable  Code = "provider_unreachable"
 	ProviderClock        Code = "provider_clock"
 	ProviderKey          Code = "provider_key"
@@ -166,7 +167,9 @@ var catalogue = map[Code]explanation{
 	ChargesOverdue: {Warning, "Nobody asks the providers how these charges ended: an order that is paid may look unpaid.", serveAsks},
 	RefundsOverdue: {Warning, "Nobody asks the providers how these refunds ended.", serveAsks},
 	OutboxBacklog: {Warning, "Your shop does not hear of paid orders, refunds and cases.",
-		"Start `payonce serve --outbox-url`, and check that your shop answers 2xx: docs/webhooks.md."},
+		"`payonce events list` shows the merchant and the last result. Configure an endpoint that answers 2xx, or poll /v1/events: docs/webhooks.md."},
+	AccountMissing: {Problem, "A charge or refund can be resolved only through the provider account that it was made with.",
+		"Configure that account again, and give `doctor` the same environment as `serve`: docs/merchants.md."},
 	CasesOpen: {Warning, "Money moved in a way that payonce cannot settle by itself, such as an order that was paid twice.",
 		"List them with `payonce cases list`, which says what to do about each."},
 	ProviderUnreachable: {Problem, "The provider does not answer, so nobody can pay with it.",

@@ -266,6 +266,7 @@ func TestAnswersThatDoNotComeAreAnError(t *testing.T) {
 
 // provenElsewhere are the findings with a test of their own.
 var provenElsewhere = map[Code]string{
+	AccountMissing:       "TestMissingAccountIsFound",
 	ServerUnsupported:    "TestServerVersion",
 	WALMinimal:           "TestWALLevel",
 	ClockSkew:            "TestClock",

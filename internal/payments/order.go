@@ -5,11 +5,13 @@ import (
 	"encoding/base32"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/telemetry/metrics"
@@ -23,6 +25,7 @@ type OrderRequest struct {
 	Items   []OrderItem
 	// ExpiresAt is when the order closes if it is not paid; zero: never.
 	ExpiresAt time.Time
+	Metadata  map[string]string
 }
 
 // OrderItem is one line of an order.
@@ -31,24 +34,50 @@ type OrderItem struct {
 	Quantity int64  `json:"quantity"`
 }
 
+type createOrderParams struct {
+	Merchant        string        `sql:"p_merchant,text"`
+	Key             string        `sql:"p_key,text"`
+	Path            string        `sql:"p_request_path,text"`
+	Hash            []byte        `sql:"p_request_hash,bytea"`
+	OrderID         string        `sql:"p_order_id,text"`
+	Amount          int64         `sql:"p_amount,bigint"`
+	Currency        string        `sql:"p_currency,text"`
+	Items           []string      `sql:"p_items,text[]::payments.order_item[]"`
+	ResponseStatus  int           `sql:"p_response_status,int"`
+	ResponseHeaders string        `sql:"p_response_headers,jsonb"`
+	ResponseBody    []byte        `sql:"p_response_body,bytea"`
+	TTL             time.Duration `sql:"p_ttl,interval"`
+	ExpiresAt       time.Time     `sql:"p_expires_at,timestamptz,null"`
+	Listed          bool          `sql:"p_listed,boolean"`
+	Metadata        string        `sql:"p_metadata,jsonb,null"`
+}
+
+var createOrder = postgres.Named[createOrderParams](`SELECT ` + guardColumns + ` FROM payments.create_order(...) AS r`)
+
+var escapeField = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+// encodeItems writes composite values. Building them in a subquery would keep Citus from delegating the call.
+func encodeItems(items []OrderItem) []string {
+	encoded := make([]string, len(items))
+	for i, item := range items {
+		encoded[i] = fmt.Sprintf(`("%s",%d)`, escapeField.Replace(item.SKU), item.Quantity)
+	}
+	return encoded
+}
+
 // CreateOrder stores an order with the response to it, in one round trip.
 func (s *Service) CreateOrder(ctx context.Context, request OrderRequest, response guard.Response) (Result, error) {
 	headers, err := guard.EncodeHeaders(response.Headers)
 	if err != nil {
 		return Result{}, err
 	}
-	skus, quantities := make([]string, len(request.Items)), make([]int64, len(request.Items))
-	for i, item := range request.Items {
-		skus[i], quantities[i] = item.SKU, item.Quantity
-	}
-	var expiresAt *time.Time
-	if !request.ExpiresAt.IsZero() {
-		expiresAt = &request.ExpiresAt
-	}
 	var columns guard.Columns
-	err = s.db.QueryRow(ctx, createOrderSQL, request.Guard.Scope, request.Guard.Key, request.Guard.Path,
-		request.Guard.Hash, request.OrderID, request.Money.Amount, request.Money.Currency, skus, quantities,
-		response.Status, headers, response.Body, s.limits.TTL, expiresAt, request.Guard.Scope).Scan(columns.Targets()...)
+	err = s.db.QueryRow(ctx, createOrder.SQL, createOrder.Args(createOrderParams{
+		Merchant: request.Guard.Scope, Key: request.Guard.Key, Path: request.Guard.Path, Hash: request.Guard.Hash,
+		OrderID: request.OrderID, Amount: request.Money.Amount, Currency: request.Money.Currency, Items: encodeItems(request.Items),
+		ResponseStatus: response.Status, ResponseHeaders: headers, ResponseBody: response.Body, TTL: s.limits.TTL,
+		ExpiresAt: request.ExpiresAt, Listed: s.AccountOf(request.Guard.Scope) != "", Metadata: encodeStrings(request.Metadata),
+	})...).Scan(columns.Targets()...)
 	if err != nil {
 		return s.busyOr(ctx, err, "create order "+request.OrderID)
 	}
@@ -66,7 +95,7 @@ func orderOf(row interface{ Scan(into ...any) error }) (Order, error) {
 	var o Order
 	var expiresAt, cancelledAt *time.Time
 	err := row.Scan(&o.ID, &o.Money.Amount, &o.Money.Currency, &o.Status, &o.PaidChargeID, &o.OpenChargeID, &o.Refunded, &o.Disputed,
-		&expiresAt, &cancelledAt, &o.CreatedAt, &o.UpdatedAt)
+		&expiresAt, &cancelledAt, &o.CreatedAt, &o.UpdatedAt, &o.Metadata)
 	if expiresAt != nil {
 		o.ExpiresAt = *expiresAt
 	}

@@ -94,6 +94,7 @@ type Order struct {
 	CancelledAt time.Time
 	CreatedAt   time.Time
 	UpdatedAt   time.Time
+	Metadata    map[string]string
 }
 
 // Limits bound how long a charge may take.

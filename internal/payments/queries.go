@@ -14,15 +14,6 @@ const (
 
 	resultColumns = guardColumns + `, r.quiet, r.number, r.at, r.expires_at, ` + movementColumnList
 
-	createOrderSQL = `SELECT ` + guardColumns + `
-  FROM payments.create_order(p_merchant => $1::text, p_key => $2::text, p_request_path => $3::text,
-       p_request_hash => $4::bytea, p_order_id => $5::text, p_amount => $6::bigint, p_currency => $7::text,
-       p_items => ARRAY(SELECT ROW(i.sku, i.quantity)::payments.order_item
-                          FROM ROWS FROM (pg_catalog.unnest($8::text[]), pg_catalog.unnest($9::bigint[]))
-                               AS i (sku, quantity)),
-       p_response_status => $10::int, p_response_headers => $11::jsonb, p_response_body => $12::bytea,
-       p_ttl => $13::interval, p_expires_at => $14::timestamptz, p_scope => $15::text) AS r`
-
 	cancelOrderSQL = `SELECT payments.cancel_order(p_merchant => $1::text, p_order_id => $2::text)`
 
 	// commitSQL commits, where commits wait for a standby.
@@ -47,7 +38,7 @@ const (
   FROM payments.get_movement(p_merchant => $1::text, p_movement_id => $2::text, p_kind => $3::text) AS r`
 
 	orderColumns = `o.order_id, o.amount, o.currency, o.status, coalesce(o.paid_charge_id, ''), coalesce(o.open_charge_id, ''),
-       o.refunded, o.disputed, o.expires_at, o.cancelled_at, o.created_at, o.updated_at`
+       o.refunded, o.disputed, o.expires_at, o.cancelled_at, o.created_at, o.updated_at, o.metadata`
 
 	getOrderSQL = `SELECT ` + orderColumns + ` FROM payments.get_order(p_merchant => $1::text, p_order_id => $2::text) AS o`
 
@@ -71,7 +62,7 @@ func Statements() []string {
 	return []string{
 		startCharge.SQL, startRefund.SQL, finishAttempt.SQL, journalUnanswered.SQL,
 		listDueSQL, claimDueMovement.SQL, recordEvidence.SQL, applyWebhook.SQL, getInstallationSQL,
-		createOrderSQL, cancelOrderSQL, getMovementSQL, getOrderSQL, listOrdersSQL, authorizeSQL,
+		createOrder.SQL, cancelOrderSQL, getMovementSQL, getOrderSQL, listOrdersSQL, authorizeSQL,
 	}
 }
 

@@ -12,6 +12,7 @@ BEGIN
          WHERE p.pronamespace = 'payments'::pg_catalog.regnamespace
            AND p.proname IN (
                'list_due_merchants', 'claim_events', 'record_delivery', 'list_events', 'list_movements', 'list_stock', 'change_stock', 'find_short_item',
+               'count_open_attempts',
                'authorize', 'get_installation', 'start_charge', 'start_refund', 'finish_attempt', 'record_evidence', 'journal_unanswered',
                'create_order', 'cancel_order', 'get_order', 'list_orders', 'get_movement', 'apply_webhook',
                'statement_add', 'statement_end', 'statement_due', 'statement_overdue', 'list_due', 'claim_due_movement', 'list_expired_orders', 'expire_order', 'settle_cases', 'backlog', 'next_deadline', 'unasked',

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net"
+	"net/url"
+	"path/filepath"
+
+	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/providers"
+)
+
+// simulateMerchant gives a listed merchant a simulator with its own keys, until ctx ends.
+// options are those of the shared simulator. It returns the merchant's provider settings.
+func (s *settings) simulateMerchant(ctx context.Context, merchant string, options pspsim.Options) (map[string]string, error) {
+	keys, err := pspsim.LoadOrCreateKeys(filepath.Join(s.dataDir, "keys", fmt.Sprintf("merchant-%.8x", sha256.Sum256([]byte(merchant)))))
+	if err != nil {
+		return nil, err
+	}
+	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, fmt.Errorf("listen for the simulator: %w", err)
+	}
+	server, simulator := options.NotifyURL, "http://"+listener.Addr().String()
+	webhook := func(provider string) string { return server + "/webhooks/" + provider + "/" + url.PathEscape(merchant) }
+	environment := keys.Environment(simulator, server)
+	for _, provider := range providers.Names() {
+		environment[providers.Variable(provider, "notify_url")] = webhook(provider)
+	}
+	// Only Stripe uses this default. The path that the simulator appends ends up in the fragment.
+	options.Keys, options.NotifyURL = keys, webhook("stripe")+"#"
+	context.AfterFunc(ctx, simulate(listener, options, options.Logger))
+	options.Logger.InfoContext(ctx, "simulating a merchant's providers", "merchant", merchant, "address", simulator)
+	return environment, nil
+}

@@ -1,0 +1,126 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"sync"
+	"syscall"
+
+	"github.com/spf13/pflag"
+
+	"github.com/payonce/payonce/internal/doctor"
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/internal/outbox"
+	"github.com/payonce/payonce/internal/providers"
+)
+
+// merchantLoader reads the configuration of all merchants.
+type merchantLoader func() (merchants.Set, error)
+
+func (s *settings) merchantsFlag(flags *pflag.FlagSet) {
+	flags.StringVar(&s.merchantsFile, "merchants", "",
+		"YAML file of merchants with their own provider accounts and webhook endpoint; a server reloads it on SIGHUP (docs/merchants.md)")
+}
+
+// serverSource is where a server's merchants come from.
+func (s *settings) serverSource(env providers.Environment) (source merchants.Source, err error) {
+	source = merchants.Source{Path: s.merchantsFile, Env: env, Client: s.tracing.Client(), NumberPrefix: &s.limits.NumberPrefix}
+	if s.outboxURL != "" {
+		if source.Webhook, err = outbox.NewReceiver(s.outboxURL, s.outboxSecret); err != nil {
+			return source, fmt.Errorf("--outbox-url, --outbox-secret: %w", err)
+		}
+	}
+	return source, nil
+}
+
+// loadMerchants reads the merchants for a command. Beside payonce dev, they use its simulators.
+func (s *settings) loadMerchants(databaseURL string) (merchants.Set, error) {
+	source := merchants.Source{Path: s.merchantsFile, Env: os.Getenv}
+	if dev, ok := s.readSimulated(databaseURL); ok {
+		source.Env = lookupIn(dev.Providers)
+		source.Simulated = func(merchant string) (providers.Environment, error) { return lookupIn(dev.Merchants[merchant]), nil }
+	}
+	return source.Load()
+}
+
+func lookupIn(variables map[string]string) providers.Environment {
+	return func(name string) string { return variables[name] }
+}
+
+// notifyReloads subscribes to SIGHUP if there is a merchants file.
+func (s *settings) notifyReloads() (signals <-chan os.Signal, stop func()) {
+	hangups := make(chan os.Signal, 1)
+	if s.merchantsFile != "" {
+		signal.Notify(hangups, syscall.SIGHUP)
+	}
+	return hangups, func() { signal.Stop(hangups) }
+}
+
+// watchAccounts warns of accounts that unresolved payments still need, and of expiring certificates.
+func watchAccounts(ctx context.Context, db guard.DB, set merchants.Set, log *slog.Logger) {
+	report, err := doctor.CheckAccounts(ctx, db, set.Providers())
+	if err != nil && ctx.Err() == nil {
+		log.WarnContext(ctx, "could not check the provider accounts", "error", err)
+	}
+	for _, finding := range report.Findings {
+		log.WarnContext(ctx, "a provider account is missing", "detail", finding.What)
+	}
+	var watching sync.WaitGroup
+	for name, merchant := range set {
+		watching.Go(func() { doctor.WatchCertificates(ctx, merchant.Providers, log.With("account", name)) })
+	}
+	watching.Wait()
+}
+
+// reloader keeps a server's merchants up to date.
+type reloader struct {
+	signals <-chan os.Signal
+	load    merchantLoader
+	// apply switches requests to a new set.
+	apply func(merchants.Set)
+	// jobs run in the background, and start again with each new set.
+	jobs []func(context.Context, merchants.Set)
+	log  *slog.Logger
+}
+
+func (r reloader) run(ctx context.Context, set merchants.Set) {
+	for ctx.Err() == nil {
+		current, cancel := context.WithCancel(ctx)
+		var running sync.WaitGroup
+		for _, job := range r.jobs {
+			running.Go(func() { job(current, set) })
+		}
+		next := r.awaitReload(ctx, set)
+		cancel()
+		running.Wait()
+		set = next
+	}
+}
+
+// awaitReload returns when a valid file has been applied, or ctx has ended.
+func (r reloader) awaitReload(ctx context.Context, old merchants.Set) merchants.Set {
+	for {
+		select {
+		case <-ctx.Done():
+			return old
+		case <-r.signals:
+		}
+		set, err := r.load()
+		if err != nil {
+			r.log.ErrorContext(ctx, "merchants file refused; the previous settings stay in use", "error", err)
+			continue
+		}
+		r.apply(set)
+		for name := range old {
+			if _, listed := set[name]; !listed {
+				r.log.WarnContext(ctx, "merchant is no longer listed; its new charges use the shared accounts unless its API keys are revoked", "merchant", name)
+			}
+		}
+		r.log.InfoContext(ctx, "merchants file reloaded", "merchants", len(set)-1)
+		return set
+	}
+}

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+func sharedOnly(all []psp.Provider) merchantLoader {
+	return func() (merchants.Set, error) { return merchants.Set{"": {Providers: all}}, nil }
+}
+
+func writeMerchants(t *testing.T, path string, names ...string) {
+	t.Helper()
+	lines := []string{"merchants:"}
+	for _, name := range names {
+		lines = append(lines, "  "+name+`: {webhook: {url: "http://shop.invalid"}, providers: {stripe: {secret_key: sk_test_`+name+", webhook_secret: whsec_a}}}")
+	}
+	require.NoError(t, os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o600))
+}
+
+type logLines chan string
+
+func (l logLines) Write(line []byte) (int, error) {
+	l <- string(line)
+	return len(line), nil
+}
+
+// It is not parallel, because it signals the whole process.
+func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
+	s := settings{merchantsFile: filepath.Join(t.TempDir(), "merchants.yaml")}
+	source, err := s.serverSource(lookupIn(nil))
+	require.NoError(t, err)
+	signals, stop := s.notifyReloads()
+	defer stop()
+	log, applied, started := make(logLines, 10), make(chan merchants.Set, 10), make(chan merchants.Set, 10)
+	go reloader{
+		signals: signals, load: source.Load, log: slog.New(slog.NewTextHandler(log, nil)), apply: func(set merchants.Set) { applied <- set },
+		jobs: []func(context.Context, merchants.Set){func(_ context.Context, set merchants.Set) { started <- set }},
+	}.run(t.Context(), nil)
+	require.Empty(t, <-started)
+	reload := func(names ...string) string {
+		writeMerchants(t, s.merchantsFile, names...)
+		require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+		return <-log
+	}
+	require.Contains(t, reload("tea", "tea"), "line 3: merchants.tea: already defined in line 2")
+	require.Empty(t, applied)
+	require.Contains(t, reload("tea", "cafe"), "merchants=2")
+	require.Contains(t, <-applied, "cafe")
+	require.Contains(t, <-started, "cafe")
+	require.Contains(t, reload("tea"), "no longer listed")
+}
+
+func TestCommandsKnowTheMerchant(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	run(t, db.Conn(t), `
+		INSERT INTO payments.orders (merchant, order_id, listed, amount, currency, status, created_at, updated_at)
+		SELECT *, true, 100, 'CNY', 'pending', now(), now() FROM (VALUES ('tea', '1001'), ('cafe', '1001'), ('cafe', '1002')) AS o;
+		SELECT payments.cancel_order('tea', '1001'), payments.record_delivery('tea', '1001', 'order_closed', '', 1, true, 'HTTP 204')`)
+	file := filepath.Join(t.TempDir(), "merchants.yaml")
+	writeMerchants(t, file, "tea")
+	tea := " --merchant tea --merchants " + file
+	for _, c := range []struct {
+		line, want string
+		code       int
+	}{
+		{"orders show 1002", "of merchant cafe", 0},
+		{"orders show 1001", `"cafe" "tea".*--merchant`, 2},
+		{"orders show 1001 --merchant cafe", "of merchant cafe: .* pending", 0},
+		{"events list", "no such undelivered events", 0},
+		{"events list 1001", "order_closed:tea/1001 +tea +delivered .*HTTP 204", 0},
+		{"events resend 1001 order_closed:cafe/1001", "no such event", 2},
+		{"events resend 1001 order_closed:tea/1001 --actor ann", "queued", 0},
+		{"events list", "tea +pending", 0},
+		{"stock set cup 5" + tea, "cup +5 +0 +5 +tea", 0},
+		{"stock adjust cup --by -2 --idempotency-key k" + tea, "cup +3 ", 0},
+		{"stock adjust cup --by -2 --idempotency-key k" + tea, "cup +3 ", 0},
+		{"stock adjust cup --by -4" + tea, "nothing was changed", 2},
+		{"stock list --json" + tea, `"on_hand":3`, 0},
+		{"stock show cup", `SKU "cup": not found`, 2},
+		{"stock set cup 1 --merchant tee --merchants " + file, `does not list merchant "tee"`, 1},
+	} {
+		text, code := command(t, "", append(strings.Fields(c.line), "--database-url", db.URL)...)
+		require.Equal(t, c.code, code, "%s: %s", c.line, text)
+		require.Regexp(t, c.want, text, c.line)
+	}
+}

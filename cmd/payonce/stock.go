@@ -1,0 +1,148 @@
+package main
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/spf13/cobra"
+
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/internal/payments"
+)
+
+const stockHelp = `A merchant in the merchants file has its own stock: give --merchant and
+--merchants. All other merchants share one stock.
+
+Exit code: 0 done, 1 failed, 2 unknown SKU or refused change.`
+
+// stockCall is one run of a stock command.
+type stockCall struct {
+	cmd     *cobra.Command
+	service *payments.Service
+	owner   string
+	asJSON  bool
+}
+
+func newStock() *cobra.Command {
+	var limit int
+	var delta int64
+	var key string
+	listing := newStockCommand("list", "List stock by SKU", 0, func(c stockCall, _ []string) error {
+		if limit < 1 || limit > 100000 {
+			return errors.New("--limit must be 1 to 100000")
+		}
+		found, err := c.service.ListStock(c.cmd.Context(), c.owner, "", limit)
+		if err != nil {
+			return err
+		}
+		return c.print(limit, found...)
+	})
+	listing.Flags().IntVar(&limit, "limit", 1000, "maximum number of SKUs, 1 to 100000")
+	show := newStockCommand("show SKU", "Show the stock of a SKU", 1, func(c stockCall, args []string) error {
+		stock, err := c.service.GetStock(c.cmd.Context(), c.owner, args[0])
+		if errors.Is(err, payments.ErrNotFound) {
+			return exitError{exitRefused, err}
+		}
+		if err != nil {
+			return err
+		}
+		return c.print(0, stock)
+	})
+	set := newStockCommand("set SKU ON_HAND", "Set the units on hand, reserved ones included", 2, func(c stockCall, args []string) error {
+		onHand, err := strconv.ParseInt(args[1], 10, 64)
+		if err != nil {
+			return fmt.Errorf("ON_HAND must be an integer, not %.40q", args[1])
+		}
+		return c.change(payments.StockChange{SKU: args[0], Quantity: onHand})
+	})
+	adjust := newStockCommand("adjust SKU --by N", "Add or remove units", 1, func(c stockCall, args []string) error {
+		hash := sha256.Sum256(fmt.Appendf(nil, "%d %s", delta, args[0]))
+		return c.change(payments.StockChange{
+			Guard: guard.Request{Scope: cmp.Or(c.owner, "shared stock"), Key: key, Path: "payonce stock adjust", Hash: hash[:]},
+			SKU:   args[0], Quantity: delta, Relative: true,
+		})
+	})
+	adjust.Flags().Int64Var(&delta, "by", 0, "units to add; negative to remove")
+	adjust.Flags().StringVar(&key, "idempotency-key", "", "repeating the command with this key within 24 hours changes nothing")
+	_ = adjust.MarkFlagRequired("by")
+	cmd := &cobra.Command{Use: "stock", Short: "Read, set and adjust stock", Long: stockHelp}
+	cmd.AddCommand(listing, show, set, adjust)
+	return cmd
+}
+
+func newStockCommand(use, short string, arguments int, run func(stockCall, []string) error) *cobra.Command {
+	var s settings
+	var merchant string
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use: use, Short: short, Long: short + ".\n\n" + stockHelp, Args: cobra.ExactArgs(arguments),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := s.requireListed(merchant); err != nil {
+				return fmt.Errorf("%w; for the stock that unlisted merchants share, leave --merchant out", err)
+			}
+			return s.withPool(cmd.Context(), func(pool *pgxpool.Pool) error {
+				service, err := payments.New(pool, nil, payments.DefaultLimits(), warnings())
+				if err != nil {
+					return err
+				}
+				return run(stockCall{cmd: cmd, service: service, owner: merchant, asJSON: asJSON}, args)
+			})
+		},
+	}
+	s.databaseFlags(cmd.Flags())
+	s.merchantsFlag(cmd.Flags())
+	cmd.Flags().StringVar(&merchant, "merchant", "", "the listed merchant that owns the stock; empty: the shared stock")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object a line")
+	return cmd
+}
+
+// requireListed keeps a mistyped or unlisted name from getting a stock that no order uses.
+func (s *settings) requireListed(merchant string) error {
+	if merchant == "" {
+		return nil
+	}
+	if s.merchantsFile == "" {
+		return errors.New("--merchant needs the merchants file: give --merchants or set PAYONCE_MERCHANTS")
+	}
+	listed, err := merchants.IsListed(s.merchantsFile, merchant)
+	if err == nil && !listed {
+		return fmt.Errorf("%s does not list merchant %q", s.merchantsFile, merchant)
+	}
+	return err
+}
+
+func (c stockCall) change(change payments.StockChange) error {
+	change.Owner = c.owner
+	result, err := c.service.ChangeStock(c.cmd.Context(), change)
+	if err != nil {
+		return err
+	}
+	switch result.Outcome {
+	case guard.Completed, guard.Replay:
+		var stock payments.Stock
+		if err := json.Unmarshal(result.Response.Body, &stock); err != nil {
+			return fmt.Errorf("read the new stock: %w", err)
+		}
+		return c.print(0, stock)
+	case payments.SKUUnknown:
+		return exitError{exitRefused, fmt.Errorf("unknown SKU %q: create it with payonce stock set", change.SKU)}
+	case payments.StockOutOfRange:
+		return exitError{exitRefused, errors.New("nothing was changed: the result would be negative, below the reserved units, or too large")}
+	default:
+		return exitError{exitRefused, errors.New("nothing was changed: another request has used this idempotency key")}
+	}
+}
+
+func (c stockCall) print(limit int, stock ...payments.Stock) error {
+	return list[payments.Stock]{"stock", "first", "SKU\tON HAND\tRESERVED\tAVAILABLE\tMERCHANT", func(s payments.Stock) []string {
+		return []string{
+			s.SKU, strconv.FormatInt(s.OnHand, 10), strconv.FormatInt(s.Reserved, 10), strconv.FormatInt(s.Available, 10), cmp.Or(c.owner, "(shared)"),
+		}
+	}}.print(c.cmd.OutOrStdout(), stock, limit, c.asJSON)
+}

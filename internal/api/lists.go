@@ -1,0 +1,210 @@
+package api
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/payonce/payonce/internal/httpserver"
+	"github.com/payonce/payonce/internal/outbox"
+	"github.com/payonce/payonce/internal/payments"
+)
+
+const (
+	maxPage   = 100
+	badCursor = "must be the next of an earlier page of this list"
+)
+
+// parameter is a query parameter of a list. read stores a value and reports whether it follows the rule.
+type parameter struct {
+	rule string
+	read func(value string) bool
+}
+
+type parameters map[string]parameter
+
+// readList authenticates a list request and reads its limit and other parameters, in alphabetical
+// order. If it is not ok, it has written the response.
+func (api *API) readList(w http.ResponseWriter, r *http.Request, known parameters) (merchant string, limit int, ok bool) {
+	if merchant, ok = api.merchant(w, r); !ok {
+		return "", 0, false
+	}
+	limit = maxPage
+	known["limit"] = parameter{"must be 1 to 100", func(value string) bool {
+		limit, _ = strconv.Atoi(value)
+		return limit >= 1 && limit <= maxPage
+	}}
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	var f fields
+	if err != nil { // a filter would be dropped silently
+		f.refuse("query", "must be URL-encoded")
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		switch p, exists := known[name]; {
+		case !exists:
+			f.refuse(name, "is not a parameter of this list; it has "+strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+		case len(query[name]) > 1:
+			f.refuse(name, "must be given once")
+		case !p.read(query.Get(name)):
+			f.refuse(name, p.rule)
+		}
+	}
+	if refused := f.refused(); refused != nil {
+		httpserver.WriteProblem(w, *refused)
+		return "", 0, false
+	}
+	return merchant, limit, true
+}
+
+func textParameter(into *string, rule string, valid func(string) bool) parameter {
+	return parameter{rule, func(value string) bool {
+		*into = value
+		return valid(value)
+	}}
+}
+
+func choiceParameter(into *string, choices ...string) parameter {
+	return textParameter(into, "must be one of "+strings.Join(choices, ", "), func(value string) bool { return slices.Contains(choices, value) })
+}
+
+func timeParameter(into *time.Time) parameter {
+	return parameter{"must be a time such as 2027-01-02T15:04:05Z", func(value string) bool {
+		var err error
+		*into, err = time.Parse(time.RFC3339, value)
+		return err == nil
+	}}
+}
+
+// cursor is where a page ended.
+type cursor struct {
+	Before time.Time `json:"b,omitzero"`
+	ID     string    `json:"i"`
+}
+
+func (c *cursor) parameter() parameter {
+	return parameter{badCursor, func(value string) bool {
+		text, err := base64.RawURLEncoding.DecodeString(value)
+		return value == "" || err == nil && json.Unmarshal(text, c) == nil && storable(c.ID)
+	}}
+}
+
+// writePage writes up to limit entries. The caller reads one more, which shows that there is a next page.
+func writePage[T any](w http.ResponseWriter, name string, found []T, limit int, describe func(T) (any, cursor)) {
+	var last cursor
+	bodies := make([]any, min(limit, len(found)))
+	for i := range bodies {
+		bodies[i], last = describe(found[i])
+	}
+	page := map[string]any{name: bodies}
+	if len(found) > limit {
+		text, err := json.Marshal(last)
+		if err != nil {
+			httpserver.WriteProblem(w, httpserver.InternalError.Problem())
+			return
+		}
+		page["next"] = base64.RawURLEncoding.EncodeToString(text)
+	}
+	writeJSON(w, page)
+}
+
+// listOrders is GET /v1/orders.
+func (api *API) listOrders(w http.ResponseWriter, r *http.Request) {
+	var filter payments.OrderFilter
+	var from cursor
+	merchant, limit, ok := api.readList(w, r, parameters{
+		"status":   choiceParameter(&filter.Status, "pending", "processing", "paid", "partially_refunded", "refunded", "closed"),
+		"provider": choiceParameter(&filter.Provider, api.payments.Providers()...),
+		"from":     timeParameter(&filter.From),
+		"before":   timeParameter(&from.Before), // a cursor overrides it
+		"cursor":   from.parameter(),
+	})
+	if !ok {
+		return
+	}
+	filter.Before, filter.BeforeID, filter.Limit = from.Before, from.ID, limit+1
+	found, err := api.payments.Orders(r.Context(), merchant, filter)
+	if err != nil {
+		api.failDatabase(w, r, err)
+		return
+	}
+	writePage(w, "orders", found, limit, func(o payments.Order) (any, cursor) { return orderBodyOf(o), cursor{o.CreatedAt, o.ID} })
+}
+
+// listMovements is GET /v1/charges, /v1/refunds and /v1/disputes.
+func (api *API) listMovements(kind payments.Kind) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var orderID string
+		var from cursor
+		merchant, limit, ok := api.readList(w, r, parameters{
+			"order_id": textParameter(&orderID, "must have 1 to 64 printable ASCII characters", isID), "cursor": from.parameter(),
+		})
+		if !ok {
+			return
+		}
+		found, err := api.payments.ListMovements(r.Context(), payments.MovementFilter{
+			Merchant: merchant, Kind: kind, OrderID: orderID, Before: from.Before, BeforeID: from.ID, Limit: limit + 1,
+		})
+		if err != nil {
+			api.failDatabase(w, r, err)
+			return
+		}
+		writePage(w, string(kind)+"s", found, limit, func(m payments.ListedMovement) (any, cursor) {
+			return movementBodyOf(m), cursor{m.CreatedAt, m.RowID}
+		})
+	}
+}
+
+// disputeBody is a dispute in a response. DisputeID is the provider's, as in events.
+type disputeBody struct {
+	DisputeID string    `json:"dispute_id"`
+	OrderID   string    `json:"order_id"`
+	ChargeID  string    `json:"charge_id"`
+	Provider  string    `json:"provider"`
+	Status    string    `json:"status"`
+	Amount    int64     `json:"amount"`
+	Currency  string    `json:"currency"`
+	Reason    string    `json:"reason,omitempty"`
+	RespondBy time.Time `json:"respond_by,omitzero"`
+	CreatedAt time.Time `json:"created_at"`
+}
+
+var disputeStatuses = map[payments.Status]string{payments.Pending: "open", payments.Succeeded: "lost", payments.Failed: "won"}
+
+func movementBodyOf(m payments.ListedMovement) any {
+	switch m.Kind {
+	case payments.Charge:
+		return bodyOf(m.Movement)
+	case payments.Refund:
+		return refundBodyOf(m.Movement)
+	default:
+		return disputeBody{
+			DisputeID: m.TradeNo, OrderID: m.OrderID, ChargeID: m.ChargeID, Provider: m.Provider, Status: disputeStatuses[m.Status],
+			Amount: m.Money.Amount, Currency: m.Money.Currency, Reason: m.Dispute.Reason, RespondBy: m.Dispute.RespondBy.UTC(),
+			CreatedAt: m.CreatedAt.UTC(),
+		}
+	}
+}
+
+// listEvents is GET /v1/events.
+func (api *API) listEvents(w http.ResponseWriter, r *http.Request) {
+	var from string
+	merchant, limit, ok := api.readList(w, r, parameters{"cursor": textParameter(&from, badCursor, storable)})
+	if !ok {
+		return
+	}
+	switch page, err := outbox.ReadFeed(r.Context(), api.payments.Database(), merchant, from, limit); {
+	case errors.Is(err, outbox.ErrCursor):
+		httpserver.WriteProblem(w, *invalidField("cursor", badCursor))
+	case err != nil:
+		api.failDatabase(w, r, err)
+	default:
+		writeJSON(w, page)
+	}
+}

@@ -1,0 +1,160 @@
+package merchants
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/payonce/payonce/internal/config/textfile"
+)
+
+// maxFile is enough for about 15,000 merchants with all four providers.
+const maxFile = 16 << 20
+
+// entry is a key of the file with its value. Its errors never quote a value, which may be a secret.
+type entry struct {
+	key, path string
+	line      int
+	value     *yaml.Node
+}
+
+func (e entry) errorf(format string, args ...any) error {
+	return fmt.Errorf("line %d: %.200s: %w", e.line, cmp.Or(e.path, "top level"), fmt.Errorf(format, args...))
+}
+
+// readFile returns the entries under "merchants".
+func readFile(path string) ([]entry, error) {
+	file, err := os.Open(path) //nolint:gosec // the operator names the file
+	if err != nil {
+		return nil, errors.Unwrap(err) // the caller adds the path
+	}
+	defer func() { _ = file.Close() }()
+	content, err := io.ReadAll(io.LimitReader(file, maxFile+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(content) > maxFile {
+		return nil, fmt.Errorf("the file is larger than %d MiB", maxFile>>20)
+	}
+	if content, err = textfile.Decode(content); err != nil {
+		return nil, err
+	}
+	// Comments may be in a Windows code page. In a key or value, the replacement character is refused.
+	decoder := yaml.NewDecoder(bytes.NewReader(bytes.ToValidUTF8(content, []byte(string(utf8.RuneError)))))
+	var documents []entry
+	for {
+		var document yaml.Node
+		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, fmt.Errorf("%s (invalid YAML; indent with spaces, and put Windows paths in single quotes)", strings.TrimPrefix(err.Error(), "yaml: "))
+		}
+		if root := document.Content[0]; root.Tag != "!!null" {
+			documents = append(documents, entry{line: root.Line, value: root})
+		}
+	}
+	// An empty file may be one that an editor is still writing.
+	empty := errors.New("line 1: the file lists no merchants; if that is intended, write merchants: {}")
+	if len(documents) == 0 {
+		return nil, empty
+	}
+	if len(documents) > 1 {
+		return nil, documents[1].errorf("a second YAML document; list all merchants in one")
+	}
+	top, err := documents[0].entries("merchants")
+	if err != nil {
+		return nil, err
+	}
+	if len(top) == 0 || top[0].value.Tag == "!!null" {
+		return nil, empty
+	}
+	return top[0].entries()
+}
+
+// entries reads a mapping in file order, with anchors and merge keys resolved. If any keys are given, it refuses others.
+func (e entry) entries(known ...string) ([]entry, error) {
+	if e.value.Kind != yaml.MappingNode && e.value.Tag != "!!null" {
+		return nil, e.errorf("expected a mapping of the form key: value")
+	}
+	child := func(key string, line int) entry {
+		return entry{key: key, path: strings.TrimPrefix(e.path+"."+key, "."), line: line}
+	}
+	lines := map[string]int{}
+	for pair := range slices.Chunk(e.value.Content, 2) {
+		key := pair[0]
+		if first, duplicate := lines[key.Value]; duplicate {
+			return nil, child(key.Value, key.Line).errorf("already defined in line %d", first)
+		}
+		if key.Tag == "!!null" {
+			key.Tag = "!!str" // the decoder would drop it
+		}
+		lines[key.Value] = key.Line
+	}
+	var values map[string]yaml.Node
+	if e.value.Decode(&values) != nil {
+		return nil, e.errorf("expected a mapping with plain keys")
+	}
+	var found []entry
+	for key, value := range values {
+		one := child(key, cmp.Or(lines[key], value.Line))
+		one.value = cmp.Or(value.Alias, &value)
+		found = append(found, one)
+	}
+	slices.SortFunc(found, func(a, b entry) int { return cmp.Or(a.line-b.line, cmp.Compare(a.key, b.key)) })
+	for _, one := range found {
+		if strings.ContainsRune(one.key+one.value.Value, utf8.RuneError) {
+			return nil, one.errorf("not UTF-8; save the file as UTF-8")
+		}
+		if len(known) > 0 && !slices.Contains(known, one.key) {
+			// Without a space after the colon, the value becomes part of the key.
+			key, _, _ := strings.Cut(one.key, ":")
+			return nil, child(key, one.line).errorf("unknown key; expected one of %s, each followed by a colon and a space", strings.Join(known, ", "))
+		}
+	}
+	return found, nil
+}
+
+// text reads a value as it is written, so that an unquoted number keeps all its digits.
+func (e entry) text() (string, error) {
+	if e.value.Kind != yaml.ScalarNode {
+		return "", e.errorf("expected a single value")
+	}
+	if e.value.Tag == "!!null" {
+		return "", nil
+	}
+	return e.value.Value, nil
+}
+
+// settings reads a mapping of single values. The paths in *_file keys are relative to dir.
+func (e entry) settings(dir string, known ...string) (map[string]string, error) {
+	entries, err := e.entries(known...)
+	if err != nil {
+		return nil, err
+	}
+	values := make(map[string]string, len(entries))
+	for _, one := range entries {
+		value, err := one.text()
+		if err != nil {
+			return nil, err
+		}
+		if strings.HasSuffix(one.key, fileSuffix) && value != "" {
+			if value = strings.ReplaceAll(value, `\`, "/"); !filepath.IsAbs(value) {
+				value = filepath.Join(dir, value)
+			}
+			if _, err := os.Stat(value); err != nil {
+				return nil, one.errorf("%w (paths are relative to the merchants file)", errors.Unwrap(err))
+			}
+		}
+		values[one.key] = value
+	}
+	return values, nil
+}

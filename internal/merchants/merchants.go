@@ -1,0 +1,217 @@
+// Package merchants builds each merchant's provider accounts and webhook endpoint from the
+// merchants file and the environment.
+package merchants
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/payonce/payonce/internal/config/secret"
+	"github.com/payonce/payonce/internal/outbox"
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+const fileSuffix = "_file"
+
+var (
+	validName   = regexp.MustCompile(`^\P{Cc}{1,255}$`)
+	validPrefix = regexp.MustCompile(`^[A-Za-z0-9]{0,10}$`)
+)
+
+// Merchant is the configuration of one merchant.
+type Merchant struct {
+	Providers    []psp.Provider
+	NumberPrefix string
+	Webhook      outbox.Receiver
+}
+
+// Set has each listed merchant by name, and under "" what all others share.
+type Set map[string]Merchant
+
+// Accounts is the argument of payments.Service.SetMerchants.
+func (s Set) Accounts() map[string]payments.Account {
+	accounts := make(map[string]payments.Account, len(s))
+	for name, merchant := range s {
+		account := payments.Account{Providers: map[string]psp.Provider{}, NumberPrefix: merchant.NumberPrefix}
+		for _, provider := range merchant.Providers {
+			account.Providers[provider.Name()] = provider
+		}
+		accounts[name] = account
+	}
+	delete(accounts, "")
+	return accounts
+}
+
+// Endpoints is the argument of outbox.Sender.SetEndpoints.
+func (s Set) Endpoints() outbox.Endpoints {
+	endpoints := make(outbox.Endpoints, len(s))
+	for name, merchant := range s {
+		endpoints[name] = merchant.Webhook
+	}
+	return endpoints
+}
+
+// Providers has the providers of each account.
+func (s Set) Providers() map[string][]psp.Provider {
+	all := make(map[string][]psp.Provider, len(s))
+	for name, merchant := range s {
+		all[name] = merchant.Providers
+	}
+	return all
+}
+
+// Source says where the configuration comes from.
+type Source struct {
+	// Path is the merchants file; empty if there is none.
+	Path string
+	// Env configures the shared providers. With a file, it may configure none.
+	Env providers.Environment
+	// Client makes the calls to providers; nil is the default client.
+	Client *http.Client
+	// NumberPrefix is that of the shared providers; nil if the caller does not know it.
+	NumberPrefix *string
+	// Webhook is the endpoint of all unlisted merchants.
+	Webhook outbox.Receiver
+	// Simulated, if set, configures the providers of a merchant that lists none.
+	Simulated func(merchant string) (providers.Environment, error)
+}
+
+// Load reads the whole configuration, secrets included. An error in the file names its line.
+func (s Source) Load() (Set, error) {
+	shared, err := providers.Configured(s.Env, s.Client)
+	if err != nil && (s.Path == "" || !errors.Is(err, providers.ErrNoneConfigured)) {
+		return nil, err
+	}
+	unlisted, used := Merchant{Providers: shared, Webhook: s.Webhook}, prefixes{}
+	if s.NumberPrefix != nil {
+		unlisted.NumberPrefix = *s.NumberPrefix
+		for _, provider := range shared {
+			account := identify(provider.Name(), func(key string) string { return s.Env(providers.Variable(provider.Name(), key)) })
+			used[account] = []prefixUse{{"the environment (--number-prefix)", unlisted.NumberPrefix}}
+		}
+	}
+	set := Set{"": unlisted}
+	if s.Path == "" {
+		return set, nil
+	}
+	entries, err := readFile(s.Path)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", s.Path, err)
+	}
+	for _, e := range entries {
+		if set[e.key], err = s.loadMerchant(e, used); err != nil {
+			return nil, fmt.Errorf("%s: %w", s.Path, err)
+		}
+	}
+	return set, nil
+}
+
+// IsListed reports whether a merchants file lists a merchant. It reads no secrets.
+func IsListed(path, merchant string) (bool, error) {
+	entries, err := readFile(path)
+	if err != nil {
+		return false, fmt.Errorf("%s: %w", path, err)
+	}
+	return slices.ContainsFunc(entries, func(e entry) bool { return e.key == merchant }), nil
+}
+
+func (s Source) loadMerchant(e entry, used prefixes) (Merchant, error) {
+	var m Merchant
+	if !validName.MatchString(e.key) || e.key == "webhook" {
+		return m, e.errorf(`a merchant's name has 1 to 255 characters and is not "webhook"`)
+	}
+	parts, err := e.entries("number_prefix", "webhook", "providers")
+	if err != nil {
+		return m, err
+	}
+	var accounts []entry
+	for _, part := range parts {
+		switch part.key {
+		case "number_prefix":
+			if m.NumberPrefix, err = part.text(); !validPrefix.MatchString(m.NumberPrefix) {
+				err = part.errorf("expected at most 10 ASCII letters and digits")
+			}
+		case "webhook":
+			m.Webhook, err = s.loadWebhook(part)
+		default:
+			accounts, err = part.entries(providers.Names()...)
+		}
+		if err != nil {
+			return m, err
+		}
+	}
+	if len(accounts) == 0 {
+		m.Providers, err = s.simulateProviders(e)
+		return m, err
+	}
+	for _, account := range accounts {
+		provider, err := s.loadProvider(account, prefixUse{e.key, m.NumberPrefix}, used)
+		if err != nil {
+			return m, err
+		}
+		m.Providers = append(m.Providers, provider)
+	}
+	return m, nil
+}
+
+func (s Source) simulateProviders(e entry) ([]psp.Provider, error) {
+	if s.Simulated == nil {
+		return nil, e.errorf("providers is missing; a listed merchant does not use the accounts from the environment")
+	}
+	env, err := s.Simulated(e.key)
+	if err != nil {
+		return nil, e.errorf("%w", err)
+	}
+	return providers.Configured(env, s.Client)
+}
+
+func (s Source) loadWebhook(e entry) (outbox.Receiver, error) {
+	var receiver outbox.Receiver
+	values, err := e.settings(filepath.Dir(s.Path), "url", "url_file", "secret", "secret_file")
+	if err != nil {
+		return receiver, err
+	}
+	lookup := func(key string) string { return values[key] }
+	address, _, errAddress := secret.ReadEither(lookup, "url", "url_file")
+	secrets, _, errSecrets := secret.ReadEither(lookup, "secret", "secret_file")
+	if err = errors.Join(errAddress, errSecrets); err == nil {
+		receiver, err = outbox.NewReceiver(address, secrets)
+	}
+	if err != nil {
+		return receiver, e.errorf("%w", err)
+	}
+	return receiver, nil
+}
+
+func (s Source) loadProvider(e entry, use prefixUse, used prefixes) (psp.Provider, error) {
+	var known []string
+	for _, setting := range providers.Describe(e.key).Settings {
+		known = append(known, setting.Keys()...)
+	}
+	values, err := e.settings(filepath.Dir(s.Path), known...)
+	if err != nil {
+		return nil, err
+	}
+	// A reverse proxy may use a path of its own. One of our paths must be this merchant's.
+	if notify, err := url.Parse(values["notify_url"]); err == nil && strings.Contains(notify.Path, "/webhooks/"+e.key) {
+		if own := "/webhooks/" + e.key + "/" + use.merchant; !strings.HasSuffix(notify.Path, own) {
+			return nil, e.errorf("notify_url must end with %s", own)
+		}
+	}
+	provider, err := providers.FromMap(e.key, values, s.Client)
+	if err == nil {
+		err = used.add(identify(e.key, func(key string) string { return values[key] }), use)
+	}
+	if err != nil {
+		return nil, e.errorf("%w", err)
+	}
+	return provider, nil
+}

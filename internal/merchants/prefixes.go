@@ -1,0 +1,36 @@
+package merchants
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/payonce/payonce/internal/config/secret"
+	"github.com/payonce/payonce/internal/providers"
+)
+
+// accountID identifies an account at a provider. It may hold a secret.
+type accountID struct{ provider, id string }
+
+// identify reads the first setting of a provider that was built from the same settings.
+func identify(provider string, lookup func(key string) string) accountID {
+	key := providers.Describe(provider).Settings[0].Key
+	id, _, _ := secret.ReadEither(lookup, key, key+fileSuffix)
+	return accountID{provider, id}
+}
+
+type prefixUse struct{ merchant, prefix string }
+
+// prefixes records who uses each provider account.
+type prefixes map[accountID][]prefixUse
+
+// add refuses a prefix under which two merchants could send the same reference to one account.
+func (p prefixes) add(account accountID, use prefixUse) error {
+	for _, other := range p[account] {
+		if n := min(len(use.prefix), len(other.prefix)); strings.EqualFold(use.prefix[:n], other.prefix[:n]) {
+			return fmt.Errorf("this account is shared with %s, so each needs a number_prefix, and neither may start with the other: found %q and %q",
+				other.merchant, use.prefix, other.prefix)
+		}
+	}
+	p[account] = append(p[account], use)
+	return nil
+}

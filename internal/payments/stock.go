@@ -1,0 +1,100 @@
+package payments
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/guard"
+)
+
+// The outcomes of a refused stock change.
+const (
+	SKUUnknown      guard.Outcome = "sku_unknown"
+	StockOutOfRange guard.Outcome = "stock_out_of_range"
+)
+
+// Stock is the stock of one SKU. OnHand includes the reserved units.
+type Stock struct {
+	SKU       string `json:"sku"`
+	OnHand    int64  `json:"on_hand"`
+	Reserved  int64  `json:"reserved"`
+	Available int64  `json:"available"`
+}
+
+// StockChange sets a SKU's units on hand to Quantity, or adds Quantity if it is Relative.
+type StockChange struct {
+	// Guard makes the change idempotent, if it has a key.
+	Guard guard.Request
+	// Owner is a listed merchant, or empty for the shared stock.
+	Owner    string
+	SKU      string
+	Quantity int64
+	Relative bool
+}
+
+type changeStockParams struct {
+	Scope    string        `sql:"p_scope,text"`
+	Key      string        `sql:"p_key,text,null"`
+	Path     string        `sql:"p_request_path,text"`
+	Hash     []byte        `sql:"p_request_hash,bytea"`
+	TTL      time.Duration `sql:"p_ttl,interval"`
+	Owner    string        `sql:"p_owner,text"`
+	SKU      string        `sql:"p_sku,text"`
+	Quantity int64         `sql:"p_quantity,bigint"`
+	Relative bool          `sql:"p_relative,boolean"`
+}
+
+var changeStock = postgres.Named[changeStockParams](`SELECT ` + guardColumns + ` FROM payments.change_stock(...) AS r`)
+
+// ChangeStock applies a change. The response of a completed one is the new Stock as JSON.
+func (s *Service) ChangeStock(ctx context.Context, c StockChange) (Result, error) {
+	var columns guard.Columns
+	err := s.db.QueryRow(ctx, changeStock.SQL, changeStock.Args(changeStockParams{
+		Scope: c.Guard.Scope, Key: c.Guard.Key, Path: c.Guard.Path, Hash: c.Guard.Hash, TTL: s.limits.TTL,
+		Owner: c.Owner, SKU: c.SKU, Quantity: c.Quantity, Relative: c.Relative,
+	})...).Scan(columns.Targets()...)
+	if err != nil {
+		return Result{}, fmt.Errorf("change stock: %w", err)
+	}
+	return resultOf(columns.Result()), nil
+}
+
+// ListStock lists an owner's stock in byte order, starting at the SKU from.
+func (s *Service) ListStock(ctx context.Context, owner, from string, limit int) ([]Stock, error) {
+	var found []Stock
+	err := s.db.QueryRow(ctx, `SELECT payments.list_stock(p_owner => $1::text, p_from => $2::text, p_limit => $3::int)`, owner, from, limit).Scan(&found)
+	if err != nil {
+		return nil, fmt.Errorf("list stock: %w", err)
+	}
+	return found, nil
+}
+
+// GetStock returns the stock of one SKU, or ErrNotFound.
+func (s *Service) GetStock(ctx context.Context, owner, sku string) (Stock, error) {
+	found, err := s.ListStock(ctx, owner, sku, 1)
+	if err != nil {
+		return Stock{}, err
+	}
+	if len(found) == 0 || found[0].SKU != sku {
+		return Stock{}, fmt.Errorf("SKU %q: %w", sku, ErrNotFound)
+	}
+	return found[0], nil
+}
+
+// ShortItem is an item that cannot be reserved. Available is nil if its SKU is unknown.
+type ShortItem struct {
+	OrderItem
+
+	Available *int64 `json:"available"`
+}
+
+// FindShortItem explains OutOfStock. It returns nil if the stock suffices by now.
+func (s *Service) FindShortItem(ctx context.Context, merchant, orderID string) (*ShortItem, error) {
+	var item *ShortItem
+	if err := s.db.QueryRow(ctx, `SELECT payments.find_short_item(p_merchant => $1::text, p_order_id => $2::text)`, merchant, orderID).Scan(&item); err != nil {
+		return nil, fmt.Errorf("check the stock of order %s: %w", orderID, err)
+	}
+	return item, nil
+}

@@ -1,0 +1,53 @@
+package migrations_test
+
+import (
+	"os"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/lab/upgrade"
+	"github.com/payonce/payonce/migrations"
+	"github.com/payonce/payonce/sql"
+)
+
+// The first upgrade fails after its online steps, and a released server goes on writing.
+func TestUpgradeGivesEveryRowItsMerchant(t *testing.T) {
+	t.Parallel()
+	for _, dump := range []string{"schema3.sql", "schema7.sql"} {
+		db := pgtest.Empty(t)
+		text, err := os.ReadFile("../internal/lab/upgrade/testdata/" + dump)
+		require.NoError(t, err)
+		_, err = db.Conn(t).Exec(t.Context(), string(text))
+		require.NoError(t, err)
+		conn, server := db.Conn(t), db.AppConn(t)
+		createOrder := func(merchant string) {
+			_, err := server.Exec(t.Context(), `SELECT payments.create_order($1, 'k', 'POST /v1/orders', sha256('x'), 'of-' || $1, 100, 'CNY',
+				'{"(tea,1)"}', 201, '{}', 'x')`, merchant)
+			require.NoError(t, err, "%s: %s", dump, merchant)
+		}
+		createOrder("before")
+		_, err = conn.Exec(t.Context(), `INSERT INTO payments.journal (order_id, event, at) SELECT 'of-before', 'notified', now() FROM generate_series(1, 2500)`)
+		require.NoError(t, err)
+		broken := upgrade.Copy(sql.Files)
+		broken["payments/zzz.sql"] = &fstest.MapFile{Data: []byte("SELECT 1 / 0;")}
+		require.ErrorContains(t, migrations.ApplyFiles(t.Context(), conn, migrations.Files, broken), "division by zero")
+		createOrder("between")
+		requireMerchants := func() {
+			for _, table := range []string{"journal", "outbox", "cases", "order_items"} {
+				var right bool
+				require.NoError(t, conn.QueryRow(t.Context(), `SELECT bool_and(t.merchant = coalesce(o.merchant, ''))
+					FROM payments.`+table+` AS t LEFT JOIN payments.orders AS o USING (order_id)`).Scan(&right))
+				require.True(t, right, "%s: %s", dump, table)
+			}
+		}
+		requireMerchants()
+		require.NoError(t, migrations.Apply(t.Context(), conn))
+		createOrder("after")
+		requireMerchants()
+		_, err = conn.Exec(t.Context(), "UPDATE payments.journal SET merchant = 'other'")
+		require.ErrorContains(t, err, "IK102")
+	}
+}
