@@ -35,7 +35,8 @@ $do$;
 -- The id leads each key, so that an operator's search by id alone has an index.
 ALTER TABLE payments.orders DROP CONSTRAINT orders_pkey CASCADE, ADD CONSTRAINT orders_pkey PRIMARY KEY USING INDEX orders_key_8;
 ALTER TABLE payments.movements DROP CONSTRAINT movements_pkey CASCADE, ADD CONSTRAINT movements_pkey PRIMARY KEY USING INDEX movements_key_8;
-DROP INDEX payments.movements_number, payments.movements_back, payments.movements_order, payments.outbox_due;
+DROP INDEX payments.movements_number, payments.movements_back, payments.movements_order, payments.outbox_due, payments.orders_created;
+ALTER INDEX payments.orders_created_8 RENAME TO orders_created;
 ALTER INDEX payments.movements_number_8 RENAME TO movements_number;
 ALTER INDEX payments.movements_back_8 RENAME TO movements_back;
 ALTER INDEX payments.movements_order_8 RENAME TO movements_order;
@@ -56,6 +57,10 @@ ALTER TABLE payments.outbox
     ALTER COLUMN merchant DROP DEFAULT,
     DROP CONSTRAINT once_per_effect, ADD CONSTRAINT once_per_effect PRIMARY KEY USING INDEX outbox_key_8;
 
+COMMENT ON INDEX payments.orders_created IS
+    'Only a query that says merchant COLLATE "POSIX" can use it. Otherwise a plan made while the table was small would read all rows of a merchant to find one.';
+COMMENT ON INDEX payments.cases_merchant IS 'For the collation, see orders_created.';
+COMMENT ON INDEX payments.outbox_feed IS 'For the collation, see orders_created.';
 COMMENT ON COLUMN payments.orders.order_id IS 'The merchant''s order ID, 1 to 64 characters. Unique per merchant, and among all orders that are not listed.';
 COMMENT ON COLUMN payments.orders.listed IS
     'True: created while its merchant was in the merchants file. It uses that merchant''s stock, and its event IDs name the merchant.';

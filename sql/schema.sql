@@ -118,7 +118,8 @@ CREATE TABLE payments.cases (
     CONSTRAINT cases_pkey PRIMARY KEY (case_id, merchant),
     CONSTRAINT once_per_event UNIQUE (kind, order_id, event_key, merchant)
 );
-CREATE INDEX cases_merchant ON payments.cases USING btree (merchant, resolved_at);
+-- For the collation, see orders_created.
+CREATE INDEX cases_merchant ON payments.cases USING btree (merchant COLLATE "POSIX", resolved_at);
 CREATE INDEX cases_order ON payments.cases USING btree (order_id);
 CREATE INDEX cases_resolved ON payments.cases USING btree (resolved_at);
 CREATE INDEX cases_trade ON payments.cases USING btree (lower(detail ->> 'trade_no'::text) COLLATE "C");
@@ -318,7 +319,8 @@ CREATE TABLE payments.orders (
     CONSTRAINT orders_pkey PRIMARY KEY (order_id, merchant)
 ) WITH (fillfactor=80);
 CREATE INDEX orders_apart ON payments.orders USING btree (created_at, order_id) WHERE refunded > 0 OR NOT plain;
-CREATE INDEX orders_created ON payments.orders USING btree (merchant, created_at);
+-- Only a query that says merchant COLLATE "POSIX" can use it. Otherwise a plan made while the table was small would read all rows of a merchant to find one.
+CREATE INDEX orders_created ON payments.orders USING btree (merchant COLLATE "POSIX", created_at);
 CREATE INDEX orders_due ON payments.orders USING btree (due_at) WHERE due_at IS NOT NULL;
 CREATE UNIQUE INDEX orders_shared_id ON payments.orders USING btree (order_id) WHERE NOT listed;
 CREATE TRIGGER charged_orders_stay BEFORE DELETE ON payments.orders FOR EACH ROW EXECUTE FUNCTION payments.refuse_order_removal();
@@ -359,7 +361,8 @@ CREATE TABLE payments.outbox (
     last_result text,
     CONSTRAINT once_per_effect PRIMARY KEY (order_id, merchant, kind, reference, occurrence)
 );
-CREATE INDEX outbox_feed ON payments.outbox USING btree (merchant, feed_position, created_at);
+-- For the collation, see orders_created.
+CREATE INDEX outbox_feed ON payments.outbox USING btree (merchant COLLATE "POSIX", feed_position, created_at);
 CREATE INDEX outbox_pending ON payments.outbox USING btree (merchant, due_at) WHERE delivered_at IS NULL AND withdrawn_at IS NULL;
 
 -- The lines of statements, and what should stand in one and does not.

@@ -120,7 +120,7 @@ func TestCasesResolve(t *testing.T) {
 	require.Equal(t, entry, one(t, conn, journalled))
 	text, code = command(t, "", "cases", "list", "--state", "resolved", "--database-url", db.URL)
 	require.Zero(t, code, text)
-	require.Regexp(t, `(?m)^1 +nobodys +\S+Z +- +Payment without an order +Nothing: settled \S+Z by ann: refunded at Alipay, ticket 4711$`, text)
+	require.Regexp(t, `(?m)^1 +nobodys +\S+Z +- +Payment without an order +Nothing: settled \S+Z by ann: refunded at Alipay, ticket 4711 +-$`, text)
 
 	text, code = resolve("", "1", "--reason", "again", "--actor", "bob")
 	require.Equal(t, exitRefused, code)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -11,8 +12,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/internal/outbox"
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -29,9 +34,9 @@ func writeMerchants(t *testing.T, path string, names ...string) {
 	require.NoError(t, os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o600))
 }
 
-type logLines chan string
+type logChannel chan string
 
-func (l logLines) Write(line []byte) (int, error) {
+func (l logChannel) Write(line []byte) (int, error) {
 	l <- string(line)
 	return len(line), nil
 }
@@ -43,7 +48,7 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	require.NoError(t, err)
 	signals, stop := s.notifyReloads()
 	defer stop()
-	log, applied, started := make(logLines, 10), make(chan merchants.Set, 10), make(chan merchants.Set, 10)
+	log, applied, started := make(logChannel, 10), make(chan merchants.Set, 10), make(chan merchants.Set, 10)
 	go reloader{
 		signals: signals, load: source.Load, log: slog.New(slog.NewTextHandler(log, nil)), apply: func(set merchants.Set) { applied <- set },
 		jobs: []func(context.Context, merchants.Set){func(_ context.Context, set merchants.Set) { started <- set }},
@@ -60,6 +65,29 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	require.Contains(t, <-applied, "cafe")
 	require.Contains(t, <-started, "cafe")
 	require.Contains(t, reload("tea"), "no longer listed")
+}
+
+func TestIdleRoundCostsTheSameWith1000Merchants(t *testing.T) {
+	t.Parallel()
+	pool, log := pgtest.New(t).Pool(t), slog.New(slog.DiscardHandler)
+	calls := func(count int) int64 {
+		names, file := make([]string, count), filepath.Join(t.TempDir(), "merchants.yaml")
+		for i := range names {
+			names[i] = fmt.Sprint("shop", i)
+		}
+		writeMerchants(t, file, names...)
+		set, err := merchants.Source{Path: file, Env: lookupIn(nil)}.Load()
+		require.NoError(t, err)
+		service, err := payments.New(pool, nil, payments.DefaultLimits(), log)
+		require.NoError(t, err)
+		service.SetMerchants(set.Accounts())
+		before := pool.Stat().AcquireCount()
+		_, err = reconciler.New(service, api.Stored, log).Once(t.Context())
+		require.NoError(t, err)
+		require.NoError(t, outbox.NewSender(pool, set.Endpoints(), nil, log).DeliverDue(t.Context()))
+		return pool.Stat().AcquireCount() - before
+	}
+	require.Equal(t, calls(1), calls(1000))
 }
 
 func TestCommandsKnowTheMerchant(t *testing.T) {

@@ -124,7 +124,7 @@ func (d described) check(r *http.Request, answer *recorded) error {
 func (d described) operation(r *http.Request) (*v3.Operation, bool) {
 	for path, item := range d.model.Paths.PathItems.FromOldest() {
 		fixed, parameter, _ := strings.Cut(path, "{")
-		rest, under := strings.CutPrefix(r.URL.Path, fixed)
+		rest, under := strings.CutPrefix(r.URL.EscapedPath(), fixed)
 		if _, end, _ := strings.Cut(parameter, "}"); end != "" {
 			var ends bool
 			rest, ends = strings.CutSuffix(rest, end)

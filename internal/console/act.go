@@ -36,7 +36,7 @@ func (c *Console) ask(v *visit) error {
 	if asked != operator.AskDue {
 		return v.say("asked_"+string(asked), back)
 	}
-	inquiry, due, err := c.Reconciler.Ask(ctx, "", chargeID+refundID)
+	inquiry, due, err := c.Reconciler.Ask(ctx, order.Merchant, chargeID+refundID)
 	if err != nil {
 		return err
 	}

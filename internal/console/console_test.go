@@ -254,7 +254,7 @@ func TestSearch(t *testing.T) {
 	tradeNo := h.one(`SELECT trade_no FROM payments.charges`)
 	ann := h.ann()
 	for _, number := range []string{"order-1", "key-of-mine", " " + tradeNo + "\t", h.one(`SELECT charge_id FROM payments.charges`)} {
-		require.Equal(t, "/console/order?id=order-1", ann.get("/console/search?"+url.Values{"q": {number}}.Encode()).path, number)
+		require.Equal(t, "/console/order?id=order-1&merchant=shop", ann.get("/console/search?"+url.Values{"q": {number}}.Encode()).path, number)
 	}
 	require.Equal(t, "/console/key?key=key-of-mine&scope=shop", ann.get("/console/search?q=key-of").path)
 	require.Equal(t, http.StatusCreated, h.charge("key-of-others", "order-2"))

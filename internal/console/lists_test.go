@@ -25,23 +25,23 @@ func TestLists(t *testing.T) {
 	require.NoError(t, err)
 
 	page := ann.get("/console/orders?state=&provider=&day=")
-	require.Contains(t, page.text(), "order-1 ¥10.50 ¥2.50 refunded partially refunded Alipay")
+	require.Contains(t, page.text(), "order-1 shop ¥10.50 ¥2.50 refunded partially refunded Alipay")
 	older := regexp.MustCompile(`href="([^"]*)" rel="next"`).FindStringSubmatch(page.body)
 	require.NotNil(t, older)
 	second := ann.get(strings.ReplaceAll(older[1], "&amp;", "&"))
-	require.Contains(t, second.text(), "old-1 JP¥1 closed")
+	require.Contains(t, second.text(), "old-1 shop JP¥1 closed")
 	require.NotContains(t, second.body, `rel="next"`)
 	require.Contains(t, second.text(), "Back to the newest")
 	seen := map[string]bool{}
-	for _, row := range regexp.MustCompile(`order\?id=([a-z0-9-]+)"`).FindAllStringSubmatch(page.body+second.body, -1) {
+	for _, row := range regexp.MustCompile(`order\?id=([a-z0-9-]+)&`).FindAllStringSubmatch(page.body+second.body, -1) {
 		require.False(t, seen[row[1]], "%s stands on both pages", row[1])
 		seen[row[1]] = true
 	}
 	require.Len(t, seen, 61)
 
 	for path, want := range map[string]string{
-		"/payments?state=succeeded&provider=alipay": "order-1 ¥10.50 succeeded Alipay", "/payments?provider=wechat": "Nothing fits.",
-		"/refunds": "order-1 ¥2.50 succeeded Alipay", "/orders?day=2026-01-01&state=closed": "old-60", "/orders?day=2026-01-02": "Nothing fits.",
+		"/payments?state=succeeded&provider=alipay": "order-1 shop ¥10.50 succeeded Alipay", "/payments?provider=wechat": "Nothing fits.",
+		"/refunds": "order-1 shop ¥2.50 succeeded Alipay", "/orders?day=2026-01-01&state=closed": "old-60", "/orders?day=2026-01-02": "Nothing fits.",
 		"/cases": "Nothing is waiting for you.", "/cases?state=resolved": "Nothing fits.",
 	} {
 		require.Contains(t, ann.get("/console"+path).text(), want, path)

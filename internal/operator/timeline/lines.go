@@ -60,6 +60,7 @@ var events = map[string]told{
 	"operator_ask":          {i18n.Text{"{actor} had {provider} asked again.", "{actor}再次向{provider}查询。"}, Calm},
 	"operator_refund":       {i18n.Text{"{actor} asked for a refund[ of {amount}][: {reason}].", "{actor}发起了退款[{amount}][：{reason}]。"}, Calm},
 	"operator_release":      {i18n.Text{"{actor} recorded that no money had moved[: {reason}].", "{actor}确认未发生资金变动[：{reason}]。"}, Calm},
+	"operator_resend":       {i18n.Text{"{actor} resent a webhook to the shop.", "{actor}重新发送了商户通知。"}, Calm},
 	"operator_resolve":      {i18n.Text{"{actor} recorded how it ended[: {reason}].", "{actor}手动登记了结果[：{reason}]。"}, Calm},
 	"operator_resolve_case": {i18n.Text{"{actor} closed the case “{title}”[: {reason}].", "{actor}处理了事项“{title}”[：{reason}]。"}, Good},
 

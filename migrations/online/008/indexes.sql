@@ -1,5 +1,6 @@
 CREATE UNIQUE INDEX IF NOT EXISTS orders_key_8 ON payments.orders (order_id, merchant);
 CREATE UNIQUE INDEX IF NOT EXISTS orders_shared_id ON payments.orders (order_id) WHERE NOT listed;
+CREATE INDEX IF NOT EXISTS orders_created_8 ON payments.orders (merchant COLLATE "POSIX", created_at);
 CREATE UNIQUE INDEX IF NOT EXISTS movements_key_8 ON payments.movements (movement_id, merchant COLLATE "C");
 CREATE UNIQUE INDEX IF NOT EXISTS movements_shared_id ON payments.movements (movement_id) WHERE kind = 'refund' AND account = '';
 CREATE UNIQUE INDEX IF NOT EXISTS movements_number_8 ON payments.movements (number, provider COLLATE "C", account) WHERE kind = 'charge' AND number IS NOT NULL;
@@ -9,8 +10,8 @@ CREATE UNIQUE INDEX IF NOT EXISTS inventory_key_8 ON payments.inventory (sku, me
 CREATE UNIQUE INDEX IF NOT EXISTS order_items_key_8 ON payments.order_items (order_id, merchant, sku);
 CREATE UNIQUE INDEX IF NOT EXISTS cases_key_8 ON payments.cases (case_id, merchant);
 CREATE UNIQUE INDEX IF NOT EXISTS cases_event_8 ON payments.cases (kind, order_id, event_key, merchant);
-CREATE INDEX IF NOT EXISTS cases_merchant ON payments.cases (merchant, resolved_at);
+CREATE INDEX IF NOT EXISTS cases_merchant ON payments.cases (merchant COLLATE "POSIX", resolved_at);
 CREATE UNIQUE INDEX IF NOT EXISTS journal_key_8 ON payments.journal (order_id, merchant, entry_id);
 CREATE UNIQUE INDEX IF NOT EXISTS outbox_key_8 ON payments.outbox (order_id, merchant, kind, reference, occurrence);
 CREATE INDEX IF NOT EXISTS outbox_pending ON payments.outbox (merchant, due_at) WHERE delivered_at IS NULL AND withdrawn_at IS NULL;
-CREATE INDEX IF NOT EXISTS outbox_feed ON payments.outbox (merchant, feed_position, created_at);
+CREATE INDEX IF NOT EXISTS outbox_feed ON payments.outbox (merchant COLLATE "POSIX", feed_position, created_at);

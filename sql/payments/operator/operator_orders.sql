@@ -41,13 +41,13 @@ BEGIN
     END IF;
     v_where := CASE
         WHEN p_merchant IS NOT NULL AND c_read > (
-            SELECT count(*) FROM (SELECT FROM payments.orders AS o WHERE o.merchant = p_merchant LIMIT c_read) AS f)
-            THEN format('o.merchant = %L', p_merchant)
+            SELECT count(*) FROM (SELECT FROM payments.orders AS o WHERE o.merchant COLLATE "POSIX" = p_merchant LIMIT c_read) AS f)
+            THEN format('o.merchant COLLATE "POSIX" = %L', p_merchant)
         WHEN p_status IN ('pending', 'closed', 'refunded', 'partially_refunded') THEN c_apart
         WHEN p_status = 'processing' AND c_read > (
             SELECT count(*) FROM (SELECT FROM payments.movements AS m WHERE m.due_at IS NOT NULL LIMIT c_read) AS f)
             THEN 'o.order_id = ANY (ARRAY(SELECT m.order_id FROM payments.movements AS m WHERE m.due_at IS NOT NULL))'
-        WHEN p_merchant IS NOT NULL THEN format('o.merchant = %L', p_merchant) END;
+        WHEN p_merchant IS NOT NULL THEN format('o.merchant COLLATE "POSIX" = %L', p_merchant) END;
     v_all := v_where IS NULL;
     v_where := coalesce(v_where, c_apart);
     v_of := format('SELECT o.*, o.created_at AS at, o.order_id || chr(1) || o.merchant AS key FROM payments.orders AS o

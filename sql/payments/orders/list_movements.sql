@@ -31,7 +31,8 @@ BEGIN
         RAISE EXCEPTION 'p_limit must be 1 to 1000' USING ERRCODE = 'IK101';
     END IF;
     IF p_order_id IS NULL THEN
-        v_orders := ARRAY(SELECT o.order_id FROM payments.orders AS o WHERE o.merchant = p_merchant ORDER BY o.created_at LIMIT c_small);
+        v_orders := ARRAY(SELECT o.order_id FROM payments.orders AS o
+                           WHERE o.merchant = p_merchant AND o.merchant COLLATE "POSIX" = p_merchant ORDER BY o.created_at LIMIT c_small);
     END IF;
     IF cardinality(v_orders) < c_small THEN
         v_ids := ARRAY(

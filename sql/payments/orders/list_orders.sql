@@ -41,7 +41,7 @@ BEGIN
                         AND m.status IN ('pending', 'succeeded')), 0)::bigint,
            o.metadata
       FROM payments.orders AS o
-     WHERE o.merchant = p_merchant
+     WHERE o.merchant = p_merchant AND o.merchant COLLATE "POSIX" = p_merchant
        AND o.created_at >= coalesce(p_from, '-infinity') AND o.created_at <= coalesce(p_before, 'infinity')
        AND (p_before IS NULL OR o.created_at < p_before OR o.order_id < p_before_id)
        AND (p_status IS NULL OR o.status = p_status)

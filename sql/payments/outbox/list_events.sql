@@ -4,6 +4,8 @@
 -- one reader at a time, so a late commit gets a position after every cursor issued so far. Positions
 -- follow the clock and use no sequence or transaction ID, so a restore or a move does not reuse them.
 --
+-- COLLATE "POSIX" selects the index outbox_feed; the plain comparison lets Citus route the query.
+--
 -- Locks: the merchant's feed (advisory), then the events that it numbers.
 CREATE OR REPLACE FUNCTION payments.list_events(p_merchant text, p_after bigint, p_limit int)
 RETURNS jsonb
@@ -27,14 +29,17 @@ BEGIN
     END IF;
     PERFORM pg_advisory_xact_lock(962817355, hashtext(p_merchant));
     -- An unknown position was lost in a restore. Go back far enough for a server whose clock is behind.
-    IF NOT EXISTS (SELECT 1 FROM payments.outbox AS e WHERE e.merchant = p_merchant AND e.feed_position = p_after) THEN
+    IF NOT EXISTS (
+        SELECT 1 FROM payments.outbox AS e
+         WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant AND e.feed_position = p_after) THEN
         v_after := least(p_after, v_clock) - c_max_skew;
     END IF;
 
-    SELECT greatest(v_clock, max(e.feed_position)) INTO v_position FROM payments.outbox AS e WHERE e.merchant = p_merchant;
+    SELECT greatest(v_clock, max(e.feed_position)) INTO v_position FROM payments.outbox AS e
+     WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant;
     FOR v_event IN
         SELECT n.* FROM payments.outbox AS n
-         WHERE n.merchant = p_merchant AND n.feed_position IS NULL
+         WHERE n.merchant = p_merchant AND n.merchant COLLATE "POSIX" = p_merchant AND n.feed_position IS NULL
          ORDER BY n.feed_position, n.created_at
          LIMIT p_limit
     LOOP
@@ -46,7 +51,8 @@ BEGIN
     END LOOP;
 
     FOR v_event IN
-        SELECT e.* FROM payments.outbox AS e WHERE e.merchant = p_merchant AND e.feed_position > v_after ORDER BY e.feed_position LIMIT p_limit
+        SELECT e.* FROM payments.outbox AS e
+         WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant AND e.feed_position > v_after ORDER BY e.feed_position LIMIT p_limit
     LOOP
         v_events := v_events || payments.describe_event(p_event => v_event);
     END LOOP;
