@@ -26,6 +26,8 @@ type providerCase struct {
 	currency string
 	// fields are the provider's own request fields.
 	fields map[string]any
+	// directFields make the charge a direct debit, if the provider has one.
+	directFields map[string]any
 	// charged is how a charge that met no trouble is answered: pending where the
 	// provider only makes a trade, succeeded where it charges at once.
 	charged string
@@ -39,6 +41,7 @@ type providerCase struct {
 var providerCases = map[string]providerCase{
 	"alipay": {
 		currency: "CNY", charged: "pending", fields: map[string]any{"buyer_id": "2088102146225135"},
+		directFields: map[string]any{"auth_code": "287634438256643948"},
 		acknowledged: acknowledgement{Status: http.StatusOK, ContentType: "text/plain", Body: "success"},
 		stories: map[string][]string{
 			"paid": {"waiting", "closed", "paid"}, "partially_refunded": {"refund_partial", "finished", "refund_partial"},
@@ -60,6 +63,7 @@ var providerCases = map[string]providerCase{
 	},
 	"stripe": {
 		currency: "USD", charged: "succeeded", fields: map[string]any{"payment_method": "pm_card_visa"},
+		directFields: map[string]any{"payment_method": "pm_card_visa"},
 		acknowledged: acknowledgement{Status: http.StatusOK, ContentType: "application/json", Body: "{}"},
 		stories: map[string][]string{
 			"paid": {"waiting", "failed", "closed", "paid"}, "partially_refunded": {"refund_partial", "failed", "refund_partial"},
@@ -170,7 +174,7 @@ func TestTradeStaysOpenForALaterKey(t *testing.T) {
 	require.Zero(t, h.sum("SELECT reserved FROM payments.inventory"))
 }
 
-// Without a checkout time nothing is closed, however old.
+// Without a checkout time an order stays open, however old. Its charge ends with its code.
 func TestBuyerHasForEver(t *testing.T) {
 	t.Parallel()
 	c := providerCases["wechat"]
@@ -178,7 +182,9 @@ func TestBuyerHasForEver(t *testing.T) {
 	require.Equal(t, http.StatusCreated, h.charge("k1", c.body(t, "wechat", "order1", 1000)).status)
 	h.later("1 year")
 	h.reconcile()
-	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.charges WHERE status = 'pending' AND due_at > now()"))
+	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.charges WHERE status = 'failed'"))
+	require.Equal(t, "pending", h.orderStatus("order1"))
+	require.Equal(t, http.StatusCreated, h.charge("k2", c.body(t, "wechat", "order1", 1000)).status)
 
 	short := shortLease
 	short.Checkout = time.Minute
@@ -230,12 +236,15 @@ func TestProviders(t *testing.T) {
 				t.Run("refund "+fault, func(t *testing.T) { t.Parallel(); c.refundFault(t, name, fault) })
 			}
 			t.Run("in doubt, retried", func(t *testing.T) { t.Parallel(); c.inDoubt(t, name) })
-			t.Run("in doubt, retried with a new key", func(t *testing.T) { t.Parallel(); c.inDoubtNewKey(t, name) })
 			t.Run("in doubt, reconciled", func(t *testing.T) { t.Parallel(); c.reconciled(t, name) })
 			t.Run("refund in doubt, reconciled", func(t *testing.T) { t.Parallel(); c.refundReconciled(t, name) })
-			t.Run("late", func(t *testing.T) { t.Parallel(); c.late(t, name) })
+			if direct := c; c.directFields != nil { // only a direct debit can move money without the buyer
+				direct.fields = c.directFields
+				t.Run("in doubt, retried with a new key", func(t *testing.T) { t.Parallel(); direct.inDoubtNewKey(t, name) })
+				t.Run("late", func(t *testing.T) { t.Parallel(); direct.late(t, name) })
+				t.Run("never came", func(t *testing.T) { t.Parallel(); direct.neverCame(t, name) })
+			}
 			t.Run("late after all", func(t *testing.T) { t.Parallel(); c.lateAfterAll(t, name) })
-			t.Run("never came", func(t *testing.T) { t.Parallel(); c.neverCame(t, name) })
 			t.Run("refund late", func(t *testing.T) { t.Parallel(); c.refundLate(t, name) })
 			t.Run("refund late, then refused", func(t *testing.T) { t.Parallel(); c.refundLateRefused(t, name) })
 			t.Run("another tab", func(t *testing.T) { t.Parallel(); c.anotherTab(t, name) })
@@ -289,6 +298,9 @@ func (c providerCase) chargeFault(t *testing.T, provider, fault string) {
 	if fault == "error_before" {
 		require.GreaterOrEqual(t, got.status, 500, got.body)
 		require.Zero(t, h.charges("order1"))
+		if provider == "stripe" { // the first retry meets the stored error and cancels the intent
+			require.Equal(t, http.StatusServiceUnavailable, h.charge("k1", c.body(t, provider, "order1", 1000)).status)
+		}
 		got = h.charge("k1", c.body(t, provider, "order1", 1000))
 	}
 	require.Equal(t, http.StatusCreated, got.status, got.body)
@@ -390,6 +402,9 @@ func (c providerCase) refundReconciled(t *testing.T, provider string) {
 	h := setup(t)
 	c.paid(t, h, provider, "order1", 1000)
 	h.armFor(provider, "refund", "drop_after")
+	if provider == "2c2p" {
+		h.armFor(provider, "query", "delay") // lets the inquiry before the refund pass
+	}
 	for range 3 {
 		h.armFor(provider, "query", "drop_after")
 	}
@@ -540,8 +555,9 @@ func (c providerCase) anotherTabLater(t *testing.T, provider string) {
 	require.Equal(t, "pending", first.field(t, "status"), first.body)
 	h.later("10 minutes")
 	require.Equal(t, first.field(t, "charge_id"), h.charge("k2", body).field(t, "charge_id"), "the buyer could pay both")
-	h.exec(`SELECT payments.begin_charge('merchant', 'k3', 'POST /v1/charges', sha256($1), 'merchant', 'order1', 'ch_3', $2, '', '', 1000, $3, 'n1', 'n2')`,
-		[]byte(body), provider, c.currency)
+	h.exec(`SELECT payments.start_charge('merchant', 'k3', 'POST /v1/charges', sha256($1), order_id, 'ch_3', provider, amount, currency,
+		'n1', 'n2', direct, p_terms => terms, p_checked => movement_id) FROM payments.movements`, []byte(body))
+	require.NotEmpty(t, h.keyState("k3"))
 	h.holderDies()
 	require.Equal(t, first.field(t, "charge_id"), h.charge("k3", body).field(t, "charge_id"), "its first holder died")
 

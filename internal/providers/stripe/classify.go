@@ -98,7 +98,9 @@ func classifyResponse(op operation, problem *sdk.Error) psp.Result {
 	}
 	if problem.HTTPStatusCode >= http.StatusInternalServerError {
 		result.Err = fmt.Errorf("stripe: status %d for request %s", problem.HTTPStatusCode, problem.RequestID)
-		result.Spent, result.Replayed = op != querying, op != querying && replayed(problem.LastResponse)
+		result.Replayed = op != querying && replayed(problem.LastResponse)
+		// A charge is worth one resend: if that meets the stored error, confirm cancels the intent.
+		result.Spent = op == refunding || result.Replayed
 		return result
 	}
 	byStatus := statuses[problem.HTTPStatusCode]

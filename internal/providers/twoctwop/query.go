@@ -66,18 +66,21 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 		result.Verdict = psp.Terminal
 	case result.Verdict == psp.NotFound:
 		result.Verdict = psp.Pending
-	case result.Verdict == psp.InDoubt && result.TradeNo != "" && result.Err == nil && tokenAge(trade) >= unclearLimit:
+	case result.Verdict == psp.InDoubt && result.TradeNo != "" && result.Err == nil && clock.Now().Sub(trade.StartedAt) >= unclearLimit:
 		return reportMismatch(result, message{}, trade)
 	}
 	return result
 }
 
-// tokenAge is the time since the last token request.
-func tokenAge(trade psp.Trade) time.Duration {
-	return clock.Now().Sub(cmp.Or(trade.SentAt, trade.StartedAt))
+// pageExpired reports whether no token of the charge can start a payment any more. An
+// early ExpiresAt is not enough by itself, since 2C2P may have rejected it.
+func pageExpired(trade psp.Trade) bool {
+	passed := func(at time.Time) bool { return !clock.Now().Before(at.Add(psp.CloseGrace)) }
+	if !trade.ExpiresAt.IsZero() && passed(trade.ExpiresAt) {
+		return passed(trade.StartedAt.Add(tokenLife))
+	}
+	return passed(cmp.Or(trade.SentAt, trade.StartedAt).Add(tokenLife))
 }
-
-func pageExpired(trade psp.Trade) bool { return tokenAge(trade) >= tokenLife+psp.CloseGrace }
 
 // paymentTime reads the time of a payment, which names no zone. A time in the future
 // shows that the configured zone is wrong, and counts as unknown.

@@ -1,0 +1,61 @@
+package api_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pspsim"
+)
+
+var bankDebitMethods = []payMethod{stripeCheckout, stripeElement}
+
+func TestBankDebitBlocksOtherCharges(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, bankDebitMethods, func(_ *testing.T, p *purchase) {
+		charge := p.start().header.Get("Location")
+		p.act("debit") // no webhook arrives
+		p.simulator.SetBuyer(pspsim.BuyerAtOnce)
+		p.expect(p.chargeBy("k1", stripeVisa), http.StatusConflict, "code", "charge_in_progress")
+		p.expect(p.chargeBy("k2", wechatQR), http.StatusConflict, "code", "charge_in_progress")
+		p.expect(p.get(charge), http.StatusOK, "status", "pending", "debit_in_progress", true)
+
+		p.act("debit_fails")
+		p.deliver(p.takeWebhooks())
+		p.advance(0)
+		p.expect(p.chargeBy("k3", stripeVisa), http.StatusCreated, "status", "succeeded")
+		p.expectLedger("charge 1000")
+		p.expectCases()
+	})
+}
+
+func TestBankDebitOutlastsTheOrdersExpiry(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, bankDebitMethods, func(t *testing.T, p *purchase) {
+		p.start()
+		p.act("debit")
+		for range 3 {
+			p.advance(48 * time.Hour)
+		}
+		require.Zero(t, p.calls("close"))
+		p.act("debit_succeeds")
+		p.deliver(p.takeWebhooks())
+		p.expectOrder("status", "paid")
+		p.expectEvents("order_confirmation", 1)
+		p.expectCases()
+	})
+}
+
+func TestUnfundedBankTransferIsCancelledWithItsOrder(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement)
+	p.start()
+	p.act("transfer")
+	p.advance(23 * time.Hour)
+	require.True(t, p.simulator.Trades()[0].Payable)
+	p.advance(2 * time.Hour)
+	require.False(t, p.simulator.Trades()[0].Payable)
+	p.expectOrder("status", "closed")
+}

@@ -1,0 +1,140 @@
+package api_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pspsim"
+)
+
+var (
+	stripeCheckout = payMethod{"stripe checkout", "stripe", "checkout", `,"return_url":"https://shop.example/thanks"`}
+	twoctwopWallet = payMethod{"2c2p wallet", "2c2p", "EWALLET", ""}
+)
+
+func TestPageThat2C2PDoesNotFindIsClosed(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, twoctwopHosted)
+	p.simulator.SetCardRules(pspsim.CardRules{NullInvoiceNo: true})
+	charge := p.start().header.Get("Location")
+	p.cancel()
+	// Only our clock moves, so 2C2P still reports "not found" instead of "expired".
+	p.later("2 hours")
+	p.reconcile()
+	p.expect(p.get(charge), http.StatusOK, "status", "failed")
+	p.expectOrder("status", "closed")
+}
+
+func TestLost2C2PTokenDoesNotBlockTheOrder(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, twoctwopHosted)
+	p.simulator.SetCardRules(pspsim.CardRules{NullInvoiceNo: true})
+	p.fail("charge", "drop_after", 1)
+	p.expect(p.tap("k1"), http.StatusServiceUnavailable)
+	p.payMethod = stripeVisa
+	p.complete()
+	p.expectLedger("charge 1000")
+}
+
+func TestConverted2C2PPaymentPaysItsOrder(t *testing.T) {
+	t.Parallel()
+	for source, report := range map[string]func(*purchase){
+		"webhook": func(p *purchase) { p.deliver(p.takeWebhooks()) },
+		"query":   func(p *purchase) { p.reconcile() },
+	} {
+		t.Run(source, func(t *testing.T) {
+			t.Parallel()
+			p := newPurchase(t, twoctwopHosted)
+			p.start()
+			p.act("pay_fx")
+			report(p)
+			p.expectOrder("status", "paid")
+			p.expectCases()
+			p.expect(p.refund("k1", ""), http.StatusPaymentRequired, "provider_code", "payonce_converted_payment")
+			p.act("chargeback")
+			p.deliver(p.takeWebhooks())
+			p.expectOrder("disputed", 1000)
+			p.expectLedger("charge 1000", "dispute 1000")
+		})
+	}
+}
+
+func TestCardRejectionIsADeclineWithItsCode(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, []payMethod{stripeVisa, twoctwopHosted}, func(t *testing.T, p *purchase) {
+		p.simulator.SetCardRules(pspsim.CardRules{NullInvoiceNo: true, UnsignedErrors: true})
+		for _, code := range pspsim.CardRejections(p.provider, "charge") {
+			require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: "charge", Fault: "decline", Code: code}))
+			p.expect(p.tap(code), http.StatusPaymentRequired, "provider_code", code)
+		}
+		p.complete()
+	})
+}
+
+func TestPaymentAfterADeclineIsFoundWithoutAWebhook(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, []payMethod{twoctwopHosted, stripeCheckout, stripeElement, stripeVisa}, func(t *testing.T, p *purchase) {
+		started := p.start()
+		p.act("decline")
+		p.deliver(p.takeWebhooks())
+		p.advance(time.Minute)
+		p.expect(p.get(started.header.Get("Location")), http.StatusOK, "status", "pending", "next_action", started.field(t, "next_action"))
+		p.act("pay")
+		p.advance(2 * time.Minute)
+		p.expectOrder("status", "paid")
+		p.expectCases()
+	})
+}
+
+func TestDeclineAfterAuthenticationCancelsTheIntent(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeVisa)
+	charge := p.start().header.Get("Location")
+	p.act("issuer_declines")
+	p.advance(time.Minute)
+	require.Contains(t, p.expect(p.get(charge), http.StatusOK, "status", "failed").body, "insufficient_funds")
+	require.False(t, p.simulator.Trades()[0].Payable)
+}
+
+func TestStoredStripeErrorEndsWithOneDebit(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeVisa)
+	p.simulator.SetBuyer(pspsim.BuyerAtOnce)
+	p.fail("charge", "error_then_apply", 1)
+	p.expect(p.tap("k1"), http.StatusGatewayTimeout)
+	p.expect(p.tap("k1"), http.StatusServiceUnavailable, "retry", "same_key")
+	p.deliver(p.takeWebhooks())
+	p.expect(p.tap("k1"), http.StatusCreated, "status", "succeeded")
+	p.runLateWork()
+	p.expectLedger("charge 1000")
+}
+
+// WeChat Pay sends no webhook for a closed trade.
+func TestPaymentClosedAtTheProviderIsNotOfferedAgain(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, []payMethod{stripeElement, stripeCheckout, twoctwopHosted, alipayQR}, func(t *testing.T, p *purchase) {
+		p.simulator.SetWalletRules(pspsim.WalletRules{AllAlipayWebhooks: true})
+		dead := p.start()
+		p.act("cancel")
+		p.deliver(p.takeWebhooks())
+		p.expect(p.get(dead.header.Get("Location")), http.StatusOK, "status", "failed")
+		require.NotEqual(t, dead.field(t, "next_action"), p.expect(p.tap("k2"), http.StatusCreated).field(t, "next_action"))
+	})
+}
+
+func TestConfirmationTokenNeedsACardOnlyElement(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeVisa)
+	p.simulator.SetBuyer(pspsim.BuyerAtOnce)
+	payWithToken := func(automatic bool) answer {
+		var token struct{ ID string }
+		p.tellSim(fmt.Sprint("/stripe.js/confirmation_tokens?payment_method=pm_card_visa&automatic_payment_methods=", automatic), nil, &token)
+		return p.charge(token.ID, way("stripe", "card", "order1", `,"confirmation_token":"`+token.ID+`"`))
+	}
+	require.Contains(t, p.expect(payWithToken(true), http.StatusPaymentRequired).body, "automatic payment methods")
+	p.expect(payWithToken(false), http.StatusCreated, "status", "succeeded")
+}

@@ -1,0 +1,83 @@
+package api_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// newInstallations returns two installations with separate databases and the same provider
+// accounts. All webhooks queue at the first.
+func newInstallations(t *testing.T, method payMethod) (ours, theirs *purchase) {
+	t.Helper()
+	accounts := map[string]psp.Provider{}
+	ours = newPurchase(t, method, func(o *setupOptions) { o.limits.NumberPrefix, o.limits.GiveBack = "a", true },
+		withProvider(func(p psp.Provider) psp.Provider {
+			accounts[p.Name()] = p
+			return p
+		}))
+	theirs = newPurchase(t, method, func(o *setupOptions) { o.limits.NumberPrefix = "b" },
+		withProvider(func(p psp.Provider) psp.Provider { return accounts[p.Name()] }))
+	theirs.simulator = ours.simulator
+	return ours, theirs
+}
+
+func TestAnotherInstallationsRefundChangesNothing(t *testing.T) {
+	t.Parallel()
+	for state, prepare := range map[string]func(*purchase){
+		"no order": func(*purchase) {},
+		"unpaid":   func(p *purchase) { p.start() },
+		"paid":     (*purchase).complete,
+		"closed": func(p *purchase) {
+			p.start()
+			p.cancel()
+			p.advance(3 * time.Hour)
+			p.expectOrder("status", "closed")
+		},
+	} {
+		methods := []payMethod{stripeCheckout}
+		if state == "unpaid" {
+			methods = append(methods, alipayQR, wechatQR, twoctwopWallet)
+		}
+		for _, method := range methods {
+			t.Run(method.name+"/"+state, func(t *testing.T) {
+				t.Parallel()
+				ours, theirs := newInstallations(t, method)
+				prepare(ours)
+				before := ours.get("/v1/orders/order1")
+				const rows = "SELECT (SELECT count(*) FROM payments.movements) + (SELECT count(*) FROM payments.outbox)"
+				rowsBefore := ours.sum(rows)
+
+				theirs.start()
+				theirs.act("pay")
+				theirs.reconcile()
+				theirs.expect(theirs.refund("k1", "R1"), http.StatusCreated)
+				ours.runLateWork()
+				webhooks := ours.takeWebhooks()
+				require.GreaterOrEqual(t, len(webhooks), 2, "their payment and their refund")
+				ours.deliver(webhooks)
+				ours.reconcile()
+
+				require.Equal(t, before.field(t, "status"), ours.get("/v1/orders/order1").field(t, "status"))
+				require.Equal(t, rowsBefore, ours.sum(rows))
+				require.Equal(t, 1, ours.calls("refund"), "only theirs")
+				ours.expectCases()
+			})
+		}
+	}
+}
+
+func TestOwnLostPaymentOpensACaseDespiteAPrefix(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, buyerMethods, func(_ *testing.T, p *purchase) {
+		p.start()
+		p.exec("TRUNCATE payments.movements") // as a failover can
+		p.act("pay")
+		p.deliver(p.takeWebhooks())
+		p.expectCases("unknown_charge")
+	}, func(o *setupOptions) { o.limits.NumberPrefix = "a" })
+}
