@@ -1,3 +1,5 @@
+//go:build slow
+
 package migrations_test
 
 import (

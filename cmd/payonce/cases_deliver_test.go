@@ -19,7 +19,7 @@ import (
 
 // A refund that the buyer's card does not take is sent on by a person.
 func TestCasesDeliver(t *testing.T) {
-	keys, err := pspsim.NewKeys()
+	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
 	simulator := pspsim.New(pspsim.Options{Keys: keys, Quiet: true})
 	provider := httptest.NewServer(simulator.Handler())

@@ -79,7 +79,7 @@ func variablesOf(command *cobra.Command) map[string]bool {
 // simulator's secrets in the place of real ones, and tells what was read.
 func providerVariables(t *testing.T, c container) []string {
 	t.Helper()
-	keys, err := pspsim.NewKeys()
+	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
 	simulator, err := stage.NewSimulator(t.Context(), keys, "http://127.0.0.1:9")
 	require.NoError(t, err)

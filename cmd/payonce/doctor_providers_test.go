@@ -12,7 +12,7 @@ import (
 
 // On the first day there are a merchant's settings and perhaps no database yet.
 func TestDoctorAsksTheProviders(t *testing.T) {
-	keys, err := pspsim.NewKeys()
+	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
 	simulator := pspsim.New(pspsim.Options{Keys: keys, Buyer: pspsim.BuyerWaits, NotifyURL: "https://pay.example"})
 	server := httptest.NewServer(simulator.Handler())

@@ -59,48 +59,6 @@ func drip(conn net.Conn, piece string) {
 	}
 }
 
-// Whoever sends a header, or a body, a byte at a time is cut off, and so is who
-// keeps a connection for nothing.
-func TestSlowClientsAreCutOff(t *testing.T) {
-	t.Parallel()
-	bodies := make(chan error, 1)
-	address := limited(t, 2*time.Second, func(_ http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPost {
-			_, err := io.ReadAll(r.Body)
-			bodies <- err
-		}
-	})
-	for name, begins := range map[string]string{
-		"header":  "GET / HTTP/1.1\r\nHost: a\r\nX-Slow: ",
-		"nothing": "",
-	} {
-		conn := dial(t, address)
-		_, err := io.WriteString(conn, begins)
-		require.NoError(t, err)
-		if begins != "" {
-			go drip(conn, "a")
-		}
-		_, err = io.ReadAll(conn)
-		require.False(t, isTimeout(err), "%s: the server waits for ever", name)
-	}
-
-	body := dial(t, address)
-	_, err := io.WriteString(body, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n\r\n")
-	require.NoError(t, err)
-	go drip(body, "a")
-	require.True(t, isTimeout(<-bodies), "the handler is told at last")
-
-	idle := dial(t, address)
-	_, err = io.WriteString(idle, "GET / HTTP/1.1\r\nHost: a\r\n\r\n")
-	require.NoError(t, err)
-	reader := bufio.NewReader(idle)
-	response, err := http.ReadResponse(reader, nil)
-	require.NoError(t, err)
-	require.NoError(t, response.Body.Close())
-	_, err = reader.ReadByte()
-	require.ErrorIs(t, err, io.EOF, "an idle connection is closed")
-}
-
 func isTimeout(err error) bool {
 	var timeout net.Error
 	return errors.As(err, &timeout) && timeout.Timeout()

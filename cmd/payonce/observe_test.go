@@ -44,7 +44,7 @@ func TestServeIsTraced(t *testing.T) {
 	}
 	stopTracing, err := s.startTracing(t.Context(), log)
 	require.NoError(t, err)
-	keys, err := pspsim.NewKeys()
+	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
 	simulator := pspsim.New(pspsim.Options{Keys: keys, Quiet: true})
 	defer simulator.Close()

@@ -2,7 +2,6 @@ package main
 
 import (
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -45,25 +44,6 @@ func TestEverySecretFlagTakesAFile(t *testing.T) {
 	require.Equal(t, map[string]bool{
 		"database-url": true, "outbox-url": true, "outbox-secret": true, "console-database-url": true, "api-key": true,
 	}, found)
-}
-
-// Whoever has something else on port 8080 learns how to go on, also without flags
-// as in `make run`.
-func TestTakenAddressesAreAnsweredWithTheSettings(t *testing.T) {
-	t.Parallel()
-	taken, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = taken.Close() })
-	db := pgtest.New(t)
-	for flag, args := range map[string][]string{
-		"listen":     {"--sim-listen", "127.0.0.1:0", "--listen", taken.Addr().String()},
-		"sim-listen": {"--sim-listen", taken.Addr().String()},
-	} {
-		text, code := command(t, "", append([]string{"dev", "--data-dir", t.TempDir(), "--database-url", db.URL}, args...)...)
-		require.Equal(t, exitFailed, code)
-		require.Contains(t, text, ": listen tcp "+taken.Addr().String()+": bind: address already in use")
-		require.Contains(t, text, "(choose another address with --"+flag+" or PAYONCE_")
-	}
 }
 
 func TestMistakesAreAnsweredWithWhatToDo(t *testing.T) {

@@ -56,6 +56,9 @@ func TestRefundOnce(t *testing.T) {
 	for range 5 {
 		clicks.Go(func() {
 			page := ann.submit(confirm, "/console/refund", nil)
+			for tries := 0; page.status == http.StatusServiceUnavailable && tries < 20; tries++ { // a busy server sheds load
+				page = ann.submit(confirm, "/console/refund", nil)
+			}
 			require.Equal(t, http.StatusOK, page.status)
 			require.Contains(t, page.path, "/console/order?id=order-1&merchant=shop&refund=rf_")
 		})

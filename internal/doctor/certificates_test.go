@@ -16,7 +16,7 @@ import (
 
 func TestExpiringCertificateIsReported(t *testing.T) {
 	t.Parallel()
-	keys, err := pspsim.NewKeys()
+	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
 	files, err := pspsim.NewAlipayCertificates(keys) // valid for five years
 	require.NoError(t, err)

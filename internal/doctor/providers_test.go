@@ -19,7 +19,7 @@ import (
 // settings as change leaves them.
 func asked(t *testing.T, ahead time.Duration, change func(map[string]string)) map[string][]Code {
 	t.Helper()
-	keys, err := pspsim.NewKeys()
+	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
 	simulator := pspsim.New(pspsim.Options{Keys: keys, Buyer: pspsim.BuyerWaits, NotifyURL: "https://pay.example"})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

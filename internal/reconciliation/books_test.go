@@ -43,7 +43,7 @@ type shop struct {
 
 func openShop(t *testing.T) *shop {
 	t.Helper()
-	keys, err := pspsim.NewKeys()
+	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
 	s := &shop{t: t, db: pgtest.New(t), simulator: pspsim.New(pspsim.Options{Keys: keys, Quiet: true}), providers: map[string]psp.Statements{}}
 	server := httptest.NewServer(s.simulator.Handler())

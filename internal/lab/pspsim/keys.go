@@ -86,6 +86,10 @@ func NewKeys() (*Keys, error) {
 	return collectKeys(keyFile.generate)
 }
 
+// SharedKeys returns the same keys to every caller in this process, since generating
+// RSA keys is slow. Callers must not change them.
+var SharedKeys = sync.OnceValues(NewKeys)
+
 // LoadOrCreateKeys reads the keys of a folder, and makes those that are not
 // there yet. Processes may do so at once: all of them get the same keys. The
 // providers' public keys are written besides, for a server that reads files.
