@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/lab/pspsim"
 )
 
-func TestAbandonedPaymentCodeIsPolledThenCancelled(t *testing.T) {
+func TestAbandonedPaymentCodeIsPolledThenClosed(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayCode)
 	charge := p.expect(p.start(), http.StatusCreated, "debit_in_progress", true)
@@ -56,6 +56,7 @@ func TestPaymentReversedByTheCancelConfirmsNothing(t *testing.T) {
 					}
 				}
 			}
+			p.hideTradeOnce()
 			if early {
 				then.Store(&deliver)
 			}
@@ -70,16 +71,39 @@ func TestPaymentReversedByTheCancelConfirmsNothing(t *testing.T) {
 	}
 }
 
-func TestCancelAppliedAfterAnErrorIsNoticed(t *testing.T) {
-	t.Parallel()
-	p := newPurchase(t, alipayCode)
-	p.start()
+// hideTradeOnce makes the next query miss the trade, so that it is cancelled, not closed.
+func (p *purchase) hideTradeOnce() {
+	p.t.Helper()
+	require.NoError(p.t, p.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "stale", DelayMS: 600_000}))
+}
+
+func (p *purchase) payBeforeALateClose() {
+	p.t.Helper()
 	p.fail("close", "error_then_apply", 1)
 	p.advance(65 * time.Second)
 	p.act("pay")
 	p.advance(time.Minute)
 	p.runLateWork()
 	p.advance(time.Hour)
+}
+
+func TestCloseAppliedAfterAnErrorKeepsThePayment(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayCode)
+	p.start()
+	p.payBeforeALateClose()
+	p.expectLedger("charge 1000")
+	p.expectOrder("status", "paid")
+	p.expectCases()
+}
+
+func TestCancelAppliedAfterAnErrorIsNoticed(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayCode)
+	p.start()
+	p.hideTradeOnce()
+	p.payBeforeALateClose()
 	p.expectLedger("charge 1000", "refund 1000")
-	require.NotEqual(t, "paid", p.orderStatus("order1"))
+	p.expectOrder("status", "refunded")
+	p.expectCases("refunded_at_provider")
 }

@@ -2,6 +2,7 @@ package alipay
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	sdk "github.com/smartwalle/alipay/v3"
@@ -11,23 +12,44 @@ import (
 
 // Close implements psp.Provider. It queries first: the trade under our reference may be
 // another system's, and a cancel would refund a trade that has been paid.
+//
+// A waiting trade is closed, even that of a payment code: a cancel that Alipay applies
+// late refunds a payment made meanwhile, and a close never moves money.
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	if (status.Verdict != psp.Pending && status.Verdict != psp.NotFound) || isForeign(status.Mark, trade.Mark) {
 		return status
 	}
-	end := p.closeTrade
-	if usesPaymentCode(trade) {
-		end = p.cancelTrade
+	if usesPaymentCode(trade) && status.Verdict == psp.NotFound {
+		return p.cancelAndConfirm(ctx, trade)
 	}
-	result := end(ctx, trade)
+	result := p.closeTrade(ctx, trade)
 	if result.Verdict != psp.InDoubt {
 		return result
 	}
 	switch status = p.Query(ctx, trade); {
-	case usesPaymentCode(trade) && status.Refunded:
-		return reverse(status) // the cancel took effect
-	case status.Verdict == psp.Terminal, status.Verdict == psp.Succeeded && !usesPaymentCode(trade):
+	case status.Verdict == psp.Terminal, status.Verdict == psp.Succeeded:
+		return status
+	case status.Debiting && slices.Contains(closeRejections, result.Code):
+		return p.cancelAndConfirm(ctx, trade)
+	}
+	return result
+}
+
+// closeRejections say that the trade's state does not allow a close.
+var closeRejections = []string{"ACQ.TRADE_STATUS_ERROR", "ACQ.REASON_TRADE_STATUS_INVALID", "ACQ.REASON_ILLEGAL_STATUS"}
+
+// cancelAndConfirm queries after a cancel with an unknown result. "Paid" is no result
+// then, since the cancel may still reverse it.
+func (p *Provider) cancelAndConfirm(ctx context.Context, trade psp.Trade) psp.Result {
+	result := p.cancelTrade(ctx, trade)
+	if result.Verdict != psp.InDoubt {
+		return result
+	}
+	switch status := p.Query(ctx, trade); {
+	case status.Refunded:
+		return reverse(status)
+	case status.Verdict == psp.Terminal:
 		return status
 	}
 	return result

@@ -19,20 +19,24 @@ func paymentCode() (psp.ChargeRequest, psp.Trade) {
 	return request, psp.Trade{Number: "order-1", Mark: ourMark, Money: cny(1000), Direct: true}
 }
 
-func TestPaymentCodeIsCancelled(t *testing.T) {
+func TestPaymentCodeIsClosedOrCancelled(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		buyer   pspsim.Buyer
+		hidden  bool // the query misses the trade
 		fault   string
 		verdict psp.Verdict
 		entries int
 	}{
-		"buyer left":                    {pspsim.BuyerWaits, "", psp.Terminal, 0},
-		"buyer left, response lost":     {pspsim.BuyerWaits, "drop_after", psp.Terminal, 0},
-		"cancel fails":                  {pspsim.BuyerWaits, "error_before", psp.InDoubt, 0},
-		"paid before":                   {pspsim.BuyerAtOnce, "", psp.Succeeded, 1},
-		"paid meanwhile":                {pspsim.BuyerLate, "", psp.Terminal, 2},
-		"paid meanwhile, response lost": {pspsim.BuyerLate, "drop_after", psp.Terminal, 2},
+		"closed":                   {pspsim.BuyerWaits, false, "", psp.Terminal, 0},
+		"close fails":              {pspsim.BuyerWaits, false, "error_before", psp.InDoubt, 0},
+		"paid before":              {pspsim.BuyerAtOnce, false, "", psp.Succeeded, 1},
+		"paid during the close":    {pspsim.BuyerLate, false, "", psp.Succeeded, 1},
+		"cancelled":                {pspsim.BuyerWaits, true, "", psp.Terminal, 0},
+		"cancelled, response lost": {pspsim.BuyerWaits, true, "drop_after", psp.Terminal, 0},
+		"paid, cancel fails":       {pspsim.BuyerAtOnce, true, "error_before", psp.InDoubt, 1},
+		"reversed":                 {pspsim.BuyerLate, true, "", psp.Terminal, 2},
+		"reversed, response lost":  {pspsim.BuyerLate, true, "drop_after", psp.Terminal, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -41,6 +45,9 @@ func TestPaymentCodeIsCancelled(t *testing.T) {
 			require.True(t, provider.DebitsDirectly(request))
 			require.Equal(t, test.buyer != pspsim.BuyerAtOnce, provider.Charge(t.Context(), request).Debiting)
 			require.Equal(t, test.buyer != pspsim.BuyerAtOnce, provider.Query(t.Context(), trade).Debiting)
+			if test.hidden {
+				require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "stale", DelayMS: 600_000}))
+			}
 			if test.fault != "" {
 				require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "close", Fault: test.fault}))
 			}
@@ -91,4 +98,17 @@ func TestOnlyOurOwnDebitIsMarkedWithoutPassback(t *testing.T) {
 	require.Zero(t, provider.Charge(t.Context(), request).Mark, "paid before this request")
 	simulator.SetWalletRules(pspsim.WalletRules{})
 	require.Equal(t, ourMark, provider.Query(t.Context(), trade).Mark)
+}
+
+func TestOnlyAPaymentCodeIsCancelledAfterARejectedClose(t *testing.T) {
+	t.Parallel()
+	g := newGateway(t, map[string]string{
+		"alipay.trade.query":  `{"code":"10000","trade_status":"WAIT_BUYER_PAY"}`,
+		"alipay.trade.close":  `{"code":"40004","sub_code":"ACQ.REASON_ILLEGAL_STATUS"}`,
+		"alipay.trade.cancel": `{"code":"10000","retry_flag":"N","action":"close"}`,
+	})
+	_, trade := paymentCode()
+	require.Equal(t, psp.Terminal, g.provider.Close(t.Context(), trade).Verdict)
+	trade.Direct = false
+	require.Equal(t, psp.InDoubt, g.provider.Close(t.Context(), trade).Verdict)
 }
