@@ -6,7 +6,7 @@ GOLANGCI_LINT_VERSION := v2.12.0
 GOVULNCHECK_VERSION := v1.9.0
 ACTIONLINT_VERSION := v1.7.12
 
-TEST_TAGS := slow,manual
+TEST_TAGS := slow,manual,simulation
 
 # Empty: Go tells the version from git.
 VERSION :=
@@ -30,7 +30,7 @@ test: ## Run the fast tests; they need only Go and PostgreSQL
 	@scripts/test.sh fast
 
 .PHONY: test-all
-test-all: test test-slow test-race ## Run all tests, and install what they need
+test-all: test test-slow simulate test-race ## Run all tests, and install what they need
 
 .PHONY: test-slow
 test-slow: tools ## Run the slow tests: browsers, other languages, chaos, failover, upgrades
@@ -59,7 +59,7 @@ simulate: ## Search simulated histories for wrong money movements (SIMULATE="-se
 	go test -tags simulation -count=1 -timeout 0 -v ./internal/lab/simulation $(if $(SIMULATE),-run TestHistories $(SIMULATE))
 
 .PHONY: generate docs
-generate: ## Rewrite all generated files: sql/schema.sql and docs/reference
+generate: ## Rewrite all generated files: sql/schema.sql, docs/reference and the clients' SQL
 	@PAYONCE_GENERATE=1 scripts/test.sh fast -run '^TestGenerated' $$(scripts/find-folders.sh generated_test.go)
 docs: generate
 

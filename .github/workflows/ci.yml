@@ -65,7 +65,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        steps: [lint cross, slow, race, bench quickstart]
+        steps: [lint cross, slow, simulate, race, bench quickstart]
     env:
       DEBIAN_FRONTEND: noninteractive
     steps:
