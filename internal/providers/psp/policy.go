@@ -28,6 +28,10 @@ type Policy struct {
 	FailedRefundsPerSecond int
 	// QueriesPerSecond limits the reconciler's calls, per server. Zero: no limit.
 	QueriesPerSecond int
+	// Currencies are the only ones that the provider takes. Empty: many.
+	Currencies []string
+	// ReferenceMethods has one method for each form of Numbers beside the default method's.
+	ReferenceMethods []string
 }
 
 // ErrLookupFailed marks an error of ParseNotification for a webhook that may well be

@@ -121,6 +121,9 @@ type Result struct {
 	// Spent says that the reference, or the idempotency key derived from it, cannot be used
 	// for another try. Once the failure is proven, a retry is a new attempt.
 	Spent bool
+	// InUse goes with Transient from Charge: an unpaid or closed trade with other terms has
+	// this reference, so the charge needs the next one.
+	InUse bool
 	// Replayed goes with InDoubt: the provider repeated a stored error, so this request
 	// started nothing and does not extend the in-flight window.
 	Replayed bool
