@@ -1,4 +1,4 @@
--- payonce: the guard alone, version 9.
+-- payonce: the guard alone, version 10.
 --
 -- Idempotency keys in PostgreSQL 15 or newer: claim a key before the work,
 -- store the response with it, replay that response to every retry. Nothing
@@ -80,8 +80,8 @@ BEGIN
     END IF;
     IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
         EXECUTE 'SELECT guard.version()' INTO v_installed;
-        IF v_installed > 9 THEN
-            RAISE EXCEPTION 'guard version % is installed, this file has the older version 9', v_installed
+        IF v_installed > 10 THEN
+            RAISE EXCEPTION 'guard version % is installed, this file has the older version 10', v_installed
                 USING ERRCODE = 'object_not_in_prerequisite_state';
         END IF;
     END IF;
@@ -255,6 +255,29 @@ COMMENT ON COLUMN guard.result.response_body IS
     'Stored body, with outcome replay or completed.';
 COMMENT ON COLUMN guard.result.retry_after_ms IS
     'With outcome conflict: milliseconds to wait before asking again, 1 to 1000.';
+
+-- Detects lost commits. A promotion, physical restore or crash empties an unlogged
+-- table, and restoring a dump changes a row's xmin.
+-- This file runs again with every guard-only install, which must not hide a loss:
+-- the row is only inserted together with the table.
+DO $do$
+BEGIN
+    IF pg_catalog.to_regclass('guard.continuity') IS NULL THEN
+        CREATE UNLOGGED TABLE guard.continuity (
+            only_row         boolean PRIMARY KEY CHECK (only_row),
+            stamp            xid NOT NULL,
+            loss_detected_at timestamptz
+        );
+        INSERT INTO guard.continuity VALUES (true, '0', NULL);
+        UPDATE guard.continuity AS c SET stamp = c.xmin;
+    END IF;
+END;
+$do$;
+
+COMMENT ON TABLE guard.continuity IS 'One row. If it is missing or its stamp is not its xmin, commits may have been lost.';
+COMMENT ON COLUMN guard.continuity.only_row IS 'Always true.';
+COMMENT ON COLUMN guard.continuity.stamp IS 'The row''s own xmin.';
+COMMENT ON COLUMN guard.continuity.loss_detected_at IS 'When the latest possible loss was detected; null if there is none to recover from.';
 SET LOCAL check_function_bodies = off;
 -- Leaves the work in doubt: the lease ends, the key stays.
 -- Locks: the key's row. A stale fence changes nothing.
@@ -750,6 +773,33 @@ COMMENT ON FUNCTION guard.cron_place() IS
 of this schema may not read the setting, and may then be this one too), not_created (its database is this one, but CREATE
 EXTENSION has not run) or not_loaded (not in shared_preload_libraries).';
 
+-- Locks: the continuity row, only for a new loss. Concurrent callers get the same time.
+CREATE OR REPLACE FUNCTION guard.detect_loss()
+RETURNS timestamptz
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_at timestamptz;
+BEGIN
+    SELECT c.loss_detected_at INTO v_at FROM guard.continuity AS c WHERE c.only_row AND c.xmin = c.stamp;
+    IF FOUND THEN
+        RETURN v_at;
+    END IF;
+    INSERT INTO guard.continuity AS c VALUES (true, '0', NULL)
+    ON CONFLICT (only_row) DO UPDATE SET stamp = excluded.stamp WHERE c.xmin <> c.stamp;
+    IF FOUND THEN
+        PERFORM guard.mark_loss(clock_timestamp());
+    END IF;
+    RETURN (SELECT c.loss_detected_at FROM guard.continuity AS c WHERE c.only_row);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.detect_loss() IS
+'Returns when a possible loss of commits (a promotion, restore or crash) was first detected, or null. Records a new one.';
+
 -- Spreads the keys over the workers of a Citus cluster, and runs each call on
 -- the worker that holds its key. Citus: create_distributed_table and
 -- create_distributed_function in
@@ -1116,6 +1166,41 @@ $function$;
 
 COMMENT ON FUNCTION guard.is_held(text, text) IS
 'True while a claim of the key is running: not completed and within its lease.';
+
+-- Separate from claim: callers opt in, and on Citus the row is on the coordinator.
+CREATE OR REPLACE FUNCTION guard.is_recovering(p_ttl interval DEFAULT '24 hours')
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN coalesce(guard.detect_loss() + p_ttl > clock_timestamp(), false);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.is_recovering(interval) IS
+'True for p_ttl after a possible loss of commits. A key that looks new may then have been used: treat it as recovered.';
+
+-- Locks: the continuity row.
+CREATE OR REPLACE FUNCTION guard.mark_loss(p_at timestamptz)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    INSERT INTO guard.continuity VALUES (true, '0', p_at)
+    ON CONFLICT (only_row) DO UPDATE SET loss_detected_at = p_at;
+    -- Not pg_current_xact_id(): under a savepoint, xmin is the subtransaction's ID.
+    UPDATE guard.continuity AS c SET stamp = c.xmin WHERE c.only_row;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
+'For the owner: records a loss of commits that cannot be detected, or ends the recovery window if p_at is null.';
 
 -- Tells how to make the indexes that are not there. Claims need none of them:
 -- purge, stats and operator_list do, to be fast in a large table.
@@ -2022,7 +2107,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN 9;
+    RETURN 10;
 END;
 $function$;
 
@@ -2034,7 +2119,7 @@ COMMENT ON FUNCTION guard.version() IS
 DO $do$
 DECLARE
     c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
-    c_gone   CONSTANT text := 'Gone since version 9.';
+    c_gone   CONSTANT text := 'Gone since version 10.';
     v_schema text;
     v_old    record;
     v_type   pg_catalog.regtype;
@@ -2168,7 +2253,8 @@ BEGIN
          WHERE p.pronamespace = 'guard'::pg_catalog.regnamespace
            AND p.proname IN (
                'claim', 'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'stats', 'sqlstates',
-               'version', 'purge_job', 'purge_batch', 'table_pages', 'purge', 'begin_request', 'finish_request', 'once')
+               'version', 'purge_job', 'purge_batch', 'table_pages', 'purge', 'begin_request', 'finish_request', 'once',
+               'detect_loss', 'is_recovering')
     LOOP
         EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO payonce_app', v_function);
     END LOOP;

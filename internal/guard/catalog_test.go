@@ -138,6 +138,7 @@ SELECT p.oid::regprocedure::text
 
 var (
 	forOperators = []string{
+		"guard.mark_loss(timestamp with time zone)",
 		"guard.schedule_purge(text)", "guard.unschedule_purge()", "guard.distribute(text)", "guard.missing_indexes()",
 		"guard.operator_take(text,text,text,text,text,boolean,interval)",
 		"guard.operator_list(text,text,text,interval,integer)", "guard.operator_history(text,text)",
