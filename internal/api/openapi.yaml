@@ -1146,6 +1146,7 @@ components:
           schema:
             oneOf:
               - $ref: '#/components/schemas/provider_unavailable'
+              - $ref: '#/components/schemas/recovery_in_progress'
               - $ref: '#/components/schemas/database_unavailable'
               - $ref: '#/components/schemas/server_busy'
     OutcomeUnknown:
@@ -1746,6 +1747,17 @@ components:
             title: { const: 'The provider could not be used; no money moved' }
             status: { const: 503 }
             code: { const: provider_unavailable }
+            retry: { const: same_key }
+    recovery_in_progress:
+      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#recovery_in_progress' }
+      unevaluatedProperties: false
+      allOf:
+        - $ref: '#/components/schemas/Problem'
+        - properties:
+            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#recovery_in_progress' }
+            title: { const: 'The order is being checked at the provider after a database failover' }
+            status: { const: 503 }
+            code: { const: recovery_in_progress }
             retry: { const: same_key }
     refund_declined:
       externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_declined' }

@@ -59,6 +59,8 @@ var answerTo = map[guard.Outcome]httpserver.Kind{
 		Says("Do not refund it, or the buyer gets the money twice. Answer the dispute where you log in at the provider."),
 	payments.OrderBusy: httpserver.NewKind("order_busy", http.StatusConflict, "Other requests are at work on this order; nothing was begun", httpserver.RetrySameKey).
 		Says("Try again with the same key in a moment."),
+	payments.Recovering: httpserver.NewKind("recovery_in_progress", http.StatusServiceUnavailable, "The order is being checked at the provider after a database failover", httpserver.RetrySameKey).
+		Says("Retry with the same key. An earlier request may have moved the money."),
 	payments.Released: httpserver.NewKind("provider_unavailable", http.StatusServiceUnavailable, "The provider could not be used; no money moved", httpserver.RetrySameKey).
 		Says("Try again with the same key in a moment, or offer the buyer another way to pay."),
 	payments.Rejected: httpserver.NewKind("provider_rejected", http.StatusBadGateway, "The provider would not take the request; no money moved", httpserver.RetrySameKey).

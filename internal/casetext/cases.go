@@ -126,12 +126,12 @@ var cases = map[string]advice{
 	"unverified_payment": {
 		i18n.Text{"Payment of unclear origin", "付款来源待核实"},
 		i18n.Text{
-			"A payment under this order's number may belong to another system on the same provider account. Nothing was refunded.",
-			"使用该订单号的一笔付款可能属于同一支付账户下的其他系统，因此未做退款。",
+			"A payment under this order's number may belong to another system on the same provider account, or its refund may have been lost with the database's last commits. payonce refunds nothing.",
+			"使用该订单号的一笔付款可能属于同一支付账户下的其他系统，或其退款记录已随数据库最近的提交丢失，因此不会自动退款。",
 		},
 		i18n.Text{
-			"Check the buyer and the goods of each payment of this order, starting in {portal}[ with {trade_no}]. Leave another system's payment alone. Money should go back only if your own buyer paid twice, or after the order closed. Then close this case.",
-			"请核对该订单每笔付款的买家和商品，先在{portal}查询[交易号{trade_no}]。属于其他系统的付款请勿处理；仅当确为您的买家重复付款或在订单关闭后付款时才应退回。完成后关闭本事项。",
+			"Check the buyer, the goods and the refunds of each payment of this order, starting in {portal}[ with {trade_no}]. Leave another system's payment alone. Money should go back only if your own buyer paid twice, or after the order closed. Then close this case.",
+			"请核对该订单每笔付款的买家、商品和退款记录，先在{portal}查询[交易号{trade_no}]。属于其他系统的付款请勿处理；仅当确为您的买家重复付款或在订单关闭后付款时才应退回。完成后关闭本事项。",
 		},
 	},
 	"refund_undelivered": {

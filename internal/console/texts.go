@@ -242,6 +242,7 @@ var texts = map[string]i18n.Text{
 	"event.order_created":                {"Order created", "创建订单"},
 	"event.order_closed":                 {"Order closed", "关闭订单"},
 	"event.order_cancelled":              {"Order cancelled", "取消订单"},
+	"event.charge_adopted":               {"Payment recovered from the provider", "已从支付渠道找回付款记录"},
 	"event.payment_goes_back":            {"The order cannot take this payment: it goes back", "订单无法接受该付款：自动退回"},
 	"event.charge_started":               {"Provider called to charge", "向渠道发起收款"},
 	"event.charge_taken_over":            {"Charge taken over", "接管收款"},

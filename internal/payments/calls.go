@@ -61,21 +61,19 @@ func (s *Service) checkFirst(ctx context.Context, asked Result) (report, Movemen
 	} else {
 		r = s.queryStatus(bounded, asked.Movement)
 	}
-	m, err := s.recordEvidence(ctx, asked.Movement, r.evidence(asked.Movement))
+	m, err := s.recordEvidence(ctx, asked.Movement, r.evidence(asked.Movement), nil)
 	return r, m, err
 }
 
-// recordEvidence applies evidence without a key, and returns the attempt as it then is.
-func (s *Service) recordEvidence(ctx context.Context, m Movement, e *evidence) (Movement, error) {
+// recordEvidence applies evidence without a key, and returns the attempt as it then is. Only
+// the holder of the attempt passes its fence.
+func (s *Service) recordEvidence(ctx context.Context, m Movement, e *evidence, fence *int64) (Movement, error) {
 	encoded, err := e.encode()
 	if err != nil {
 		return Movement{}, err
 	}
 	params := recordEvidenceParams{
-		Merchant: m.merchant, OrderID: m.OrderID, MovementID: m.attemptID, Evidence: encoded, AutoRefund: s.limits.GiveBack,
-	}
-	if m.Status == Processing { // claimed by this caller
-		params.Fence = &m.fence
+		Merchant: m.merchant, OrderID: m.OrderID, MovementID: m.attemptID, Evidence: encoded, Fence: fence, AutoRefund: s.limits.GiveBack,
 	}
 	var row movementColumns
 	if err := s.settling.QueryRow(ctx, recordEvidence.SQL, recordEvidence.Args(params)...).Scan(row.targets()...); err != nil {

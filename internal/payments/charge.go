@@ -45,7 +45,22 @@ func (r ChargeRequest) terms() string {
 //
 // An error means that the database did not answer: nothing was charged, or
 // what was charged is in doubt and its key is still held.
-func (s *Service) ChargeOrder(ctx context.Context, request ChargeRequest, respond Respond) (Result, error) {
+func (s *Service) ChargeOrder(ctx context.Context, request ChargeRequest, respond Respond) (result Result, err error) {
+	for range maxReferences {
+		result, err = s.lookUpFirst(ctx, request.Guard.Scope, request.OrderID, request.Money, func() (Result, error) {
+			return s.chargeOnce(ctx, request, respond)
+		})
+		if !result.inUse {
+			break
+		}
+	}
+	return result, err
+}
+
+// maxReferences bounds how many references one request tries when lost attempts have used them.
+const maxReferences = 4
+
+func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, respond Respond) (Result, error) {
 	accountName := s.AccountOf(request.Guard.Scope)
 	account := s.account(accountName)
 	provider, ok := account.Providers[request.Provider]

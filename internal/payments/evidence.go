@@ -20,6 +20,8 @@ type evidence struct {
 	InFlightWindow interval        `json:"in_flight_window,omitempty"`
 	FirstRequest   bool            `json:"first_request,omitempty"`
 	Spent          bool            `json:"spent,omitempty"`
+	InUse          bool            `json:"in_use,omitempty"`
+	Prefix         string          `json:"prefix,omitempty"`
 	RetryAfter     interval        `json:"retry_after,omitempty"`
 	Kind           Kind            `json:"kind,omitempty"`
 	Provider       string          `json:"provider,omitempty"`
@@ -121,6 +123,9 @@ func (r report) evidence(m Movement) *evidence {
 	}
 	if r.invalidField() != nil {
 		e.Code, e.Spent = "field_invalid", true
+	}
+	if r.InUse {
+		e.Code, e.Spent, e.InUse = "number_in_use", true, true
 	}
 	if m.Kind == Refund {
 		e.Kind, e.RefundTradeNo, e.RefundAmount = Refund, text(r.TradeNo), r.Paid.Amount

@@ -23,6 +23,9 @@ type Result struct {
 	Invalid *psp.FieldError
 	// Recovered says that an earlier holder's work was ended without sending it again.
 	Recovered bool
+
+	// inUse goes with Released: the charge needs the next reference.
+	inUse bool
 }
 
 // finish hands a report, if there is one, to SQL and ends the claim. To save a round trip it
@@ -56,7 +59,7 @@ func explain(result Result, r *report) Result {
 	}
 	result.Code, result.RetryAfter = result.Movement.FailureCode, max(result.RetryAfter, r.RetryAfter)
 	if result.Outcome == Released {
-		result.Invalid = r.invalidField()
+		result.Invalid, result.inUse = r.invalidField(), r.InUse
 		if r.Verdict == psp.Transient && r.Err == nil {
 			result.Outcome = Rejected
 		}

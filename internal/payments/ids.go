@@ -12,7 +12,7 @@ import (
 )
 
 // newChargeID makes an ID that grows with time and says whose charge it is. The SQL function
-// payments.owns_charge_id describes and reads it.
+// payments.find_charge_owner describes and reads it.
 func newChargeID(installation, prefix string, request ChargeRequest) string {
 	var random [3]byte
 	_, _ = rand.Read(random[:]) // never fails
@@ -25,6 +25,17 @@ func deriveDigits(parts ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\n")))
 	return hex.EncodeToString(sum[:16])
 }
+
+// deriveReference is the SQL function payments.derive_reference.
+func deriveReference(stem, chargeID string, ordinal int) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%d", ownerDigits(chargeID), ordinal))
+	for i := range sum {
+		sum[i] = "abcdefghijklmnopqrstuvwxyz234567"[sum[i]%32]
+	}
+	return stem + string(sum[:6])
+}
+
+func ownerDigits(chargeID string) string { return chargeID[max(len(chargeID)-8, 0):] }
 
 // installationID is read from the database once.
 func (s *Service) installationID(ctx context.Context) (string, error) {

@@ -108,6 +108,9 @@ func orderOf(row interface{ Scan(into ...any) error }) (Order, error) {
 // Order returns an order of the merchant in its present state.
 func (s *Service) Order(ctx context.Context, merchant, orderID string) (Order, error) {
 	order, err := orderOf(s.db.QueryRow(ctx, getOrderSQL, merchant, orderID))
+	if errors.Is(err, pgx.ErrNoRows) && s.lookUpUnknown(ctx, merchant, orderID) {
+		order, err = orderOf(s.db.QueryRow(ctx, getOrderSQL, merchant, orderID))
+	}
 	if errors.Is(err, pgx.ErrNoRows) {
 		err = ErrNotFound
 	}

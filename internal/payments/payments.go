@@ -39,6 +39,9 @@ const (
 	RefundInProgress     guard.Outcome = "refund_in_progress"
 	ChargeDisputed       guard.Outcome = "charge_disputed"
 
+	// Recovering: commits may be lost, and the provider has not been asked about the order yet.
+	Recovering guard.Outcome = "look_first"
+
 	superseded guard.Outcome = "superseded"
 	closeFirst guard.Outcome = "close_first"
 	queryFirst guard.Outcome = "query_first"
@@ -69,7 +72,7 @@ func SQLOutcomes() []guard.Outcome {
 	return []guard.Outcome{
 		OrderTaken, OrderMismatch, OrderPaid, OrderClosed, OutOfStock, ChargeInProgress,
 		OrderUnknown, OrderNotPaid, RefundExceedsCapture, RefundMismatch, RefundExists, RefundInProgress, ChargeDisputed,
-		Released, LeftInDoubt, superseded, closeFirst, queryFirst,
+		Recovering, Released, LeftInDoubt, superseded, closeFirst, queryFirst,
 	}
 }
 
@@ -121,6 +124,8 @@ type Limits struct {
 	GiveBack bool
 	// PaceRefunds keeps the time that a provider wants between two refunds of one payment.
 	PaceRefunds bool
+	// SerialRecovery makes the calls of a recovery one at a time, so that a run can be repeated.
+	SerialRecovery bool
 }
 
 // minCheckout is above the five minutes in which WeChat Pay closes no new order
@@ -160,6 +165,7 @@ type Service struct {
 	pool         *pgxpool.Pool // for lists
 	shared       Account
 	accounts     atomic.Pointer[accounts]
+	lists        eventLists
 	installation atomic.Pointer[string]
 	metrics      *metrics.Metrics
 	tracer       trace.Tracer

@@ -89,9 +89,7 @@ func (s *Service) runTask(ctx context.Context, task taskRow, claimedAt time.Time
 		}
 		span.End()
 	}()
-	if provider, ok := s.account(m.account).Providers[m.Provider].(instrumented); ok {
-		provider.throttle.awaitTurn(ctx)
-	}
+	s.awaitTurn(ctx, m.account, m.Provider)
 	a := attempt{Service: s, movement: m, respond: respond, claimedAt: claimedAt}
 	if task.fence != nil {
 		s.metrics.TakeOver(work, metrics.Reconciler)
@@ -114,7 +112,7 @@ func (s *Service) runTask(ctx context.Context, task taskRow, claimedAt time.Time
 	default:
 		found = s.queryStatus(bounded, m)
 	}
-	inquiry.Movement, err = s.recordEvidence(context.WithoutCancel(ctx), m, a.evidenceOf(found))
+	inquiry.Movement, err = s.recordEvidence(context.WithoutCancel(ctx), m, a.evidenceOf(found), &m.fence)
 	return inquiry, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
@@ -26,6 +27,12 @@ type RefundRequest struct {
 
 // RefundOrder claims the key and, if it gets it, refunds. Errors are as for ChargeOrder.
 func (s *Service) RefundOrder(ctx context.Context, request RefundRequest, respond Respond) (Result, error) {
+	return s.lookUpFirst(ctx, request.Guard.Scope, request.OrderID, money.Money{}, func() (Result, error) {
+		return s.refundOnce(ctx, request, respond)
+	})
+}
+
+func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond Respond) (Result, error) {
 	accounts, err := s.describeAccounts(request.Guard.Scope)
 	if err != nil {
 		return Result{}, err

@@ -24,6 +24,9 @@ func Rehearse(ctx context.Context, tx pgx.Tx) error {
 	if err != nil {
 		return fmt.Errorf("begin a charge to be rolled back: %w", err)
 	}
+	if started.result().Outcome == Recovering {
+		return nil
+	}
 	err = tx.QueryRow(ctx, finishAttempt.SQL, finishAttempt.Args(finishAttemptParams{
 		Merchant: merchant, Key: id, Fence: started.guard.Result().Fence, OrderID: id, MovementID: id,
 		Evidence: fmt.Sprintf(`{"result":"succeeded","mark":%q,"amount":1,"currency":"CNY"}`, id),

@@ -69,13 +69,24 @@ func (t *throttle) call(operation string, call func() psp.Result) psp.Result {
 	return result
 }
 
-// awaitTurn delays a call of the reconciler, so that buyers' requests keep most of the rate limit.
-func (t *throttle) awaitTurn(ctx context.Context) {
+// awaitTurn delays a background call, so that buyers' requests keep most of the rate limit.
+// False: its turn does not come before ctx ends.
+func (s *Service) awaitTurn(ctx context.Context, account, name string) bool {
+	provider, ok := s.account(account).Providers[name].(instrumented)
+	if !ok {
+		return true
+	}
 	now := clock.Now()
-	if delay := t.background.ReserveN(now, 1).DelayFrom(now); delay > 0 {
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
-		}
+	turn := provider.throttle.background.ReserveN(now, 1)
+	delay := turn.DelayFrom(now)
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < delay {
+		turn.CancelAt(now)
+		return false
+	}
+	select {
+	case <-time.After(delay):
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }

@@ -16,6 +16,8 @@ BEGIN
                'authorize', 'get_installation', 'start_charge', 'start_refund', 'finish_attempt', 'record_evidence', 'journal_unanswered',
                'create_order', 'cancel_order', 'get_order', 'list_orders', 'get_movement', 'apply_webhook',
                'statement_add', 'statement_end', 'statement_due', 'statement_overdue', 'list_due', 'claim_due_movement', 'list_expired_orders', 'expire_order', 'settle_cases', 'backlog', 'next_deadline', 'unasked',
+               'get_recovery', 'recovery_status', 'track_recovery', 'needs_lookup', 'plan_lookup', 'record_lookup', 'record_list',
+               'claim_order_lookup', 'claim_reference_lookup', 'adopt_payment',
                -- of schema version 7
                'begin_charge', 'begin_refund', 'finish', 'leave', 'take', 'apply_notification',
                -- of schema version 3

@@ -34,6 +34,7 @@ var events = map[string]told{
 	"charge_failed":          {i18n.Text{"The payment did not go through.[ {why}]", "付款未成功。[{why}]"}, Bad},
 	"charge_failed/asked":    {i18n.Text{"We asked; the payment had not gone through.[ {why}]", "经查询，付款未成功。[{why}]"}, Bad},
 	"charge_failed/closed":   {i18n.Text{"This payment was closed; nobody had paid it.", "该笔付款已关闭，未收款。"}, Calm},
+	"charge_adopted":         {i18n.Text{"The database had lost this payment. It was recovered from {provider}.", "数据库曾丢失该笔付款记录，已从{provider}找回。"}, Calm},
 	"charge_released":        {i18n.Text{"No money moved. The buyer can try again.", "未发生扣款，买家可以重新付款。"}, Calm},
 	"charge_released/asked":  {i18n.Text{"We asked; no money had moved. The buyer can try again.", "经查询，未发生扣款，买家可以重新付款。"}, Calm},
 

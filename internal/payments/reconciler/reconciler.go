@@ -25,6 +25,8 @@ const (
 	pollEvery = time.Second
 	// expireEvery is how often the orders' timers are looked at.
 	expireEvery = 10 * time.Second
+	// recoverEvery is how often the heartbeat is written, and lost commits are looked for.
+	recoverEvery = 10 * time.Second
 )
 
 // Reconciler asks about what is due. Several may run at once, in one server or
@@ -46,6 +48,7 @@ func (r *Reconciler) Run(ctx context.Context) {
 	r.tellUnasked(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { repeat(ctx, expireEvery, func() { r.expire(ctx) }) })
+	running.Go(func() { repeat(ctx, recoverEvery, func() { r.recoverLost(ctx) }) })
 	started := map[string]bool{}
 	repeat(ctx, pollEvery, func() { // a reload of the merchants may add a provider
 		providers := r.service.Providers()
@@ -71,6 +74,12 @@ func repeat(ctx context.Context, every time.Duration, do func()) {
 	}
 }
 
+func (r *Reconciler) recoverLost(ctx context.Context) {
+	if err := r.service.Recover(ctx); err != nil && ctx.Err() == nil {
+		r.log.ErrorContext(ctx, "could not check for lost commits, will retry", "error", err)
+	}
+}
+
 // expire closes the orders whose time is over.
 func (r *Reconciler) expire(ctx context.Context) {
 	closed, err := r.service.Expire(ctx)
@@ -86,6 +95,7 @@ func (r *Reconciler) expire(ctx context.Context) {
 // error of the first inquiry that could not be recorded with it.
 func (r *Reconciler) Once(ctx context.Context) ([]payments.Inquiry, error) {
 	r.tellUnasked(ctx)
+	r.recoverLost(ctx)
 	var found []payments.Inquiry
 	err := r.drain(ctx, func(inquiry payments.Inquiry) { found = append(found, inquiry) }, r.service.Providers()...)
 	r.expire(ctx)

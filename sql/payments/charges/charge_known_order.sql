@@ -34,7 +34,9 @@ BEGIN
     -- The key's own attempt goes first: one without a response, or its payment after the response has expired.
     SELECT * INTO v_row
       FROM payments.movements AS m
-     WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND m.kind = 'charge' AND m.idempotency_key = p_request.idempotency_key
+     WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND m.kind = 'charge'
+       AND (m.idempotency_key = p_request.idempotency_key
+            OR m.idempotency_key = '(adopted)' AND right(m.movement_id, 14) = right(p_request.movement_id, 14))
        AND (m.movement_id = v_order.paid_charge_id
             OR v_order.paid_charge_id IS NULL
                AND (p_recovered AND m.failure_kind IS DISTINCT FROM 'unsent'

@@ -58,9 +58,8 @@ BEGIN
                                    p_charge_id => p_charge.movement_id, p_event_key => p_charge.movement_id, p_detail => '{}');
     END IF;
     PERFORM 1 FROM payments.order_items AS i WHERE i.merchant = p_charge.merchant AND i.order_id = p_charge.order_id;
-    IF FOUND AND NOT payments.take_stock(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id) THEN
-        PERFORM payments.open_case(p_merchant => p_charge.merchant, p_kind => 'oversold', p_order_id => p_charge.order_id,
-                                   p_charge_id => p_charge.movement_id, p_event_key => p_charge.movement_id, p_detail => '{}');
+    IF FOUND THEN
+        PERFORM payments.sell_items(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id);
     END IF;
 END;
 $function$;

@@ -21,7 +21,12 @@ DECLARE
 BEGIN
     PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'payment_not_taken',
                                 p_reference => p_charge.movement_id);
-    IF p_charge.unmarked OR p_paid_by.unmarked THEN
+    -- If both payments may predate a loss of commits, the refund of either may be lost with them.
+    IF p_charge.unmarked OR p_paid_by.unmarked OR EXISTS (
+        SELECT 1 FROM payments.recoveries AS r
+         WHERE r.ended_at IS NULL AND p_paid_by.created_at < r.detected_at AND p_charge.created_at < r.detected_at
+           AND p_paid_by.updated_at >= r.detected_at)
+    THEN
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'unverified_payment', p_paid_by => p_paid_by.movement_id);
     ELSIF NOT p_auto_refund OR p_charge.number IS NULL THEN
         -- Without a reference of its own, a refund could hit the payment beside it.

@@ -1,5 +1,4 @@
--- A charge ID is ch_, 12 digits of time, the digit 8, 5 random digits, 6 derived from the
--- idempotency key and 8 owner digits. In IDs of released versions the 13th digit is 7.
+-- The ID alone answers this, so it also holds for a charge whose row is lost.
 CREATE OR REPLACE FUNCTION payments.owns_charge_id(p_charge_id text, p_prefix text, p_order_id text)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -7,22 +6,10 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
-DECLARE
-    v_merchant text;
 BEGIN
-    IF NOT starts_with(p_charge_id, 'ch_') THEN
-        RETURN false;
-    ELSIF (p_charge_id ~ '^ch_[0-9a-f]{12}8[0-9a-f]{19}$') IS NOT TRUE OR p_order_id IS NULL THEN
-        RETURN NULL;
-    END IF;
-    FOR v_merchant IN SELECT DISTINCT k.merchant FROM payments.api_keys AS k LOOP
-        IF starts_with(payments.derive_digits(p_parts => ARRAY[coalesce(p_prefix, ''), v_merchant, p_order_id]), right(p_charge_id, 8)) THEN
-            RETURN true;
-        END IF;
-    END LOOP;
-    RETURN false;
+    RETURN payments.find_charge_owner(p_charge_id => p_charge_id, p_prefix => p_prefix, p_order_id => p_order_id) <> '';
 END;
 $function$;
 
 COMMENT ON FUNCTION payments.owns_charge_id(text, text, text) IS
-'Internal: whether this installation made a charge ID, even if its row is lost; null if the ID cannot tell.';
+'Internal: whether this installation made a charge ID; null if the ID cannot tell.';

@@ -67,6 +67,17 @@ BEGIN
         v_fence := v_claim.fence;
     END IF;
 
+    -- The row is there unless commits may have been lost. Released servers (no p_direct) cannot look up.
+    PERFORM 1 FROM guard.continuity AS c WHERE c.only_row AND c.xmin = c.stamp AND c.loss_detected_at IS NULL;
+    IF NOT FOUND THEN
+        IF p_direct IS NOT NULL
+            AND payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => CASE WHEN p_direct THEN p_provider END)
+        THEN
+            PERFORM guard.release(p_scope => p_merchant, p_key => p_key, p_fence => v_fence);
+            RETURN payments.build_result(p_outcome => 'look_first');
+        END IF;
+    END IF;
+
     INSERT INTO payments.orders (
         order_id, merchant, listed, amount, currency, status, open_charge_id, plain, metadata, expires_at, created_at, updated_at)
     VALUES (
@@ -99,6 +110,7 @@ COMMENT ON FUNCTION payments.start_charge(text, text, text, bytea, text, text, t
                       the provider first; when its status is not processing, it only needs its response.
   query_first         query movement at its provider, call record_evidence, and call again with its ID as p_checked.
   close_first         the same, but close movement: the buyer chose another way to pay.
+  look_first          commits may be lost: look the order up at the providers, call record_lookup, and call again.
   order_taken         the order ID belongs to another merchant.
   order_mismatch      the order has another amount or currency.
   order_paid          movement has paid the order.

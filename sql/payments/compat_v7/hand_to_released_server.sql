@@ -10,7 +10,7 @@ AS $function$
 DECLARE
     v_row payments.movements := p_result.movement;
 BEGIN
-    IF p_result.outcome IN ('query_first', 'close_first') OR p_result.outcome = 'claimed'
+    IF p_result.outcome IN ('query_first', 'close_first', 'look_first') OR p_result.outcome = 'claimed'
         AND (p_result.recovered OR v_row.earlier_sent_at IS NOT NULL OR v_row.account <> '' OR v_row.retry_of IS NOT NULL)
     THEN
         RAISE EXCEPTION 'payonce was upgraded; a new server can do this' USING ERRCODE = '57P03';

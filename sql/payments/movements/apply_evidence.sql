@@ -42,6 +42,8 @@ BEGIN
         v_row.rechecks := CASE
             -- Only the end of the in-flight window proves this failure: watch for a late success.
             WHEN v_row.status = 'failed' AND isfinite(v_row.sent_at) AND v_evidence.in_flight_window > interval '0' THEN c_rechecks
+            -- The buyer may still pay the page of a lost attempt.
+            WHEN v_row.status = 'failed' AND v_evidence.in_use THEN c_rechecks
             -- A debit that took this long may have a cancel in flight, which would reverse it.
             WHEN v_row.status = 'succeeded' AND v_old.direct AND payments.blocks_order(p_charge => v_old)
                 AND v_old.created_at < clock_timestamp() - interval '1 minute' THEN c_rechecks

@@ -28,7 +28,7 @@ BEGIN
         -- The last eight digits of a charge ID name its owner. A second payment on one page has no mark of its own.
         WHEN right(p_evidence.mark, 8) <> right(v_charge.movement_id, 8) AND v_charge.idempotency_key <> ''
             AND (v_charge.number IS NOT NULL OR starts_with(p_evidence.mark, 'ch_')) THEN 'foreign'
-        WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' THEN 'foreign'
+        WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' AND right(v_charge.number, char_length(v_charge.order_id)) = v_charge.order_id THEN 'foreign'
         WHEN (p_evidence.amount, p_evidence.currency) <> (v_charge.amount, v_charge.currency)
             AND (p_evidence.other_amount, p_evidence.other_currency) IS DISTINCT FROM (v_charge.amount, v_charge.currency) THEN 'amount_mismatch'
         -- Without a mark, only the time reveals another system's payment under our reference.

@@ -30,6 +30,7 @@ DECLARE
     v_scope text := coalesce(p_scope, p_merchant);
     v_claim guard.result;
     v_now   timestamptz;
+    v_paid  text;
 BEGIN
     IF (char_length(p_order_id) BETWEEN 1 AND 64 AND p_amount > 0 AND p_currency ~ '^[A-Z]{3}$') IS NOT TRUE THEN
         PERFORM payments.check_order(p_order_id => p_order_id, p_amount => p_amount, p_currency => p_currency);
@@ -46,6 +47,13 @@ BEGIN
             p_listed, p_metadata)
     ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
+        -- The repeat of a lost request: order_taken would make the shop have the buyer pay a new order.
+        UPDATE payments.orders AS o
+           SET adopted = false, metadata = p_metadata
+         WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.adopted AND o.amount = p_amount AND o.currency = p_currency
+        RETURNING o.paid_charge_id INTO v_paid;
+    END IF;
+    IF NOT FOUND THEN
         PERFORM guard.release(p_scope => v_scope, p_key => p_key, p_fence => v_claim.fence);
         v_claim.outcome := 'order_taken';
         v_claim.fence := NULL;
@@ -56,6 +64,9 @@ BEGIN
     SELECT p_merchant, p_order_id, i.sku, sum(i.quantity)::bigint
       FROM unnest(p_items) AS i
      GROUP BY i.sku;
+    IF FOUND AND v_paid IS NOT NULL THEN
+        PERFORM payments.sell_items(p_merchant => p_merchant, p_order_id => p_order_id, p_charge_id => v_paid);
+    END IF;
     INSERT INTO payments.journal (merchant, order_id, event, detail, at)
     VALUES (p_merchant, p_order_id, 'order_created', jsonb_build_object('amount', p_amount, 'currency', p_currency), v_now);
 

@@ -12,6 +12,9 @@ DECLARE
     v_movement payments.movements;
     v_facts    jsonb;
 BEGIN
+    IF p_kind = 'recovery_started' THEN
+        RETURN (SELECT jsonb_build_object('since', r.since, 'until', r.detected_at) FROM payments.recoveries AS r WHERE r.ended_at IS NULL);
+    END IF;
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
     IF p_kind = 'case_opened' THEN
         SELECT * INTO v_case

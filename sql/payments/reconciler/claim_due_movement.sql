@@ -45,6 +45,10 @@ BEGIN
     IF v_key.lease_until > v_now THEN
         v_task.task := 'skip';
         v_row.due_at := least(v_key.lease_until, v_now + interval '10 seconds');
+    ELSIF v_row.status = 'pending' AND payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id) THEN
+        -- After a loss, all payments of the order are read before one of them is credited.
+        v_task.task := 'skip';
+        v_row.due_at := v_now + interval '10 seconds';
     ELSIF v_key.key IS NOT NULL THEN
         PERFORM 1
            FROM guard.idempotency_keys AS k

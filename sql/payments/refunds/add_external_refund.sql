@@ -5,7 +5,8 @@ CREATE OR REPLACE FUNCTION payments.add_external_refund(
     p_charge   payments.movements,
     p_number   text,
     p_trade_no text,
-    p_amount   bigint
+    p_amount   bigint,
+    p_prefix   text DEFAULT NULL
 )
 RETURNS payments.movements
 LANGUAGE plpgsql
@@ -16,16 +17,19 @@ AS $function$
 DECLARE
     v_now timestamptz := clock_timestamp();
     v_id  text;
+    v_ref text;
     v_row payments.movements;
 BEGIN
     -- Where it is free, the provider's reference becomes the refund ID, so that start_refund knows that this refund exists.
-    FOREACH v_id IN ARRAY ARRAY[p_number, 'rf_' || replace(gen_random_uuid()::text, '-', '')] LOOP
-        CONTINUE WHEN (char_length(v_id) <= 64) IS NOT TRUE;
+    FOREACH v_ref IN ARRAY ARRAY[p_number, 'rf_' || replace(gen_random_uuid()::text, '-', '')] LOOP
+        CONTINUE WHEN (char_length(v_ref) <= 64) IS NOT TRUE;
+        v_id := CASE WHEN v_ref = p_number AND starts_with(v_ref, p_prefix) AND v_ref NOT IN (p_prefix, coalesce(p_trade_no, ''))
+                     THEN substr(v_ref, char_length(p_prefix) + 1) ELSE v_ref END;
         INSERT INTO payments.movements AS m (
             movement_id, kind, order_id, of_id, merchant, idempotency_key, fence, provider, account, number, trade_no, direct,
             amount, currency, status, sent_at, created_at, updated_at)
         VALUES (
-            v_id, 'refund', p_charge.order_id, p_charge.movement_id, p_charge.merchant, '', 0, p_charge.provider, p_charge.account, v_id,
+            v_id, 'refund', p_charge.order_id, p_charge.movement_id, p_charge.merchant, '', 0, p_charge.provider, p_charge.account, v_ref,
             coalesce(p_trade_no, p_number), false, p_amount, p_charge.currency, 'processing', '-infinity', v_now, v_now)
         ON CONFLICT DO NOTHING
         RETURNING m.* INTO v_row;
@@ -35,5 +39,5 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.add_external_refund(payments.movements, text, text, bigint) IS
+COMMENT ON FUNCTION payments.add_external_refund(payments.movements, text, text, bigint, text) IS
 'Internal: stores an external refund of a charge. One that is known only from a total has no trade_no.';

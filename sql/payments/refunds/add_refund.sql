@@ -19,29 +19,19 @@ AS $function$
 DECLARE
     v_now      timestamptz := clock_timestamp();
     v_retry_of text := coalesce(p_failed.retry_of, p_failed.movement_id);
-    v_id       text := p_request.movement_id;
+    v_id       text;
     v_attempt  int := coalesce(p_failed.attempt + 1, 1);
-    v_earlier  bigint;
-    v_derived  text;
+    v_numbers  text[];
     v_number   text;
     v_row      payments.movements;
 BEGIN
     IF p_failed.failure_kind IN ('unsent', 'refused') AND NOT p_failed.spent THEN
         v_row := payments.resume_movement(p_attempt => p_failed, p_fence => p_request.fence, p_lease => p_lease, p_request => p_request);
     ELSE
-        IF v_id IS NULL THEN
-            -- The count lets a key be used again after its TTL.
-            SELECT count(*) INTO v_earlier
-              FROM payments.movements AS m
-             WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id AND m.kind = 'refund' AND m.terms = md5(p_request.idempotency_key);
-            v_id := 'rf_' || payments.derive_digits(
-                p_parts => ARRAY[p_order.merchant, p_order.order_id, p_request.idempotency_key, p_request.amount::text, v_earlier::text]);
-        END IF;
-        v_derived := 'rf_' || payments.derive_digits(p_parts => ARRAY[p_order.merchant, p_order.order_id, coalesce(v_retry_of, v_id), v_attempt::text]);
-        v_id := CASE WHEN v_retry_of IS NULL THEN v_id ELSE v_derived END;
-        FOREACH v_number IN ARRAY ARRAY[p_prefix || v_id, p_prefix || v_derived, v_derived] LOOP
-            -- What every provider accepts.
-            CONTINUE WHEN v_number !~ '^[A-Za-z0-9_-]{1,64}$';
+        v_id := coalesce(v_retry_of, payments.derive_refund_id(p_order_id => p_order.order_id, p_request => p_request));
+        v_numbers := payments.list_refund_references(p_charge => p_charge, p_refund_id => v_id, p_attempt => v_attempt, p_prefix => p_prefix);
+        v_id := CASE WHEN v_retry_of IS NULL THEN v_id ELSE v_numbers[cardinality(v_numbers)] END;
+        FOREACH v_number IN ARRAY v_numbers LOOP
             INSERT INTO payments.movements AS m (
                 movement_id, kind, retry_of, attempt, order_id, of_id, merchant, idempotency_key, terms, fence, token, provider, account, number,
                 direct, amount, currency, metadata, status, due_at, sent_at, created_at, updated_at)

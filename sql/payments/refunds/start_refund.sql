@@ -32,6 +32,8 @@ DECLARE
     v_charge    payments.movements;
     v_request   payments.movements;
     v_row       payments.movements;
+    v_adopted   payments.movements;
+    v_prefix    text;
     v_running   boolean;
     v_disputed  boolean;
     v_committed bigint;
@@ -48,7 +50,11 @@ BEGIN
       INTO v_request.movement_id, v_request.token, v_request.merchant, v_request.idempotency_key, v_request.fence, v_request.direct,
            v_request.amount, v_request.metadata;
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
-    IF NOT FOUND THEN
+    SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
+    v_prefix := coalesce(p_accounts #>> ARRAY[v_charge.account, 'prefix'], '');
+    IF payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => coalesce(v_charge.provider, '*')) THEN
+        RETURN payments.reject_request(p_request => v_request, p_outcome => 'look_first');
+    ELSIF v_order.order_id IS NULL THEN
         RETURN payments.reject_request(p_request => v_request, p_outcome => 'order_unknown');
     END IF;
 
@@ -61,7 +67,12 @@ BEGIN
             OR p_refund_id IS NULL AND m.fence <> 0 AND m.idempotency_key = p_key AND m.amount = p_amount)
      ORDER BY m.created_at DESC
      LIMIT 1;
-    SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
+    IF v_row.direct IS NOT TRUE AND v_charge.movement_id IS NOT NULL THEN
+        v_adopted := payments.adopt_refund(p_charge => v_charge, p_request => v_request, p_prefix => v_prefix);
+        IF v_adopted.movement_id IS NOT NULL THEN
+            RETURN payments.build_result(p_outcome => 'claimed', p_fence => v_claim.fence, p_attempt => v_adopted);
+        END IF;
+    END IF;
     -- A refund without a result may be this one under another key. A pending one is known at the provider.
     SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'in_doubt')), bool_or(m.kind = 'dispute'), coalesce(sum(m.amount), 0)::bigint,
            max(m.created_at) FILTER (WHERE m.direct) + (p_accounts #>> ARRAY[v_charge.account, 'refund_gaps', v_charge.provider])::interval
@@ -93,7 +104,7 @@ BEGIN
         RETURN payments.reject_request(p_request => v_request, p_outcome => 'refund_in_progress', p_wait => v_wait);
     ELSE
         RETURN payments.add_refund(p_order => v_order, p_charge => v_charge, p_request => v_request, p_failed => v_row, p_lease => p_lease,
-                                   p_prefix => coalesce(p_accounts #>> ARRAY[v_charge.account, 'prefix'], ''));
+                                   p_prefix => v_prefix);
     END IF;
     RETURN payments.reject_request(p_request => v_request, p_outcome => v_outcome, p_attempt => v_row);
 END;
@@ -102,6 +113,7 @@ $function$;
 COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, text, bigint, jsonb, jsonb, interval, interval, boolean, text) IS
 'Claims the key and starts a refund of a paid order. Without p_refund_id, one is derived. Outcomes beside those of guard.claim:
   claimed, query_first    as in start_charge. movement is the refund, charge its payment.
+  look_first              as in start_charge.
   order_unknown           this merchant has no such order.
   order_not_paid          nothing was captured.
   refund_exceeds_capture  the refunds would exceed the payment.

@@ -61,7 +61,7 @@ BEGIN
         END IF;
     ELSIF v_refund.movement_id IS NULL AND p_evidence.refund_amount IS NOT NULL THEN
         v_refund := payments.add_external_refund(p_charge => p_charge, p_number => v_name, p_trade_no => p_evidence.refund_trade_no,
-                                                 p_amount => p_evidence.refund_amount);
+                                                 p_amount => p_evidence.refund_amount, p_prefix => p_evidence.prefix);
     END IF;
 
     IF v_refund.movement_id IS NOT NULL THEN

@@ -38,6 +38,7 @@ BEGIN
         RAISE EXCEPTION 'p_event is not a known webhook event' USING ERRCODE = 'IK101';
     END IF;
     v_evidence.source := 'webhook';
+    v_evidence.prefix := p_prefix;
     v_evidence.kind := 'charge';
     v_evidence.conclusive := true;
     IF p_event = 'paid' AND num_nulls(v_evidence.amount, v_evidence.currency) > 0 THEN
@@ -54,6 +55,9 @@ BEGIN
     END IF;
 
     v_charge := payments.find_charge(p_evidence => v_evidence);
+    IF v_charge.movement_id IS NULL THEN
+        v_charge := payments.adopt_charge(p_evidence => v_evidence);
+    END IF;
     IF v_charge.movement_id IS NULL THEN
         v_effect := payments.record_unknown_payment(p_event_key => p_event_key, p_event => p_event, p_evidence => v_evidence, p_prefix => p_prefix);
     ELSE

@@ -16,6 +16,10 @@ DECLARE
     v_ours     boolean := payments.owns_charge_id(p_charge_id => p_evidence.mark, p_prefix => p_prefix, p_order_id => p_evidence.order_id);
     v_merchant text;
 BEGIN
+    -- A charge that is stored under another account gets its webhook on that account's path.
+    IF v_ours AND EXISTS (SELECT 1 FROM payments.movements AS m WHERE m.movement_id = p_evidence.mark) THEN
+        RETURN 'foreign';
+    END IF;
     -- Without owner digits, only a payment under our prefix may be ours.
     IF coalesce(v_ours, starts_with(p_evidence.number, p_prefix) AND p_event IN ('paid', 'finished', 'waiting', 'failed', 'closed')) IS NOT TRUE THEN
         RETURN 'foreign';

@@ -1,0 +1,126 @@
+package payments
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/payonce/payonce/internal/money"
+)
+
+const (
+	// minRecovery is the least length of a recovery window.
+	minRecovery = 24 * time.Hour
+	// lookupTime is the most that a look-up adds to a request. The sweep does the rest.
+	lookupTime = 2 * time.Second
+	// sweepWorkers is how many orders one server looks up at a time in the background.
+	sweepWorkers = 4
+
+	trackRecoverySQL    = `SELECT pg_catalog.to_json(r) FROM payments.track_recovery(p_length => $1::interval, p_lists => $2::text[]) AS r`
+	claimOrderLookupSQL = `SELECT l.merchant, l.order_id FROM payments.claim_order_lookup() AS l`
+	needsLookupSQL      = `SELECT payments.needs_lookup(p_merchant => $1::text, p_order_id => $2::text)`
+)
+
+// recoveryWindow is a row of payments.recoveries. DetectedAt is nil if no window is open.
+type recoveryWindow struct {
+	DetectedAt *time.Time `json:"detected_at"`
+	Since      time.Time  `json:"since"`
+	SweptTo    *string    `json:"swept_to"`
+	Listed     []string   `json:"listed"`
+}
+
+// Recover does all recovery work that is due. Outside a recovery window that is the heartbeat,
+// and the look-ups that statements have asked for.
+func (s *Service) Recover(ctx context.Context) error {
+	var lists []eventList
+	required := []string{}
+	for _, account := range slices.Sorted(maps.Keys(s.accounts.Load().byName)) {
+		for _, name := range s.ProvidersOf(account) {
+			if list, ok := s.findEventList(account, name); ok {
+				lists = append(lists, list)
+				if list.required {
+					required = append(required, list.name())
+				}
+			}
+		}
+	}
+	var window recoveryWindow
+	for first := true; first || window.SweptTo != nil; first = false {
+		window = recoveryWindow{}
+		length := max(minRecovery, s.limits.Checkout, s.limits.TTL)
+		if err := s.db.QueryRow(ctx, trackRecoverySQL, length, required).Scan(&window); err != nil {
+			return fmt.Errorf("track the recovery window: %w", err)
+		}
+	}
+
+	workers := s.newGroup()
+	for range sweepWorkers {
+		workers.Go(func() error { return s.sweepOrders(ctx) })
+	}
+	err := workers.Wait()
+	for _, list := range lists {
+		bounded, cancel := context.WithTimeout(ctx, s.limits.Deadline)
+		s.awaitList(bounded, window, list)
+		cancel()
+	}
+	return errors.Join(err, s.lookUpReferences(ctx))
+}
+
+func (s *Service) newGroup() *errgroup.Group {
+	group := new(errgroup.Group)
+	if s.limits.SerialRecovery {
+		group.SetLimit(1)
+	}
+	return group
+}
+
+func (s *Service) sweepOrders(ctx context.Context) error {
+	for {
+		var merchant, orderID string
+		err := s.settling.QueryRow(ctx, claimOrderLookupSQL).Scan(&merchant, &orderID)
+		if errors.Is(err, pgx.ErrNoRows) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("claim the look-up of an order: %w", err)
+		}
+		if _, err := s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: s.limits.Deadline}); err != nil {
+			return err
+		}
+	}
+}
+
+// lookUpFirst runs a request, and once more after a look-up if SQL asks for one.
+func (s *Service) lookUpFirst(ctx context.Context, merchant, orderID string, price money.Money, request func() (Result, error)) (Result, error) {
+	result, err := request()
+	if result.Outcome != Recovering {
+		return result, err
+	}
+	if _, err := s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, price: price, within: lookupTime}); err != nil {
+		return Result{}, err
+	}
+	if result, err = request(); result.Outcome == Recovering {
+		result.RetryAfter = lookupTime
+	}
+	return result, err
+}
+
+// lookUpUnknown looks up an order that the database lacks, if a recovery window is open. It
+// tells whether the order is worth reading again.
+func (s *Service) lookUpUnknown(ctx context.Context, merchant, orderID string) bool {
+	var needed bool
+	err := s.db.QueryRow(ctx, needsLookupSQL, merchant, orderID).Scan(&needed)
+	if needed {
+		_, err = s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: lookupTime})
+	}
+	if err != nil {
+		s.log.WarnContext(ctx, "could not look up an unknown order", "order_id", orderID, "error", err)
+	}
+	return needed
+}

@@ -1,0 +1,72 @@
+package payments_test
+
+import "testing"
+
+const (
+	// ownMark is a charge ID that this installation derived for order o.
+	ownMark    = `'ch_000000000001800000abcdef' || left(payments.derive_digits('{"",m,o}'), 8)`
+	openWindow = `(payments.get_recovery()).detected_at`
+)
+
+var (
+	merchantKnown = []step{{`count(*) FROM payments.create_api_key(sha256('key'), 'm')`, "1"}}
+	commitsLost   = step{`count(*) FROM guard.mark_loss(clock_timestamp())`, "1"}
+)
+
+func lookedUp(unchecked string) step {
+	return step{`payments.record_lookup('m', 'o', ` + openWindow + `, '` + unchecked + `')`, "true"}
+}
+
+func TestOnlyOurOwnPaymentIsAdopted(t *testing.T) {
+	t.Parallel()
+	adopted := then(merchantKnown, step{`test.event('paid', jsonb_build_object('order_id', 'o', 'mark', ` + ownMark + `))`, "applied"})
+	create := func(key, amount string) string {
+		return `outcome FROM payments.create_order('m', '` + key + `', 'p', sha256('a'), 'o', ` + amount + `, 'CNY', '{"(tea-0,2)"}', 201, NULL, NULL)`
+	}
+	runScenarios(t, map[string][]step{
+		"its key gets the charge, other keys do not": then(adopted,
+			step{`test.summary()`, "paid 0; charge succeeded"},
+			step{`outcome || ' ' || (movement).status FROM payments.start_charge('m', 'k', 'p', sha256('a'), 'o', replace(` + ownMark +
+				`, '00018', '00028'), 'alipay', 1000, 'CNY', 'o', 'o', true)`, "claimed succeeded"},
+			step{`test.start('o', 'k2', 'wechat', false)`, "order_paid"}),
+		"its order can be created once more, and takes its stock": then(adopted,
+			step{create("a", "999"), "order_taken"}, step{create("b", "1000"), "completed"}, step{create("c", "1000"), "order_taken"},
+			step{`on_hand FROM payments.inventory WHERE sku = 'tea-0'`, "999998"}),
+		"another installation's": then(merchantKnown,
+			step{`test.event('paid', '{"order_id": "o", "mark": "ch_000000000001800000abcdef00000000"}')`, "foreign"},
+			step{`test.summary()`, ""}),
+		"one without a mark": then(merchantKnown,
+			step{`(movement).status FROM payments.adopt_payment('{"result": "succeeded", "provider": "alipay", "number": "o", "order_id": "o",
+				"trade_no": "t", "amount": 1000, "currency": "CNY"}', 'm', true)`, "null"},
+			step{`test.summary()`, "case unverified_payment"}),
+	})
+}
+
+func TestRecoveryWindow(t *testing.T) {
+	t.Parallel()
+	track := func(length, lists string) string {
+		return `detected_at IS NOT NULL FROM payments.track_recovery('` + length + `', '` + lists + `')`
+	}
+	runScenarios(t, map[string][]step{
+		"only a direct debit waits for its own provider": then(merchantKnown, commitsLost,
+			step{`test.start('o', 'k', 'alipay', false)`, "look_first"},
+			step{`test.events()`, "recovery_started"},
+			lookedUp("{alipay}"),
+			step{`test.start('o', 'k', 'alipay', true)`, "look_first"},
+			step{`test.start('o', 'k', 'stripe', true)`, "claimed"}),
+		"a further loss voids the look-ups": {commitsLost, lookedUp("{}"), commitsLost, {`test.start('o', 'k', 'alipay', false)`, "look_first"}},
+		"it ends after its time, the sweep and the lists": then(codeShown, commitsLost,
+			step{track("0", "{}"), "true"}, step{track("0", "{}"), "true"}, step{track("0", "{}"), "true"},
+			step{`order_id FROM payments.claim_order_lookup()`, "o"}, lookedUp("{}"),
+			step{track("0", "{stripe/}"), "true"},
+			step{`payments.record_list(` + openWindow + `, 'stripe/')`, "true"},
+			step{track("0", "{stripe/}"), "false"},
+			commitsLost, lookedUp("{}"),
+			step{track("1 day", "{}"), "true"}, step{track("1 day", "{}"), "true"}, step{track("1 day", "{}"), "true"}),
+		"the retry of a lost refund takes over what the provider reported": then(orderPaid, commitsLost,
+			step{`test.refund('o', 'k1', 'r')`, "look_first"},
+			step{`test.event('refund_partial', '{"refund_number": "r", "refund_amount": 300}')`, "applied"}, lookedUp("{}"),
+			step{`test.refund('o', 'k1', 'r')`, "claimed"},
+			step{`test.summary()`, "partially_refunded 300; charge succeeded, refund succeeded"}),
+	})
+}

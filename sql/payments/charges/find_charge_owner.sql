@@ -1,0 +1,28 @@
+-- A charge ID is ch_, 12 digits of time, the digit 8, 5 random digits, 6 derived from the
+-- idempotency key and 8 owner digits. In IDs of released versions the 13th digit is 7.
+CREATE OR REPLACE FUNCTION payments.find_charge_owner(p_charge_id text, p_prefix text, p_order_id text)
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_merchant text;
+BEGIN
+    IF NOT starts_with(p_charge_id, 'ch_') THEN
+        RETURN ''::text;
+    ELSIF (p_charge_id ~ '^ch_[0-9a-f]{12}8[0-9a-f]{19}$') IS NOT TRUE OR p_order_id IS NULL THEN
+        RETURN NULL;
+    END IF;
+    FOR v_merchant IN SELECT DISTINCT k.merchant FROM payments.api_keys AS k WHERE k.key_hash > '' LOOP
+        IF starts_with(payments.derive_digits(p_parts => ARRAY[coalesce(p_prefix, ''), v_merchant, p_order_id]), right(p_charge_id, 8)) THEN
+            RETURN v_merchant;
+        END IF;
+    END LOOP;
+    RETURN ''::text;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.find_charge_owner(text, text, text) IS
+'Internal: the merchant for whom this installation made a charge ID; empty if it is another system''s; null if the ID cannot tell.';

@@ -1,0 +1,18 @@
+-- Locks: stock. The caller has locked the order.
+CREATE OR REPLACE FUNCTION payments.sell_items(p_merchant text, p_order_id text, p_charge_id text)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF NOT payments.take_stock(p_merchant => p_merchant, p_order_id => p_order_id) THEN
+        PERFORM payments.open_case(p_merchant => p_merchant, p_kind => 'oversold', p_order_id => p_order_id, p_charge_id => p_charge_id,
+                                   p_event_key => p_charge_id, p_detail => '{}');
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.sell_items(text, text, text) IS
+'Internal: takes the stock of a paid order, or opens the case oversold.';

@@ -1,0 +1,53 @@
+-- Restores the row of a charge that the provider reports as paid with our mark, and its order if
+-- that is lost too. The caller applies the evidence next, by the usual rules.
+--
+-- Locks: the order.
+CREATE OR REPLACE FUNCTION payments.adopt_charge(p_evidence payments.evidence)
+RETURNS payments.movements
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now        timestamptz := clock_timestamp();
+    v_created_at timestamptz := least(payments.charge_time(p_charge_id => p_evidence.mark), v_now);
+    v_merchant   text := payments.find_charge_owner(p_charge_id => p_evidence.mark, p_prefix => p_evidence.prefix, p_order_id => p_evidence.order_id);
+    v_order      payments.orders;
+    v_charge     payments.movements;
+BEGIN
+    IF (v_merchant <> '' AND p_evidence.account IN ('', v_merchant) AND p_evidence.result = 'succeeded' AND p_evidence.number <> '') IS NOT TRUE THEN
+        RETURN NULL;
+    END IF;
+    -- With two currencies, it is unknown which one was the order's.
+    IF p_evidence.amount > 0 AND p_evidence.other_amount IS NULL THEN
+        INSERT INTO payments.orders (order_id, merchant, listed, adopted, amount, currency, status, created_at, updated_at)
+        VALUES (p_evidence.order_id, v_merchant, p_evidence.account <> '', true, p_evidence.amount, p_evidence.currency, 'pending', v_created_at, v_now)
+        ON CONFLICT DO NOTHING;
+    END IF;
+    SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = v_merchant AND o.order_id = p_evidence.order_id FOR NO KEY UPDATE;
+    IF NOT FOUND THEN
+        RETURN NULL;
+    END IF;
+    UPDATE payments.orders AS o SET plain = false WHERE o.merchant = v_merchant AND o.order_id = v_order.order_id AND o.plain;
+    -- The key is lost; the digits in the charge ID recognize its retry.
+    INSERT INTO payments.movements AS m (
+        movement_id, order_id, merchant, idempotency_key, fence, provider, account, number, direct, amount, currency, status, due_at,
+        sent_at, created_at, updated_at)
+    VALUES (
+        p_evidence.mark, v_order.order_id, v_merchant, '(adopted)', 0, p_evidence.provider, p_evidence.account, p_evidence.number, false,
+        v_order.amount, v_order.currency, 'pending', v_now, '-infinity', v_created_at, v_now)
+    ON CONFLICT DO NOTHING
+    RETURNING m.* INTO v_charge;
+    IF NOT FOUND THEN
+        RETURN payments.find_charge(p_evidence => p_evidence);
+    END IF;
+    PERFORM payments.write_journal(p_attempt => v_charge, p_event => 'charge_adopted', p_detail => payments.describe_evidence(p_evidence => p_evidence));
+    -- The order may have more lost attempts.
+    PERFORM payments.needs_lookup(p_merchant => v_merchant, p_order_id => v_order.order_id) WHERE v_order.adopted AND v_order.updated_at = v_now;
+    RETURN v_charge;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.adopt_charge(payments.evidence) IS
+'Internal: the charge that the evidence names, restored if it is ours; otherwise null.';

@@ -1,0 +1,39 @@
+-- Applies a payment that a look-up found under a reference without an attempt.
+--
+-- Locks: the order, the attempt, stock.
+CREATE OR REPLACE FUNCTION payments.adopt_payment(
+    p_evidence    jsonb,
+    p_merchant    text DEFAULT NULL,
+    p_auto_refund boolean DEFAULT false
+)
+RETURNS payments.movement_result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    v_evidence payments.evidence := jsonb_populate_record(NULL::payments.evidence, '{"account": ""}' || p_evidence);
+    v_charge   payments.movements := payments.find_charge(p_evidence => v_evidence);
+BEGIN
+    IF v_charge.movement_id IS NULL THEN
+        v_charge := payments.adopt_charge(p_evidence => v_evidence);
+    END IF;
+    IF v_charge.movement_id IS NOT NULL THEN
+        RETURN payments.record_evidence(p_merchant => v_charge.merchant, p_order_id => v_charge.order_id, p_movement_id => v_charge.movement_id,
+                                        p_evidence => p_evidence, p_auto_refund => p_auto_refund);
+    END IF;
+    IF p_merchant IS NOT NULL
+        AND payments.owns_charge_id(p_charge_id => v_evidence.mark, p_prefix => v_evidence.prefix, p_order_id => v_evidence.order_id) IS NOT FALSE
+    THEN
+        PERFORM payments.open_case(p_merchant => p_merchant, p_kind => 'unverified_payment', p_order_id => v_evidence.order_id, p_charge_id => NULL,
+                                   p_event_key => v_evidence.trade_no, p_detail => payments.describe_evidence(p_evidence => v_evidence));
+    END IF;
+    RETURN payments.build_result(p_outcome => NULL);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.adopt_payment(jsonb, text, boolean) IS
+'Adopts a payment that carries our mark and returns it in movement. One whose owner is unknown opens a case for p_merchant, if given.';

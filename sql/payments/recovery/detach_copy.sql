@@ -1,0 +1,31 @@
+-- Turns a copy of a database into an installation of its own. Inherited attempts move to an
+-- account that no server has, so no call, webhook or statement line can reach them.
+CREATE OR REPLACE FUNCTION payments.detach_copy()
+RETURNS TABLE (attempts bigint, events bigint)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now    timestamptz := clock_timestamp();
+    v_frozen text := '(copy of ' || left(payments.get_installation(), 8) || ')';
+    v_id     text := replace(gen_random_uuid()::text, '-', '');
+BEGIN
+    PERFORM payments.end_recovery();
+    UPDATE payments.installation AS i SET installation_id = v_id WHERE i.only_row;
+    DELETE FROM payments.order_lookups;
+    DELETE FROM payments.reference_lookups;
+    UPDATE payments.orders AS o SET due_at = NULL, cancelled_at = coalesce(o.cancelled_at, v_now), plain = false
+     WHERE o.status IN ('pending', 'processing');
+    UPDATE payments.movements AS m SET account = v_frozen || m.account, due_at = NULL, rechecks = 0 WHERE NOT starts_with(m.account, '(copy of ');
+    GET DIAGNOSTICS attempts = ROW_COUNT;
+    UPDATE payments.outbox AS e SET withdrawn_at = v_now WHERE e.withdrawn_at IS NULL;
+    GET DIAGNOSTICS events = ROW_COUNT;
+    RETURN NEXT;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.detach_copy() IS
+'For operators, on a staging copy before its first start: sets a new installation ID, freezes all attempts, cancels unpaid orders and
+withdraws all events. It cannot be undone.';

@@ -1,0 +1,21 @@
+-- Look-ups that are still queued go on; new requests no longer wait for one.
+CREATE OR REPLACE FUNCTION payments.end_recovery()
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now timestamptz := clock_timestamp();
+BEGIN
+    PERFORM payments.get_recovery();
+    PERFORM guard.mark_loss(p_at => NULL);
+    UPDATE payments.installation AS i SET heartbeat_at = v_now WHERE i.only_row;
+    UPDATE payments.recoveries AS r SET ended_at = v_now WHERE r.ended_at IS NULL;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.end_recovery() IS
+'For operators: ends the recovery window. False: none was open.';

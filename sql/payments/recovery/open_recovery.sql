@@ -1,0 +1,22 @@
+-- Declares a loss that cannot be detected, such as after restoring a cold copy.
+CREATE OR REPLACE FUNCTION payments.open_recovery(p_since timestamptz)
+RETURNS payments.recoveries
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now timestamptz := clock_timestamp();
+BEGIN
+    IF (isfinite(p_since) AND p_since <= v_now) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_since must be a time in the past' USING ERRCODE = 'IK101';
+    END IF;
+    PERFORM payments.get_recovery();
+    PERFORM guard.mark_loss(p_at => v_now);
+    RETURN payments.add_recovery(p_detected_at => v_now, p_since => p_since);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.open_recovery(timestamptz) IS
+'For operators: opens a recovery window for commits lost after p_since.';

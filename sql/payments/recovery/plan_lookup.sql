@@ -1,0 +1,25 @@
+-- What a server needs to look an order up.
+CREATE OR REPLACE FUNCTION payments.plan_lookup(p_merchant text, p_order_id text)
+RETURNS jsonb
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_window payments.recoveries := payments.get_recovery();
+BEGIN
+    RETURN jsonb_build_object(
+        'window', v_window,
+        'money', (SELECT jsonb_build_object('amount', o.amount, 'currency', o.currency)
+                    FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id),
+        'unchecked', (SELECT l.unchecked FROM payments.order_lookups AS l
+                       WHERE l.merchant = p_merchant AND l.order_id = p_order_id AND l.detected_at = v_window.detected_at),
+        'charges', (SELECT jsonb_agg(m ORDER BY m.created_at) FROM payments.movements AS m
+                     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.kind = 'charge' AND m.idempotency_key <> ''));
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.plan_lookup(text, text) IS
+'The recovery window, the order''s amount, the providers that have not responded yet, and the charges that the database has.';

@@ -1,0 +1,33 @@
+-- Records which providers have not responded. The sweep asks those again.
+CREATE OR REPLACE FUNCTION payments.record_lookup(
+    p_merchant    text,
+    p_order_id    text,
+    p_detected_at timestamptz,
+    p_unchecked   text[]
+)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    v_now timestamptz := clock_timestamp();
+BEGIN
+    -- A look-up that began before a further loss proves nothing about it.
+    IF (payments.get_recovery()).detected_at IS DISTINCT FROM p_detected_at THEN
+        RETURN false;
+    END IF;
+    INSERT INTO payments.order_lookups AS l (order_id, merchant, detected_at, unchecked, due_at)
+    VALUES (p_order_id, p_merchant, coalesce(p_detected_at, '-infinity'), p_unchecked, CASE WHEN p_unchecked <> '{}' THEN v_now END)
+    ON CONFLICT (order_id, merchant) DO UPDATE
+       SET detected_at = excluded.detected_at, unchecked = p_unchecked, due_at = CASE WHEN p_unchecked <> '{}' THEN coalesce(l.due_at, v_now) END
+     WHERE l.due_at IS NOT NULL OR l.detected_at <> excluded.detected_at;
+    RETURN true;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.record_lookup(text, text, timestamptz, text[]) IS
+'Stores the result of a look-up for the window p_detected_at. False: that is no longer the open window.';
