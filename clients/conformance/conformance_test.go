@@ -106,6 +106,7 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 		{"late claim", isPackage && !s.legacy, checkLateClaim},
 		{"permanent error", true, checkPermanentError},
 		{"cancelled standby wait", true, checkStandby},
+		{"lost commits", true, checkLostCommits},
 		{"stall and kill", true, checkStallAndKill},
 		{"database restart", true, func(t *testing.T, s *target) { checkRestart(t, s, server) }},
 	} {

@@ -214,6 +214,25 @@ func checkStallAndKill(t *testing.T, s *target) {
 	}
 }
 
+// checkLostCommits leaves what a promoted replica has: neither the last keys nor the continuity row.
+func checkLostCommits(t *testing.T, s *target) {
+	plain, recovering := newRequest("/charges"), newRequest("/recovering")
+	defer s.exec(t, "SELECT guard.mark_loss(NULL)")
+	for range 2 {
+		s.expect(t, recovering, "201")
+		s.expect(t, plain, "201")
+		s.exec(t, "DELETE FROM guard.idempotency_keys; DELETE FROM guard.continuity")
+	}
+	require.Len(t, s.psp.charges(recovering.id), 1, "the handler checked first")
+	keys := s.psp.charges(plain.id)
+	require.Equal(t, []string{keys[0], keys[0]}, keys, "the provider can de-duplicate")
+
+	r := newRequest("/recovering")
+	s.psp.respondWith(r.id, 429)
+	s.expect(t, r, "429")
+	require.Zero(t, s.countKeys(t, r.id), "the window alone leaves no key in doubt")
+}
+
 func checkRestart(t *testing.T, s *target, server *pgtest.Instance) {
 	r := newRequest("/charges")
 	finish := s.sendPaused(t.Context(), t, r)

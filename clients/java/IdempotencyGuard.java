@@ -72,7 +72,7 @@ import org.postgresql.util.PSQLWarning;
  */
 public class IdempotencyGuard implements Filter {
     // Generated from clients/contract.json by `make generate`.
-    private static final String BEGIN = "SELECT outcome, coalesce(response_status, 0) AS status, ARRAY(SELECT unnest(ARRAY[h.key, h.value]) FROM jsonb_each_text(response_headers) AS h) AS headers, response_body AS body, coalesce(fence, 0)::text AS fence, recovered, coalesce(downstream_key, '') AS downstream_key FROM guard.begin_request(p_scope => ?::text, p_key => ?::text, p_target => ?::text, p_request_hash => ?::bytea, p_previous_hash => ?::bytea, p_recovers => ?::boolean, p_lease => make_interval(secs => ?::float8), p_ttl => make_interval(secs => ?::float8))";
+    private static final String BEGIN = "SELECT outcome, coalesce(response_status, 0) AS status, ARRAY(SELECT unnest(ARRAY[h.key, h.value]) FROM jsonb_each_text(response_headers) AS h) AS headers, response_body AS body, coalesce(fence, 0)::text AS fence, recovered, coalesce(downstream_key, '') AS downstream_key, check_first FROM guard.begin_request(p_scope => ?::text, p_key => ?::text, p_target => ?::text, p_request_hash => ?::bytea, p_previous_hash => ?::bytea, p_recovers => ?::boolean, p_lease => make_interval(secs => ?::float8), p_ttl => make_interval(secs => ?::float8)), LATERAL (SELECT CASE WHEN ?::boolean AND outcome = 'claimed' AND NOT recovered THEN guard.is_recovering(make_interval(secs => ?::float8)) ELSE recovered END AS check_first) AS recovery";
     private static final String EXTEND = "SELECT guard.extend(p_scope => ?::text, p_key => ?::text, p_fence => ?::text::bigint, p_lease => make_interval(secs => ?::float8)) AS ok";
     private static final String FINISH = "SELECT outcome, coalesce(response_status, 0) AS status, ARRAY(SELECT unnest(ARRAY[h.key, h.value]) FROM jsonb_each_text(response_headers) AS h) AS headers, response_body AS body FROM guard.finish_request(p_scope => ?::text, p_key => ?::text, p_fence => ?::text::bigint, p_recovered => ?::boolean, p_target => ?::text, p_request_hash => ?::bytea, p_status => ?::int, p_headers => jsonb_object(?::text[]), p_body => ?::bytea, p_no_effect => ?::boolean, p_transaction => ?::text, p_recovers => ?::boolean, p_store_408 => ?::boolean, p_ttl => make_interval(secs => ?::float8))";
     private static final String HOLD = "SELECT guard.hold(p_scope => ?::text, p_key => ?::text, p_fence => ?::text::bigint) AS ok";
@@ -151,7 +151,7 @@ public class IdempotencyGuard implements Filter {
         public final boolean recovered;
         private final IdempotencyGuard guard;
         private final Identity identity;
-        private final Object fence;
+        private final Object fence, tookOver;
         private Connection tx;
         private boolean released, lost, ended;
 
@@ -160,7 +160,8 @@ public class IdempotencyGuard implements Filter {
             this.identity = identity;
             key = identity.key;
             fence = row[4];
-            recovered = (Boolean) row[5];
+            tookOver = row[5];
+            recovered = (Boolean) row[7];
             downstreamKey = (String) row[6];
         }
 
@@ -301,7 +302,7 @@ public class IdempotencyGuard implements Filter {
         Object[] row;
         try {
             row = call(CLAIM_TIMEOUT_MS, sent, BEGIN, identity.scope, identity.key, identity.target, identity.hash, null,
-                recovers || transaction != null, seconds(lease), uniqueTtl);
+                recovers || transaction != null, seconds(lease), uniqueTtl, recovers, uniqueTtl);
         } catch (SQLException e) {
             row = reportFailure(e);
         }
@@ -359,7 +360,7 @@ public class IdempotencyGuard implements Filter {
         Identity id = claim.identity;
         byte[] body = response.body();
         String[] headers = response.headers(STORED_HEADERS, store).toArray(String[]::new);
-        Function<String, Object[]> describe = state -> new Object[] {id.scope, id.key, claim.fence, claim.recovered, id.target, id.hash,
+        Function<String, Object[]> describe = state -> new Object[] {id.scope, id.key, claim.fence, claim.tookOver, id.target, id.hash,
             status, headers, body.length > limit ? null : body, claim.released, state, recovers, legacy, seconds(ttl)};
         if (claim.tx != null) {
             try (Connection tx = claim.tx) {

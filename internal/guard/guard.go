@@ -142,6 +142,11 @@ func Unclaim(ctx context.Context, db DB, request Request, ttl time.Duration) (bo
 	return scanBool(db.QueryRow(ctx, unclaimSQL, request.Scope, request.Key, ttl), "take the claim back")
 }
 
+// IsRecovering reports whether keys with this TTL may have been lost in a failover or restore.
+func IsRecovering(ctx context.Context, db DB, ttl time.Duration) (bool, error) {
+	return scanBool(db.QueryRow(ctx, "SELECT guard.is_recovering(p_ttl => $1::interval)", ttl), "look for lost commits")
+}
+
 // Ready finds out whether claims can be made, by a function of the guard: a
 // database that answers may all the same be unable to run any.
 func Ready(ctx context.Context, db DB) error {

@@ -93,9 +93,17 @@ func withBody(r *http.Request, body []byte) *http.Request {
 func (x *exchange) rewrite(pr *httputil.ProxyRequest) {
 	x.proxy.rewrite(pr)
 	pr.Out.Header.Set(downstreamHeader, downstreamKey(x.request))
-	if x.claim.Recovered {
+	if x.claim.Recovered || x.rule.UpstreamIdempotent && x.mayHaveLostKey(x.ctx) {
 		pr.Out.Header.Set(recoveredHeader, "true")
 	}
+}
+
+// mayHaveLostKey is also true if the database does not respond: checking first is always safe.
+func (x *exchange) mayHaveLostKey(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, claimWithin)
+	defer cancel()
+	recovering, err := guard.IsRecovering(ctx, x.proxy.claims, x.rule.KeyTTL)
+	return recovering || err != nil
 }
 
 // downstreamKey is a key for the calls that the upstream makes for this

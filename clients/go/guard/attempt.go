@@ -58,8 +58,9 @@ func (c *Claim) Hold(ctx context.Context, tx pgx.Tx) error {
 type attempt struct {
 	*route
 	request
-	claim Claim
-	tx    *transaction
+	claim    Claim
+	tookOver bool
+	tx       *transaction
 
 	extending sync.Mutex
 	timer     *time.Timer // nil unless the lease is being extended
@@ -71,8 +72,8 @@ func (a *attempt) begin(ctx context.Context, w http.ResponseWriter) *outcome {
 	ttl := a.ttl.Seconds() - rand.Float64()*min(a.ttl, time.Hour).Minutes() //nolint:gosec // not a secret
 	var got outcome
 	unanswered, err := a.guard.call(ctx, claimTimeout, "begin",
-		[]any{a.claim.scope, a.key, a.target, a.hash[:], a.rawHash[:], a.recovers || a.transaction, a.lease.Seconds(), ttl},
-		got.targets(&a.claim.fence, &a.claim.Recovered, &a.claim.DownstreamKey)...)
+		[]any{a.claim.scope, a.key, a.target, a.hash[:], a.rawHash[:], a.recovers || a.transaction, a.lease.Seconds(), ttl, a.recovers, ttl},
+		got.targets(&a.claim.fence, &a.tookOver, &a.claim.DownstreamKey, &a.claim.Recovered)...)
 	if err != nil {
 		got = *reportFailure(ctx, err)
 	}
@@ -179,7 +180,7 @@ func (a *attempt) describe(response *recorder, transaction string) []any {
 		body = nil
 	}
 	return []any{
-		a.claim.scope, a.key, a.claim.fence, a.claim.Recovered, a.target, a.hash[:],
+		a.claim.scope, a.key, a.claim.fence, a.tookOver, a.target, a.hash[:],
 		response.status, response.encodeHeaders(a.store), body,
 		a.claim.released, transaction, a.recovers, a.legacy, a.ttl.Seconds(),
 	}

@@ -22,6 +22,7 @@ class Attempt {
   #identity
   /** @type {unknown[]} */
   #holder = []
+  #tookOver = false
   #recovered = false
   #downstreamKey = ''
   #released = false
@@ -48,7 +49,8 @@ class Attempt {
       const row = await this.#claimKey()
       if (row.outcome !== 'claimed') return row
       this.#holder = [this.#identity.scope, this.#identity.key, row.fence]
-      this.#recovered = row.recovered
+      this.#tookOver = row.recovered
+      this.#recovered = row.check_first
       this.#downstreamKey = row.downstream_key
       this.#connection = await this.#settings.transactions?.begin(CLAIM_TIMEOUT)
       return null
@@ -66,7 +68,7 @@ class Attempt {
     const { scope, key, target, hash, rawHash } = this.#identity
     // guard.unclaim recognizes a claim by its unique TTL.
     const uniqueTTL = ttl - Math.random() * Math.min(ttl, 3600) / 60
-    const values = [scope, key, target, hash, rawHash, recovers || Boolean(transactions), lease, uniqueTTL]
+    const values = [scope, key, target, hash, rawHash, recovers || Boolean(transactions), lease, uniqueTTL, recovers, ttl]
     let unanswered = 0
     try {
       const row = await database.call('begin', values, CLAIM_TIMEOUT, () => { unanswered++ })
@@ -148,7 +150,7 @@ class Attempt {
     const sent = new Map([...response?.headers ?? []].map(([name, value]) => [name.toLowerCase(), [value].flat().join(', ')]))
     const headers = Object.fromEntries([...contract.stored_headers, ...store].map((name) => [name, sent.get(name.toLowerCase())]))
     const body = response && response.body.length <= limit ? response.body : null
-    return [...this.#holder, this.#recovered, this.#identity.target, this.#identity.hash,
+    return [...this.#holder, this.#tookOver, this.#identity.target, this.#identity.hash,
       response?.status ?? 500, JSON.stringify(headers), body, this.#released, transaction, recovers, legacy, ttl]
   }
 }

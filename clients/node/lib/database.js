@@ -5,7 +5,7 @@
 /** @typedef {keyof typeof contract.statements} Statement */
 /**
  * @typedef {{ outcome: string, status: number, headers: string, body: Buffer,
- *   fence: string, recovered: boolean, downstream_key: string }} Row
+ *   fence: string, recovered: boolean, downstream_key: string, check_first: boolean }} Row
  */
 
 const { setTimeout: sleep } = require('node:timers/promises')

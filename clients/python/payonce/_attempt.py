@@ -90,6 +90,7 @@ class Attempt:
         self._target = read_target(request)
         self._hash, self._raw_hash = hash_body(request, body)
         self._holder: Row = ()
+        self._took_over = False
         self._transaction = AsyncExitStack()
         self._timer: asyncio.TimerHandle | None = None
         self._extending: asyncio.Task[Any] | None = None
@@ -103,7 +104,7 @@ class Attempt:
             return _report_failure(error)
         if row[0] != "claimed":
             return build_response(self._request, row)
-        fence, self.claim.recovered, self.claim.downstream_key = row[4:]
+        fence, self._took_over, self.claim.downstream_key, self.claim.recovered = row[4:]
         self._holder = (self._scope, self._key, fence)
         self.claim.key, self.claim._hold = self._key, (options.database.statements["hold"], self._holder)
         self._request.scope["idempotency_claim"] = self.claim
@@ -132,7 +133,7 @@ class Attempt:
             await options.database.try_call("unclaim", (self._scope, self._key, ttl), UNCLAIM_TIMEOUT)
 
         try:
-            args = (self._scope, self._key, self._target, self._hash, self._raw_hash, reruns, options.lease, ttl)
+            args = (self._scope, self._key, self._target, self._hash, self._raw_hash, reruns, options.lease, ttl, options.recovers, ttl)
             row = await options.database.call("begin", args, CLAIM_TIMEOUT, lambda: unanswered.append(asyncio.current_task()))
             unanswered = unanswered[:-1] if row[0] == "conflict" else []
             return row
@@ -192,7 +193,7 @@ class Attempt:
         options, claim = self._options, self.claim
         names = (name for name in (*CONTRACT["stored_headers"], *options.store) if name in response.headers)
         headers = json.dumps({name: ", ".join(response.headers.getlist(name)).replace("\0", "") for name in names})
-        request = (*self._holder, claim.recovered, self._target, self._hash)
+        request = (*self._holder, self._took_over, self._target, self._hash)
         stored = (int(response.status_code), headers, response.body if len(response.body) <= options.limit else None)
         return (*request, *stored, claim.released, transaction, options.recovers, options.store_408, options.ttl)
 
