@@ -202,6 +202,9 @@ type subscriptions interface{ subscribed(kind string) bool }
 // announce sends the notification of an event in the background until it is
 // acknowledged, if the provider has one. The caller holds mu.
 func (s *Simulator) announce(t *trade, e event) {
+	if stripe, ok := s.providers[t.provider].(*stripeAPI); ok {
+		stripe.keepEvent(t, e)
+	}
 	chosen, choosy := s.providers[t.provider].(subscriptions)
 	if s.options.Quiet || (choosy && !chosen.subscribed(e.kind)) {
 		return

@@ -31,6 +31,7 @@ type stripeAPI struct {
 	// What follows is guarded by the simulator's lock.
 	intents   map[string]*stripeIntent // by id
 	refunds   []*stripeRefund          // oldest first
+	history   []stripeEvent            // events, oldest first
 	sessions  map[string]*stripeSession
 	customers map[string]map[string]any
 	tokens    map[string]stripeToken // unused ConfirmationTokens
@@ -137,6 +138,7 @@ func (a *stripeAPI) routes(mux *http.ServeMux) {
 		}, a.validateRefund, a.refund},
 		"GET /v1/refunds":       {stripeOp(opQuery), append(page, "payment_intent", "charge"), none, a.listRefunds},
 		"GET /v1/refunds/{id}":  {stripeOp(opQuery), []string{"expand"}, none, a.retrieveRefund},
+		"GET /v1/events":        {stripeOp(opQuery), append(page, "types"), none, a.listEvents},
 		"GET /v1/disputes/{id}": {stripeOp(opQuery), []string{"expand"}, none, a.retrieveDispute},
 		"GET /v1/balance_transactions": {
 			stripeOp("statement"), append(page, "currency", "type", "payout", "source"), none, a.listTransactions,

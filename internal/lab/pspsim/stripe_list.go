@@ -1,9 +1,12 @@
 package pspsim
 
 import (
+	"encoding/json"
 	"net/http"
 	"slices"
 	"strconv"
+
+	"github.com/payonce/payonce/internal/clock"
 )
 
 // The limits of a page: docs.stripe.com/api/pagination.
@@ -78,4 +81,36 @@ func stripePage(path string, items []map[string]any, p stripeParams) answer {
 	return stripeJSON(http.StatusOK, map[string]any{
 		"object": "list", "url": path, "has_more": more, "data": append([]map[string]any{}, items...),
 	})
+}
+
+// stripeEvent is an event as it was written.
+type stripeEvent struct {
+	ID         string          `json:"id"`
+	Type       string          `json:"type"`
+	Created    int64           `json:"created"`
+	APIVersion string          `json:"api_version"`
+	Data       json.RawMessage `json:"data"`
+}
+
+// keepEvent stores an event for the list, whether or not an endpoint gets it.
+func (a *stripeAPI) keepEvent(t *trade, e event) {
+	var kept stripeEvent
+	if m, err := a.message(t, e); err == nil && json.Unmarshal([]byte(m.body), &kept) == nil {
+		a.history = append(a.history, kept)
+	}
+}
+
+// listEvents goes back 30 days: docs.stripe.com/api/events/list.
+func (a *stripeAPI) listEvents(r stripeRequest, _ bool) answer {
+	types, oldest := r.list("types"), clock.Now().AddDate(0, 0, -30).Unix()
+	var items []map[string]any
+	for _, e := range slices.Backward(a.history) {
+		if e.Created >= oldest && r.createdWithin(e.Created) && (len(types) == 0 || slices.Contains(types, e.Type)) {
+			items = append(items, map[string]any{
+				"id": e.ID, "object": "event", "type": e.Type, "created": e.Created, "api_version": e.APIVersion, "data": e.Data,
+				"livemode": false, "pending_webhooks": 0,
+			})
+		}
+	}
+	return stripePage("/v1/events", items, r.stripeParams)
 }

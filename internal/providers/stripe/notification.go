@@ -32,6 +32,11 @@ func (p *Provider) ParseNotification(ctx context.Context, header http.Header, bo
 	if err := json.Unmarshal(body, &event); err != nil {
 		return psp.Notification{}, errors.New("stripe: the event cannot be read")
 	}
+	return p.parseEvent(ctx, event)
+}
+
+// parseEvent reads an event that is known to come from Stripe.
+func (p *Provider) parseEvent(ctx context.Context, event sdk.Event) (psp.Notification, error) {
 	switch {
 	case event.ID == "" || event.Data == nil:
 		return psp.Notification{}, errors.New("stripe: the event has no id or no data")

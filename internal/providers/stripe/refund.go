@@ -107,7 +107,7 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	}
 	result := psp.Result{Verdict: psp.NotFound}
 	for _, refund := range refunds {
-		if refund.ID == request.TradeNo {
+		if refund.ID == request.TradeNo || refund.ID == request.RefundID {
 			return classifyRefund(refund, request)
 		}
 		if refund.Metadata[metaRefund] == request.RefundID && (result.Verdict == psp.NotFound || result.Verdict == psp.Terminal) {

@@ -112,6 +112,9 @@ type wire struct {
 }
 
 func (w wire) RoundTrip(request *http.Request) (*http.Response, error) {
+	if err := awaitTurn(request.Context()); err != nil {
+		return nil, err
+	}
 	request = request.Clone(request.Context())
 	request.URL.Path = w.prefix + request.URL.Path
 	if key, ok := request.Header[idempotencyKey]; ok {

@@ -171,8 +171,8 @@ func (p *Provider) notifyAddress(requested string) string {
 // number was used with other parameters and the retry needs a new one.
 func (p *Provider) resolveUsedInvoice(ctx context.Context, request psp.ChargeRequest, rejection message) psp.Result {
 	result := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
-	if result.Verdict == psp.NotFound {
-		return psp.Result{Verdict: psp.Transient, Spent: true, Code: rejection.RespCode, Message: rejection.RespDesc}
+	if result.Verdict == psp.NotFound || result.Verdict == psp.Terminal {
+		return psp.Result{Verdict: psp.Transient, Spent: true, InUse: true, Code: rejection.RespCode, Message: rejection.RespDesc}
 	}
 	return result
 }

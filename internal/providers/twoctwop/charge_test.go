@@ -153,7 +153,7 @@ func TestTakenNumber(t *testing.T) {
 	provider.Charge(t.Context(), order("order1", 1000))
 	other := provider.Charge(t.Context(), order("order1", 1001))
 	require.Equal(t, psp.Transient, other.Verdict)
-	require.True(t, other.Spent)
+	require.True(t, other.Spent && other.InUse)
 	require.Equal(t, "9015", other.Code)
 	require.Empty(t, simulator.Ledger())
 }
@@ -162,7 +162,7 @@ func TestDuplicatesFollowFromTheInquiry(t *testing.T) {
 	t.Parallel()
 	for _, duplicate := range []string{"9015", "5005"} {
 		for inquiry, verdict := range map[string]psp.Verdict{
-			"0000": psp.Succeeded, "2001": psp.Pending, "4005": psp.Terminal, "2002": psp.Transient, "2003": psp.InDoubt, "0999": psp.InDoubt,
+			"0000": psp.Succeeded, "2001": psp.Pending, "4005": psp.Transient, "2002": psp.Transient, "2003": psp.InDoubt, "0999": psp.InDoubt,
 		} {
 			provider := speaking(t, func(path string) string {
 				if strings.HasSuffix(path, "/paymentToken") {

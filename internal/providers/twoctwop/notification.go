@@ -125,7 +125,7 @@ func (p *Provider) refundEvent(ctx context.Context, sealed string) (psp.Notifica
 		return psp.Notification{}, errors.New("2c2p: the notification names no refund")
 	}
 	n := psp.Notification{
-		Event: psp.EventOther, Key: "webhook:2c2p:" + told.InvoiceNo + ":" + told.RefundReferenceNo + ":" + told.Status, Number: told.InvoiceNo,
+		Event: psp.EventOther, Key: refundKey(told.InvoiceNo, told.RefundReferenceNo, told.Status), Number: told.InvoiceNo,
 		Code: told.Status, RefundTradeNo: told.RefundReferenceNo,
 	}
 	switch statuses[told.Status] {

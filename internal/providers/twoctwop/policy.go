@@ -9,7 +9,9 @@ import (
 // Policy implements psp.Provider. 2C2P states neither an in-flight window nor a rate
 // limit. It de-duplicates tokens and refunds by their idempotencyID.
 func (p *Provider) Policy() psp.Policy {
-	return psp.Policy{RefundWindow: 10 * time.Minute, ResendCharge: true, ResendRefund: true}
+	return psp.Policy{
+		RefundWindow: 10 * time.Minute, ResendCharge: true, ResendRefund: true, ReferenceMethods: []string{"CC"},
+	}
 }
 
 // DebitsDirectly implements psp.Provider: the buyer always pays on 2C2P's page.

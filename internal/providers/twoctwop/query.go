@@ -105,7 +105,7 @@ func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Res
 // the charge in doubt.
 func addPaidAmount(result psp.Result, payment message, trade psp.Trade) psp.Result {
 	amount, err := payment.money()
-	if payment.fxMoney() == trade.Money {
+	if trade.Money.Amount > 0 && payment.fxMoney() == trade.Money {
 		amount, err = trade.Money, nil
 	}
 	if err != nil || amount.Amount < 1 {

@@ -1,0 +1,56 @@
+package stripe_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+func listEvents(t *testing.T, lister psp.EventLister) ([]string, error) {
+	t.Helper()
+	var found []string
+	err := lister.ListEvents(t.Context(), time.Now().Add(-time.Hour), func(n psp.Notification) error {
+		found = append(found, string(n.Event)+" "+n.Mark.OrderID)
+		return nil
+	})
+	return found, err
+}
+
+func TestEventsAreListedOldestFirstAcrossPages(t *testing.T) {
+	t.Parallel()
+	provider, simulator, _ := setup(t, nil)
+	var want []string
+	for n := range 205 {
+		provider.Charge(t.Context(), order(fmt.Sprint("order-", n), 1000))
+		want = append(want, fmt.Sprint("paid order-", n))
+	}
+	provider.Refund(t.Context(), refundOf("r1", 300))
+	require.NoError(t, simulator.Act("stripe", "order-2", "inquiry"))
+	found, err := listEvents(t, provider)
+	require.NoError(t, err)
+	require.Equal(t, append(want, "refund_partial order-1", "fraud_warning order-2"), found)
+
+	require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "stripe", Op: "query", Fault: "rate_limit"}))
+	_, err = listEvents(t, provider)
+	require.Error(t, err)
+}
+
+func TestObjectsAreListedWithoutPermissionToReadEvents(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, map[string][]told{
+		"GET /v1/events": {problem(http.StatusForbidden, "invalid_request_error", "")},
+		lists:            {list(intentJSON("pi_2", "canceled"), intentJSON("pi_1", "succeeded"))},
+		listsRef:         {list(refundJSON("r1", "failed"), refundJSON("r0", "unreadable"))},
+		reads:            {intent("succeeded")},
+	})
+	found, err := listEvents(t, s.provider)
+	require.NoError(t, err)
+	require.Equal(t, []string{"paid order-1", "refund_failed order-1"}, found)
+	require.Equal(t, ours, s.provider.Query(t.Context(), psp.Trade{TradeNo: "pi_1"}).Mark)
+}

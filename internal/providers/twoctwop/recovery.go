@@ -1,0 +1,58 @@
+package twoctwop
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+var _ psp.RefundLister = (*Provider)(nil)
+
+// refundKey de-duplicates the reports of one state of a refund.
+func refundKey(invoiceNo, referenceNo, status string) string {
+	return "webhook:2c2p:" + invoiceNo + ":" + referenceNo + ":" + status
+}
+
+// ListRefunds implements psp.RefundLister. It leaves out the refunds of a converted payment,
+// whose currency is unknown.
+func (p *Provider) ListRefunds(ctx context.Context, trade psp.Trade) ([]psp.Notification, error) {
+	if trade.Money.Amount == 0 { // a payment of an unknown amount has its own case
+		return nil, nil
+	}
+	request := psp.RefundRequest{Trade: trade, Money: trade.Money}
+	if failure := p.checkRefundCurrency(ctx, request); failure != nil {
+		return nil, failure.Err
+	}
+	query, err := actionOf(processRefundStatus, request, trade.Money)
+	if err != nil {
+		return nil, err
+	}
+	list, err := p.maintain(ctx, query)
+	if err != nil || (list.RespCode != resultSuccess && list.RespCode != resultNoTransaction) {
+		return nil, lookupError(err, list.RespCode)
+	}
+	events := map[psp.Verdict]psp.Event{psp.Succeeded: psp.EventRefundPartial, psp.Terminal: psp.EventRefundFailed}
+	var refunds []psp.Notification
+	for _, made := range list.RefundList.Records {
+		event, ended := events[statuses[made.Status]]
+		if !ended {
+			continue
+		}
+		amount, err := made.Amount.money(trade.Money.Currency)
+		if err != nil {
+			return nil, err
+		}
+		refunds = append(refunds, psp.Notification{
+			Event: event, Key: refundKey(trade.Number, made.ReferenceNo, made.Status), Number: trade.Number, Mark: trade.Mark, Code: made.Status,
+			RefundID: cmp.Or(made.UserDefined1, made.ReferenceNo), RefundTradeNo: made.ReferenceNo, Refunded: amount,
+		})
+	}
+	if list.Status == "V" { // a void returns everything and is not in the list
+		refunds = append(refunds, psp.Notification{
+			Event: psp.EventRefundFull, Key: refundKey(trade.Number, list.ReferenceNo, list.Status), Number: trade.Number, Mark: trade.Mark,
+			Code: list.Status, RefundedTotal: trade.Money,
+		})
+	}
+	return refunds, nil
+}
