@@ -1,0 +1,91 @@
+//go:build slow
+
+package lostcommits
+
+import (
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// openWindow does to the database what a crash does.
+func (w *world) openWindow() {
+	_, err := w.db.Conn(w.t).Exec(w.t.Context(), "TRUNCATE guard.continuity")
+	require.NoError(w.t, err)
+}
+
+func TestChargeOutsideAWindowMakesNoLookup(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, pgtest.New(t))
+	w.send(http.MethodPost, "/v1/charges", "warm", wechat.body("warm"))
+	for n, m := range methods {
+		before, orderID := w.queries.Load(), fmt.Sprint("order", n)
+		require.Equal(t, http.StatusCreated, w.sendOnce(http.MethodPost, "/v1/charges", orderID, m.body(orderID)).HTTPStatus)
+		require.EqualValues(t, 2, w.queries.Load()-before, "SQL calls with %s", m.name)
+	}
+	require.Equal(t, map[string]int{
+		"alipay/charge": 1, "wechat/charge": 2, "2c2p/charge": 1, "stripe/create": 1, "stripe/update": 1, "stripe/charge": 2,
+	}, w.simulator.Requests())
+}
+
+func TestChargeInAWindowSurvivesAnotherProvidersOutage(t *testing.T) {
+	t.Parallel()
+	for down, fault := range map[string]string{"alipay": "error_before", "wechat": "drop_after", "stripe": "error_before", "2c2p": "delay"} {
+		t.Run(down, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, pgtest.New(t))
+			w.openWindow()
+			require.NoError(t, w.simulator.Arm(pspsim.Fault{Provider: down, Op: "query", Fault: fault, Times: 10_000, DelayMS: 600_000}))
+			for n, m := range methods {
+				orderID := fmt.Sprint("order", n)
+				got := w.send(http.MethodPost, "/v1/charges", orderID, m.body(orderID))
+				if m == card && down == card.provider {
+					require.Equal(t, "recovery_in_progress", got.Code, "a direct debit waits for its own provider")
+					continue
+				}
+				require.Equal(t, http.StatusCreated, got.HTTPStatus, "%s: %s", m.name, got.Code)
+			}
+			require.Positive(t, w.simulator.Requests()[down+"/query"])
+		})
+	}
+}
+
+// slowProvider allows few calls, so that a sweep reaches the limit on any machine.
+type slowProvider struct{ psp.Provider }
+
+const slowRate = 4
+
+func (p slowProvider) Policy() psp.Policy {
+	policy := p.Provider.Policy()
+	policy.QueriesPerSecond = slowRate
+	return policy
+}
+
+func TestSweepKeepsToTheRateLimit(t *testing.T) {
+	t.Parallel()
+	const orders = 6
+	w := newWorld(t, pgtest.New(t))
+	for n := range orders {
+		(&cell{world: w, orderID: fmt.Sprint("order", n)}).run("order")
+	}
+	limited := w.providers[slices.IndexFunc(w.providers, func(p psp.Provider) bool { return p.Name() == wechat.provider })]
+	service, err := payments.New(w.pool, []psp.Provider{slowProvider{limited}}, payments.DefaultLimits(), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	w.openWindow()
+	began := time.Now()
+	require.NoError(t, service.Recover(t.Context()))
+	calls := w.simulator.Requests()["wechat/query"]
+	require.Equal(t, 3*orders, calls)
+	// A busy machine only raises this allowance.
+	require.LessOrEqual(t, float64(calls), slowRate*(1+time.Since(began).Seconds()))
+}
