@@ -25,7 +25,7 @@ func newDoctor() *cobra.Command {
 		Long: `Checks the database and says what is wrong, why it matters and what to do: settings
 that can lose payments in a crash or failover, a schema of another version, missing
 rights, charges without a result, messages that are not delivered. It changes nothing.
-docs/operations.md lists all that it can find.
+docs/reference/doctor.md lists all that it can find.
 
 With --merchants it validates that file, and finds unresolved payments whose provider
 account is missing.

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Code names a kind of finding; docs/operations.md has a row for each.
+// Code names a kind of finding; docs/reference/doctor.md has a row for each.
 type Code string
 
 // What the doctor can find.
