@@ -35,7 +35,7 @@ func TestTwoCTwoPInABrowser(t *testing.T) {
 		status string // of the charge
 	}{
 		{"paid1", []chromedp.Action[chromedp.Void]{press("pay")}, "", "paid", "succeeded"},
-		{"declined1", []chromedp.Action[chromedp.Void]{press("decline")}, "", "declined", "failed"},
+		{"declined1", []chromedp.Action[chromedp.Void]{press("decline")}, "", "declined", "pending"}, // the page takes another card
 		{"expired1", nil, "25h", "closed", "failed"},
 	} {
 		begun := h.charge("k-"+test.order, providerCases["2c2p"].body(t, "2c2p", test.order, 1000))

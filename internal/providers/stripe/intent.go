@@ -3,6 +3,7 @@ package stripe
 import (
 	"context"
 	"errors"
+	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -120,7 +121,11 @@ func (p *Provider) retrieve(ctx context.Context, id string) (*sdk.PaymentIntent,
 	if id == "" {
 		return nil, errors.New("stripe: the answer names no payment intent")
 	}
-	return p.client.V1PaymentIntents.Retrieve(ctx, id, &sdk.PaymentIntentRetrieveParams{Expand: []*string{sdk.String("latest_charge")}})
+	intent, err := p.client.V1PaymentIntents.Retrieve(ctx, id, &sdk.PaymentIntentRetrieveParams{Expand: []*string{sdk.String("latest_charge")}})
+	if hasStatus(err, http.StatusForbidden) { // a restricted key may not read charges
+		return p.client.V1PaymentIntents.Retrieve(ctx, id, nil)
+	}
+	return intent, err
 }
 
 // attempted tells whether a charge was ever tried on the intent.

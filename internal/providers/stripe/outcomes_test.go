@@ -1,6 +1,7 @@
 package stripe_test
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
@@ -96,4 +97,16 @@ func TestCheckNamesEveryMissingEvent(t *testing.T) {
 	require.Len(t, troubles, 1)
 	require.Contains(t, troubles[0].What, "checkout.session.expired, checkout.session.async_payment_failed, refund.created, "+
 		"charge.dispute.funds_withdrawn, radar.early_fraud_warning.created")
+}
+
+func TestQueryWorksWithoutPermissionToReadCharges(t *testing.T) {
+	t.Parallel()
+	forbidden := problem(http.StatusForbidden, "invalid_request_error", "")
+	s := newServer(t, map[string][]told{reads: {forbidden, intent("processing")}, "GET /v1/checkout/sessions/cs_1": {forbidden, page("open")}})
+	known := trade("order-1", 1000)
+	for n, id := range []string{"pi_1", "cs_1"} {
+		known.TradeNo = id
+		require.Equal(t, psp.Pending, s.provider.Query(t.Context(), known).Verdict)
+		require.NotContains(t, s.requests()[2*n+1].form.Encode(), "latest_charge")
+	}
 }

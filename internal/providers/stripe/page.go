@@ -3,6 +3,7 @@ package stripe
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"strings"
 	"time"
 
@@ -77,6 +78,10 @@ func (p *Provider) readPage(ctx context.Context, id string) psp.Result {
 	params := &sdk.CheckoutSessionRetrieveParams{}
 	params.AddExpand("payment_intent.latest_charge")
 	page, err := p.client.V1CheckoutSessions.Retrieve(ctx, id, params)
+	if hasStatus(err, http.StatusForbidden) { // a restricted key may not read charges
+		params.Expand = []*string{sdk.String("payment_intent")}
+		page, err = p.client.V1CheckoutSessions.Retrieve(ctx, id, params)
+	}
 	if err != nil {
 		return classifyError(querying, err)
 	}
