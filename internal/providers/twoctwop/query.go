@@ -14,6 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
+const timeLayout = "20060102150405"
+
 // unclearLimit is how long 2C2P may report an unknown result before a case is opened.
 const unclearLimit = time.Hour
 
@@ -85,7 +87,7 @@ func pageExpired(trade psp.Trade) bool {
 // paymentTime reads the time of a payment, which names no zone. A time in the future
 // shows that the configured zone is wrong, and counts as unknown.
 func (p *Provider) paymentTime(payment message) time.Time {
-	at, err := time.ParseInLocation("20060102150405", string(payment.TransactionDateTime), p.zone)
+	at, err := time.ParseInLocation(timeLayout, string(payment.TransactionDateTime), p.zone)
 	if err != nil || at.After(clock.Now().Add(psp.CloseGrace)) {
 		return time.Time{}
 	}

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -40,7 +42,7 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	result := p.moved(ctx, asked, request)
 	if result.Code == resultAllRefunded {
 		// Perhaps by this one, whose answer was lost.
-		if told := p.QueryRefund(ctx, request); told.Verdict != psp.NotFound {
+		if told := p.QueryRefund(ctx, request); told.Verdict != psp.NotFound && told.Verdict != psp.InDoubt {
 			return told
 		}
 		return result
@@ -130,7 +132,7 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 		return ended(result, told.Status, told.ReferenceNo, request)
 	}
 	for _, made := range told.RefundList.Records {
-		if made.UserDefined1 == "" && couldBe(made, request) {
+		if made.UserDefined1 == "" && p.couldBe(made, request) {
 			result.Err = errors.New("2c2p: there is a refund of this amount, but without a number that says whose it is")
 			return result
 		}
@@ -167,8 +169,15 @@ func recorded(result psp.Result, made record, request psp.RefundRequest) psp.Res
 	return ended(result, made.Status, made.ReferenceNo, request)
 }
 
+// unnamedRefundDoubt is how long a listed refund without a reference may be ours. It was
+// probably made in the portal; by then the settlement file has shown it to an operator.
+const unnamedRefundDoubt = 72 * time.Hour
+
 // couldBe tells whether a refund that is listed might be the one in question.
-func couldBe(made record, request psp.RefundRequest) bool {
+func (p *Provider) couldBe(made record, request psp.RefundRequest) bool {
+	if at, err := time.ParseInLocation(timeLayout, made.DateTime, p.zone); err == nil && clock.Now().Sub(at) > unnamedRefundDoubt {
+		return false
+	}
 	amount, err := made.Amount.money(request.Money.Currency)
 	return err != nil || (amount == request.Money && statuses[made.Status] != psp.Terminal)
 }

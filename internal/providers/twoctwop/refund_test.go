@@ -88,7 +88,8 @@ func TestQueryRefundReadsTheList(t *testing.T) {
 	var answer string
 	provider := speakingXML(t, func() string { return answer })
 	entry := func(amount, status, number string) string {
-		return `<refund amount="` + amount + `" status="` + status + `" referenceNo="9001234" dateTime="20261210140500" userDefined1="` + number + `"/>`
+		return `<refund amount="` + amount + `" status="` + status + `" referenceNo="9001234" dateTime="` + time.Now().Format("20060102150405") +
+			`" userDefined1="` + number + `"/>`
 	}
 	for list, verdict := range map[string]psp.Verdict{
 		"":                         psp.NotFound,
@@ -100,9 +101,10 @@ func TestQueryRefundReadsTheList(t *testing.T) {
 		entry("what", "RF", "r1"):  psp.InDoubt,
 		entry("3.00", "RF", "r2"):  psp.NotFound,
 		entry("3.00", "RF", ""):    psp.InDoubt,
-		entry("3.00", "RR", ""):    psp.NotFound,
-		entry("4.00", "RF", ""):    psp.NotFound,
-		entry("what", "RF", ""):    psp.InDoubt,
+		`<refund amount="3.00" status="RF" dateTime="20200102030405"/>`: psp.NotFound,
+		entry("3.00", "RR", ""):                                psp.NotFound,
+		entry("4.00", "RF", ""):                                psp.NotFound,
+		entry("what", "RF", ""):                                psp.InDoubt,
 		entry("3.00000", "RF", "") + entry("3.00", "RF", "r1"): psp.Succeeded,
 	} {
 		answer = xmlAnswer("RS", "<respCode>00</respCode><status>RF</status><refundList>"+list+"</refundList>")
@@ -164,4 +166,15 @@ func TestRefundThatTakesItsTime(t *testing.T) {
 	require.Eventually(t, func() bool {
 		return provider.QueryRefund(t.Context(), refundOf("r1", 300)).Verdict == psp.Succeeded
 	}, time.Minute, 10*time.Millisecond)
+}
+
+func TestRefundAfterAFullPortalRefundIsDeclined(t *testing.T) {
+	t.Parallel()
+	provider, simulator, _ := setup(t, nil)
+	provider.Charge(t.Context(), order("order1", 1000))
+	require.NoError(t, simulator.RefundInCardDashboard("2c2p", "order1", 1000))
+	result := provider.Refund(t.Context(), refundOf("r1", 1000))
+	require.Equal(t, psp.Terminal, result.Verdict)
+	require.Equal(t, "49", result.Code)
+	require.False(t, result.Ended, "it says nothing about an earlier request")
 }
