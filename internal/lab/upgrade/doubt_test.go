@@ -24,11 +24,12 @@ func TestWorkInDoubt(t *testing.T) {
 		s := &scenario{t: t, server: r.servers[0], simulator: r.simulator.URL()}
 		resend := r.capture2C2P()
 		var unfinished []call
+		failed := map[string]call{}
 		want := map[string]int64{}
 		for provider := range currencies {
 			// Schema 3's refund query does not work at 2C2P, so it never concludes "failed" there.
 			if late := "late" + provider; provider != "2c2p" || release.Schema > 3 {
-				unfinished = append(unfinished, s.leaveFailedRefund(provider))
+				failed[late] = s.leaveFailedRefund(provider)
 				if provider == "2c2p" { // only the request itself carries the reference
 					resend()
 				} else {
@@ -51,6 +52,10 @@ func TestWorkInDoubt(t *testing.T) {
 		r.simulator.Disarm()
 		require.NoError(t, r.start(0, r.newer))
 
+		for order, retry := range failed {
+			s.poll(retry, http.StatusConflict, `"code":"refund_exists"`)
+			s.poll(orderCall(order), http.StatusOK, `"refunded":300`)
+		}
 		for _, c := range unfinished {
 			s.poll(c, http.StatusCreated, "")
 		}

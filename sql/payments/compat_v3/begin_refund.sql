@@ -33,7 +33,7 @@ BEGIN
         p_merchant => p_merchant, p_order_id => p_order_id, p_refund_id => p_refund_id, p_new_id => p_new_id, p_amount => p_amount,
         p_lease => p_lease, p_ttl => p_ttl, p_again => p_again, p_quiet => p_quiet);
     v_refund := v_answer.movement;
-    SELECT * INTO v_charge FROM payments.movements AS m WHERE m.order_id = v_refund.order_id AND m.movement_id = v_refund.of_id;
+    SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.order_id = v_refund.order_id AND m.movement_id = v_refund.of_id;
     IF v_answer.outcome = 'charge_disputed' OR v_answer.outcome = 'claimed' AND (
         v_refund.number <> v_refund.movement_id
         OR v_charge.number <> v_charge.order_id || CASE v_charge.provider WHEN 'stripe' THEN '/' || v_charge.attempt ELSE '' END)

@@ -24,7 +24,7 @@ DECLARE
 BEGIN
     v_answer := payments.finish(
         p_scope => p_merchant, p_key => p_key, p_fence => p_fence,
-        p_order_id => (SELECT m.order_id FROM payments.movements AS m WHERE m.movement_id = p_refund_id),
+        p_order_id => (SELECT m.order_id FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_refund_id),
         p_movement_id => p_refund_id, p_status => p_status, p_trade_no => p_trade_no, p_next_action => NULL,
         p_payable_until => NULL, p_code => p_failure_code, p_message => p_failure_message, p_response_status => p_response_status,
         p_response_headers => p_response_headers, p_response_body => p_response_body);

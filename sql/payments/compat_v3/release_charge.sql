@@ -17,7 +17,7 @@ AS $function$
 BEGIN
     RETURN payments.leave(
         p_scope => p_merchant, p_key => p_key, p_fence => p_fence,
-        p_order_id => (SELECT m.order_id FROM payments.movements AS m WHERE m.movement_id = p_charge_id),
+        p_order_id => (SELECT m.order_id FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_charge_id),
         p_movement_id => p_charge_id, p_how => 'unsent', p_code => p_failure_code, p_message => p_failure_message);
 END;
 $function$;
