@@ -185,3 +185,10 @@ func zoneOf(name string) (*time.Location, error) {
 
 // clock is a time for a table, by the clock that the caller has named.
 func clock(v i18n.Locale, t time.Time) string { return t.In(v.Zone).Format(time.DateTime) }
+
+func text(pointer *string) string {
+	if pointer == nil {
+		return ""
+	}
+	return *pointer
+}

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,6 +22,7 @@ import (
 	"github.com/payonce/payonce/internal/outbox"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
+	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/version"
 )
 
@@ -79,7 +81,7 @@ func (s *settings) serve(
 		return err
 	}
 	defer pool.Close()
-	closing, err := s.books(pool)
+	terms, err := s.parseFees()
 	if err != nil {
 		return err
 	}
@@ -88,6 +90,8 @@ func (s *settings) serve(
 		return err
 	}
 	service.SetMerchants(set.Accounts())
+	var books atomic.Pointer[[]*reconciliation.Books]
+	books.Store(new(s.openBooks(pool, set, terms)))
 	sender := outbox.NewSender(pool, set.Endpoints(), nil, log)
 	served := api.New(service, payments.NewAPIKeys(pool), log)
 	service.Trace(s.tracing.Tracer())
@@ -95,6 +99,7 @@ func (s *settings) serve(
 	traced := s.tracing.Handler(served, "/healthz", "/readyz", "/metrics")
 	handler, closeConsole, err := s.withConsole(ctx, traced, url, console.Options{
 		Reconciler: reconciler, Refund: service.RefundOrder, Respond: api.Stored, Figures: served.Figures, Metrics: service.Metrics(), Log: log,
+		Books: func() []*reconciliation.Books { return *books.Load() },
 	})
 	if err != nil {
 		return err
@@ -120,10 +125,11 @@ func (s *settings) serve(
 		signals: reloads, load: load, log: log,
 		apply: func(set merchants.Set) {
 			sender.SetEndpoints(set.Endpoints())
+			books.Store(new(s.openBooks(pool, set, terms)))
 			service.SetMerchants(set.Accounts())
 		},
 		jobs: []func(context.Context, merchants.Set){
-			func(ctx context.Context, set merchants.Set) { closing.Run(ctx, set[""].Providers, log) },
+			func(ctx context.Context, _ merchants.Set) { reconciliation.Run(ctx, *books.Load(), log) },
 			func(ctx context.Context, set merchants.Set) { watchAccounts(ctx, pool, set, log) },
 		},
 	}

@@ -1,61 +1,64 @@
 package main
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"io"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/payonce/payonce/internal/csvexport"
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/reconciliation"
+	"github.com/payonce/payonce/internal/statements"
 )
+
+// shownDifferences limits the differences of the text format.
+const shownDifferences = 1000
 
 func newStatementShow() *cobra.Command {
 	var s settings
-	var format string
 	cmd := &cobra.Command{
-		Use:   "show DAY",
-		Short: "Show what the providers moved on a day, and what differs from payonce",
-		Long: `Shows what each provider's statement of a day, such as 2026-12-19, adds up to in
-each currency, and each line that is not as payonce has it, with what to do. A day
-is the provider's own. Money that went out is negative.
+		Use:   "show DAY|MONTH",
+		Short: "Show the sums, balances and differences of a day or a month",
+		Long: `Shows the sums of a day (2026-12-19) or a month (2026-12) for each provider account
+and currency, the balance check, the days without a statement, and each difference
+with what to do. Days are the provider's own. Outgoing money is negative.
 
 Works as the owner of the schemas.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			day, err := parseDay(args[0])
-			if err != nil {
-				return err
+	}
+	merchant := accountFlag(cmd.Flags(), "all accounts")
+	format := cmd.Flags().String("format", "text", "text, json (one object a line) or csv (for spreadsheets)")
+	check := cmd.Flags().Bool("check", false, "exit with code 2 unless the period is complete and reconciled")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		period, err := statements.ParsePeriod(args[0])
+		if err != nil {
+			return err
+		}
+		write, limit := printStatementReport, shownDifferences
+		switch *format {
+		case "text":
+		case "json":
+			write, limit = reconciliation.Report.WriteJSON, reconciliation.AllDifferences
+		case "csv":
+			write, limit = reconciliation.Report.WriteCSV, reconciliation.AllDifferences
+		default:
+			return fmt.Errorf("--format is %q; it may be text, json or csv", *format)
+		}
+		return s.withBooks(cmd.Context(), *merchant, func(books *reconciliation.Books) error {
+			report, err := books.Report(cmd.Context(), period, limit)
+			if err == nil {
+				err = write(report, cmd.OutOrStdout())
 			}
-			print, known := map[string]func(io.Writer, []reconciliation.Day, []reconciliation.Difference) error{
-				"text": printDays, "json": printDaysJSON, "csv": printDaysCSV,
-			}[format]
-			if !known {
-				return fmt.Errorf("--format is %q; it may be text, json or csv", format)
+			if err == nil && *check && !report.Reconciled() {
+				return exitError{code: exitFound}
 			}
-			return s.withBooks(cmd.Context(), func(b *reconciliation.Books) error {
-				days, err := b.Days(cmd.Context(), day, day)
-				if err != nil {
-					return err
-				}
-				differences, err := b.Differences(cmd.Context(), day, day)
-				if err != nil {
-					return err
-				}
-				if len(days) == 0 && format == "text" {
-					_, err := fmt.Fprintf(cmd.OutOrStdout(), "No statement of %s was read. `payonce statement --day %[1]s` fetches it.\n", args[0])
-					return err
-				}
-				return print(cmd.OutOrStdout(), days, differences)
-			})
-		},
+			return err
+		})
 	}
 	s.databaseFlags(cmd.Flags())
-	cmd.Flags().StringVar(&format, "format", "text", "text, json (one object a line) or csv (for spreadsheets)")
 	return cmd
 }
 
@@ -72,135 +75,70 @@ func summed(sum reconciliation.Sum, currency string) string {
 	if sum.Count == 0 && sum.Amount == 0 {
 		return "0"
 	}
-	return fmt.Sprintf("%d: %s", sum.Count, decimal(sum.Amount, currency))
+	return fmt.Sprintf("%d: %s", sum.Count, money.Format(sum.Amount, currency))
 }
 
-func printDays(out io.Writer, days []reconciliation.Day, differences []reconciliation.Difference) error {
-	rows := make([][]string, 0, len(days))
-	for _, d := range days {
-		rows = append(rows, []string{
-			d.Provider, d.Zone, d.Currency, summed(d.Payments, d.Currency), summed(d.Refunds, d.Currency), summed(d.Disputes, d.Currency),
-			d.Fees.Text(d.Currency), summed(d.Payout, d.Currency), summed(d.Others, d.Currency), decimal(d.Difference, d.Currency),
-		})
-	}
-	p := painterFor(out)
-	err := table(out, p, "PROVIDER\tDAY OF\tCURRENCY\tPAYMENTS\tREFUNDS\tDISPUTES\tFEES\tPAYOUT\tOTHER PROGRAMS\tDIFFERENCE", rows)
-	if err != nil {
-		return err
-	}
-	if len(differences) == 0 {
-		_, err := fmt.Fprintln(out, "\nThe statements agree with payonce to the last unit.")
-		return err
-	}
-	_, _ = fmt.Fprintf(out, "\nLines that differ: %d\n\n", len(differences))
-	rows = rows[:0]
-	for _, d := range differences {
-		rows = append(rows, []string{
-			d.Kind, d.Provider, d.OrderID, d.TradeNo, decimal(d.Amount, d.Currency) + " " + d.Currency, decimal(d.Known, d.Currency), d.ToDo(i18n.Locale{}),
-		})
-	}
-	return table(out, p, "DIFFERENCE\tPROVIDER\tORDER\tTRADE\tSTATEMENT\tPAYONCE\tWHAT TO DO", rows)
-}
-
-// dayLine and differenceLine are the two kinds of JSON objects.
-type dayLine struct {
-	Row        string  `json:"row"`
-	Day        string  `json:"day"`
-	Provider   string  `json:"provider"`
-	Zone       string  `json:"time_zone"`
-	Currency   string  `json:"currency"`
-	Payments   sumLine `json:"payments"`
-	Refunds    sumLine `json:"refunds"`
-	Disputes   sumLine `json:"disputes"`
-	Fees       string  `json:"fees"`
-	Payout     sumLine `json:"payout"`
-	Other      sumLine `json:"other"`
-	Others     sumLine `json:"other_programs"`
-	Difference string  `json:"difference"`
-}
-
-type sumLine struct {
-	Lines  int64  `json:"lines"`
-	Amount string `json:"amount"`
-}
-
-type differenceLine struct {
-	Row       string `json:"row"`
-	Day       string `json:"day"`
-	Provider  string `json:"provider"`
-	Kind      string `json:"kind"`
-	OrderID   string `json:"order_id"`
-	Number    string `json:"number"`
-	TradeNo   string `json:"trade_no"`
-	RefundNo  string `json:"refund_no"`
-	Currency  string `json:"currency"`
-	Statement string `json:"statement"`
-	Payonce   string `json:"payonce"`
-	ToDo      string `json:"to_do"`
-}
-
-func printDaysJSON(out io.Writer, days []reconciliation.Day, differences []reconciliation.Difference) error {
-	encoder := json.NewEncoder(out)
-	encoder.SetEscapeHTML(false)
-	for _, d := range days {
-		sum := func(s reconciliation.Sum) sumLine { return sumLine{s.Count, decimal(s.Amount, d.Currency)} }
-		err := encoder.Encode(dayLine{
-			Row: "day", Day: d.Day.Format(time.DateOnly), Provider: d.Provider, Zone: d.Zone, Currency: d.Currency, Payments: sum(d.Payments),
-			Refunds: sum(d.Refunds), Disputes: sum(d.Disputes), Fees: d.Fees.Text(d.Currency), Payout: sum(d.Payout), Other: sum(d.Other),
-			Others: sum(d.Others), Difference: decimal(d.Difference, d.Currency),
-		})
-		if err != nil {
-			return err
+func printStatementReport(report reconciliation.Report, out io.Writer) error {
+	var sums, balances [][]string
+	verdict := report.Verdict(i18n.English)
+	for _, a := range report.Accounts {
+		name := accountLabel(a.Provider, a.Account)
+		for _, d := range a.Totals {
+			in := d.Currency
+			sums = append(sums, []string{
+				name, d.Zone(), in, summed(d.Payments, in), summed(d.Refunds, in), summed(d.Disputes, in), d.Fees.Text(in), summed(d.Payout, in),
+				summed(d.Others, in), money.Format(d.Difference, in), summed(d.Other, in), money.Format(d.Coupons, in),
+				money.Format(d.Converted, in), d.Net.Text(in),
+			})
 		}
-	}
-	for _, d := range differences {
-		err := encoder.Encode(differenceLine{
-			Row: "difference", Day: d.Day.Format(time.DateOnly), Provider: d.Provider, Kind: d.Kind, OrderID: d.OrderID, Number: d.Number,
-			TradeNo: d.TradeNo, RefundNo: d.RefundNo, Currency: d.Currency, Statement: decimal(d.Amount, d.Currency),
-			Payonce: decimal(d.Known, d.Currency), ToDo: d.ToDo(i18n.Locale{}),
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// printDaysCSV writes each sum and each difference as a row of one table.
-func printDaysCSV(out io.Writer, days []reconciliation.Day, differences []reconciliation.Difference) error {
-	s, err := csvexport.New(out, "day", "provider", "time zone", "currency", "what", "order", "number", "trade number", "what to do", "lines", "statement", "payonce")
-	if err != nil {
-		return err
-	}
-	for _, d := range days {
-		row := func(what, lines, amount string) {
-			if err == nil {
-				err = s.Row([]string{d.Day.Format(time.DateOnly), d.Provider, d.Zone, d.Currency, what, "", "", "", ""}, lines, amount, "")
+		for _, balance := range a.Balances {
+			row := []string{name, balance.Currency}
+			for _, figure := range balance.Figures() {
+				row = append(row, figure.Amount)
 			}
+			balances = append(balances, row)
 		}
-		sum := func(what string, sum reconciliation.Sum) {
-			if sum != (reconciliation.Sum{}) {
-				row(what, strconv.FormatInt(sum.Count, 10), decimal(sum.Amount, d.Currency))
-			}
-		}
-		sum("payments", d.Payments)
-		sum("refunds", d.Refunds)
-		sum("disputes", d.Disputes)
-		row("fees", "", d.Fees.Text(d.Currency))
-		sum("payout", d.Payout)
-		sum("other", d.Other)
-		sum("other programs", d.Others)
-		row("difference", "", decimal(d.Difference, d.Currency))
-	}
-	for _, d := range differences {
-		if err == nil {
-			err = s.Row([]string{
-				d.Day.Format(time.DateOnly), d.Provider, "", d.Currency, d.Kind, d.OrderID, d.Number, d.TradeNo, d.ToDo(i18n.Locale{}),
-			}, "1", decimal(d.Amount, d.Currency), decimal(d.Known, d.Currency))
+		for _, finding := range a.Findings(i18n.English) {
+			verdict += "\n  " + shown(name) + ": " + finding
 		}
 	}
-	if err != nil {
+	err := cmp.Or(
+		printSection(out, "PROVIDER\tDAY OF\tCURRENCY\tPAYMENTS\tREFUNDS\tDISPUTES\tFEES\tPAYOUT\tOTHER PROGRAMS\tDIFFERENCE\tOTHER\tCOUPONS\tCONVERTED\tNET", sums),
+		printSection(out, "BALANCE\tCURRENCY\tOPENING\tMOVEMENTS\tCLOSING\tUNEXPLAINED", balances),
+		printDifferences(out, report))
+	if err == nil {
+		_, err = fmt.Fprintln(out, verdict)
+	}
+	return err
+}
+
+func printDifferences(out io.Writer, report reconciliation.Report) error {
+	if report.DifferenceCount == 0 {
+		return nil
+	}
+	more := ""
+	if report.DifferenceCount > len(report.Differences) {
+		more = fmt.Sprintf(" (the first %d are shown; --format csv has all)", len(report.Differences))
+	}
+	_, _ = fmt.Fprintf(out, "Lines that differ: %d%s\n\n", report.DifferenceCount, more)
+	var rows [][]string
+	for _, d := range report.Differences {
+		rows = append(rows, []string{
+			d.Kind, accountLabel(d.Provider, d.Account), d.OrderID, d.TradeNo, money.Format(d.Amount, d.Currency) + " " + d.Currency,
+			money.Format(d.Known, d.Currency), d.ToDo(i18n.Locale{}),
+		})
+	}
+	return printSection(out, "DIFFERENCE\tPROVIDER\tORDER\tTRADE\tSTATEMENT\tPAYONCE\tWHAT TO DO", rows)
+}
+
+// printSection prints a table and an empty line, or nothing without rows.
+func printSection(out io.Writer, head string, rows [][]string) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	if err := table(out, painterFor(out), head, rows); err != nil {
 		return err
 	}
-	return s.End()
+	_, err := fmt.Fprintln(out)
+	return err
 }

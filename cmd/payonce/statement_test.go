@@ -13,8 +13,8 @@ import (
 
 // wechatBill has a payment that nobody here knows, and another program's.
 const wechatBill = "交易时间,微信订单号,商户订单号,交易状态,货币种类,应结订单金额,商户退款单号,退款金额,商品名称,商户数据包,手续费,订单金额,申请退款金额\n" +
-	"`2026-12-18 09:20:11,`420001,`tea-1,`SUCCESS,`CNY,`10.00,`0,`0.00,`=cmd,`ch_01a293889b81770299d25e292ed0add7,`0.06000,`10.00,`0.00\n" +
-	"`2026-12-18 10:02:45,`420002,`coffee-1,`SUCCESS,`CNY,`1.00,`0,`0.00,`cup,`,`0.00600,`1.00,`0.00\n" +
+	"`2025-11-18 09:20:11,`420001,`tea-1,`SUCCESS,`CNY,`10.00,`0,`0.00,`=cmd,`ch_01a293889b81770299d25e292ed0add7,`0.06000,`10.00,`0.00\n" +
+	"`2025-11-18 10:02:45,`420002,`coffee-1,`SUCCESS,`CNY,`1.00,`0,`0.00,`cup,`,`0.00600,`1.00,`0.00\n" +
 	"总交易单数,应结订单总金额,退款总金额,手续费总金额,订单总金额,申请退款总金额\n`2,`11.00,`0.00,`0.06600,`11.00,`0.00\n"
 
 func TestStatementImport(t *testing.T) {
@@ -26,27 +26,60 @@ func TestStatementImport(t *testing.T) {
 		require.Zero(t, code, text)
 		return text
 	}
-	require.Contains(t, run("show", "2026-12-18"), "No statement of 2026-12-18 was read")
+	require.Contains(t, run("show", "2025-11-18"), "No statement of 2025-11-18 was read")
 	path := filepath.Join(t.TempDir(), "bill.csv")
 	require.NoError(t, os.WriteFile(path, []byte(wechatBill), 0o600))
 	for range 2 {
 		require.Contains(t, run("import", path), "wechat trade bill, 2 lines compared")
-		require.Regexp(t, `(?m)^wechat +Asia/Shanghai +CNY +1: 10.00 +0 +0 +0.06 +0 +1: 1.00 +10.00$`, run("show", "2026-12-18"))
-		require.Regexp(t, `(?m)^unknown_payment +wechat +tea-1 +420001 +10.00 CNY +0.00 +Look at the order`, run("show", "2026-12-18"))
+		require.Regexp(t, `(?m)^wechat +Asia/Shanghai +CNY +1: 10.00 +0 +0 +0.06 +0 +1: 1.00 +10.00 +0 +0.00 +0.00 +10.934$`, run("show", "2025-11-18"))
+		require.Regexp(t, `(?m)^unknown_payment +wechat +tea-1 +420001 +10.00 CNY +0.00 +Look at the order`, run("show", "2025-11-18"))
 	}
-	require.Contains(t, run("show", "2026-12-18", "--format", "csv"), "2026-12-18,wechat,Asia/Shanghai,CNY,payments,,,,,1,10.00,\r\n")
-	require.Contains(t, run("show", "2026-12-18", "--format", "json"), `"difference":"10.00"}`)
-	log := run("log", "--from", "2026-12-18", "--to", "2026-12-18")
+	require.Contains(t, run("show", "2025-11-18", "--format", "csv"), "2025-11-18,wechat,Asia/Shanghai,CNY,payments,,,,,1,10.00,,\r\n")
+	require.Contains(t, run("show", "2025-11-18", "--format", "json"), `"difference":"10.00"`)
+	log := run("log", "--from", "2025-11-18", "--to", "2025-11-18")
 	require.Equal(t, 3, strings.Count(log, "\n"), "a head, the payment and its total: %s", log)
 	require.Contains(t, log, "total,,,wechat,payment,,,,,,,,CNY,CNY,1,10.00,0.06")
 
 	for _, refused := range []struct{ says, args string }{
-		{"write it as 2026-12-19", "show yesterday"}, {"it may be text, json or csv", "show 2026-12-18 --format xls"},
-		{"no statement that payonce knows", "import " + os.Args[0]}, {"is before", "log --from 2026-12-18 --to 2026-12-17"},
+		{"write it as 2026-12-19", "show yesterday"}, {"it may be text, json or csv", "show 2025-11-18 --format xls"},
+		{"no statement that payonce knows", "import main.go"}, {"is before", "log --from 2025-11-18 --to 2025-11-17"},
 		{"write it as alipay=0.6%", "import " + path + " --fees alipay"},
 	} {
 		text, code := command(t, "", append(append([]string{"statement"}, strings.Fields(refused.args)...), "--database-url", db.URL)...)
 		require.NotZero(t, code)
 		require.Contains(t, text, refused.says)
 	}
+}
+
+func TestStatementHistory(t *testing.T) {
+	t.Parallel()
+	db, dir := pgtest.New(t), t.TempDir()
+	run := func(wantCode int, args ...string) string {
+		t.Helper()
+		text, code := command(t, "", append([]string{"statement"}, append(args, "--database-url", db.URL)...)...)
+		require.Equal(t, wantCode, code, text)
+		return text
+	}
+	write := func(name, content string) string {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+		return filepath.Join(dir, name)
+	}
+	cut, _, _ := strings.Cut(wechatBill, "总交易单数")
+	text := run(exitFailed, "import", write("cut.csv", cut), write("first.csv", wechatBill), "--actor", "ann")
+	require.Contains(t, text, "--without-totals")
+	require.Contains(t, text, "This is import 2.", "a bad file does not stop the others")
+	require.Contains(t, run(exitFound, "show", "2025-11-18", "--check"), "wechat: Open differences: 1.")
+
+	run(0, "import", write("corrected.csv", strings.Replace(wechatBill, "ch_01a", "other", 1)), "--replace", "2")
+	require.Contains(t, run(0, "show", "2025-11-18", "--check"), "The statements agree")
+	require.Regexp(t, `(?m)^2 +wechat +trade bill +2025-11-18 +2 +replaced +ann +\S+ +[0-9a-f]{12} +first.csv$`, run(0, "imports", "2025-11"))
+	require.Contains(t, run(exitFound, "show", "2025-11", "--check"), "No complete statement: 2025-11-19..2025-11-30.")
+	run(0, "empty", "wechat", "2025-11")
+	require.Contains(t, run(0, "show", "2025-11", "--check", "--format", "json"), `"reconciled":true`)
+
+	run(0, "undo", "3")
+	run(exitFound, "show", "2025-11", "--check")
+	require.Contains(t, run(exitFailed, "undo", "3"), "no active import 3")
+	require.Contains(t, run(exitFailed, "import", "x", "--merchant", "nobody"), "--merchants")
+	require.Contains(t, run(0, "show", "2025-11", "--merchant", "nobody"), "No statement of 2025-11")
 }

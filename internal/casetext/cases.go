@@ -281,6 +281,30 @@ var cases = map[string]advice{
 		},
 		i18n.Text{"Answer the dispute in {portal}, in time.", "请在期限内登录{portal}答复拒付。"},
 	},
+	"disputed/won": {
+		i18n.Text{"Disputed money came back", "拒付款项已退回"},
+		i18n.Text{
+			"{provider}'s statement[ of {day}] returns a chargeback[ of {amount}] that is not recorded as won here.",
+			"{provider}[ {day}]的账单退回了一笔拒付款项[{amount}]，而本系统未记录申诉成功。",
+		},
+		i18n.Text{"Check the result of the dispute in {portal}.", "请在{portal}核实拒付的处理结果。"},
+	},
+	"payment_reversed": {
+		i18n.Text{"Payment reversed", "付款被冲正"},
+		i18n.Text{
+			"{provider}'s statement[ of {day}] reverses a payment[ of {amount}] that has not failed here.",
+			"{provider}[ {day}]的账单冲正了一笔付款[{amount}]，而本系统未记录其失败。",
+		},
+		i18n.Text{"Stop the delivery, and check the payment[ {trade_no}] in {portal}.", "请暂停发货，并在{portal}核实该笔付款[（交易号{trade_no}）]。"},
+	},
+	"duplicate_line": {
+		i18n.Text{"Listed twice on the statement", "账单记录重复"},
+		i18n.Text{
+			"{provider}'s statement[ of {day}] lists one transaction[ of {amount}] twice.",
+			"{provider}[ {day}]的账单重复列出了同一笔交易[{amount}]。",
+		},
+		i18n.Text{"Do not refund it. Ask {provider} for a corrected statement, and replace the import.", "请勿退款。请向{provider}索取更正后的账单，并替换原导入。"},
+	},
 	"unexpected_fee": {
 		i18n.Text{"Fee higher than agreed", "手续费高于约定"},
 		i18n.Text{
@@ -346,6 +370,8 @@ func textOf(c Case) advice {
 		return cases["dispute/refunded"]
 	case c.Kind == "paid_after_close" && c.fact("trade_no") != "":
 		return cases["paid_after_close/apart"]
+	case c.Kind == "disputed" && c.fact("amount") != "" && !strings.HasPrefix(c.fact("amount"), "-"):
+		return cases["disputed/won"]
 	case c.Kind == "second_payment" && providers.Describe(c.provider()).SilentPortalRefunds:
 		return cases["second_payment/silent"]
 	}

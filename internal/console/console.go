@@ -22,6 +22,7 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
+	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
@@ -48,6 +49,8 @@ type Options struct {
 	Refund Refunder
 	// Respond builds the response that is stored with an idempotency key.
 	Respond payments.Respond
+	// Books lists the accounts that statements can be uploaded to; nil: only the shared one.
+	Books func() []*reconciliation.Books
 	// Figures are what this server has counted.
 	Figures func() metrics.Figures
 	Metrics *metrics.Metrics
@@ -126,7 +129,9 @@ func (c *Console) routes() http.Handler {
 	router.HandleFunc(Root+"/resend", c.acting(c.resend)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/case", c.acting(c.resolveCase)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/upkeep", c.operators(c.upkeep)).Methods(get...)
-	router.HandleFunc(Root+"/statements", c.operators(c.statements)).Methods(get...)
+	router.HandleFunc(statementsPath, c.acting(c.uploadStatement)).Methods(http.MethodPost)
+	router.HandleFunc(statementsPath+"/undo", c.acting(c.undoStatement)).Methods(http.MethodPost)
+	router.HandleFunc(statementsPath, c.operators(c.statements)).Methods(get...)
 	router.HandleFunc(Root+"/", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, Root, http.StatusPermanentRedirect)
 	}).Methods(get...)

@@ -23,7 +23,6 @@ import (
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/reconciliation"
-	"github.com/payonce/payonce/internal/statements"
 )
 
 // pages are the templates of one language by name.
@@ -123,20 +122,10 @@ func voiced(locale i18n.Locale) template.FuncMap {
 		"moneyOf":  func(minor *int64, currency *string) string { return locale.Money(*minor, *currency) },
 		"provider": func(name string) string { return casetext.ProviderName(locale, name) },
 		"clock":    locale.Clock,
-		"fee": func(fee statements.Amount, currency string) string {
-			if minor, err := fee.Minor(currency); err == nil {
-				return locale.Money(minor, currency)
-			}
-			return fee.Text(currency) + " " + currency // a part of a cent
-		},
-		"todo": func(d reconciliation.Difference) string {
-			return casetext.Describe(locale, casetext.Case{
-				Kind: d.Kind, OrderID: d.OrderID, Detail: map[string]any{"provider": d.Provider, "trade_no": d.TradeNo},
-			}).ToDo
-		},
-		"day":     locale.Day,
-		"moment":  func(t time.Time) string { return in(t).Format("2006-01-02 15:04:05") },
-		"precise": func(t time.Time) string { return in(t).Format("2006-01-02 15:04:05.000") },
+		"todo":     func(d reconciliation.Difference) string { return d.ToDo(locale) },
+		"day":      locale.Day,
+		"moment":   func(t time.Time) string { return in(t).Format("2006-01-02 15:04:05") },
+		"precise":  func(t time.Time) string { return in(t).Format("2006-01-02 15:04:05.000") },
 	}
 }
 

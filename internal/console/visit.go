@@ -174,9 +174,8 @@ func (v *visit) readForm() error {
 	if err := v.cross.Check(v.r); err != nil {
 		return refusal{http.StatusForbidden, "error.cross"}
 	}
-	v.r.Body = http.MaxBytesReader(v.w, v.r.Body, maxForm)
-	if err := v.r.ParseForm(); err != nil {
-		return refusal{http.StatusBadRequest, "error.bad_form"}
+	if err := v.parseForm(); err != nil {
+		return err
 	}
 	v.form = v.r.PostForm
 	given := v.form.Get(formField)

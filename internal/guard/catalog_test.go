@@ -66,15 +66,13 @@ func TestFunctionsArePinned(t *testing.T) {
 }
 
 // scanningFunctions look for one key, or serve a request, and may keep a plan,
-// made while a table was small, that scans all of it. A statement is read by nobody who
-// waits, and a day of it may be most of a table.
+// made while a table was small, that scans all of it.
 const scanningFunctions = `
 SELECT p.oid::regprocedure::text
   FROM pg_proc AS p
  WHERE p.provolatile <> 'i'
    AND (p.pronamespace = 'guard'::regnamespace AND 'p_key' = ANY (p.proargnames)
-        OR p.pronamespace = 'payments'::regnamespace AND has_function_privilege('payonce_app', p.oid, 'EXECUTE')
-           AND p.proname NOT IN ('statement_due', 'statement_end'))
+        OR p.pronamespace = 'payments'::regnamespace AND has_function_privilege('payonce_app', p.oid, 'EXECUTE'))
    AND ('enable_seqscan=off' = ANY (p.proconfig)) IS NOT TRUE`
 
 func TestFunctionsOfARequestNeverScan(t *testing.T) {
@@ -152,7 +150,9 @@ var (
 		"payments.operator_resolve_case(bigint,text,text)", "payments.operator_refund(text,text,text,text,text)",
 		"payments.set_stock(text,bigint)", "payments.create_api_key(bytea,text,text,text)",
 		"payments.list_api_keys(text)", "payments.revoke_api_key(text)",
-		"payments.statement_day(date,date)", "payments.statement_log(date,date,text[],text[])", "payments.statement_open(date,date,integer)",
+		"payments.statement_day(date,date)", "payments.statement_log(date,date,text[],text[],text)", "payments.statement_undo(bigint,text)",
+		"payments.statement_status(date,date,text[],text[],text)", "payments.statement_list_imports(date,date,text)",
+		"payments.statement_list_differences(date,date,text)", "payments.statement_open(date,date,integer)",
 	}
 	// The procedure purge runs as its caller and calls these.
 	calledByPurge = []string{"guard.purge_batch(integer,timestamp with time zone,interval)", "guard.table_pages()"}

@@ -108,3 +108,13 @@ func ParseDecimal(text, code string) (Money, error) {
 func isDigits(s string) bool {
 	return strings.Trim(s, "0123456789") == ""
 }
+
+// Format writes minor units as a decimal number for exports. It is empty for an unknown
+// currency, because the bare minor units would be misread.
+func Format(minor int64, currency string) string {
+	text, err := Money{Amount: minor, Currency: currency}.Decimal()
+	if err != nil {
+		return ""
+	}
+	return text
+}

@@ -33,7 +33,7 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 	case ListOrders:
 		return writeCSV(ctx, out, d.Orders, q, func(o OrderLine) ([]string, []string) {
 			return []string{at(o.CreatedAt), o.Merchant, o.ID, o.Status, text(o.Provider), o.Currency},
-				[]string{decimal(o.Amount, o.Currency), decimal(o.Refunded, o.Currency)}
+				[]string{money.Format(o.Amount, o.Currency), money.Format(o.Refunded, o.Currency)}
 		}, "time ("+zone.String()+")", "merchant", "order", "state", "provider", "currency", "amount", "refunded")
 	case ListPayments, ListRefunds:
 		lines := d.Payments
@@ -44,7 +44,7 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 			return []string{
 				at(p.CreatedAt), p.Merchant, p.OrderID, p.ID, p.Status, p.Provider, text(p.Number), text(p.TradeNo), text(p.FailureCode),
 				text(p.FailureMessage), p.Currency,
-			}, []string{decimal(p.Amount, p.Currency)}
+			}, []string{money.Format(p.Amount, p.Currency)}
 		}, "time ("+zone.String()+")", "merchant", "order", string(list[:len(list)-1]), "state", "provider", "number at the provider",
 			"provider's number", "failure", "failure message", "currency", "amount")
 	case ListCases:
@@ -57,11 +57,14 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 				resolved = at(*c.ResolvedAt)
 			}
 			amount, _ := c.Detail["amount"].(float64)
+			if amount == 0 { // a movement that a statement lacks
+				amount, _ = c.Detail["known"].(float64)
+			}
 			number, _ := c.Detail["trade_no"].(string)
 			return []string{
 				at(c.OpenedAt), due, strconv.FormatInt(c.ID, 10), c.Kind, c.Merchant, c.OrderID, c.Provider, number, resolved, text(c.ResolvedBy),
 				text(c.Reason), c.Currency,
-			}, []string{decimal(int64(amount), c.Currency)}
+			}, []string{money.Format(int64(amount), c.Currency)}
 		}, "opened ("+zone.String()+")", "answer until", "case", "kind", "merchant", "order", "provider", "provider's number", "resolved", "by",
 			"reason", "currency", "amount")
 	}
@@ -96,16 +99,6 @@ func writeCSV[T any](
 		}
 		left -= min(left, len(page.Rows))
 	}
-}
-
-// decimal is an amount as spreadsheets calculate with it; empty where the currency is
-// not known.
-func decimal(minor int64, currency string) string {
-	written, err := money.Money{Amount: minor, Currency: currency}.Decimal()
-	if err != nil {
-		return ""
-	}
-	return written
 }
 
 func text(text *string) string {

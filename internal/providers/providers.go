@@ -16,6 +16,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/stripe"
 	"github.com/payonce/payonce/internal/providers/twoctwop"
 	"github.com/payonce/payonce/internal/providers/wechat"
+	"github.com/payonce/payonce/internal/statements"
 )
 
 var registry = []psp.Descriptor{
@@ -46,6 +47,15 @@ func Describe(name string) psp.Descriptor {
 		}
 	}
 	return psp.Descriptor{Name: name, Zone: time.UTC}
+}
+
+// StatementReader reads the statements of all providers.
+func StatementReader() statements.Reader {
+	var reader statements.Reader
+	for _, d := range registry {
+		reader.Formats = append(reader.Formats, d.StatementFormats...)
+	}
+	return reader
 }
 
 // Environment reads a variable; os.Getenv is one.

@@ -15,7 +15,6 @@ import (
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
-	"github.com/payonce/payonce/internal/statements"
 )
 
 // Each provider's statement says what its ledger holds, once it is published.
@@ -66,11 +65,7 @@ func TestStatements(t *testing.T) {
 			}[provider.Name()], got)
 		}
 		err := source.Statement(t.Context(), source.StatementReports()[0], noon.AddDate(0, 0, -9), io.Discard)
-		if provider.Name() == "wechat" {
-			require.ErrorIs(t, err, psp.ErrStatementEmpty)
-		} else {
-			require.NoError(t, err)
-		}
+		require.ErrorIs(t, err, map[string]error{"wechat": psp.ErrStatementEmpty, "alipay": psp.ErrStatementAbsent}[provider.Name()])
 	}
 
 	settlement := summary(t, func(into io.Writer) error {
@@ -99,7 +94,7 @@ func summary(t *testing.T, write func(io.Writer) error) []string {
 	t.Helper()
 	var file bytes.Buffer
 	require.NoError(t, write(&file))
-	_, lines, err := statements.Summarize(bytes.NewReader(file.Bytes()), int64(file.Len()))
+	_, lines, err := providers.StatementReader().Summarize(bytes.NewReader(file.Bytes()), int64(file.Len()))
 	require.NoError(t, err, file.String())
 	var got []string
 	for _, line := range lines {

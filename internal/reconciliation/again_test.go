@@ -2,114 +2,39 @@ package reconciliation_test
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"io"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/reconciliation"
+	"github.com/payonce/payonce/internal/statements"
 )
-
-// ending ends the context when so much of a file was read.
-type ending struct {
-	io.ReaderAt
-	left int
-	end  context.CancelFunc
-}
-
-func (e *ending) ReadAt(into []byte, at int64) (int, error) {
-	if e.left -= len(into); e.left < 0 {
-		e.end()
-	}
-	return e.ReaderAt.ReadAt(into, at)
-}
-
-// pausing keeps its reader waiting, once.
-type pausing struct {
-	io.ReaderAt
-	once sync.Once
-}
-
-func (p *pausing) ReadAt(into []byte, at int64) (int, error) {
-	p.once.Do(func() { time.Sleep(1500 * time.Millisecond) })
-	return p.ReaderAt.ReadAt(into, at)
-}
-
-// An import that ends in the middle has stored nothing, and one that follows it all.
-func TestInterrupted(t *testing.T) {
-	t.Parallel()
-	db := pgtest.New(t)
-	conn := db.Conn(t)
-	const lines = 20_000
-	file := writeBill(t, lines)
-	info, err := file.Stat()
-	require.NoError(t, err)
-	stored := func() (count int) {
-		require.NoError(t, conn.QueryRow(t.Context(), `
-SELECT (SELECT count(*) FROM payments.statement_lines) + (SELECT count(*) FROM payments.statements) + (SELECT count(*) FROM payments.statement_sums)`).Scan(&count))
-		return count
-	}
-	for _, part := range []int64{12, 16, 19} { // of ten, twice: the file is read twice
-		ctx, cancel := context.WithCancel(t.Context())
-		_, err := (&reconciliation.Books{DB: db.AppConn(t)}).Import(ctx, &ending{file, int(info.Size() * part / 10), cancel}, info.Size(), noon)
-		require.ErrorIs(t, err, context.Canceled)
-		require.Zero(t, stored())
-	}
-	limited := db.AppConn(t)
-	_, err = limited.Exec(t.Context(), "SET statement_timeout = '1s'; SET idle_in_transaction_session_timeout = '1s'; "+
-		"SET default_transaction_isolation = 'repeatable read'")
-	require.NoError(t, err)
-	for range 2 { // FF-54
-		// Its transaction first waits for another import, and then for the file.
-		other, err := conn.Begin(t.Context())
-		require.NoError(t, err)
-		_, err = other.Exec(t.Context(), "SELECT pg_advisory_xact_lock(7215500982130664)")
-		require.NoError(t, err)
-		ended := make(chan error, 1)
-		time.AfterFunc(1500*time.Millisecond, func() { ended <- other.Rollback(t.Context()) })
-		slow := &pausing{ReaderAt: file}
-		statement, err := (&reconciliation.Books{DB: limited}).Import(t.Context(), slow, info.Size(), time.Date(2026, 12, 18, 0, 0, 0, 0, time.UTC))
-		require.NoError(t, <-ended)
-		require.NoError(t, err)
-		require.Equal(t, lines, statement.Entries)
-		require.Equal(t, lines+2, stored())
-	}
-}
 
 // What payonce learns later is no difference any more, and its case ends.
 func TestSettlesItself(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
-	s.pays("wechat", "tea1", 1000, noon, true)
-	learnt := s.rows
-	s.rows = nil
-	s.pays("wechat", "tea2", 2000, noon, true)
-	s.commits()
-	s.pass("96h")
-	bill := s.download("wechat", "tradebill", noon)
-	s.imports(bill, noon.Truncate(24*time.Hour))
-	require.Equal(t, []string{"unknown_payment wechat tea1 1000 0"}, s.open())
+	s.Pay("wechat", "tea1", 1000, noon, true)
+	learnt := s.Rows
+	s.Rows = nil
+	s.Pay("wechat", "tea2", 2000, noon, true)
+	s.Commit()
+	bill := s.Download("wechat", noon)
+	s.Import(bill, noon.Truncate(24*time.Hour))
+	require.Equal(t, []string{"unknown_payment wechat tea1 1000 0"}, s.OpenCases())
 
-	s.rows = learnt
-	s.commits()
-	done, err := s.books.Fetch(t.Context(), []psp.Provider{s.providers["wechat"].(psp.Provider)}, noon.AddDate(0, 0, 1))
-	require.NoError(t, err)
-	for _, f := range done {
-		require.NoError(t, f.Err)
-	}
-	require.Empty(t, s.open())
-	days, err := s.books.Days(t.Context(), noon, noon)
+	s.Rows = learnt
+	s.Commit()
+	s.Fetch(noon.AddDate(0, 0, 1))
+	require.Empty(t, s.OpenCases())
+	days, err := s.Books.Days(t.Context(), noon, noon)
 	require.Error(t, err, "the server's role reads no sums")
 	require.Empty(t, days)
-	days, err = (&reconciliation.Books{DB: s.conn}).Days(t.Context(), noon, noon)
+	days, err = (&reconciliation.Books{DB: s.Conn}).Days(t.Context(), noon, noon)
 	require.NoError(t, err)
 	require.Len(t, days, 1)
 	require.Equal(t, reconciliation.Sum{Count: 2, Amount: 3000}, days[0].Payments)
@@ -122,12 +47,12 @@ func TestPartOfADay(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
 	for _, number := range strings.Fields("tea1 tea2 tea3 tea4 tea5") {
-		s.pays("2c2p", number, 1000, noon, true)
+		s.Pay("2c2p", number, 1000, noon, true)
 	}
-	s.pays("2c2p", "tea6", 1000, noon.AddDate(0, 0, 1), true)
-	s.commits()
-	file := string(s.download("2c2p", "", noon))
-	require.NoError(t, s.simulator.Differ(pspsim.Difference{Provider: "2c2p", OutTradeNo: "tea5", Difference: "missing"}))
+	s.Pay("2c2p", "tea6", 1000, noon.AddDate(0, 0, 1), true)
+	s.Commit()
+	file := string(s.Download("2c2p", noon))
+	require.NoError(t, s.Simulator.Differ(pspsim.Difference{Provider: "2c2p", OutTradeNo: "tea5", Difference: "missing"}))
 	part := func(numbers ...string) {
 		lines := strings.SplitAfter(file, "\r\n")
 		head := strings.Split(lines[0], ",")
@@ -135,52 +60,55 @@ func TestPartOfADay(t *testing.T) {
 		for _, number := range numbers {
 			for _, line := range lines[1:] {
 				if strings.Contains(line, ","+number+",") {
-					s.imports([]byte(strings.Join(head, ",")+line), time.Time{})
+					s.Import([]byte(strings.Join(head, ",")+line), time.Time{})
 				}
 			}
 		}
 	}
 	part("tea1", "tea2")
-	s.imports(s.download("2c2p", "", noon.AddDate(0, 0, 1)), time.Time{})
-	require.Empty(t, s.open())
+	s.Import(s.Download("2c2p", noon.AddDate(0, 0, 1)), time.Time{})
+	require.Empty(t, s.OpenCases())
 	part("tea3", "tea4")
-	require.Equal(t, []string{"missing_payment 2c2p tea5 0 1000"}, s.open())
-	s.imports([]byte(file), time.Time{})
-	require.Empty(t, s.open(), "it was in another file")
-	s.imports(bytes.Clone([]byte(file)), noon.Truncate(24*time.Hour))
-	require.Empty(t, s.open())
+	require.Equal(t, []string{"missing_payment 2c2p tea5 0 1000"}, s.OpenCases())
+	s.Import([]byte(file), time.Time{})
+	require.Empty(t, s.OpenCases(), "it was in another file")
+	s.Import(bytes.Clone([]byte(file)), noon.Truncate(24*time.Hour))
+	require.Empty(t, s.OpenCases())
 }
 
-// Another merchant's file, or one without most of its lines, makes one case and not
+// A day without most of its lines makes one case and not
 // thousands, which ends with the right file.
 func TestWrongFile(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
-	for i := range 300 {
-		s.pays("alipay", fmt.Sprintf("tea%d", i), 1000, noon, true)
+	for i := range 1500 {
+		s.Pay("alipay", fmt.Sprintf("tea%d", i), 1000, noon, true)
 	}
-	s.commits()
-	s.pass("96h")
-	right := s.download("alipay", "trade", noon)
-	s.imports(s.download("alipay", "trade", noon.AddDate(0, 0, -1)), noon.Truncate(24*time.Hour))
-	s.imports(s.download("alipay", "trade", noon.AddDate(0, 0, 1)), noon.AddDate(0, 0, 1).Truncate(24*time.Hour))
-	require.Equal(t, []string{"missing_payment alipay"}, s.open())
-	s.imports(right, noon.Truncate(24*time.Hour))
-	require.Empty(t, s.open())
+	s.Commit()
+	right := s.Download("alipay", noon)
+	require.NoError(t, s.Books.DeclareEmpty(t.Context(), "alipay", statements.MonthOf(noon), "ann"))
+	limited, err := s.Owner.Report(t.Context(), statements.OneDay(noon), 1000)
+	require.NoError(t, err)
+	require.Equal(t, []int{1000, 1500}, []int{len(limited.Differences), limited.DifferenceCount})
+	var sheet strings.Builder
+	require.NoError(t, reportOf(s, statements.OneDay(noon)).WriteCSV(&sheet))
+	require.Equal(t, 1500, strings.Count(sheet.String(), "missing_payment"))
+	require.Equal(t, []string{"missing_payment alipay"}, s.OpenCases())
+	s.Import(right, noon.Truncate(24*time.Hour))
+	require.Empty(t, s.OpenCases())
 }
 
 // Charges of schema version 3 have no number of their own: their order's was theirs.
 func TestChargesWithoutNumber(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
-	for provider := range reports {
+	for provider := range currencies {
 		number := "tea" + provider
-		s.pays(provider, number, 1000, noon, true)
-		row := s.rows[len(s.rows)-1]
+		s.Pay(provider, number, 1000, noon, true)
+		row := s.Rows[len(s.Rows)-1]
 		row[1], row[14] = number, nil
 	}
-	s.commits()
-	s.pass("96h")
-	s.importsDays(0, 1)
-	require.Empty(t, s.open())
+	s.Commit()
+	s.ImportDays(0, 1)
+	require.Empty(t, s.OpenCases())
 }

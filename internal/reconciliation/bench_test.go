@@ -26,7 +26,7 @@ func BenchmarkImport(b *testing.B) {
 			_, err := conn.Exec(b.Context(), fmt.Sprintf(`
 INSERT INTO payments.orders (order_id, merchant, amount, currency, status, paid_charge_id, created_at, updated_at)
 SELECT 'tea-' || i, 'tea', 1000, 'CNY', 'paid', 'ch_' || md5(i::text), t.at, t.at
-  FROM generate_series(1, %[1]d) AS i, LATERAL (SELECT '2026-12-18 00:00+08'::timestamptz + i * interval '80 ms') AS t (at);
+  FROM generate_series(1, %[1]d) AS i, LATERAL (SELECT '2025-11-18 00:00+08'::timestamptz + i * interval '80 ms') AS t (at);
 INSERT INTO payments.movements (movement_id, order_id, merchant, idempotency_key, fence, provider, number, amount, currency, status, trade_no,
        created_at, updated_at)
 SELECT o.paid_charge_id, o.order_id, o.merchant, o.order_id, 0, 'wechat', o.order_id, o.amount, o.currency, 'succeeded',
@@ -40,7 +40,7 @@ SELECT o.paid_charge_id, o.order_id, o.merchant, o.order_id, 0, 'wechat', o.orde
 			require.NoError(b, err)
 			most := watchMemory(b)
 			for b.Loop() {
-				statement, err := (&reconciliation.Books{DB: db.AppConn(b)}).Import(b.Context(), file, info.Size(), time.Date(2026, 12, 18, 0, 0, 0, 0, time.UTC))
+				statement, err := (&reconciliation.Books{DB: db.AppConn(b)}).Import(b.Context(), file, info.Size(), time.Date(2025, 11, 18, 0, 0, 0, 0, time.UTC))
 				require.NoError(b, err)
 				require.Equal(b, lines, statement.Entries)
 			}
@@ -64,7 +64,7 @@ func writeBill(b testing.TB, lines int) *os.File {
 	}
 	write("交易时间,公众账号ID,商户号,特约商户号,设备号,微信订单号,商户订单号,用户标识,交易类型,交易状态,付款银行,货币种类,应结订单金额,代金券金额," +
 		"微信退款单号,商户退款单号,退款金额,充值券退款金额,退款类型,退款状态,商品名称,商户数据包,手续费,费率,订单金额,申请退款金额,费率备注\r\n")
-	at := time.Date(2026, 12, 18, 0, 0, 0, 0, time.UTC)
+	at := time.Date(2025, 11, 18, 0, 0, 0, 0, time.UTC)
 	for i := range lines {
 		write("`%s,`wx1,`190,`0,`,`42000%d,`tea-%d,`o1,`NATIVE,`SUCCESS,`OTHERS,`CNY,`10.00,`0.00,`0,`0,`0.00,`0.00,`,`,`tea,`,`0.06000,`0.60%%,`10.00,`0.00,`\r\n",
 			at.Add(time.Duration(i)*80*time.Millisecond).Format(time.DateTime), i+1, i+1)

@@ -1,118 +1,144 @@
 package reconciliation
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/statements"
 )
 
-// published is how long after a day's end its statement is asked for: Alipay and
-// WeChat Pay want it so.
-const published = 10 * time.Hour
+const (
+	// publishDelay is how long after a day's end its statement is requested.
+	publishDelay = 10 * time.Hour
+	// quietAfterDays is how many days an absent statement gets before it counts as empty.
+	quietAfterDays = 2
+)
 
-// Fetched tells what became of one statement.
+// Fetched is the result of one download.
 type Fetched struct {
-	Provider, Report string
-	Day              time.Time
-	Entries          int
-	// Err is psp.ErrStatementLater where the provider has none yet.
+	Provider, Account, Report string
+	Day                       time.Time
+	Entries                   int
+	// Err is psp.ErrStatementLater if the provider has not published it yet.
 	Err error
 }
 
-// Fetch downloads and compares the statements of all providers that hand them out:
-// those of day, or with none those that are out and were not read.
+// source is one report of one provider account, with the days to download.
+type source struct {
+	books            *Books
+	adapter          psp.Statements
+	provider, report string
+	funds            bool
+	days             []time.Time
+}
+
+// Fetch is FetchAll for this account and the given providers.
 func (b *Books) Fetch(ctx context.Context, all []psp.Provider, day time.Time) ([]Fetched, error) {
-	var done []Fetched
-	for _, provider := range all {
-		source, ok := provider.(psp.Statements)
-		if !ok {
-			continue
-		}
-		for i, report := range source.StatementReports() {
-			days := []time.Time{day}
-			if day.IsZero() {
-				var err error
-				if days, err = b.due(ctx, provider.Name(), i > 0, time.Now()); err != nil {
-					return done, err
+	account := *b
+	account.Providers = all
+	return FetchAll(ctx, []*Books{&account}, day)
+}
+
+// FetchAll downloads and imports the statements of day or, if it is zero, all that are
+// due. The accounts share one database.
+func FetchAll(ctx context.Context, accounts []*Books, day time.Time) ([]Fetched, error) {
+	var sources []source
+	for _, b := range accounts {
+		for _, provider := range b.Providers {
+			if adapter, ok := provider.(psp.Statements); ok {
+				for i, report := range adapter.StatementReports() {
+					sources = append(sources, source{
+						books: b, adapter: adapter, provider: provider.Name(), report: report, funds: i > 0, days: statements.OneDay(day).Days(),
+					})
 				}
 			}
-			for _, day := range days {
-				entries, err := b.fetch(ctx, provider.Name(), source, report, i > 0, day)
-				done = append(done, Fetched{Provider: provider.Name(), Report: report, Day: day, Entries: entries, Err: err})
-				if err != nil && !errors.Is(err, psp.ErrStatementLater) {
-					break // the other days would fail as well
-				}
+		}
+	}
+	if day.IsZero() && len(accounts) > 0 {
+		if err := cmp.Or(accounts[0].Review(ctx), accounts[0].findDueDays(ctx, sources)); err != nil {
+			return nil, err
+		}
+	}
+	var done []Fetched
+	for _, s := range sources {
+		for _, day := range s.days {
+			entries, err := s.fetch(ctx, day)
+			done = append(done, Fetched{Provider: s.provider, Account: s.books.Account, Report: s.report, Day: day, Entries: entries, Err: err})
+			if err != nil && !errors.Is(err, psp.ErrStatementLater) && !errors.As(err, &RefusedError{}) {
+				break // the other days would fail too
 			}
 		}
 	}
 	return done, ctx.Err()
 }
 
-func (b *Books) due(ctx context.Context, provider string, funds bool, now time.Time) ([]time.Time, error) {
-	last := now.Add(-published).In(providers.Describe(provider).Zone).AddDate(0, 0, -1)
-	rows, err := b.DB.Query(ctx, "SELECT payments.statement_due(p_provider => $1::text, p_funds => $2::boolean, p_last => $3::date)",
-		provider, funds, last.Format(time.DateOnly))
-	if err != nil {
-		return nil, fmt.Errorf("look for statements that were not read: %w", err)
+func (b *Books) findDueDays(ctx context.Context, sources []source) error {
+	var names, accounts []string
+	var funds []bool
+	var last []time.Time
+	for _, s := range sources {
+		names, accounts, funds = append(names, s.provider), append(accounts, s.books.Account), append(funds, s.funds)
+		last = append(last, statements.DayOf(clock.Now().Add(-publishDelay).In(providers.Describe(s.provider).Zone)).AddDate(0, 0, -1))
 	}
-	days, err := pgx.CollectRows(rows, pgx.RowTo[time.Time])
-	if err != nil {
-		return nil, fmt.Errorf("look for statements that were not read: %w", err)
+	type due struct {
+		Source int
+		Day    time.Time
 	}
-	return days, nil
+	return forEach(ctx, b, func(d due) error {
+		sources[d.Source-1].days = append(sources[d.Source-1].days, d.Day)
+		return nil
+	}, `SELECT source, day FROM payments.statement_list_due(
+    p_providers => $1::text[], p_accounts => $2::text[], p_funds => $3::boolean[], p_last => $4::date[])`, names, accounts, funds, last)
 }
 
-func (b *Books) fetch(
-	ctx context.Context, provider string, source psp.Statements, report string, funds bool, day time.Time,
-) (entries int, err error) {
-	var file held
-	err = source.Statement(ctx, report, day, &file)
-	if errors.Is(err, psp.ErrStatementEmpty) {
-		return 0, b.empty(ctx, provider, funds, day)
+func (s source) fetch(ctx context.Context, day time.Time) (entries int, err error) {
+	file := File{Name: s.report + " " + day.Format(time.DateOnly), Period: statements.OneDay(day), downloaded: true}
+	var download held
+	err = s.adapter.Statement(ctx, s.report, day, &download)
+	empty := errors.Is(err, psp.ErrStatementEmpty)
+	if errors.Is(err, psp.ErrStatementAbsent) && day.AddDate(0, 0, quietAfterDays).Before(today(s.provider)) {
+		err = cmp.Or(forEach(ctx, s.books, func(row struct{ Quiet bool }) error {
+			empty = row.Quiet
+			return nil
+		}, "SELECT payments.statement_is_quiet(p_provider => $1::text, p_account => $2::text, p_zone => $3::text, p_day => $4::date) AS quiet",
+			s.provider, s.books.Account, providers.Describe(s.provider).Zone.String(), day), err)
+	}
+	if empty {
+		return 0, s.books.importEmpty(ctx, s.provider, s.funds, file)
 	}
 	if err != nil {
 		return 0, err
 	}
-	content, err := file.content()
+	content, err := download.content()
 	if err != nil {
 		return 0, err
 	}
-	statement, err := b.Import(ctx, content, content.Size(), day)
-	return statement.Entries, err
-}
-
-// empty records a day on which a provider moved nothing.
-func (b *Books) empty(ctx context.Context, provider string, funds bool, day time.Time) error {
-	tx, err := b.begin(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }()
-	return end(ctx, tx, provider, funds, nil, day)
+	file.Content, file.Size = content, content.Size()
+	imported, err := s.books.ImportFile(ctx, file)
+	return imported.Entries, err
 }
 
 // Run fetches what is due every hour until ctx ends. It leaves a server that has just
 // started to its requests.
-func (b *Books) Run(ctx context.Context, all []psp.Provider, log *slog.Logger) {
+func Run(ctx context.Context, accounts []*Books, log *slog.Logger) {
 	for wait := time.Minute; ; wait = time.Hour {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(wait):
 		}
-		done, err := b.Fetch(ctx, all, time.Time{})
+		done, err := FetchAll(ctx, accounts, time.Time{})
 		if err != nil && ctx.Err() == nil {
 			log.WarnContext(ctx, "could not fetch the providers' statements, will retry", "error", err)
 		}
 		for _, f := range done {
-			log := log.With("provider", f.Provider, "report", f.Report, "day", f.Day.Format(time.DateOnly))
+			log := log.With("provider", f.Provider, "account", f.Account, "report", f.Report, "day", f.Day.Format(time.DateOnly))
 			switch {
 			case ctx.Err() != nil:
 			case errors.Is(f.Err, psp.ErrStatementLater):

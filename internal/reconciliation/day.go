@@ -2,10 +2,7 @@ package reconciliation
 
 import (
 	"context"
-	"fmt"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
@@ -14,121 +11,140 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// Sum is a number of lines and what they add up to, in minor units.
-type Sum struct {
-	Count, Amount int64
-}
+// Sum is a number of lines and their total, in minor units.
+type Sum struct{ Count, Amount int64 }
 
-// Day is what a provider's statement of a day says in one currency.
+// Day has the sums of one account in one currency, for a day or a whole period.
 type Day struct {
-	Day time.Time
-	// Zone is where the provider counts days.
-	Provider, Zone, Currency string
-	Payments, Refunds        Sum
-	// Disputes are what buyers' banks took back, less what came back of it.
-	Disputes Sum
-	// Fees are what the provider kept.
-	Fees   statements.Amount
-	Payout Sum
-	// Other are changes of the balance that are none of these, Others payments and
-	// refunds of other programs at the same merchant account.
+	Day                         time.Time
+	Provider, Account, Currency string
+	// Disputes are chargebacks less their reversals.
+	Payments, Refunds, Disputes, Payout Sum
+	// Other are the remaining changes of the balance, such as transfers. Others are the
+	// payments and refunds of other programs on the account.
 	Other, Others Sum
+	// Coupons is the part of our payments, less refunds, that the merchant funded.
+	Coupons int64
+	// Converted is what conversion moved into this currency, or out of it.
+	Converted int64
+	// Fees include Tax and are reduced by Withheld. They omit those of other programs.
+	Fees, Tax, Withheld statements.Amount
+	// OthersNet is what other programs added to the balance, and Net what all lines did.
+	OthersNet, Net statements.Amount
 	// Difference is how much more the statement has than payonce.
 	Difference int64
 }
 
-// Days sums the statements of some days, one for each day, provider and currency.
-func (b *Books) Days(ctx context.Context, first, last time.Time) ([]Day, error) {
-	rows, err := b.DB.Query(ctx, `
-SELECT s.day, s.provider, s.currency, s.kind, s.ours, s.entries, s.amount, s.fee, s.known
-  FROM payments.statement_day(p_first => $1::date, p_last => $2::date) AS s`, first, last)
-	if err != nil {
-		return nil, fmt.Errorf("read the sums of the statements: %w", err)
-	}
-	var days []Day
-	var row struct {
-		day                         time.Time
-		provider, currency, kind    string
-		ours                        bool
-		entries, amount, fee, known int64
-	}
-	_, err = pgx.ForEachRow(rows, []any{
-		&row.day, &row.provider, &row.currency, &row.kind, &row.ours, &row.entries, &row.amount, &row.fee, &row.known,
-	}, func() error {
-		if n := len(days); n == 0 || !days[n-1].Day.Equal(row.day) || days[n-1].Provider != row.provider || days[n-1].Currency != row.currency {
-			days = append(days, Day{
-				Day: row.day, Provider: row.provider, Zone: providers.Describe(row.provider).Zone.String(), Currency: row.currency,
-			})
-		}
-		return days[len(days)-1].add(statements.Kind(row.kind), row.ours, Sum{row.entries, row.amount}, statements.Amount(row.fee), row.known)
-	})
-	if err != nil {
-		return nil, fmt.Errorf("read the sums of the statements: %w", err)
-	}
-	return days, nil
+// Zone names the time zone of the provider's days.
+func (d Day) Zone() string { return providers.Describe(d.Provider).Zone.String() }
+
+type sumRow struct {
+	Day                                     time.Time
+	Provider, Account, Currency             string
+	Kind                                    statements.Kind
+	Ours                                    bool
+	Entries, Amount, Known, Coupon, Settled int64
+	Fee, Tax, Withheld                      statements.Amount
 }
 
-func (d *Day) add(kind statements.Kind, ours bool, sum Sum, fee statements.Amount, known int64) error {
-	into := &d.Other
-	switch kind {
-	case statements.Payment:
-		into = &d.Payments
-	case statements.Refund:
-		into = &d.Refunds
-	case statements.Dispute, statements.DisputeWon:
-		into = &d.Disputes
-	case statements.Payout:
-		into = &d.Payout
-	case statements.Fee:
-		cost, err := statements.FromMinor(money.Money{Amount: sum.Amount, Currency: d.Currency})
-		d.Fees += fee - cost
+func (b *Books) forEachSum(ctx context.Context, first, last time.Time, each func(sumRow) error) error {
+	return forEach(ctx, b, each, `
+SELECT day, provider, account, currency, kind, ours, entries, amount, known, coupon, coalesce(settled, amount) AS settled, fee, tax, withheld
+  FROM payments.statement_day(p_first => $1::date, p_last => $2::date) WHERE $3::text IN ('', account)`, first, last, b.Account)
+}
+
+// Days sums the statements of a period by day, account and currency.
+func (b *Books) Days(ctx context.Context, first, last time.Time) ([]Day, error) {
+	var days []Day
+	err := b.forEachSum(ctx, first, last, func(row sumRow) error { return addToDays(&days, row) })
+	return days, err
+}
+
+// addToDays adds a row to the last element, or starts a new one.
+func addToDays(days *[]Day, row sumRow) error {
+	if n := len(*days); n > 0 {
+		if d := &(*days)[n-1]; d.Day.Equal(row.Day) && d.Provider == row.Provider && d.Account == row.Account && d.Currency == row.Currency {
+			return d.add(row)
+		}
+	}
+	*days = append(*days, Day{Day: row.Day, Provider: row.Provider, Account: row.Account, Currency: row.Currency})
+	return (*days)[len(*days)-1].add(row)
+}
+
+func (s *Sum) add(row sumRow) {
+	s.Count += row.Entries
+	s.Amount += row.Amount
+}
+
+func (d *Day) add(row sumRow) error {
+	settled, err := statements.FromMinor(money.Money{Amount: row.Settled, Currency: row.Currency})
+	if err != nil {
 		return err
+	}
+	d.Net += settled - row.Fee
+	if !row.Ours {
+		d.Others.add(row)
+		d.OthersNet += settled - row.Fee
+		return nil
+	}
+	d.Fees += row.Fee
+	d.Tax += row.Tax
+	d.Withheld += row.Withheld
+	d.Coupons += row.Coupon
+	switch row.Kind {
+	case statements.Fee:
+		d.Fees -= settled
+		return nil
+	case statements.Payment:
+		d.Payments.add(row)
+	case statements.Refund:
+		d.Refunds.add(row)
+	case statements.Dispute, statements.DisputeWon:
+		d.Disputes.add(row)
+	case statements.Payout:
+		d.Payout.add(row)
 	case statements.Other:
+		d.Other.add(row)
 	}
-	if !ours {
-		into = &d.Others
-	} else {
-		d.Fees += fee
-	}
-	into.Count += sum.Count
-	into.Amount += sum.Amount
-	if ours && kind != statements.Payout && kind != statements.Other {
-		d.Difference += sum.Amount - known
+	d.Converted += row.Settled + row.Coupon - row.Amount
+	if row.Kind != statements.Payout && row.Kind != statements.Other {
+		d.Difference += row.Amount - row.Known
 	}
 	return nil
 }
 
-// Difference is a line that is not as payonce has it.
+// Difference is a line on which the statement and payonce disagree.
 type Difference struct {
-	Day                                                time.Time
-	Provider, Kind, OrderID, Number, TradeNo, RefundNo string
-	Currency                                           string
-	// Amount is the statement's, Known payonce's.
+	Day                                        time.Time
+	Provider, Account, Kind, Merchant, OrderID string
+	Number, TradeNo, RefundNo, Currency        string
+	// Amount is the statement's, Known is payonce's.
 	Amount, Known int64
-	At            time.Time
+	// ResolvedBy and Reason are empty unless a person resolved its case.
+	ResolvedBy, Reason string
 }
 
-// maxDifferences bounds how many are listed.
-const maxDifferences = 1000
-
-// Differences lists what differs on some days, the oldest first, at most a thousand.
+// Differences lists all differences of a period, the oldest first.
 func (b *Books) Differences(ctx context.Context, first, last time.Time) ([]Difference, error) {
-	rows, err := b.DB.Query(ctx, `
-SELECT l.day, l.provider, l.difference, l.order_id, l.number, l.trade_no, l.refund_no, l.currency, l.amount, coalesce(l.known, 0), l.at
-  FROM payments.statement_open(p_first => $1::date, p_last => $2::date, p_limit => $3::int) AS l`, first, last, maxDifferences)
-	if err != nil {
-		return nil, fmt.Errorf("read what differs from the statements: %w", err)
-	}
-	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Difference])
-	if err != nil {
-		return nil, fmt.Errorf("read what differs from the statements: %w", err)
-	}
-	return found, nil
+	var list []Difference
+	err := b.forEachDifference(ctx, first, last, appendTo(&list))
+	return list, err
 }
 
-// ToDo says what to do about it.
+func (b *Books) forEachDifference(ctx context.Context, first, last time.Time, each func(Difference) error) error {
+	return forEach(ctx, b, each, `
+SELECT l.day, l.provider, l.account, l.difference AS kind, coalesce(l.merchant, '') AS merchant, l.order_id, l.number, l.trade_no,
+       l.refund_no, l.currency, l.amount, coalesce(l.known, 0) AS known, coalesce(d.resolved_by, '') AS resolved_by, coalesce(d.reason, '') AS reason
+  FROM payments.statement_list_differences(p_first => $1::date, p_last => $2::date, p_account => nullif($3::text, '')) AS d,
+       LATERAL (SELECT (d.line).*) AS l`, first, last, b.Account)
+}
+
+// ToDo says what to do about the difference, or how it was resolved.
 func (d Difference) ToDo(locale i18n.Locale) string {
+	if d.ResolvedBy != "" {
+		return locale.Language.Sprintf(i18n.Text{"Resolved by %s: %s", "已由%s处理：%s"}, d.ResolvedBy, d.Reason)
+	}
 	return casetext.Describe(locale, casetext.Case{
-		Kind: d.Kind, OrderID: d.OrderID, Detail: map[string]any{"provider": d.Provider, "trade_no": d.TradeNo},
+		Kind: d.Kind, OrderID: d.OrderID, Detail: map[string]any{"provider": d.Provider, "trade_no": d.TradeNo, "amount": d.Amount},
 	}).ToDo
 }

@@ -4,134 +4,177 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// lines turns the entries of a file into rows, a batch at a time.
-type lines struct {
-	*Books
-	batch *lineBatch
-	seen  map[time.Time]bool
-	// equal counts the lines that have nothing of their own to tell them apart.
-	equal map[[16]byte]int
-}
+// batchLines is how many lines one call stores.
+const batchLines = 5000
 
-func newLines(b *Books) *lines {
-	return &lines{Books: b, batch: &lineBatch{}, seen: map[time.Time]bool{}, equal: map[[16]byte]int{}}
-}
-
-func (l *lines) days() []time.Time {
-	var days []time.Time
-	for day := range l.seen {
-		days = append(days, day)
-	}
-	return days
-}
-
-func (l *lines) next() *lineBatch {
-	full := l.batch
-	l.batch = &lineBatch{}
-	return full
-}
-
-// lineBatch has the columns of some lines.
+// lineBatch holds lines by column.
 type lineBatch struct {
-	provider                                               string
-	days                                                   []time.Time
-	ids                                                    [][16]byte
-	kinds                                                  []string
-	ats                                                    []time.Time
-	numbers, tradeNos, refundNos, orderIDs, currencies, in []string
-	ours, overcharged                                      []bool
-	amounts, fees                                          []int64
+	ImportID      int64         `sql:"p_import_id,bigint"`
+	Provider      string        `sql:"p_provider,text"`
+	Account       string        `sql:"p_account,text"`
+	Day           []time.Time   `sql:"p_day,date[]"`
+	LineID        [][16]byte    `sql:"p_line_id,uuid[]"`
+	LineKey       [][16]byte    `sql:"p_line_key,uuid[]"`
+	Kind          []string      `sql:"p_kind,text[]"`
+	At            []time.Time   `sql:"p_at,timestamptz[]"`
+	Number        []string      `sql:"p_number,text[]"`
+	TradeNo       []string      `sql:"p_trade_no,text[]"`
+	RefundNo      []string      `sql:"p_refund_no,text[]"`
+	RefundTradeNo []pgtype.Text `sql:"p_refund_trade_no,text[]"`
+	OrderID       []string      `sql:"p_order_id,text[]"`
+	Mark          []pgtype.Text `sql:"p_mark,text[]"`
+	Ours          []bool        `sql:"p_ours,boolean[]"`
+	Detail        []int16       `sql:"p_detail,smallint[]"`
+	Mirrored      []bool        `sql:"p_mirrored,boolean[]"`
+	Repeated      []bool        `sql:"p_repeated,boolean[]"`
+	Overcharged   []bool        `sql:"p_overcharged,boolean[]"`
+	Currency      []string      `sql:"p_currency,text[]"`
+	Amount        []int64       `sql:"p_amount,bigint[]"`
+	Coupon        []int64       `sql:"p_coupon,bigint[]"`
+	FeeIn         []string      `sql:"p_fee_in,text[]"`
+	Settled       []int64       `sql:"p_settled,bigint[]"`
+	Fee           []int64       `sql:"p_fee,bigint[]"`
+	Tax           []int64       `sql:"p_tax,bigint[]"`
+	Withheld      []int64       `sql:"p_withheld,bigint[]"`
+	Balance       []pgtype.Int8 `sql:"p_balance,bigint[]"`
 }
 
-// add takes an entry. Of a file with the changes of a balance only what no other
-// file has is of interest.
-func (l *lines) add(e statements.Entry) error {
-	year, month, date := e.At.Date()
-	day := time.Date(year, month, date, 0, 0, 0, 0, time.UTC)
-	l.seen[day] = true
-	if e.Funds && e.Kind != statements.Payout && e.Kind != statements.Other && (e.Kind != statements.Fee || e.Number != "") {
+var storeLines = postgres.Named[lineBatch]("SELECT payments.statement_store(...)")
+
+// lineWriter stores the entries of a file, one batch while the next is being read.
+type lineWriter struct {
+	books    *Books
+	tx       pgx.Tx
+	importID int64
+	count    uint64
+	batch    lineBatch
+	// storing delivers the result of the batch in progress, if there is one.
+	storing chan error
+	days    map[time.Time]bool
+	// seen counts the lines by the start of their key.
+	seen map[[12]byte]uint32
+}
+
+func (w *lineWriter) add(ctx context.Context, e statements.Entry) error {
+	if e.MissingColumns != "" {
+		return fmt.Errorf("matching needs the columns %s", e.MissingColumns)
+	}
+	amount, errAmount := e.Amount.Minor(e.Currency)
+	coupon, errCoupon := e.Coupon.Minor(e.Currency)
+	settled, errSettled := e.Settled.Minor(e.SettledCurrency)
+	balance, errBalance := e.Balance.Minor(e.SettledCurrency)
+	if err := cmp.Or(errAmount, errCoupon, errSettled, errBalance); err != nil {
+		return err
+	}
+	day, mark := statements.DayOf(e.At), psp.ParseMark(e.Mark)
+	if !utf8.ValidString(mark.OrderID) || strings.ContainsRune(mark.OrderID, 0) {
+		mark = psp.Mark{}
+	}
+	unprefixed, prefixed := strings.CutPrefix(e.Number, w.books.Prefix)
+	key, repeated := w.identify(e)
+	w.days[day] = true
+	w.count++
+	var id [16]byte
+	binary.BigEndian.PutUint64(id[:], uint64(w.importID)) //nolint:gosec // a sequence is positive
+	binary.BigEndian.PutUint64(id[8:], w.count)
+
+	b := &w.batch
+	b.ImportID, b.Provider, b.Account = w.importID, e.Format.Provider, w.books.Account
+	b.Day = append(b.Day, day)
+	b.LineID = append(b.LineID, id)
+	b.LineKey = append(b.LineKey, key)
+	b.Kind = append(b.Kind, string(e.Kind))
+	b.At = append(b.At, e.At)
+	b.Number = append(b.Number, e.Number)
+	b.TradeNo = append(b.TradeNo, e.TradeNo)
+	b.RefundNo = append(b.RefundNo, e.RefundNo)
+	b.RefundTradeNo = append(b.RefundTradeNo, pgtype.Text{String: e.RefundTradeNo, Valid: e.RefundTradeNo != ""})
+	b.OrderID = append(b.OrderID, cmp.Or(e.OrderID, mark.OrderID, unprefixed))
+	b.Mark = append(b.Mark, pgtype.Text{String: mark.ChargeID, Valid: e.HasMark})
+	b.Ours = append(b.Ours, w.books.Prefix != "" && prefixed && e.Number != e.Mark)
+	b.Detail = append(b.Detail, e.Detail)
+	b.Mirrored = append(b.Mirrored, isMirrored(e))
+	b.Repeated = append(b.Repeated, repeated)
+	b.Overcharged = append(b.Overcharged, e.Kind == statements.Payment && e.Amount > 0 && w.books.Terms.exceeded(e))
+	b.Currency = append(b.Currency, e.Currency)
+	b.Amount = append(b.Amount, amount)
+	b.Coupon = append(b.Coupon, coupon)
+	b.FeeIn = append(b.FeeIn, e.SettledCurrency)
+	b.Settled = append(b.Settled, settled)
+	b.Fee = append(b.Fee, int64(e.Fee))
+	b.Tax = append(b.Tax, int64(e.Tax))
+	b.Withheld = append(b.Withheld, int64(e.Withheld))
+	b.Balance = append(b.Balance, pgtype.Int8{Int64: balance, Valid: e.HasBalance})
+	if len(b.Day) < batchLines {
 		return nil
 	}
-	amount, err := e.Amount.Minor(e.Currency)
-	if err != nil {
-		return fmt.Errorf("line %d: %w", e.Line, err)
+	return w.flush(ctx)
+}
+
+// isMirrored reports whether a funds report repeats what the payments report lists.
+func isMirrored(e statements.Entry) bool {
+	return e.Format.Funds && (e.Kind == statements.Payment || e.Kind == statements.Refund || e.Kind == statements.Fee && e.Number != "")
+}
+
+// identify derives a line's key from the provider's IDs. A line without any is known by
+// its day and its position among lines like it.
+func (w *lineWriter) identify(e statements.Entry) (key [16]byte, repeated bool) {
+	parts := []string{e.Format.Provider, w.books.Account, e.ID}
+	if !e.Format.UniqueIDs {
+		parts = append(parts, strconv.FormatBool(e.Format.Funds), string(e.Kind), strconv.FormatBool(e.Amount < 0), cmp.Or(e.TradeNo, e.Number), e.RefundNo)
 	}
-	number, orderID, ours := l.named(e)
-	b := l.batch
-	b.provider = e.Provider
-	b.days = append(b.days, day)
-	b.ids = append(b.ids, l.id(e))
-	b.kinds = append(b.kinds, string(e.Kind))
-	b.ats = append(b.ats, e.At)
-	b.numbers = append(b.numbers, number)
-	b.tradeNos = append(b.tradeNos, e.TradeNo)
-	b.refundNos = append(b.refundNos, e.RefundNo)
-	b.orderIDs = append(b.orderIDs, orderID)
-	b.ours = append(b.ours, ours)
-	b.currencies = append(b.currencies, e.Currency)
-	b.amounts = append(b.amounts, amount)
-	b.fees = append(b.fees, int64(e.Fee))
-	b.in = append(b.in, e.FeeCurrency)
-	b.overcharged = append(b.overcharged, e.Kind == statements.Payment && l.Terms.exceeded(e))
+	hasID := e.ID != "" || e.RefundNo != "" || e.Kind == statements.Payment && e.TradeNo != ""
+	if !hasID {
+		parts = append(parts, e.At.Format(time.DateOnly), e.Currency)
+	}
+	hash := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
+	start := [12]byte(hash[:])
+	earlier := w.seen[start]
+	w.seen[start]++
+	return [16]byte(binary.BigEndian.AppendUint32(start[:], earlier)), hasID && earlier > 0
+}
+
+// errStore tells a database error apart from a fault of the file.
+var errStore = errors.New("store the lines")
+
+// flush starts to store the current batch.
+func (w *lineWriter) flush(ctx context.Context) error {
+	if err := w.wait(); err != nil || len(w.batch.Day) == 0 {
+		return err
+	}
+	args, done := storeLines.Args(w.batch), make(chan error, 1)
+	w.batch, w.storing = lineBatch{}, done
+	go func() {
+		_, err := w.tx.Exec(ctx, storeLines.SQL, args...)
+		done <- err
+	}()
 	return nil
 }
 
-// named tells what payonce calls a payment, as far as the line shows it, and whether
-// the line shows that payonce made it.
-func (l *lines) named(e statements.Entry) (number, orderID string, ours bool) {
-	mark := psp.ParseMark(e.Mark)
-	if e.Provider == "stripe" { // which has the order's id, and the charge's for a number
-		return cmp.Or(mark.ChargeID, e.Number), e.Number, mark.ChargeID != ""
-	}
-	unprefixed, prefixed := strings.CutPrefix(e.Number, l.Prefix)
-	return e.Number, cmp.Or(mark.OrderID, unprefixed), mark.ChargeID != "" || l.Prefix != "" && prefixed
-}
-
-// id follows from what a line says, but for its time, of which a spreadsheet drops
-// the seconds.
-func (l *lines) id(e statements.Entry) [16]byte {
-	hash := func(nth int) (id [16]byte) {
-		h := sha256.New()
-		for _, part := range []string{
-			e.Provider, string(e.Kind), e.TradeNo, e.Number, e.RefundNo, e.ID, strconv.FormatInt(int64(e.Amount), 10), strconv.Itoa(nth),
-		} {
-			_, _ = h.Write([]byte(part + "\x00"))
-		}
-		copy(id[:], h.Sum(nil))
-		return id
-	}
-	id := hash(0)
-	if e.Kind == statements.Payment && e.TradeNo != "" || e.RefundNo != "" || e.ID != "" {
-		return id
-	}
-	l.equal[id]++
-	return hash(l.equal[id])
-}
-
-const addSQL = `SELECT payments.statement_add(p_provider => $1::text, p_day => $2::date[], p_line_id => $3::uuid[],
-       p_kind => $4::text[], p_at => $5::timestamptz[], p_number => $6::text[], p_trade_no => $7::text[],
-       p_refund_no => $8::text[], p_order_id => $9::text[], p_ours => $10::boolean[], p_currency => $11::text[],
-       p_amount => $12::bigint[], p_fee => $13::bigint[], p_fee_in => $14::text[], p_overcharged => $15::boolean[])`
-
-func (b *lineBatch) store(ctx context.Context, tx pgx.Tx) error {
-	if len(b.ids) == 0 {
+// wait returns when the transaction is free.
+func (w *lineWriter) wait() error {
+	if w.storing == nil {
 		return nil
 	}
-	_, err := tx.Exec(ctx, addSQL, b.provider, b.days, b.ids, b.kinds, b.ats, b.numbers, b.tradeNos, b.refundNos, b.orderIDs, b.ours,
-		b.currencies, b.amounts, b.fees, b.in, b.overcharged)
-	if err != nil {
-		return fmt.Errorf("store lines of the statement: %w", err)
+	err := <-w.storing
+	if w.storing = nil; err != nil {
+		return fmt.Errorf("%w: %w", errStore, err)
 	}
 	return nil
 }

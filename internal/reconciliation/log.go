@@ -1,62 +1,133 @@
 package reconciliation
 
 import (
+	"cmp"
 	"context"
-	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
+	"github.com/payonce/payonce/internal/csvexport"
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// Movement is one line of the complete log.
-type Movement struct {
-	// Day is the provider's own.
-	Day             time.Time
-	Provider        string
-	At              time.Time
-	Kind            string
-	OrderID         string
-	MovementID      *string
-	Number, TradeNo string
-	RefundNo        string
-	Currency        string
-	Amount          int64
-	Fee             statements.Amount
-	FeeIn           string
-	// Known is the amount as payonce has it; nil: payonce keeps no record of it, such
-	// as a payout.
-	Known      *int64
-	Difference *string
-	// Booked tells that it stands in a statement.
-	Booked bool
+// logAmounts are the money of a log row. Amount, Coupon and Unconfirmed are in the
+// buyer's currency, the others in that of the balance.
+type logAmounts struct {
+	Lines, Amount, Coupon, Settled int64
+	// Unconfirmed is the part of Amount that no statement has.
+	Unconfirmed        int64
+	Fee, Tax, Withheld statements.Amount
 }
 
-// Log hands over all money that moved on some days, each movement once, the oldest
-// first.
-func (b *Books) Log(ctx context.Context, first, last time.Time, each func(Movement) error) error {
-	counted := providers.Names()
-	zones := make([]string, len(counted))
-	for i, provider := range counted {
-		zones[i] = providers.Describe(provider).Zone.String()
+// logRow is a movement or, without a day, a total.
+type logRow struct {
+	Day, At                                                time.Time
+	Provider, Account, Merchant, Kind, OrderID, MovementID string
+	Number, TradeNo, RefundNo, Currency, FeeIn, Difference string
+	Booked                                                 bool
+	logAmounts
+}
+
+var readLog = postgres.Named[scope](`
+SELECT day, at, provider, account, coalesce(merchant, '') AS merchant, kind, order_id, coalesce(movement_id, '') AS movement_id,
+       number, trade_no, refund_no, currency, fee_in, coalesce(difference, '') AS difference, booked, 1 AS lines,
+       CASE WHEN booked THEN amount ELSE known END AS amount, CASE WHEN booked THEN 0 ELSE known END AS unconfirmed,
+       coupon, settled, fee, tax, withheld
+  FROM payments.statement_log(...)`)
+
+// forEachLogRow delivers the movements of a period, then their totals.
+func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, each func(logRow) error) error {
+	totals := map[[4]string]*logRow{}
+	total := func(m logRow, currency string) *logRow {
+		key := [4]string{m.Account, m.Provider, currency, m.Kind}
+		if totals[key] == nil {
+			totals[key] = &logRow{Account: m.Account, Provider: m.Provider, Kind: m.Kind, Currency: currency, FeeIn: currency}
+		}
+		return totals[key]
 	}
-	rows, err := b.DB.Query(ctx, `
-SELECT l.day, l.provider, l.at, l.kind, l.order_id, l.movement_id, l.number, l.trade_no, l.refund_no, l.currency,
-       CASE WHEN l.booked THEN l.amount ELSE l.known END, l.fee, l.fee_in, l.known, l.difference, l.booked
-  FROM payments.statement_log(p_first => $1::date, p_last => $2::date, p_providers => $3::text[], p_zones => $4::text[]) AS l`,
-		first, last, counted, zones)
+	err := forEach(ctx, b, func(m logRow) error {
+		paid, settled := total(m, m.Currency), total(m, m.FeeIn)
+		paid.Lines++
+		paid.Amount += m.Amount
+		paid.Coupon += m.Coupon
+		paid.Unconfirmed += m.Unconfirmed
+		settled.Settled += m.Settled
+		settled.Fee += m.Fee
+		settled.Tax += m.Tax
+		settled.Withheld += m.Withheld
+		return each(m)
+	}, readLog.SQL, readLog.Args(b.scope(period))...)
+	for _, key := range slices.SortedFunc(maps.Keys(totals), func(a, b [4]string) int { return slices.Compare(a[:], b[:]) }) {
+		if err == nil {
+			err = each(*totals[key])
+		}
+	}
+	return err
+}
+
+var logAmountNames = []string{"amount", "fee", "coupon", "settled", "tax", "withheld", "net", "unconfirmed"}
+
+// amounts writes the values of logAmountNames.
+func (m logRow) amounts() ([]string, error) {
+	settled, err := statements.FromMinor(money.Money{Amount: m.Settled, Currency: m.FeeIn})
+	return []string{
+		money.Format(m.Amount, m.Currency), m.Fee.Text(m.FeeIn), money.Format(m.Coupon, m.Currency), settled.Text(m.FeeIn),
+		m.Tax.Text(m.FeeIn), m.Withheld.Text(m.FeeIn), (settled - m.Fee).Text(m.FeeIn), money.Format(m.Unconfirmed, m.Currency),
+	}, err
+}
+
+// WriteLogCSV exports each of our movements of a period once, followed by totals.
+func (b *Books) WriteLogCSV(ctx context.Context, out io.Writer, period statements.Period) error {
+	sheet, err := csvexport.New(out, slices.Concat([]string{
+		"row", "day", "time", "provider", "kind", "order", "payonce number", "number at the provider", "provider's number",
+		"refund number", "in a statement", "difference", "currency", "fee currency", "lines",
+	}, logAmountNames, []string{"merchant", "account"})...)
 	if err != nil {
-		return fmt.Errorf("read the log: %w", err)
+		return err
 	}
-	var m Movement
-	_, err = pgx.ForEachRow(rows, []any{
-		&m.Day, &m.Provider, &m.At, &m.Kind, &m.OrderID, &m.MovementID, &m.Number, &m.TradeNo, &m.RefundNo, &m.Currency,
-		&m.Amount, &m.Fee, &m.FeeIn, &m.Known, &m.Difference, &m.Booked,
-	}, func() error { return each(m) })
-	if err != nil {
-		return fmt.Errorf("read the log: %w", err)
-	}
-	return nil
+	err = b.forEachLogRow(ctx, period, func(m logRow) error {
+		amounts, err := m.amounts()
+		if err != nil {
+			return err
+		}
+		row, day, at, booked := "total", "", "", ""
+		if !m.Day.IsZero() {
+			row, day, at = "movement", m.Day.Format(time.DateOnly), m.At.In(providers.Describe(m.Provider).Zone).Format(time.DateTime)
+			booked = map[bool]string{true: "yes", false: "no"}[m.Booked]
+		}
+		return sheet.Row(
+			[]string{row, day, at, m.Provider, m.Kind, m.OrderID, m.MovementID, m.Number, m.TradeNo, m.RefundNo, booked, m.Difference, m.Currency, m.FeeIn},
+			slices.Concat([]string{strconv.FormatInt(m.Lines, 10)}, amounts, []string{csvexport.Text(m.Merchant), csvexport.Text(m.Account)})...)
+	})
+	return cmp.Or(err, sheet.End())
+}
+
+// WriteLogJSON is WriteLogCSV with one JSON object a line. Empty members are omitted.
+func (b *Books) WriteLogJSON(ctx context.Context, out io.Writer, period statements.Period) error {
+	encoder := newEncoder(out)
+	return b.forEachLogRow(ctx, period, func(m logRow) error {
+		amounts, err := m.amounts()
+		if err != nil {
+			return err
+		}
+		o := object{
+			"row": "total", "provider": m.Provider, "account": m.Account, "merchant": m.Merchant, "kind": m.Kind, "order_id": m.OrderID,
+			"movement_id": m.MovementID, "number": m.Number, "trade_no": m.TradeNo, "refund_no": m.RefundNo, "difference": m.Difference,
+			"lines": m.Lines, "currency": m.Currency, "fee_currency": m.FeeIn,
+		}
+		if !m.Day.IsZero() {
+			o["row"], o["day"], o["at"], o["booked"] = "movement", m.Day.Format(time.DateOnly), m.At.UTC().Format(time.RFC3339), m.Booked
+		}
+		for i, name := range logAmountNames {
+			o[name] = amounts[i]
+		}
+		maps.DeleteFunc(o, func(_ string, value any) bool { return value == "" })
+		return encoder.Encode(o)
+	})
 }

@@ -40,8 +40,8 @@ func ParseTerms(text string) (Terms, error) {
 // exceeded tells whether a payment cost more than was agreed, by more than what comes
 // of rounding the fee and the tax on it.
 func (t Terms) exceeded(e statements.Entry) bool {
-	agreed, known := t[e.Provider]
-	if !known || e.FeeCurrency != e.Currency {
+	agreed, known := t[e.Format.Provider]
+	if !known || e.SettledCurrency != e.Currency {
 		return false
 	}
 	unit, err := statements.FromMinor(money.Money{Amount: 1, Currency: e.Currency})

@@ -19,6 +19,9 @@ type Amount int64
 
 const decimals = 5
 
+// Abs is the amount without its sign.
+func (a Amount) Abs() Amount { return max(a, -a) }
+
 // Text writes the amount with its currency's decimals, and with more where it has
 // them.
 func (a Amount) Text(currency string) string {
@@ -81,10 +84,15 @@ var (
 // marksSeen collects what a file's amounts say about their marks.
 type marksSeen struct {
 	point, comma string
+	// likelyComma comes from amounts such as 1.234, which count only if no other decides.
+	likelyComma bool
 }
 
 // tidy writes an amount with ASCII's digits and signs, and the minus in front.
 func tidy(text string) string {
+	if strings.Trim(text, "0123456789.") == "" {
+		return text
+	}
 	text = strings.Trim(text, currencySigns)
 	for i := range len(text) {
 		if text[i] >= utf8.RuneSelf {
@@ -98,10 +106,10 @@ func tidy(text string) string {
 	return text
 }
 
-// see looks at one amount: of two marks the last one stands before the decimals,
-// and one that three digits follow stands between thousands, unless a zero stands
-// before it: no provider writes an amount of three decimals.
-func (m *marksSeen) see(text string) {
+// see looks at one amount. Of two marks, the last one precedes the decimals. A single
+// mark before three digits probably separates thousands, unless the currency has three
+// decimals.
+func (m *marksSeen) see(text, currency string) {
 	text = tidy(text)
 	last := strings.LastIndexAny(text, ".,")
 	if last < 0 {
@@ -109,21 +117,24 @@ func (m *marksSeen) see(text string) {
 	}
 	mark, before := text[last:last+1], text[:last]
 	digits := len(strings.TrimRight(text[last+1:], currencySigns+")"))
-	grouped := digits == 3 && strings.Trim(before, currencySigns+"-(+") != "0" && !strings.ContainsAny(before, ".,") ||
-		strings.Contains(before, mark)
-	if (mark == ".") != grouped {
+	if digits == 3 && strings.Trim(before, currencySigns+"-(+") != "0" && !strings.ContainsAny(before, ".,") {
+		exponent, err := money.Exponent(strings.ToUpper(currency))
+		m.likelyComma = (mark == ",") == (err == nil && exponent == 3)
+		return
+	}
+	if grouped := strings.Contains(before, mark); (mark == ".") != grouped {
 		m.point = text
 	} else {
 		m.comma = text
 	}
 }
 
-func (m *marksSeen) decide() (decimalMarks, error) {
+func (m *marksSeen) decide(workbook bool) (decimalMarks, error) {
 	switch {
 	case m.point != "" && m.comma != "":
 		return decimalMarks{}, fmt.Errorf("the amounts %q and %q do not go together: "+
 			"in one a comma stands before the decimals, in the other a point", m.point, m.comma)
-	case m.comma != "":
+	case m.comma != "", m.point == "" && m.likelyComma && !workbook:
 		return commaDecimals, nil
 	}
 	return pointDecimals, nil
@@ -134,10 +145,10 @@ const currencySigns = "¥￥$€£฿元 \t\u00a0\u202f"
 
 var errNumber = errors.New("is no amount")
 
-// amount reads an amount in major units as people and spreadsheets write it, such
+// ParseAmount reads an amount in major units as people and spreadsheets write it, such
 // as 1234.5, 1,234.50, (30.00) or ¥ -30. An empty cell is 0.
-func (r row) amount(f field) (Amount, error) {
-	text := r.text(f)
+func (r Row) ParseAmount(f Field) (Amount, error) {
+	text := r.Text(f)
 	value, err := r.marks.read(text)
 	if err != nil {
 		return 0, fmt.Errorf("%s: %q %w", r.name(f), text, err)
@@ -146,6 +157,9 @@ func (r row) amount(f field) (Amount, error) {
 }
 
 func (m decimalMarks) read(text string) (Amount, error) {
+	if text == "" {
+		return 0, nil
+	}
 	digits := tidy(text)
 	if digits == "" || digits == "-" {
 		return 0, nil
@@ -169,7 +183,7 @@ func (m decimalMarks) read(text string) (Amount, error) {
 			return 0, errNumber
 		}
 	}
-	if len(minor) > decimals {
+	if minor = strings.TrimRight(minor, "0"); len(minor) > decimals {
 		return 0, errNumber
 	}
 	value, err := strconv.ParseUint(strings.Join(groups, "")+minor+strings.Repeat("0", decimals-len(minor)), 10, 63)

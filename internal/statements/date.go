@@ -28,7 +28,7 @@ type datesSeen struct {
 func (d *datesSeen) see(line int, text string) {
 	parts, _, ok := dateParts(text)
 	switch {
-	case !ok || len(parts[0]) == 4 || parts[0] == parts[1]:
+	case !ok || len(parts[0]) == 4 || number(parts[0]) == number(parts[1]):
 	case number(parts[0]) > 12:
 		d.order[dayFirst] = text
 	case number(parts[1]) > 12:
@@ -59,7 +59,7 @@ func (d *datesSeen) decide(documented dateOrder) (dateOrder, error) {
 func dateParts(text string) (parts [3]string, clock string, ok bool) {
 	day, clock, _ := strings.Cut(strings.Replace(strings.TrimSpace(text), "T", " ", 1), " ")
 	numbers := strings.FieldsFunc(day, func(r rune) bool { return strings.ContainsRune("-/.年月日", r) })
-	if len(numbers) != 3 {
+	if len(numbers) != 3 || number(numbers[0]) < 0 {
 		return parts, "", false
 	}
 	copy(parts[:], numbers)
@@ -104,10 +104,10 @@ func spelledOut(text string, zone *time.Location) (time.Time, bool) {
 }
 
 // time reads when a row happened, in the provider's time zone.
-func (r row) time() (time.Time, error) {
-	text := r.text(timeField)
-	if at, found := spelledOut(text, r.report.zone); found {
-		return at, nil
+func (r Row) time() (time.Time, error) {
+	text := r.Text(TimeField)
+	if at, found := spelledOut(text, r.format.Zone); found {
+		text = strings.TrimSuffix(at.Format(time.DateTime), " 00:00:00")
 	}
 	parts, clock, ok := dateParts(text)
 	if !ok {
@@ -124,12 +124,12 @@ func (r row) time() (time.Time, error) {
 		}
 	}
 	if clock == "" {
-		clock = r.text(clockField)
+		clock = r.Text(ClockField)
 		if len(clock) < 6 && !strings.Contains(clock, ":") && clock != "" {
 			clock = strings.Repeat("0", 6-len(clock)) + clock // a spreadsheet drops zeros in front
 		}
 	}
-	at := time.Date(year, time.Month(month), day, 0, 0, 0, 0, r.report.zone)
+	at := time.Date(year, time.Month(month), day, 0, 0, 0, 0, r.format.Zone)
 	if year < 2000 || at.Day() != day || int(at.Month()) != month {
 		return time.Time{}, fmt.Errorf("%q %w", text, errDate)
 	}
@@ -138,7 +138,11 @@ func (r row) time() (time.Time, error) {
 	}
 	for _, layout := range clocks {
 		if t, err := time.Parse(layout, clock); err == nil {
-			return at.Add(time.Duration(t.Hour())*time.Hour + time.Duration(t.Minute())*time.Minute + time.Duration(t.Second())*time.Second), nil
+			zone := r.format.Zone
+			if strings.HasSuffix(layout, "Z07:00") {
+				zone = t.Location()
+			}
+			return time.Date(year, time.Month(month), day, t.Hour(), t.Minute(), t.Second(), 0, zone).In(r.format.Zone), nil
 		}
 	}
 	return time.Time{}, fmt.Errorf("%q %w", text, errDate)

@@ -1,51 +1,124 @@
 package statements
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
-
-	"github.com/payonce/payonce/internal/money"
+	"time"
+	"unicode/utf8"
 )
 
-// entry reads what all reports have. currency is that of a report without such a
-// column.
-func (r row) entry(currency string) (Entry, error) {
+// Kind is what a line of a statement did to the merchant's money.
+type Kind string
+
+// The kinds of lines.
+const (
+	Payment Kind = "payment"
+	Refund  Kind = "refund"
+	// Dispute is money that a buyer's bank took back, DisputeWon what came back of it.
+	Dispute    Kind = "dispute"
+	DisputeWon Kind = "dispute_won"
+	Fee        Kind = "fee"
+	Payout     Kind = "payout"
+	Other      Kind = "other"
+)
+
+// Entry is one line of a statement. Outgoing amounts are negative. A negative payment
+// or a positive refund reverses an earlier line.
+type Entry struct {
+	Format *Format
+	Kind   Kind
+	// At is in the provider's time zone.
+	At time.Time
+	// ID is the provider's ID of the line itself, if it has one.
+	ID string
+	// Number is the merchant's reference of the payment, and TradeNo the provider's ID.
+	Number, TradeNo string
+	// RefundNo and RefundTradeNo are the same for a refund.
+	RefundNo, RefundTradeNo string
+	// Mark and OrderID are the payment's metadata. HasMark means that the file has a
+	// column for it.
+	Mark, OrderID string
+	HasMark       bool
+	// MissingColumns names what the file lacks to match this entry, and how to get it.
+	MissingColumns string
+	// Detail ranks the reports that list the same line: the highest is the most exact.
+	Detail int16
+
+	// Amount is the gross amount in the buyer's Currency. Coupon is the part of it that
+	// the merchant funded.
+	Currency       string
+	Amount, Coupon Amount
+	// Settled is the gross amount after coupon and conversion. It and all amounts below
+	// are in SettledCurrency.
+	SettledCurrency string
+	Settled         Amount
+	// Fee is all that the provider kept: its fee, plus Tax on it, minus Withheld tax.
+	Fee, Tax, Withheld Amount
+	// Balance is the account's balance after the entry, if HasBalance.
+	Balance    Amount
+	HasBalance bool
+}
+
+// readEntry fills in the plain fields and lets the format complete them.
+func (r Row) readEntry(tally *Tally) (Entry, error) {
 	at, err := r.time()
 	if err != nil {
 		return Entry{}, err
 	}
-	e := Entry{At: at, Currency: currency, ID: r.text(idField), Mark: r.text(markField)}
-	if told := r.text(currencyField); told != "" {
-		e.Currency = strings.ToUpper(told)
+	if r.Has(AmountField) && r.Text(AmountField) == "" {
+		return Entry{}, fmt.Errorf("%s is empty", r.name(AmountField))
 	}
-	if _, err := money.Exponent(e.Currency); err != nil {
-		return e, err
-	}
-	if r.at[amountField] >= 0 && r.text(amountField) == "" {
-		return e, fmt.Errorf("%s is empty", r.name(amountField))
-	}
-	for f, number := range map[field]*string{numberField: &e.Number, tradeField: &e.TradeNo, refundField: &e.RefundNo} {
-		if *number = r.text(f); shortened(*number) {
-			return e, fmt.Errorf("%s: %q %w", r.name(f), *number, errShortened)
+	for f := AmountField; f < fields; f++ {
+		if r.amounts[f], err = r.ParseAmount(f); err != nil {
+			return Entry{}, err
 		}
 	}
-	if e.Amount, err = r.amount(amountField); err != nil {
+	currency := strings.ToUpper(cmp.Or(r.Text(CurrencyField), r.format.Currency))
+	e := Entry{
+		Format: r.format, At: at, ID: r.Text(IDField), Number: r.Text(NumberField), TradeNo: r.Text(TradeField),
+		RefundNo: r.Text(RefundField), Mark: r.Text(MarkField), HasMark: r.Has(MarkField), OrderID: r.Text(OrderField),
+		Currency: currency, Amount: r.Amount(AmountField), SettledCurrency: currency, Settled: r.Amount(AmountField),
+		Fee: r.Amount(FeeField), Tax: r.Amount(TaxField), Withheld: r.Amount(WithheldField),
+		Balance: r.Amount(BalanceField), HasBalance: r.Text(BalanceField) != "",
+	}
+	if err := r.format.Entry(r, &e, tally); err != nil {
 		return e, err
 	}
-	e.FeeCurrency = e.Currency
-	e.Fee, err = r.amount(feeField)
-	return e, err
+	e.Kind = cmp.Or(e.Kind, Other)
+	return e, r.checkEntry(&e)
 }
 
-// shortened recognizes a long number that a spreadsheet shows as 2.02612E+27.
-func shortened(number string) bool {
-	mantissa, exponent, found := strings.Cut(number, "E+")
-	return found && strings.Trim(mantissa, "0123456789.,") == "" && strings.Trim(exponent, "0123456789") == ""
-}
+// maxID is far above any provider's limit, and below that of a database index.
+const maxID = 512
 
-func absolute(a Amount) Amount {
-	if a < 0 {
-		return -a
+func (r Row) checkEntry(e *Entry) error {
+	for _, id := range []struct {
+		field Field
+		text  string
+	}{{TradeField, e.TradeNo}, {IDField, e.ID}, {NumberField, e.Number}, {RefundField, e.RefundNo}, {SourceField, e.RefundTradeNo}, {OrderField, e.OrderID}} {
+		switch {
+		case isScientific(id.text), (id.field == TradeField || id.field == IDField) && isRounded(id.text):
+			return fmt.Errorf("%s: %.60q %w", r.name(id.field), id.text, errShortened)
+		case utf8.RuneCountInString(id.text) > maxID, strings.ContainsRune(id.text, 0):
+			return fmt.Errorf("%s: %.60q is not an ID", r.name(id.field), id.text)
+		}
 	}
-	return a
+	_, errAmount := e.Amount.Minor(e.Currency)
+	_, errSettled := e.Settled.Minor(e.SettledCurrency)
+	return cmp.Or(errAmount, errSettled)
+}
+
+const digits = "0123456789"
+
+// isScientific recognizes a long number that a spreadsheet shows as 2.02612E+27.
+func isScientific(number string) bool {
+	mantissa, exponent, found := strings.Cut(number, "+")
+	return found && strings.EqualFold(strings.TrimLeft(mantissa, digits+".,"), "E") && strings.Trim(exponent, digits) == ""
+}
+
+// isRounded recognizes a long number of which a spreadsheet kept 15 digits. Ten zeros
+// at the end are too many for chance.
+func isRounded(number string) bool {
+	return len(number) >= 25 && len(strings.TrimRight(number, "0")) <= 15 && strings.Trim(number, digits) == ""
 }

@@ -1,121 +1,174 @@
-// Package statements reads the files in which payment providers say what they
-// moved: Alipay's and WeChat Pay's daily bills, Stripe's reports, 2C2P's
-// settlement. It reads them as providers send them and as people save them again,
-// and holds each file against its own totals.
+// Package statements reads the files in which payment providers list the money they
+// moved, as downloaded or as saved again by a spreadsheet, and verifies each file
+// against its own totals. Each provider describes its files as a Format.
 package statements
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"time"
+	"strings"
 )
 
-// Kind is what a line of a statement did to the merchant's money.
-type Kind string
-
-// The kinds of lines.
-const (
-	Payment Kind = "payment"
-	Refund  Kind = "refund"
-	// Dispute is money that a buyer's bank took back, DisputeWon what came back of it.
-	Dispute    Kind = "dispute"
-	DisputeWon Kind = "dispute_won"
-	Fee        Kind = "fee"
-	Payout     Kind = "payout"
-	Other      Kind = "other"
-)
-
-// Entry is one line of a statement.
-type Entry struct {
-	// Line is where the entry begins in its file, from 1.
-	Line     int
-	Provider string
-	// Funds is as in Statement.
-	Funds bool
-	Kind  Kind
-	// At is when it happened, in the time zone that the provider counts days in.
-	At time.Time
-	// Number is the merchant's number of the payment, TradeNo the provider's.
-	Number, TradeNo string
-	// RefundNo is the merchant's number of a refund, or the provider's where the
-	// merchant gave none.
-	RefundNo string
-	// ID is the provider's number of the line itself, where there is one.
-	ID string
-	// Mark is what the merchant's program gave the provider with the payment.
-	Mark string
-	// Currency is an ISO 4217 code in capitals.
-	Currency string
-	// Amount is what came in; what went out is negative.
-	Amount Amount
-	// Fee is what the provider kept for this entry; what it gave back is negative.
-	Fee Amount
-	// FeeCurrency is the fee's, which is another one where the buyer did not pay in
-	// the currency of the merchant's balance.
-	FeeCurrency string
-}
-
-// Statement is what is known of a file once it was read to its end.
+// Statement describes a file that was read to its end.
 type Statement struct {
-	Provider string
-	// Report names the kind of file, such as "trade bill".
-	Report string
-	// Entries counts the lines that moved money.
+	Format *Format
+	// Account is the provider's number of the merchant account, if the file has it.
+	Account string
+	// Period is the range of days that the file states, if any.
+	Period  Period
 	Entries int
-	// Funds tells that the file has each change of a balance, whose payments another
-	// file lists.
-	Funds bool
 	// Checked counts the file's own totals, all of which agree with its lines.
 	Checked int
+	// Verified means that those totals cover every entry.
+	Verified bool
 }
 
-// Read hands each entry of a statement to each, in the file's order, and ends with
-// the first error. It reads the file twice: first to learn how it was saved, then
-// for what it says. An error of the file names the line and the cause; then the
-// entries that were handed over before are not to be relied on.
-func Read(file io.ReaderAt, size int64, each func(Entry) error) (Statement, error) {
-	text, err := unpack(file, size)
+// Reader reads statements of the given formats.
+type Reader struct {
+	Formats []*Format
+	// WithoutTotals accepts a file whose format has totals although they are absent.
+	WithoutTotals bool
+	// Progress, if set, is called now and then with the part that is done, from 0 to 1.
+	Progress func(done float64)
+}
+
+// ErrNoTotals means that a file lacks the totals of its format.
+var ErrNoTotals = errors.New("the totals at the end of the file are missing, so it may be truncated: download it again")
+
+// File is a statement that is within the limits and has a known format.
+type File struct {
+	Format *Format
+	reader Reader
+	parts  []*layout
+}
+
+// Open unpacks and identifies a file.
+func (r Reader) Open(content io.ReaderAt, size int64) (*File, error) {
+	parts, err := unpack(content, size)
+	if err != nil {
+		return nil, err
+	}
+	file := &File{reader: r}
+	for _, part := range parts {
+		switch found, err := findHeader(r.Formats, part); {
+		case errors.Is(err, errUnknown): // such as the summary beside a bill
+		case err != nil:
+			return nil, err
+		case file.Format != nil && file.Format != found.format:
+			return nil, mixedFormats(file.Format, found.format)
+		default:
+			file.Format, file.parts = found.format, append(file.parts, found)
+		}
+	}
+	if file.Format == nil {
+		return nil, errUnknown
+	}
+	return file, nil
+}
+
+// Read opens and reads a file.
+func (r Reader) Read(content io.ReaderAt, size int64, each func(Entry) error) (Statement, error) {
+	file, err := r.Open(content, size)
 	if err != nil {
 		return Statement{}, err
 	}
-	s, err := learn(text)
-	if err != nil {
-		return Statement{}, err
+	return file.Read(each)
+}
+
+// Read calls each for every entry, in the file's order. After an error, which names the
+// line and the cause, the entries delivered so far must be discarded.
+func (f *File) Read(each func(Entry) error) (Statement, error) {
+	statement := Statement{Format: f.Format, Verified: true}
+	for i, part := range f.parts {
+		part.progress = func(done float64) {
+			if f.reader.Progress != nil {
+				f.reader.Progress((float64(i) + done) / float64(len(f.parts)))
+			}
+		}
+		if err := f.reader.readPart(part, &statement, each); err != nil {
+			if len(f.parts) > 1 {
+				err = fmt.Errorf("part %d: %w", i+1, err)
+			}
+			return statement, err
+		}
 	}
-	statement := Statement{Provider: s.report.provider, Report: s.report.name, Funds: s.report.funds}
-	sums := newTally()
-	err = s.rows(text, func(r row) error {
-		if checked, isTotal, err := s.report.totals(r, sums); isTotal || err != nil {
-			statement.Checked += checked
+	return statement, nil
+}
+
+func (r Reader) readPart(l *layout, statement *Statement, each func(Entry) error) error {
+	if err := l.learnNotation(); err != nil {
+		return err
+	}
+	tally := newTally()
+	err := l.forEachRow(1, func(row Row) error {
+		if row.line < l.firstLine {
+			return statement.readTitle(row)
+		}
+		if l.format.Totals != nil {
+			if isTotal, err := l.format.Totals(row, tally); isTotal || err != nil {
+				return err
+			}
+		}
+		if row.isTruncated() {
+			return errTruncated
+		}
+		if !row.isEntry() {
+			return statement.readTitle(row)
+		}
+		entry, err := row.readEntry(tally)
+		if err = cmp.Or(err, statement.setAccount(row.Text(AccountField))); err != nil {
 			return err
 		}
-		if !r.holds() {
-			return nil
-		}
-		entry, err := s.report.entry(r, sums)
-		if err != nil || entry.Kind == "" {
-			return err
-		}
-		entry.Line, entry.Provider, entry.Funds = r.line, s.report.provider, s.report.funds
 		statement.Entries++
 		return each(entry)
 	})
-	if err == nil {
-		var checked int
-		checked, err = sums.settle()
-		statement.Checked += checked
+	if err = cmp.Or(err, tally.checkExpected()); err != nil {
+		return err
 	}
-	return statement, err
+	statement.Checked += tally.checked
+	if tally.checked == 0 || len(tally.counts) > 0 {
+		statement.Verified = false
+		if l.format.Totals != nil && !r.WithoutTotals {
+			return ErrNoTotals
+		}
+	}
+	return nil
 }
 
-// errUnknown is for a file that is no statement.
-var errUnknown = errors.New("this is no statement that payonce knows: no line has the column names of Alipay's 业务明细 or 账务明细, " +
-	"WeChat Pay's trade or fund flow bill, or Stripe's itemized reports, and it is not 2C2P's settlement file")
-
-func lineError(line int, err error) error {
-	if err == nil {
+func (s *Statement) readTitle(row Row) error {
+	if s.Format.Title == nil {
 		return nil
 	}
-	return fmt.Errorf("line %d: %w", line, err)
+	account, period := s.Format.Title(strings.Join(row.cells, " "))
+	switch {
+	case s.Period.IsZero():
+		s.Period = period
+	case period.First.Equal(s.Period.Last.AddDate(0, 0, 1)):
+		s.Period.Last = period.Last
+	}
+	return s.setAccount(account)
 }
+
+func (s *Statement) setAccount(account string) error {
+	if account == "" || isScientific(account) {
+		return nil
+	}
+	if s.Account != "" && s.Account != account {
+		return fmt.Errorf("the file mixes the merchant accounts %.40q and %.40q", s.Account, account)
+	}
+	s.Account = account
+	return nil
+}
+
+var (
+	errUnknown   = errors.New("this is no statement that payonce knows: docs/statements.md lists the reports to download")
+	errTruncated = errors.New("the file ends inside this row: download it again, or end the row with a line break if it is complete")
+)
+
+func mixedFormats(first, second *Format) error {
+	return fmt.Errorf("a %s begins within a %s: put them into two files", second.Name, first.Name)
+}
+
+func lineError(line int, err error) error { return fmt.Errorf("line %d: %w", line, err) }

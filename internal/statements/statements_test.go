@@ -3,6 +3,7 @@ package statements_test
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/csv"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"pgregory.net/rapid"
 
+	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/statements"
 )
 
@@ -79,9 +81,9 @@ func settlement() string {
 
 func read(content []byte) (statements.Statement, []string, error) {
 	var got []string
-	statement, err := statements.Read(bytes.NewReader(content), int64(len(content)), func(e statements.Entry) error {
+	statement, err := providers.StatementReader().Read(bytes.NewReader(content), int64(len(content)), func(e statements.Entry) error {
 		got = append(got, fmt.Sprintf("%s %s %s/%s/%s %s %s fee %s",
-			e.At.Format(time.RFC3339), e.Kind, e.Number, e.TradeNo, e.RefundNo, e.Amount.Text(e.Currency), e.Currency, e.Fee.Text(e.Currency)))
+			e.At.Format(time.RFC3339), e.Kind, cmp.Or(e.Number, e.OrderID), e.TradeNo, e.RefundNo, e.Amount.Text(e.Currency), e.Currency, e.Fee.Text(e.Currency)))
 		return nil
 	})
 	return statement, got, err
@@ -97,38 +99,38 @@ func TestReports(t *testing.T) {
 	t.Parallel()
 	for _, report := range []struct {
 		content   []byte
-		statement statements.Statement
+		statement string
 		entries   []string
 	}{
-		{gbk(t, alipay), statements.Statement{Provider: "alipay", Report: "trade bill", Entries: 3, Checked: 4}, []string{
+		{gbk(t, alipay), "alipay trade bill, 4 totals", []string{
 			"2026-12-18T08:01:30+08:00 payment tea-1/2026121822000000000000000011/ 1200.00 CNY fee 7.20",
 			"2026-12-18T09:00:12+08:00 payment tea-2/2026121822000000000000000012/ 8.50 CNY fee 0.05",
 			"2026-12-18T20:15:00+08:00 refund tea-1/2026121822000000000000000011/rf-1 -200.00 CNY fee -1.20",
 		}},
-		{gbk(t, alipayFunds), statements.Statement{Provider: "alipay", Report: "account bill", Entries: 3, Funds: true, Checked: 4}, []string{
+		{gbk(t, alipayFunds), "alipay account bill, 4 totals", []string{
 			"2026-12-18T08:01:30+08:00 payment tea-1/22/ 1200.00 CNY fee 0.00",
 			"2026-12-18T08:01:30+08:00 fee tea-1/22/ -7.20 CNY fee 0.00",
 			"2026-12-18T18:00:00+08:00 payout /23/ -500.00 CNY fee 0.00",
 		}},
-		{[]byte(wechat), statements.Statement{Provider: "wechat", Report: "trade bill", Entries: 3, Checked: 6}, []string{
+		{[]byte(wechat), "wechat trade bill, 6 totals", []string{
 			"2026-12-18T09:20:11+08:00 payment tea-3/420001/ 1000.00 CNY fee 6.00",
 			"2026-12-18T10:02:45+08:00 payment tea-4/420002/ 1.00 CNY fee 0.006",
 			"2026-12-18T11:40:00+08:00 refund tea-3/420001/rf-3 -300.00 CNY fee -1.80",
 		}},
-		{[]byte(stripe), statements.Statement{Provider: "stripe", Report: "balance change from activity", Entries: 4}, []string{
+		{[]byte(stripe), "stripe balance change from activity, 0 totals", []string{
 			"2026-12-18T09:20:11Z payment tea-5/pi_1/ 1000.00 USD fee 32.00",
 			"2026-12-18T10:00:00Z payment tea-6/pi_2/ 500 JPY fee 18",
 			"2026-12-18T11:00:00Z refund tea-5/pi_1/rf-5 -200.00 USD fee 0.00",
 			"2026-12-18T12:00:00Z dispute tea-0/pi_9/ -30.00 USD fee 15.00",
 		}},
-		{[]byte(settlement()), statements.Statement{Provider: "2c2p", Report: "settlement", Entries: 2, Checked: 4}, []string{
+		{[]byte(settlement()), "2c2p settlement, 4 totals", []string{
 			"2026-12-18T09:15:02+07:00 payment TEA7/71/ 1500.00 THB fee 48.15",
 			"2026-12-18T09:15:02+07:00 refund TEA7/72/rf-7 -500.00 THB fee 0.00",
 		}},
 	} {
 		statement, entries, err := read(report.content)
 		require.NoError(t, err)
-		require.Equal(t, report.statement, statement)
+		require.Equal(t, report.statement, fmt.Sprintf("%s %s, %d totals", statement.Format.Provider, statement.Format.Name, statement.Checked))
 		require.Equal(t, report.entries, entries)
 	}
 }
@@ -145,7 +147,7 @@ func TestOtherCurrency(t *testing.T) {
 	require.Equal(t, []string{
 		"2026-12-18T09:20:11Z payment /pi_1/ 16740 JPY fee 3.43", "2026-12-18T09:30:00Z refund /pi_1/re_1 -1674 JPY fee 0",
 	}, entries)
-	_, lines, err := statements.Summarize(bytes.NewReader(file), int64(len(file)))
+	_, lines, err := providers.StatementReader().Summarize(bytes.NewReader(file), int64(len(file)))
 	require.NoError(t, err)
 	require.Equal(t, "USD 3.43", lines[2].Currency+" "+lines[2].Fee.Text("USD"))
 }
@@ -310,7 +312,7 @@ func TestRefused(t *testing.T) {
 		{"PK\x03\x04", "zip"},
 		{"name,price\ntea,5\n", "no statement"},
 		{"\xd0\xcf\x11\xe0\xa1\xb1", "workbook"},
-		{`{"object": "list"}`, "download it at https://dashboard.stripe.com/reports/balance"},
+		{`{"object": "list"}`, "download the report as CSV"},
 		{"\ufeff\r\n[{\"object\": \"balance_transaction\"}]", "JSON"},
 		{"\xff\xfe{\x00\n\x00", "JSON"},
 		{strings.Replace(wechat, "`2026-12-18 10:02:45,`wx1,`190,`420002,`tea-4,`SUCCESS,`CNY,`1.00,`0,`0,`0.00,`cup,`0.00600,`0.60%,`1.00,`0.00\n", "", 1),
@@ -347,7 +349,7 @@ func FuzzRead(f *testing.F) {
 
 func TestSummarize(t *testing.T) {
 	t.Parallel()
-	_, lines, err := statements.Summarize(strings.NewReader(stripe), int64(len(stripe)))
+	_, lines, err := providers.StatementReader().Summarize(strings.NewReader(stripe), int64(len(stripe)))
 	require.NoError(t, err)
 	var got []string
 	for _, line := range lines {

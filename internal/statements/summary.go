@@ -16,6 +16,7 @@ type Line struct {
 	Entries  int    `json:"entries"`
 	Amount   Amount `json:"-"`
 	Fee      Amount `json:"-"`
+	Net      Amount `json:"-"`
 }
 
 type group struct {
@@ -27,9 +28,9 @@ type group struct {
 }
 
 // Summarize sums the entries of a statement by day, currency and kind.
-func Summarize(file io.ReaderAt, size int64) (Statement, []Line, error) {
+func (r Reader) Summarize(file io.ReaderAt, size int64) (Statement, []Line, error) {
 	groups := map[group]*Line{}
-	statement, err := Read(file, size, func(e Entry) error {
+	statement, err := r.Read(file, size, func(e Entry) error {
 		year, month, day := e.At.Date()
 		of := func(currency string) *Line {
 			g := group{year, month, day, currency, e.Kind}
@@ -41,7 +42,9 @@ func Summarize(file io.ReaderAt, size int64) (Statement, []Line, error) {
 		line := of(e.Currency)
 		line.Entries++
 		line.Amount += e.Amount
-		of(e.FeeCurrency).Fee += e.Fee
+		settled := of(e.SettledCurrency)
+		settled.Fee += e.Fee
+		settled.Net += e.Settled - e.Fee
 		return nil
 	})
 	if err != nil {

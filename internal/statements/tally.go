@@ -1,164 +1,135 @@
 package statements
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
-	"strconv"
+	"slices"
 	"strings"
 )
 
-// tally sums what a file's lines say, to hold the file's own totals against it.
-type tally struct {
-	counts map[string]int
-	sums   map[string]Amount
-	// promised are totals that stand above their lines.
-	promised []total
-	// names are the column names of totals that the next row has.
-	names []string
+// TotalsReader checks a row of a file's own totals. It ignores any other row.
+type TotalsReader func(Row, *Tally) (isTotal bool, err error)
+
+// Tally has named sums of the entries that no total has confirmed yet.
+type Tally struct {
+	counts  map[string]int
+	sums    map[string]Amount
+	checked int
+	// expected are totals that precede their entries, in line expectedLine.
+	expected     []Total
+	expectedLine int
+	// titles are the column names of the totals in the next row.
+	titles []string
 }
 
-// total is one number of a file's own totals.
-type total struct {
-	line  int
-	name  string
-	count bool
-	want  Amount
+// Total is what a file states about a named sum: its value, or the count of its terms.
+type Total struct {
+	Name  string
+	Count bool
+	Value Amount
 }
 
-func newTally() *tally {
-	return &tally{counts: map[string]int{}, sums: map[string]Amount{}}
-}
+const (
+	hundredThousand = 100_000
+	cent            = hundredThousand / 100
+)
 
-func (t *tally) add(name string, amount Amount) {
+func newTally() *Tally { return &Tally{counts: map[string]int{}, sums: map[string]Amount{}} }
+
+// Add adds a term to a sum.
+func (t *Tally) Add(name string, amount Amount) {
 	t.counts[name]++
 	t.sums[name] += amount
 }
 
-// check compares totals with the lines above them.
-func (t *tally) check(totals ...total) (int, error) {
-	for _, told := range totals {
-		got := t.sums[told.name]
-		if told.count {
-			got = Amount(t.counts[told.name])
+func (t *Tally) check(totals ...Total) error {
+	for _, total := range totals {
+		count, sum := t.counts[total.Name], t.sums[total.Name]
+		if total.Count && Amount(count)*hundredThousand != total.Value {
+			return fmt.Errorf("the file says that it has %d %s, but there are %d: something is missing or was changed",
+				total.Value/hundredThousand, total.Name, count)
 		}
-		if got == told.want {
-			continue
-		}
-		if told.count {
-			return 0, fmt.Errorf("the file says that it has %d %s, but there are %d: something is missing or was changed", told.want, told.name, got)
-		}
-		return 0, fmt.Errorf("the file says that the sum of %s is %s, and its lines add up to %s: something is missing or was changed",
-			told.name, told.want.Text(""), got.Text(""))
-	}
-	return len(totals), nil
-}
-
-// forget begins the sums of another day.
-func (t *tally) forget(names ...string) {
-	for _, name := range names {
-		delete(t.counts, name)
-		delete(t.sums, name)
-	}
-}
-
-// settle checks the totals that stood above their lines.
-func (t *tally) settle() (int, error) {
-	promised := t.promised
-	t.promised = nil
-	for _, told := range promised {
-		if _, err := t.check(told); err != nil {
-			return 0, lineError(told.line, err)
+		// A total may be rounded to cents although its lines have more decimals.
+		rounded := total.Value%cent == 0 && (sum-total.Value).Abs() < cent
+		if !total.Count && sum != total.Value && !rounded {
+			return fmt.Errorf("the file says that the sum of %s is %s, and its lines add up to %s: something is missing or was changed",
+				total.Name, total.Value.Text(""), sum.Text(""))
 		}
 	}
-	if len(promised) > 0 {
-		t.counts, t.sums = map[string]int{}, map[string]Amount{}
+	t.checked += len(totals)
+	for _, total := range totals {
+		delete(t.counts, total.Name)
+		delete(t.sums, total.Name)
 	}
-	return len(promised), nil
+	return nil
 }
 
-// sentence reads totals that stand in a sentence, such as 交易合计：3笔，商家实收共168.00元.
-type sentence struct {
-	begins *regexp.Regexp
-	// name is what the tally calls the lines that it counts and sums.
-	name string
+// Expect records totals that precede their entries, after checking the previous ones.
+func (t *Tally) Expect(r Row, totals ...Total) error {
+	err := t.checkExpected()
+	t.expected, t.expectedLine = totals, r.line
+	return err
 }
 
-func newSentence(begins, amount, name string) sentence {
-	return sentence{regexp.MustCompile(`^#?\s*` + begins + `[:：]\s*(\d+)\s*笔.*?` + amount + `共\s*(-?[\d.,]+)\s*元`), name}
-}
-
-func sentences(all ...sentence) func(row, *tally) (int, bool, error) {
-	return func(r row, t *tally) (int, bool, error) {
-		text := strings.Join(r.cells, ",")
-		if !strings.Contains(text, "合计") {
-			return 0, false, nil
-		}
-		for _, s := range all {
-			found := s.begins.FindStringSubmatch(text)
-			if found == nil {
-				continue
-			}
-			count, err := strconv.Atoi(found[1])
-			if err != nil {
-				return 0, true, err
-			}
-			sum, err := pointDecimals.read(strings.Trim(found[2], ","))
-			if err != nil {
-				return 0, true, err
-			}
-			checked, err := t.check(total{name: s.name, count: true, want: Amount(count)}, total{name: s.name, want: sum})
-			t.forget(s.name)
-			return checked, true, err
-		}
-		return 0, false, nil
+func (t *Tally) checkExpected() error {
+	if err := t.check(t.expected...); err != nil {
+		return lineError(t.expectedLine, err)
 	}
+	return nil
 }
 
-// table reads totals that stand below column names of their own. columns has, for
-// each name, what the tally calls it; a name that begins with # is a count.
-func table(columns map[string]string) func(row, *tally) (int, bool, error) {
-	return func(r row, t *tally) (int, bool, error) {
-		if t.names == nil {
-			known := 0
-			for _, cell := range r.cells {
-				if strings.HasSuffix(cell, "数") || strings.HasSuffix(cell, "额") {
-					if _, found := columns[plainName(cell)]; found {
-						known++
-					}
+// SentenceTotals reads totals that are written as text. The pattern of each sum captures
+// its count and its value.
+func SentenceTotals(patterns map[string]*regexp.Regexp) TotalsReader {
+	return func(r Row, t *Tally) (bool, error) {
+		if _, _, isDate := dateParts(r.Text(TimeField)); isDate {
+			return false, nil
+		}
+		for name, pattern := range patterns {
+			if found := pattern.FindStringSubmatch(strings.Join(r.cells, ",")); found != nil {
+				count, errCount := ParseAmount(found[1])
+				sum, errSum := ParseAmount(strings.Trim(found[2], ","))
+				if err := cmp.Or(errCount, errSum); err != nil {
+					return true, fmt.Errorf("the total of %s %w", name, err)
 				}
+				return true, t.check(Total{Name: name, Count: true, Value: count}, Total{Name: name, Value: sum})
 			}
-			if known > 1 {
-				t.names = r.cells
-			}
-			return 0, t.names != nil, nil
 		}
-		var totals []total
-		for i, name := range t.names {
-			sum, known := columns[plainName(name)]
+		return false, nil
+	}
+}
+
+// TableTotals reads one row of totals below column names of their own.
+func TableTotals(columns map[string]Total) TotalsReader {
+	isTitle := func(cell string) bool { return columns[normalizeName(cell)].Name != "" }
+	return func(r Row, t *Tally) (bool, error) {
+		if t.titles == nil {
+			if !strings.ContainsAny(r.Text(TimeField), digits) && slices.ContainsFunc(r.cells, isTitle) {
+				t.titles = r.cells
+			}
+			return t.titles != nil, nil
+		}
+		var totals []Total
+		for i, title := range t.titles {
+			total, known := columns[normalizeName(title)]
 			if !known {
 				continue
 			}
 			if i >= len(r.cells) {
-				return 0, true, errors.New("the totals are not complete")
+				return true, errors.New("the totals are not complete")
 			}
-			want, err := r.marks.read(r.cells[i])
-			if err != nil {
-				return 0, true, fmt.Errorf("%s: %q %w", name, r.cells[i], err)
+			var err error
+			if total.Value, err = r.marks.read(r.cells[i]); err != nil {
+				return true, fmt.Errorf("%s: %q %w", title, r.cells[i], err)
 			}
-			if counted, isCount := strings.CutPrefix(sum, "#"); isCount {
-				totals = append(totals, total{name: counted, count: true, want: want / hundredThousand})
-			} else {
-				totals = append(totals, total{name: sum, want: want})
-			}
+			totals = append(totals, total)
 		}
-		t.names = nil
-		checked, err := t.check(totals...)
-		for _, sum := range columns {
-			t.forget(strings.TrimPrefix(sum, "#"))
-		}
-		return checked, true, err
+		err := t.check(totals...)
+		t.titles = nil
+		clear(t.counts)
+		clear(t.sums)
+		return true, err
 	}
 }
-
-const hundredThousand = 100_000

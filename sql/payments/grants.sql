@@ -15,7 +15,8 @@ BEGIN
                'count_open_attempts',
                'authorize', 'get_installation', 'start_charge', 'start_refund', 'finish_attempt', 'record_evidence', 'journal_unanswered',
                'create_order', 'cancel_order', 'get_order', 'list_orders', 'get_movement', 'apply_webhook',
-               'statement_add', 'statement_end', 'statement_due', 'statement_overdue', 'list_due', 'claim_due_movement', 'list_expired_orders', 'expire_order', 'settle_cases', 'backlog', 'next_deadline', 'unasked',
+               'statement_begin', 'statement_store', 'statement_finish', 'statement_review', 'statement_list_due', 'statement_is_quiet',
+               'statement_due', 'statement_overdue', 'list_due', 'claim_due_movement', 'list_expired_orders', 'expire_order', 'settle_cases', 'backlog', 'next_deadline', 'unasked',
                -- of schema version 7
                'begin_charge', 'begin_refund', 'finish', 'leave', 'take', 'apply_notification',
                -- of schema version 3

@@ -71,7 +71,9 @@ func (p *performance) compare(ctx context.Context, read *reconciliation.Books, p
 	if _, downloads := provider.(psp.Statements); downloads {
 		done, err := read.Fetch(ctx, []psp.Provider{provider}, day)
 		for _, f := range done {
-			err = errors.Join(err, f.Err)
+			if !errors.Is(f.Err, psp.ErrStatementAbsent) {
+				err = errors.Join(err, f.Err)
+			}
 		}
 		if err != nil {
 			return fmt.Errorf("compare the statement of %s: %w", provider.Name(), err)

@@ -18,16 +18,32 @@ type booking struct {
 	at     time.Time
 	amount int64 // what came in; what went out is negative
 	fee    int64 // what the provider kept; what it gave back is negative
+	coupon int64 // the part of amount that the merchant funded
+	// balance is the account's before the booking.
+	balance int64
+}
+
+// settled is the booking's effect on the balance, before its fee.
+func (b booking) settled() (amount int64, currency string) {
+	if b.differs == differsConverted {
+		return b.amount * 9 / 10, "EUR"
+	}
+	return b.amount - b.coupon, b.currency
 }
 
 // The kinds of bookings.
 const (
-	bookedPayment = "charge"
-	bookedRefund  = "refund"
-	bookedReturn  = "refund_failure"
-	bookedDispute = "dispute"
-	bookedPayout  = "payout"
+	bookedPayment     = "charge"
+	bookedRefund      = "refund"
+	bookedReturn      = "refund_failure"
+	bookedDispute     = "dispute"
+	bookedDisputeWon  = "dispute_won"
+	bookedFailedDebit = "charge_failure"
+	bookedPayout      = "payout"
 )
+
+// openingBalance is what an account holds at first, in minor units.
+const openingBalance = 100_000
 
 // zones are where the providers count days.
 var zones = map[string]*time.Location{
@@ -60,7 +76,8 @@ func (s *Simulator) bookings(provider string) []booking {
 	type purse struct{ day, currency string }
 	purses := map[purse]int64{}
 	for _, b := range all {
-		purses[purse{b.at.In(zones[provider]).Format(time.DateOnly), b.currency}] += b.amount - b.fee
+		amount, currency := b.settled()
+		purses[purse{b.at.In(zones[provider]).Format(time.DateOnly), currency}] += amount - b.fee
 	}
 	for of, sum := range purses {
 		begins, _ := time.ParseInLocation(time.DateOnly, of.day, zones[provider])
@@ -74,6 +91,12 @@ func (s *Simulator) bookings(provider string) []booking {
 	slices.SortStableFunc(all, func(a, b booking) int {
 		return cmp.Or(a.at.Compare(b.at), strings.Compare(a.tradeNo, b.tradeNo))
 	})
+	balances := map[string]int64{}
+	for i, b := range all {
+		amount, currency := b.settled()
+		all[i].balance = openingBalance + balances[currency]
+		balances[currency] += amount - b.fee
+	}
 	return all
 }
 
@@ -87,6 +110,10 @@ func (s *Simulator) bookingsOf(t *trade) []booking {
 		payment.amount += 100
 	case differsFee:
 		payment.fee = 2*payment.fee + 100
+	case differsCoupon:
+		payment.coupon = t.amount / 10
+	case differsDebitFailed:
+		all = append(all, booking{trade: t, kind: bookedFailedDebit, at: t.paidAt.AddDate(0, 0, 1), amount: -t.amount, fee: -payment.fee})
 	case differsLate:
 		day := t.paidAt.In(zones[t.provider])
 		payment.at = time.Date(day.Year(), day.Month(), day.Day()+1, 0, 0, 1, 0, zones[t.provider])

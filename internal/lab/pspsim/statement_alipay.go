@@ -18,7 +18,7 @@ import (
 )
 
 // alipayAccount is whose bills they are.
-const alipayAccount = "20880000000000010156"
+const alipayAccount = "20880000000000020156"
 
 const (
 	alipayBillMethod = "alipay.data.dataservice.bill.downloadurl.query"
@@ -43,17 +43,14 @@ func (g *alipayGateway) bill(_ alipayContent, form url.Values) alipayNode {
 	switch {
 	case !known || badDay != nil:
 		return alipayRefusal("INVAILID_ARGUMENTS", "入参不合法")
-	case !g.published(alipayName, asked.BillDate, 9):
+	case !g.published(alipayName, asked.BillDate, 9), len(g.booked(alipayName, asked.BillDate)) == 0:
 		return alipayRefusal("isp.bill_not_exist", "账单不存在")
 	}
-	node := alipayOK(alipayNode{"bill_download_url": "http://" + form.Get(alipayAskedHost) + alipayBillPath + "?" + url.Values{
+	return alipayOK(alipayNode{"bill_download_url": "http://" + form.Get(alipayAskedHost) + alipayBillPath + "?" + url.Values{
 		"bizType": {asked.BillType}, "bizDates": {strings.ReplaceAll(asked.BillDate, "-", "")},
 		"fileId": {g.billTicket(asked.BillType, asked.BillDate, clock.Now())},
 	}.Encode()})
-	if len(g.booked(alipayName, asked.BillDate)) == 0 {
-		node["bill_file_code"] = "EMPTY_DATA_WITH_BILL_FILE"
-	}
-	return node
+
 }
 
 // billTicket makes an address good for 30 seconds at least.
@@ -136,6 +133,7 @@ var oneLine = strings.NewReplacer("\r", " ", "\n", " ")
 func alipayTradeBill(booked []booking) []string {
 	lines := []string{"支付宝交易号,商户订单号,业务类型,商品名称,创建时间,完成时间,门店编号,门店名称,操作员,终端号,对方账户,订单金额（元）,商家实收（元）," +
 		"支付宝红包（元）,集分宝（元）,支付宝优惠（元）,商家优惠（元）,券核销金额（元）,券名称,商家红包消费金额（元）,卡消费金额（元）,退款批次号/请求号,服务费（元）,分润（元）,备注"}
+	var coupons int64
 	counts, sums := map[string]int{}, map[string]int64{}
 	for _, b := range booked {
 		kind := map[string]string{bookedPayment: "交易", bookedRefund: "退款"}[b.kind]
@@ -143,15 +141,16 @@ func alipayTradeBill(booked []booking) []string {
 			continue
 		}
 		counts[kind]++
-		sums[kind] += b.amount
+		sums[kind] += b.amount - b.coupon
+		coupons += b.coupon
 		lines = append(lines, strings.Join([]string{
 			b.tradeNo + "\t", b.outTradeNo + "\t", kind + "\t", oneLine.Replace(b.subject), alipayTime(b.createdAt), alipayTime(b.at), "\t", "\t", "\t", "\t",
-			alipayBuyerLogonID + "\t", yuan(b.amount), yuan(b.amount), "0.00", "0.00", "0.00", "0.00", "0.00", "", "0.00\t", "0.00",
+			alipayBuyerLogonID + "\t", yuan(b.amount), yuan(b.amount - b.coupon), "0.00", "0.00", "0.00", yuan(b.coupon), "0.00", "", "0.00\t", "0.00",
 			b.refund.number + "\t", yuan(-b.fee), "0.00", "",
 		}, ","))
 	}
 	return append(lines, "#-----------------------------------------业务明细列表结束------------------------------------",
-		fmt.Sprintf("#交易合计：%d笔，商家实收共%s元，商家优惠共0.00元", counts["交易"], yuan(sums["交易"])),
+		fmt.Sprintf("#交易合计：%d笔，商家实收共%s元，商家优惠共%s元", counts["交易"], yuan(sums["交易"]), yuan(coupons)),
 		fmt.Sprintf("#退款合计：%d笔，商家实收退款共%s元，商家优惠退款共0.00元", counts["退款"], yuan(sums["退款"])),
 		"#导出时间：["+clock.Now().In(alipayZone).Format("2006年01月02日 15:04:05")+"]")
 }
@@ -170,14 +169,15 @@ func alipayFundBill(booked []booking) []string {
 			expenses, outgoings = expenses+amount, outgoings+1
 		}
 		lines = append(lines, strings.Join([]string{
-			fmt.Sprintf("39%013d\t", len(lines)), b.tradeNo + "\t", b.outTradeNo + "\t", subject + "\t", alipayTime(b.at), alipayBuyerLogonID + "\t",
+			fmt.Sprintf("39%s%07d\t", b.at.In(alipayZone).Format("060102"), len(lines)), b.tradeNo + "\t", b.outTradeNo + "\t", subject + "\t", alipayTime(b.at), alipayBuyerLogonID + "\t",
 			in, out, yuan(balance), "支付宝", kind, note + "\t",
 		}, ","))
 	}
 	for _, b := range booked {
+		balance = b.balance
 		switch b.kind {
 		case bookedPayment:
-			add(b, "在线支付", oneLine.Replace(b.subject), "", b.amount)
+			add(b, "在线支付", oneLine.Replace(b.subject), "", b.amount-b.coupon)
 		case bookedRefund:
 			add(b, "交易退款", oneLine.Replace(b.subject), b.refund.number, b.amount)
 		case bookedPayout:

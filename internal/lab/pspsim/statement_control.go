@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/payonce/payonce/internal/clock"
@@ -21,6 +22,8 @@ type Difference struct {
 	// Difference is missing (the payment is left out), amount, fee (both are higher
 	// than they were), late (it is booked on the next day), refund_missing, disputed,
 	// or refunded: half of it is given back as if in the provider's dashboard.
+	// Three are ordinary business: coupon (the merchant funds a tenth, at the wallets),
+	// converted (Stripe settles it in EUR) and debit_failed (Stripe reverses it a day later).
 	Difference string `json:"difference"`
 }
 
@@ -33,10 +36,20 @@ const (
 	differsRefundMissing = "refund_missing"
 	differsDisputed      = "disputed"
 	differsRefunded      = "refunded"
+	differsCoupon        = "coupon"
+	differsConverted     = "converted"
+	differsDebitFailed   = "debit_failed"
 )
 
 var differences = []string{
 	differsMissing, differsAmount, differsFee, differsLate, differsRefundMissing, differsDisputed, differsRefunded,
+	differsCoupon, differsConverted, differsDebitFailed,
+}
+
+// differenceProviders lists the providers of the differences that not all have.
+var differenceProviders = map[string][]string{
+	differsDisputed: {stripeName, twoctwopName}, differsCoupon: {alipayName, wechatName},
+	differsConverted: {stripeName}, differsDebitFailed: {stripeName},
 }
 
 // Differ plants a difference, or says why it cannot.
@@ -47,8 +60,8 @@ func (s *Simulator) Differ(d Difference) error {
 	if !slices.Contains(differences, d.Difference) {
 		return fmt.Errorf("difference is %q; it may be one of %q", d.Difference, differences)
 	}
-	if d.Difference == differsDisputed && (d.Provider == alipayName || d.Provider == wechatName) {
-		return errors.New("only payments by card are disputed: use stripe or 2c2p")
+	if only := differenceProviders[d.Difference]; only != nil && !slices.Contains(only, d.Provider) {
+		return fmt.Errorf("%s does not happen at %s: use %s", d.Difference, d.Provider, strings.Join(only, " or "))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,6 +1,7 @@
 package pspsim
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -12,12 +13,21 @@ const stripeDisputeFee = 1500
 // dispute each payment.
 func (a *stripeAPI) books(t *trade, booked []booking) []booking {
 	for _, r := range a.refunds {
-		if r.trade == t && r.status == stripeFailed {
-			booked = append(booked, booking{trade: t, kind: bookedReturn, refund: r.refund, at: r.at.Add(stripeRefundTime), amount: r.amount})
+		if r.trade != t {
+			continue
+		}
+		// A refund is booked when it starts, also if it never reaches the buyer.
+		if !slices.ContainsFunc(t.refunds, func(made refund) bool { return made.ownNumber == r.ownNumber }) {
+			booked = append(booked, booking{trade: t, kind: bookedRefund, refund: r.refund, at: r.at, amount: -r.amount})
+		}
+		if !r.lasts() {
+			booked = append(booked, booking{trade: t, kind: bookedReturn, refund: r.refund, at: cmp.Or(r.endedAt, r.at), amount: r.amount})
 		}
 	}
 	i := a.intents[t.number]
-	if card, _ := findStripeCard(i.paymentMethod); card.disputed {
+	if card, _ := findStripeCard(i.paymentMethod); i.dispute != nil {
+		booked = append(booked, i.dispute.funds...)
+	} else if card.disputed {
 		booked = append(booked, booking{trade: t, kind: bookedDispute, at: t.paidAt, amount: -t.amount})
 	}
 	for at := range booked {
@@ -51,11 +61,13 @@ func (a *stripeAPI) refundedElsewhere(t *trade, made refund, number string) {
 // stripeTransactions are what bookings are at Stripe
 // (docs.stripe.com/reports/balance-transaction-types).
 var stripeTransactions = map[string]struct{ kind, category, source string }{
-	bookedPayment: {"charge", "charge", "ch_"},
-	bookedRefund:  {"refund", "refund", "re_"},
-	bookedReturn:  {"refund_failure", "refund_failure", "re_"},
-	bookedDispute: {"adjustment", "dispute", "dp_"},
-	bookedPayout:  {"payout", "payout", "po_"},
+	bookedPayment:     {"charge", "charge", "ch_"},
+	bookedRefund:      {"refund", "refund", "re_"},
+	bookedReturn:      {"refund_failure", "refund_failure", "re_"},
+	bookedDispute:     {"adjustment", "dispute", "dp_"},
+	bookedDisputeWon:  {"adjustment", "dispute_reversal", "dp_"},
+	bookedFailedDebit: {"payment_failure_refund", "charge_failure", "ch_"},
+	bookedPayout:      {"payout", "payout", "po_"},
 }
 
 // listTransactions is docs.stripe.com/api/balance_transactions/list.
@@ -75,11 +87,12 @@ func (a *stripeAPI) listTransactions(r stripeRequest, _ bool) answer {
 func (a *stripeAPI) transaction(b booking, expand []string) map[string]any {
 	is := stripeTransactions[b.kind]
 	id := fingerprint(b.kind, b.tradeNo, b.refund.ownNumber)[:24]
-	units := func(amount int64) int64 { return stripeUnits(amount, b.currency) }
+	settled, currency := b.settled()
+	units := func(amount int64) int64 { return stripeUnits(amount, currency) }
 	object := map[string]any{
-		"id": "txn_" + id, "object": "balance_transaction", "amount": units(b.amount), "available_on": b.at.Unix(),
-		"balance_type": "payments", "created": b.at.Unix(), "currency": strings.ToLower(b.currency), "description": stripeNullable(b.subject),
-		"exchange_rate": nil, "fee": units(b.fee), "fee_details": []any{}, "net": units(b.amount - b.fee),
+		"id": "txn_" + id, "object": "balance_transaction", "amount": units(settled), "available_on": b.at.Unix(),
+		"balance_type": "payments", "created": b.at.Unix(), "currency": strings.ToLower(currency), "description": stripeNullable(b.subject),
+		"exchange_rate": nil, "fee": units(b.fee), "fee_details": []any{}, "net": units(settled - b.fee),
 		"reporting_category": is.category, "source": is.source + id, "status": "available", "type": is.kind,
 	}
 	i := a.intents[b.number]
@@ -87,11 +100,11 @@ func (a *stripeAPI) transaction(b booking, expand []string) map[string]any {
 		return object
 	}
 	source := map[string]any{
-		"id": is.source + id, "object": "dispute", "amount": units(-b.amount), "charge": i.chargeID(i.attempts),
+		"id": is.source + id, "object": "dispute", "amount": i.units(i.amount), "charge": i.chargeID(i.attempts),
 		"currency": strings.ToLower(b.currency), "payment_intent": i.number, "metadata": map[string]string{}, "status": "needs_response",
 	}
 	switch b.kind {
-	case bookedPayment:
+	case bookedPayment, bookedFailedDebit:
 		source = i.chargeObject(a.givenBack(i))
 	case bookedRefund, bookedReturn:
 		source = a.findRefund(i, b.refund).object()

@@ -7,10 +7,17 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// books leaves out what was voided before it was settled.
+// books leaves out what was voided before it was settled, and adds a chargeback that stands.
 func (a *twoctwopAPI) books(t *trade, booked []booking) []booking {
 	if a.invoices[t].voided {
 		return nil
+	}
+	if a.invoices[t].told == twoctwopChargeback {
+		for _, entry := range t.entries {
+			if entry.Kind == bookedDispute {
+				booked = append(booked, booking{trade: t, kind: bookedDispute, at: entry.At, amount: -entry.Amount})
+			}
+		}
 	}
 	return booked
 }

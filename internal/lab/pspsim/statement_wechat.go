@@ -90,13 +90,13 @@ func (a *wechatAPI) tradeBill(booked []booking) string {
 	text.WriteString("\ufeff交易时间,公众账号ID,商户号,特约商户号,设备号,微信订单号,商户订单号,用户标识,交易类型,交易状态,付款银行,货币种类,应结订单金额,代金券金额," +
 		"微信退款单号,商户退款单号,退款金额,充值券退款金额,退款类型,退款状态,商品名称,商户数据包,手续费,费率,订单金额,申请退款金额,费率备注\r\n")
 	var count int
-	var paidSum, refundedSum, fees int64
+	var paidSum, refundedSum, fees, coupons int64
 	for _, b := range booked {
 		state, payment, given := "SUCCESS", yuan(b.amount), "0.00"
 		refund := []string{"0", "0", "0.00", "0.00", "", ""}
 		switch b.kind {
 		case bookedPayment:
-			paidSum += b.amount
+			paidSum, coupons = paidSum+b.amount, coupons+b.coupon
 		case bookedRefund:
 			state, payment, given = "REFUND", "0.00", yuan(-b.amount)
 			refund = []string{b.refund.ownNumber, b.refund.number, given, "0.00", "ORIGINAL", "SUCCESS"}
@@ -108,13 +108,13 @@ func (a *wechatAPI) tradeBill(booked []booking) string {
 		keys := a.options.Keys
 		cells := []string{
 			wechatBillTime(b.at), keys.WeChatAppID, keys.WeChatMchID, "0", "", b.tradeNo, b.outTradeNo, "oSIMULATED", "NATIVE", state,
-			"OTHERS", "CNY", payment, "0.00",
+			"OTHERS", "CNY", yuan(max(b.amount-b.coupon, 0)), yuan(b.coupon),
 		}
 		cells = append(append(cells, refund...), b.subject, b.attach, yuan(b.fee)+"000", "0.60%", payment, given, "")
 		text.WriteString(wechatLine(cells...))
 	}
 	text.WriteString("总交易单数,应结订单总金额,退款总金额,充值券退款总金额,手续费总金额,订单总金额,申请退款总金额\r\n")
-	text.WriteString(wechatLine(strconv.Itoa(count), yuan(paidSum), yuan(refundedSum), "0.00", yuan(fees)+"000", yuan(paidSum), yuan(refundedSum)))
+	text.WriteString(wechatLine(strconv.Itoa(count), yuan(paidSum-coupons), yuan(refundedSum), "0.00", yuan(fees)+"000", yuan(paidSum), yuan(refundedSum)))
 	return text.String()
 }
 
@@ -132,13 +132,14 @@ func (a *wechatAPI) fundBill(booked []booking) string {
 		} else {
 			income, incomes = income+amount, incomes+1
 		}
-		text.WriteString(wechatLine(wechatBillTime(b.at), b.tradeNo, fmt.Sprintf("1000%028d", incomes+outgoings), name, kind, way,
+		text.WriteString(wechatLine(wechatBillTime(b.at), b.tradeNo, fmt.Sprintf("1000%s%020d", b.at.In(wechatZone).Format("20060102"), incomes+outgoings), name, kind, way,
 			yuan(max(amount, -amount)), yuan(balance), "system", "", voucher))
 	}
 	for _, b := range booked {
+		balance = b.balance
 		switch b.kind {
 		case bookedPayment:
-			add(b, "交易", "交易", b.outTradeNo, b.amount)
+			add(b, "交易", "交易", b.outTradeNo, b.amount-b.coupon)
 			if b.fee > 0 {
 				add(b, "交易", "扣除交易手续费", b.outTradeNo, -b.fee)
 			}

@@ -2,7 +2,6 @@ package alipay
 
 import (
 	"net/http"
-	"time"
 
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -10,11 +9,12 @@ import (
 
 // Descriptor describes the provider to the rest of payonce.
 var Descriptor = psp.Descriptor{
-	Name:        Name,
-	DisplayName: i18n.Text{"Alipay", "支付宝"},
-	Portal:      i18n.Text{"Alipay's merchant platform", "支付宝商家平台"},
-	PortalURL:   "https://b.alipay.com",
-	Zone:        time.FixedZone("Asia/Shanghai", 8*60*60),
+	Name:             Name,
+	DisplayName:      i18n.Text{"Alipay", "支付宝"},
+	Portal:           i18n.Text{"Alipay's merchant platform", "支付宝商家平台"},
+	PortalURL:        "https://b.alipay.com",
+	Zone:             statementZone,
+	StatementFormats: statementFormats,
 	Settings: []psp.Setting{
 		{Key: "app_id"},
 		{Key: "private_key", Secret: true},

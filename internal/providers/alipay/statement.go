@@ -41,7 +41,7 @@ type billAnswer struct {
 // comes as well while the bill is still being made.
 var billCodes = map[string]error{
 	"NO_BILL_DATA":      psp.ErrStatementEmpty,
-	"BILL_NOT_EXIST":    psp.ErrStatementLater,
+	"BILL_NOT_EXIST":    psp.ErrStatementAbsent,
 	"SYSTEM_RATE_LIMIT": psp.ErrStatementLater,
 	"USER_RATE_LIMIT":   psp.ErrStatementLater,
 	"UNKNOWN_ERROR":     psp.ErrStatementLater,

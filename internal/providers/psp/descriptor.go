@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/statements"
 )
 
 // Descriptor is everything that the rest of payonce knows about a provider, apart from
@@ -18,6 +19,8 @@ type Descriptor struct {
 	PortalURL string
 	// Zone is the time zone of its statement days. PostgreSQL must know its name.
 	Zone *time.Location
+	// StatementFormats are tried in this order.
+	StatementFormats []*statements.Format
 
 	// Settings are all that New reads. Giving the first one enables the provider.
 	Settings []Setting

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"github.com/payonce/payonce/internal/statements"
 )
 
 // Statements is a provider that hands out, for each day, what it moved.
@@ -19,17 +21,24 @@ type Statements interface {
 	Statement(ctx context.Context, report string, day time.Time, into io.Writer) error
 }
 
+// StatementOwner is a provider whose statements name the merchant account.
+type StatementOwner interface {
+	// StatementAccount is the account's number in its statements, or "" if it is unknown.
+	StatementAccount() string
+}
+
 var (
 	// ErrStatementLater means that the provider has no such statement yet, and
 	// perhaps never will have: ask again later.
 	ErrStatementLater = errors.New("the provider has not published it yet")
+	// ErrStatementAbsent is an ErrStatementLater that a day without transactions gets forever.
+	ErrStatementAbsent = fmt.Errorf("%w, or the day had no transactions", ErrStatementLater)
 	// ErrStatementEmpty means that nothing moved on that day.
 	ErrStatementEmpty = errors.New("the provider moved nothing on that day")
 )
 
-// MaxStatement bounds the unpacked file of a day, in bytes; ten million payments are
-// less.
-const MaxStatement = 4 << 30
+// MaxStatement limits the unpacked file of a day, in bytes.
+const MaxStatement = statements.MaxSize
 
 // Downloader makes an HTTP client for files out of base, which is not changed; nil
 // is http.DefaultClient. They take longer than answers: the context ends them.

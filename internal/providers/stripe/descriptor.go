@@ -10,11 +10,12 @@ import (
 
 // Descriptor describes the provider to the rest of payonce.
 var Descriptor = psp.Descriptor{
-	Name:        Name,
-	DisplayName: i18n.Text{"Stripe", "Stripe"},
-	Portal:      i18n.Text{"Stripe's dashboard", "Stripe 管理平台"},
-	PortalURL:   "https://dashboard.stripe.com",
-	Zone:        time.UTC,
+	Name:             Name,
+	DisplayName:      i18n.Text{"Stripe", "Stripe"},
+	Portal:           i18n.Text{"Stripe's dashboard", "Stripe 管理平台"},
+	PortalURL:        "https://dashboard.stripe.com",
+	Zone:             time.UTC,
+	StatementFormats: statementFormats,
 	Settings: []psp.Setting{
 		{Key: "secret_key", Secret: true},
 		{Key: "webhook_secret", Secret: true},

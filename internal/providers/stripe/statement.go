@@ -23,9 +23,9 @@ func (p *Provider) StatementReports() []string { return []string{"balance_transa
 // statementColumns are named as in Stripe's own report
 // balance_change_from_activity.itemized, so that one reader knows both.
 var statementColumns = []string{
-	"balance_transaction_id", "created", "currency", "gross", "fee", "net", "reporting_category", "source_id", "charge_id",
+	"balance_transaction_id", "created_utc", "currency", "gross", "fee", "net", "reporting_category", "source_id", "charge_id",
 	"payment_intent_id", "payment_metadata[" + metaOrder + "]", "payment_metadata[" + metaCharge + "]", "refund_metadata[" + metaRefund + "]",
-	"customer_facing_amount", "customer_facing_currency",
+	"customer_facing_amount", "customer_facing_currency", feeTaxColumn,
 }
 
 // Statement implements psp.Statements: it writes the day's balance transactions, by
@@ -90,10 +90,16 @@ func statementRow(t *sdk.BalanceTransaction) []string {
 		}
 		customerAmount, customerCurrency = majorText(of.amount, of.currency), string(of.currency)
 	}
+	var tax int64
+	for _, part := range t.FeeDetails {
+		if part.Type == "tax" {
+			tax += part.Amount
+		}
+	}
 	return []string{
 		t.ID, time.Unix(t.Created, 0).UTC().Format(time.DateTime), string(t.Currency), majorText(t.Amount, t.Currency),
 		majorText(t.Fee, t.Currency), majorText(t.Net, t.Currency), string(t.ReportingCategory), of.id, of.charge, of.intent,
-		of.order, of.mark, of.refund, customerAmount, customerCurrency,
+		of.order, of.mark, of.refund, customerAmount, customerCurrency, majorText(tax, t.Currency),
 	}
 }
 

@@ -2,7 +2,6 @@ package twoctwop
 
 import (
 	"net/http"
-	"time"
 
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -10,10 +9,11 @@ import (
 
 // Descriptor describes the provider to the rest of payonce.
 var Descriptor = psp.Descriptor{
-	Name:        Name,
-	DisplayName: i18n.Text{"2C2P", "2C2P"},
-	Portal:      i18n.Text{"2C2P's merchant portal", "2C2P 商户后台"},
-	Zone:        time.FixedZone("Asia/Bangkok", 7*60*60),
+	Name:             Name,
+	DisplayName:      i18n.Text{"2C2P", "2C2P"},
+	Portal:           i18n.Text{"2C2P's merchant portal", "2C2P 商户后台"},
+	Zone:             statementZone,
+	StatementFormats: statementFormats,
 	Settings: []psp.Setting{
 		{Key: "merchant_id"},
 		{Key: "secret_key", Secret: true},

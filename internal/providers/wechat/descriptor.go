@@ -2,7 +2,6 @@ package wechat
 
 import (
 	"net/http"
-	"time"
 
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -10,11 +9,12 @@ import (
 
 // Descriptor describes the provider to the rest of payonce.
 var Descriptor = psp.Descriptor{
-	Name:        Name,
-	DisplayName: i18n.Text{"WeChat Pay", "微信支付"},
-	Portal:      i18n.Text{"WeChat Pay's merchant platform", "微信支付商户平台"},
-	PortalURL:   "https://pay.weixin.qq.com",
-	Zone:        time.FixedZone("Asia/Shanghai", 8*60*60),
+	Name:             Name,
+	DisplayName:      i18n.Text{"WeChat Pay", "微信支付"},
+	Portal:           i18n.Text{"WeChat Pay's merchant platform", "微信支付商户平台"},
+	PortalURL:        "https://pay.weixin.qq.com",
+	Zone:             statementZone,
+	StatementFormats: statementFormats,
 	Settings: []psp.Setting{
 		{Key: "mch_id"},
 		{Key: "app_id"},

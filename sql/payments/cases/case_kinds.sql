@@ -30,6 +30,8 @@ BEGIN
         'unknown_refund',     -- given back there, not here
         'missing_refund',     -- given back here, in no statement
         'disputed',           -- the buyer's bank took the money back
+        'payment_reversed',   -- paid here, reversed there
+        'duplicate_line',     -- one file lists a transaction twice
         'unexpected_fee'      -- the provider kept more than was agreed
     ];
 END;

@@ -1,33 +1,60 @@
--- Puts each difference before a person, and ends the cases of those that are none
--- any more. What a person has resolved stays so.
-CREATE OR REPLACE FUNCTION payments.statement_cases(p_provider text)
+-- Opens a case for each difference and resolves those that are gone. A day with very many of one
+-- kind gets a single case. What a person has resolved stays resolved.
+CREATE OR REPLACE FUNCTION payments.statement_cases(p_provider text, p_account text)
 RETURNS void
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET jit = off
 AS $function$
 DECLARE
-    v_now  timestamptz := clock_timestamp();
-    v_case record;
+    c_most    CONSTANT int := 200;
+    v_now     timestamptz := clock_timestamp();
+    v_context jsonb := jsonb_build_object('provider', p_provider, 'account', nullif(p_account, ''));
+    v_wanted  record;
+    v_case    payments.cases;
+    v_kept    text[] := ARRAY[]::text[];
 BEGIN
-    UPDATE payments.cases AS c
-       SET resolved_at = v_now, reason = 'settled by a later statement'
-     WHERE c.resolved_at IS NULL AND c.detail ->> 'provider' = p_provider AND c.detail ? 'day'
-       AND NOT EXISTS (SELECT FROM payments.statement_differences(p_provider => p_provider) AS d
-                        WHERE d.kind = c.kind AND d.order_id = c.order_id AND d.event_key = c.event_key);
-    FOR v_case IN SELECT d.* FROM payments.statement_differences(p_provider => p_provider) AS d LOOP
-        UPDATE payments.cases AS c
-           SET resolved_at = NULL, reason = NULL
-         WHERE c.kind = v_case.kind AND c.order_id = v_case.order_id AND c.event_key = v_case.event_key
-           AND c.resolved_at IS NOT NULL AND c.resolved_by IS NULL;
-        CONTINUE WHEN FOUND;
-        PERFORM payments.open_case(
-            p_merchant => coalesce((SELECT x.merchant FROM payments.orders AS x WHERE x.order_id = v_case.order_id), ''), p_kind => v_case.kind, p_order_id => v_case.order_id, p_charge_id => v_case.movement_id, p_event_key => v_case.event_key,
-            p_detail => v_case.detail);
+    FOR v_wanted IN
+        WITH differing AS MATERIALIZED (
+            SELECT l.*, count(*) OVER (PARTITION BY l.day, l.difference) AS lines
+              FROM payments.statement_lines AS l
+             WHERE l.provider = p_provider AND l.account = p_account AND l.in_force AND l.difference <> 'awaited'
+        )
+        SELECT d.difference AS kind, d.merchant, d.order_id, d.movement_id, coalesce(d.case_key, d.line_id)::text AS event_key,
+               jsonb_strip_nulls(v_context || jsonb_build_object(
+                   'day', d.day, 'currency', d.currency, 'amount', d.amount, 'known', d.known,
+                   'number', nullif(d.number, ''), 'trade_no', nullif(d.trade_no, ''), 'refund_no', nullif(d.refund_no, ''))) AS detail
+          FROM differing AS d
+         WHERE d.lines <= c_most
+        UNION ALL
+        SELECT d.difference, NULL, p_provider, NULL, to_char(d.day, 'YYYY-MM-DD'),
+               jsonb_strip_nulls(v_context || jsonb_build_object('day', d.day, 'lines', d.lines))
+          FROM differing AS d
+         WHERE d.lines > c_most
+         GROUP BY d.difference, d.day, d.lines
+    LOOP
+        v_kept := array_append(v_kept, v_wanted.kind || v_wanted.order_id || v_wanted.event_key);
+        v_case := payments.statement_find_case(
+            p_account => p_account, p_kind => v_wanted.kind, p_order_id => v_wanted.order_id, p_event_key => v_wanted.event_key);
+        IF v_case.case_id IS NULL THEN
+            PERFORM payments.open_case(
+                p_merchant => coalesce(v_wanted.merchant, p_account), p_kind => v_wanted.kind, p_order_id => v_wanted.order_id,
+                p_charge_id => v_wanted.movement_id, p_event_key => v_wanted.event_key, p_detail => v_wanted.detail);
+        ELSIF v_case.resolved_at IS NOT NULL OR v_case.detail <> v_wanted.detail THEN
+            UPDATE payments.cases AS c
+               SET resolved_at = NULL, reason = NULL, detail = v_wanted.detail
+             WHERE c.merchant = v_case.merchant AND c.case_id = v_case.case_id AND c.resolved_by IS NULL;
+        END IF;
     END LOOP;
+    UPDATE payments.cases AS c
+       SET resolved_at = v_now, reason = 'the statements no longer differ'
+     WHERE c.resolved_at IS NULL AND c.detail ? 'day' AND c.detail ->> 'provider' = p_provider
+       AND coalesce(c.detail ->> 'account', '') = p_account AND c.kind || c.order_id || c.event_key <> ALL (v_kept);
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.statement_cases(text) IS
-'Internal: brings payments.cases in line with the differences between a provider''s statements and payonce.';
+COMMENT ON FUNCTION payments.statement_cases IS
+'Internal: makes the cases of an account follow its differences.';

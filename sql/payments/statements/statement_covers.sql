@@ -1,29 +1,43 @@
--- Tells whether a file that somebody gave has a day in full. A settlement has a few
--- payments of earlier days too, and there may be several files for one day.
-CREATE OR REPLACE FUNCTION payments.statement_covers(p_provider text, p_zone text, p_day date)
-RETURNS boolean
+-- Records the days that active imports list completely. A batch also has a few payments of other
+-- days, so batches complete a day only once they list half as many payments as payonce has.
+CREATE OR REPLACE FUNCTION payments.statement_covers(p_provider text, p_account text, p_zone text, p_days date[])
+RETURNS void
 LANGUAGE plpgsql
-STABLE
+VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET jit = off
 AS $function$
 DECLARE
-    v_begins timestamptz := p_day::timestamp AT TIME ZONE p_zone;
-    v_ends   timestamptz := (p_day + 1)::timestamp AT TIME ZONE p_zone;
-    v_there  bigint;
-    v_here   bigint;
+    v_day    record;
+    v_begins timestamptz;
+    v_ends   timestamptz;
+    v_paid   bigint;
 BEGIN
-    SELECT count(*) INTO v_there
-      FROM payments.statement_lines AS l
-     WHERE l.day = p_day AND l.provider = p_provider AND l.kind = 'payment' AND l.known IS NOT NULL AND l.amount <> 0;
-    SELECT count(*) INTO v_here
-      FROM payments.movements AS m
-     WHERE m.created_at >= v_begins AND m.created_at < v_ends AND m.updated_at < v_ends
-       AND m.provider = p_provider AND m.kind = 'charge' AND m.status = 'succeeded';
-    RETURN v_there * 2 >= v_here;
+    FOR v_day IN
+        SELECT d.day, i.funds, bool_and(i.batch) AS batch, max(i.imported_at) AS imported_at
+          FROM payments.statement_imports AS i, unnest(i.complete_days) AS d (day)
+         WHERE i.account = p_account AND i.provider = p_provider AND i.status = 'active' AND d.day = ANY (p_days)
+         GROUP BY d.day, i.funds
+    LOOP
+        IF v_day.batch THEN
+            v_begins := v_day.day::timestamp AT TIME ZONE p_zone;
+            v_ends := (v_day.day + 1)::timestamp AT TIME ZONE p_zone;
+            SELECT count(*) INTO v_paid
+              FROM payments.movements AS m
+             WHERE m.created_at >= v_begins AND m.created_at < v_ends AND m.updated_at < v_ends
+               AND m.provider = p_provider AND m.account = p_account AND m.kind = 'charge' AND m.status = 'succeeded';
+            CONTINUE WHEN v_paid > 2 * (
+                SELECT count(*) FROM payments.statement_lines AS l
+                 WHERE l.day = v_day.day AND l.provider = p_provider AND l.account = p_account AND l.in_force AND l.kind = 'payment'
+                   AND l.amount > 0 AND (l.known IS NOT NULL OR l.difference IS NOT NULL));
+        END IF;
+        INSERT INTO payments.statements (provider, account, day, funds, imported_at)
+        VALUES (p_provider, p_account, v_day.day, v_day.funds, v_day.imported_at);
+    END LOOP;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.statement_covers(text, text, date) IS
-'Internal: whether at least half of what payonce has of a day stands in the statements that were read.';
+COMMENT ON FUNCTION payments.statement_covers IS
+'Internal: fills payments.statements for p_days, whose rows the caller has deleted.';

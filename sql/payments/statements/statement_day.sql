@@ -1,4 +1,4 @@
--- The sums of some days.
+-- The sums of a period.
 CREATE OR REPLACE FUNCTION payments.statement_day(p_first date, p_last date)
 RETURNS SETOF payments.statement_sums
 LANGUAGE plpgsql
@@ -8,8 +8,11 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
     RETURN QUERY
-    SELECT s.* FROM payments.statement_sums AS s WHERE s.day BETWEEN p_first AND p_last ORDER BY s.day, s.provider, s.currency, s.kind, s.ours DESC;
+    SELECT * FROM payments.statement_sums AS s
+     WHERE s.day BETWEEN p_first AND p_last
+     ORDER BY s.day, s.provider, s.account, s.currency, s.kind, s.ours DESC;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.statement_day(date, date) IS 'For operators: what the statements of the days from p_first to p_last sum up to.';
+COMMENT ON FUNCTION payments.statement_day IS
+'For operators: the sums of the statements from p_first to p_last.';

@@ -1,51 +1,69 @@
--- Stores what payonce knows of some days and no statement has, as lines without an
--- amount. It may be booked on the next day, so that a day is looked at when there is
--- a later one.
-CREATE OR REPLACE FUNCTION payments.statement_missing(p_provider text, p_zone text, p_first date, p_last date)
+-- Keeps a line without an amount for each movement that a complete statement lacks. A provider
+-- may book it on the next day, so a day is judged only once a later one is complete.
+CREATE OR REPLACE FUNCTION payments.statement_missing(p_provider text, p_account text, p_zone text, p_days date[], p_now timestamptz)
 RETURNS date[]
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET jit = off
 AS $function$
 DECLARE
-    -- Buyers have 15 days to pay at most.
-    c_patience CONSTANT interval := make_interval(days => 16);
-    v_begins   timestamptz := p_first::timestamp AT TIME ZONE p_zone;
-    v_ends     timestamptz := (p_last + 1)::timestamp AT TIME ZONE p_zone;
-    v_days     date[];
+    v_judged  date[];
+    v_first   date;
+    v_last    date;
+    v_changed date[];
+    v_ids     text[];
+    v_row     record;
+    v_line    payments.statement_lines;
+    v_attempt payments.movements;
 BEGIN
-    WITH unseen AS MATERIALIZED (
-        SELECT m.*, (m.updated_at AT TIME ZONE p_zone)::date AS day
-          FROM payments.movements AS m
-         WHERE m.created_at >= v_begins - c_patience AND m.created_at < v_ends AND m.updated_at >= v_begins AND m.updated_at < v_ends
-           AND m.provider = p_provider AND m.status = 'succeeded' AND m.kind IN ('charge', 'refund')
-           AND NOT EXISTS (SELECT FROM payments.statement_lines AS l WHERE l.movement_id = m.movement_id)
-    ), stored AS (
-        INSERT INTO payments.statement_lines AS s (
-            day, provider, line_id, kind, at, number, trade_no, refund_no, order_id, ours, currency, amount, fee_in, known, movement_id,
-            difference)
-        SELECT u.day, u.provider, md5('missing ' || u.movement_id)::uuid, CASE u.kind WHEN 'charge' THEN 'payment' ELSE 'refund' END,
-               u.updated_at, CASE u.kind WHEN 'charge' THEN coalesce(u.number, u.order_id) ELSE '' END, coalesce(u.trade_no, ''),
-               CASE u.kind WHEN 'refund' THEN u.number ELSE '' END, u.order_id, true, u.currency, 0, u.currency,
-               CASE u.kind WHEN 'charge' THEN u.amount ELSE -u.amount END, u.movement_id,
-               CASE u.kind WHEN 'charge' THEN 'missing_payment' ELSE 'missing_refund' END
-          FROM unseen AS u
-         WHERE EXISTS (SELECT FROM payments.statements AS t WHERE t.provider = u.provider AND t.day = u.day AND NOT t.funds)
-           AND EXISTS (SELECT FROM payments.statements AS t
-                        WHERE t.provider = u.provider AND t.day = (u.created_at AT TIME ZONE p_zone)::date AND NOT t.funds)
-           -- A payment that was taken back before it was settled is in no statement, and neither is its refund.
-           AND u.amount > CASE u.kind WHEN 'refund' THEN 0 ELSE (
-               SELECT coalesce(sum(b.amount), 0) FROM unseen AS b WHERE b.of_id = u.movement_id) END
-           AND NOT EXISTS (SELECT FROM unseen AS c WHERE c.movement_id = u.of_id AND c.amount = u.amount)
-        ON CONFLICT (day, provider, line_id) DO NOTHING
-        RETURNING s.day
-    )
-    SELECT array_agg(DISTINCT s.day) INTO v_days FROM stored AS s;
-    RETURN v_days;
+    v_judged := ARRAY(SELECT t.day FROM payments.statements AS t
+                       WHERE t.provider = p_provider AND t.account = p_account AND NOT t.funds ORDER BY t.day DESC OFFSET 1);
+    SELECT min(d.day), least(max(d.day), v_judged[1]) INTO v_first, v_last FROM unnest(p_days) AS d (day);
+    SELECT coalesce(max(d.day), v_first) INTO v_first FROM unnest(v_judged) AS d (day) WHERE d.day < v_first;
+    IF v_first <= v_judged[1] THEN
+        FOR v_row IN
+            SELECT * FROM payments.statement_unlisted(
+                p_provider => p_provider, p_account => p_account, p_zone => p_zone, p_first => v_first, p_last => v_last) AS u
+             WHERE u.expected AND u.day = ANY (v_judged) AND u.first_day = ANY (v_judged)
+        LOOP
+            INSERT INTO payments.statement_lines (
+                day, provider, account, line_id, kind, at, number, trade_no, refund_no, merchant, order_id, ours, currency, amount, fee_in,
+                known, movement_id, difference)
+            VALUES (v_row.day, p_provider, p_account, md5(p_account || 'missing ' || v_row.movement_id)::uuid, v_row.kind, v_row.at,
+                    v_row.number, v_row.trade_no, v_row.refund_no, v_row.merchant, v_row.order_id, true, v_row.currency, 0, v_row.currency,
+                    v_row.amount, v_row.movement_id, 'missing_' || v_row.kind);
+            v_changed := array_append(v_changed, v_row.day);
+            v_ids := array_append(v_ids, coalesce(nullif(v_row.refund_no, ''), nullif(v_row.trade_no, '')));
+        END LOOP;
+    END IF;
+
+    IF v_ids IS NOT NULL THEN
+        -- The line may have passed as another program's before payonce learned of the movement.
+        UPDATE payments.statement_lines AS l
+           SET difference = 'unsettled'
+         WHERE l.day BETWEEN v_first - 16 AND v_last + 1 AND l.provider = p_provider AND l.account = p_account AND l.in_force
+           AND NOT l.mirrored AND l.kind IN ('payment', 'refund') AND l.known IS NULL AND (l.trade_no = ANY (v_ids) OR l.refund_no = ANY (v_ids));
+        IF FOUND THEN
+            v_changed := v_changed || payments.statement_settle(p_provider => p_provider, p_account => p_account, p_zone => p_zone, p_now => p_now);
+        END IF;
+    END IF;
+
+    FOR v_line IN
+        SELECT * FROM payments.statement_lines AS l
+         WHERE l.provider = p_provider AND l.account = p_account AND l.difference IN ('missing_payment', 'missing_refund')
+    LOOP
+        SELECT * INTO v_attempt FROM payments.movements AS m WHERE m.movement_id = v_line.movement_id AND m.account = p_account;
+        CONTINUE WHEN v_attempt.status = 'succeeded' AND v_line.day = ANY (v_judged)
+            AND NOT payments.statement_lists(p_attempt => v_attempt, p_sign => sign(v_line.known)::int, p_except => v_line.line_id);
+        DELETE FROM payments.statement_lines AS l WHERE l.day = v_line.day AND l.provider = p_provider AND l.line_id = v_line.line_id;
+        v_changed := array_append(v_changed, v_line.day);
+    END LOOP;
+    RETURN ARRAY(SELECT DISTINCT unnest(v_changed));
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.statement_missing(text, text, date, date) IS
-'Internal: looks for payments and refunds of the days from p_first to p_last that no statement has. Returns the days that have some.';
+COMMENT ON FUNCTION payments.statement_missing IS
+'Internal: updates the missing movements after the lines of p_days changed. Returns the days on which something changed.';

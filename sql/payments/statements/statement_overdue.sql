@@ -1,4 +1,4 @@
--- Counts the statements that nobody has read in time.
+-- Counts the statements that were not imported in time.
 CREATE OR REPLACE FUNCTION payments.statement_overdue()
 RETURNS bigint
 LANGUAGE plpgsql
@@ -6,17 +6,19 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET jit = off
 AS $function$
 DECLARE
-    -- Its day ended a day ago or earlier, wherever its provider counts days.
+    -- This day ended at least a day ago in every provider's time zone.
     v_last date := (clock_timestamp() AT TIME ZONE 'UTC')::date - 2;
 BEGIN
     RETURN (SELECT count(*)
-              FROM (SELECT DISTINCT s.provider, s.funds FROM payments.statements AS s WHERE s.day >= v_last - 30) AS k,
-                   LATERAL payments.statement_due(p_provider => k.provider, p_funds => k.funds, p_last => v_last));
+              FROM (SELECT array_agg(k.provider), array_agg(k.account), array_agg(k.funds), array_agg(v_last)
+                      FROM (SELECT DISTINCT s.provider, s.account, s.funds FROM payments.statements AS s WHERE s.day >= v_last - 30) AS k
+                   ) AS a (providers, accounts, funds, last),
+                   payments.statement_list_due(p_providers => a.providers, p_accounts => a.accounts, p_funds => a.funds, p_last => a.last));
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.statement_overdue() IS
-'How many statements of the last two weeks should have been read a day ago and were not, of the kinds that were read in the last month.
-For a metric.';
+COMMENT ON FUNCTION payments.statement_overdue IS
+'For a metric: how many statements of the last two weeks are a day late, of the kinds that were imported in the last month.';

@@ -1,43 +1,43 @@
--- Looks again at all that differs at a provider: what was booked a day later, or
--- known here later, is no difference any more.
-CREATE OR REPLACE FUNCTION payments.statement_settle(p_provider text)
+-- Matches each new or differing line of an account. The second pass lets a line see the others
+-- of its attempt, whatever their order.
+CREATE OR REPLACE FUNCTION payments.statement_settle(p_provider text, p_account text, p_zone text, p_now timestamptz)
 RETURNS date[]
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET jit = off
 AS $function$
 DECLARE
-    v_line payments.statement_lines;
-    v_now  payments.statement_lines;
+    v_old  payments.statement_lines;
+    v_new  payments.statement_lines;
     v_days date[] := ARRAY[]::date[];
 BEGIN
-    FOR v_line IN
-        SELECT l.* FROM payments.statement_lines AS l WHERE l.provider = p_provider AND l.difference IS NOT NULL ORDER BY l.day, l.at
-    LOOP
-        IF v_line.difference IN ('missing_payment', 'missing_refund') THEN
-            DELETE FROM payments.statement_lines AS l
-             WHERE l.day = v_line.day AND l.provider = p_provider AND l.line_id = v_line.line_id
-               AND (EXISTS (SELECT FROM payments.statement_lines AS s
-                             WHERE s.movement_id = l.movement_id AND s.line_id <> l.line_id)
-                    OR NOT EXISTS (SELECT FROM payments.movements AS m
-                                    WHERE m.order_id = l.order_id AND m.movement_id = l.movement_id AND m.status = 'succeeded'));
-            CONTINUE WHEN NOT FOUND;
-        ELSE
-            v_now := payments.statement_find(p_line => v_line);
-            CONTINUE WHEN v_now IS NOT DISTINCT FROM v_line;
+    FOR v_pass IN 1..2 LOOP
+        FOR v_old IN
+            SELECT * FROM payments.statement_lines AS l
+             WHERE l.provider = p_provider AND l.account = p_account AND l.in_force AND l.difference IS NOT NULL
+               AND NOT starts_with(l.difference, 'missing_')
+             ORDER BY l.at, l.line_id
+        LOOP
+            v_new := payments.statement_match(p_line => v_old, p_zone => p_zone, p_now => p_now);
+            CONTINUE WHEN v_new IS NOT DISTINCT FROM v_old;
             UPDATE payments.statement_lines AS l
-               SET difference = v_now.difference, known = v_now.known, movement_id = v_now.movement_id, order_id = v_now.order_id
-             WHERE l.day = v_line.day AND l.provider = p_provider AND l.line_id = v_line.line_id;
-        END IF;
-        IF v_line.day <> ALL (v_days) THEN
-            v_days := v_days || v_line.day;
-        END IF;
+               SET difference = v_new.difference, known = v_new.known, movement_id = v_new.movement_id, merchant = v_new.merchant,
+                   order_id = v_new.order_id, queried_at = v_new.queried_at,
+                   -- All versions of a line share the case of the first.
+                   case_key = (SELECT v.line_id FROM payments.statement_lines AS v WHERE v.line_key = v_old.line_key ORDER BY v.import_id LIMIT 1)
+             WHERE l.day = v_old.day AND l.provider = p_provider AND l.line_id = v_old.line_id;
+            IF v_old.day <> ALL (v_days) THEN
+                v_days := v_days || v_old.day;
+            END IF;
+        END LOOP;
+        EXIT WHEN cardinality(v_days) = 0;
     END LOOP;
     RETURN v_days;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.statement_settle(text) IS
-'Internal: compares again each line of a provider''s that differs. Returns the days on which something changed.';
+COMMENT ON FUNCTION payments.statement_settle IS
+'Internal: updates the differences of an account. Returns the days on which something changed.';

@@ -1,30 +1,43 @@
--- Sums the lines of some days anew.
-CREATE OR REPLACE FUNCTION payments.statement_sum(p_provider text, p_days date[])
+-- Amounts count in the buyer's currency; fees and settled amounts in that of the balance.
+CREATE OR REPLACE FUNCTION payments.statement_sum(p_provider text, p_account text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET jit = off
 AS $function$
 BEGIN
-    DELETE FROM payments.statement_sums AS s WHERE s.provider = p_provider AND s.day = ANY (p_days);
-    WITH grouped AS MATERIALIZED (
-        SELECT l.day, l.currency, l.fee_in, l.kind,
-               l.known IS NOT NULL OR l.kind NOT IN ('payment', 'refund', 'dispute', 'dispute_won') AS ours,
-               count(*) FILTER (WHERE l.difference IS NULL OR l.difference NOT IN ('missing_payment', 'missing_refund')) AS entries,
-               sum(l.amount) AS amount, sum(l.fee) AS fee, sum(coalesce(l.known, 0)) AS known
+    DELETE FROM payments.statement_sums AS s WHERE s.provider = p_provider AND s.account = p_account AND s.day = ANY (p_days);
+    WITH grouped AS (
+        SELECT l.day, l.currency, l.fee_in COLLATE "C", l.kind, l.known IS NOT NULL OR l.kind IN ('fee', 'payout', 'other') AS ours,
+               count(*) FILTER (WHERE starts_with(l.difference, 'missing_') IS NOT TRUE) AS entries,
+               sum(l.amount) AS amount, sum(coalesce(l.known, 0)) AS known, sum(l.coupon) AS coupon,
+               sum(coalesce(l.settled, CASE WHEN l.fee_in = l.currency THEN l.amount ELSE 0 END)) AS settled,
+               sum(l.fee) AS fee, sum(l.tax) AS tax, sum(l.withheld) AS withheld
           FROM payments.statement_lines AS l
-         WHERE l.provider = p_provider AND l.day = ANY (p_days)
+         WHERE l.day = ANY (p_days) AND l.provider = p_provider AND l.account = p_account AND l.in_force AND NOT l.mirrored
          GROUP BY 1, 2, 3, 4, 5
     )
-    INSERT INTO payments.statement_sums (provider, day, currency, kind, ours, entries, amount, fee, known)
-    SELECT p_provider, g.day, g.currency, g.kind, g.ours, sum(g.entries), sum(g.amount), sum(g.fee), sum(g.known)
-      FROM (SELECT s.day, s.currency, s.kind, s.ours, s.entries, s.amount, CASE s.fee_in WHEN s.currency THEN s.fee ELSE 0 END AS fee, s.known
-              FROM grouped AS s
-            UNION ALL
-            SELECT s.day, s.fee_in, s.kind, s.ours, 0, 0, s.fee, 0 FROM grouped AS s WHERE s.fee_in <> s.currency AND s.fee <> 0) AS g
-     GROUP BY g.day, g.currency, g.kind, g.ours;
+    INSERT INTO payments.statement_sums (provider, account, day, currency, kind, ours, entries, amount, known, coupon, settled, fee, tax, withheld)
+    SELECT p_provider, p_account, g.day, x.currency, g.kind, g.ours, sum(x.entries), sum(x.amount), sum(x.known), sum(x.coupon),
+           sum(x.settled), sum(x.fee), sum(x.tax), sum(x.withheld)
+      FROM grouped AS g,
+           LATERAL (VALUES (g.currency, g.entries, g.amount, g.known, g.coupon, 0, 0, 0, 0),
+                           (g.fee_in, 0, 0, 0, 0, g.settled, g.fee, g.tax, g.withheld))
+                AS x (currency, entries, amount, known, coupon, settled, fee, tax, withheld)
+     GROUP BY g.day, x.currency, g.kind, g.ours;
+
+    DELETE FROM payments.statement_balances AS b WHERE b.provider = p_provider AND b.account = p_account AND b.day = ANY (p_days);
+    INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
+    SELECT p_provider, p_account, l.day, l.fee_in, (array_agg(l.balance - l.settled ORDER BY l.at, l.line_id))[1],
+           (array_agg(l.balance ORDER BY l.at DESC, l.line_id DESC))[1]
+      FROM payments.statement_lines AS l
+     WHERE l.day = ANY (p_days) AND l.provider = p_provider AND l.account = p_account AND l.in_force AND l.balance IS NOT NULL
+     GROUP BY l.day, l.fee_in;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.statement_sum(text, date[]) IS 'Internal: makes payments.statement_sums of a provider''s days anew.';
+COMMENT ON FUNCTION payments.statement_sum IS
+'Internal: recomputes the sums and balances of an account for p_days.';

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -27,13 +28,22 @@ type records struct {
 	separator string
 	// width is how many cells the heading has.
 	width int
+	// unterminated is the last line, if no line break follows it.
+	unterminated string
 }
 
 func newRecords(text io.Reader, separator string, width int) *records {
 	lines := bufio.NewScanner(text)
-	lines.Buffer(make([]byte, 0, maxLine), maxLine)
-	lines.Split(splitLines)
-	return &records{lines: lines, separator: separator, width: width}
+	lines.Buffer(nil, maxLine)
+	r := &records{lines: lines, separator: separator, width: width}
+	lines.Split(func(text []byte, atEnd bool) (int, []byte, error) {
+		taken, line, err := splitLines(text, atEnd)
+		if taken > 0 && taken == len(line) {
+			r.unterminated = string(line)
+		}
+		return taken, line, err
+	})
+	return r
 }
 
 // splitLines ends a line at LF, CR LF or, as old spreadsheets for the Mac save it, CR.
@@ -53,6 +63,11 @@ func splitLines(text []byte, atEnd bool) (int, []byte, error) {
 // next returns a record and the line where it begins; io.EOF follows the last one.
 func (r *records) next() (int, []string, error) {
 	text, found := r.peek(0)
+	for found && text == "" {
+		r.ahead = slices.Delete(r.ahead, 0, 1)
+		r.line++
+		text, found = r.peek(0)
+	}
 	if !found {
 		return r.line, nil, r.end()
 	}
@@ -63,7 +78,7 @@ func (r *records) next() (int, []string, error) {
 		}
 	}
 	begins := r.line + 1
-	r.ahead = r.ahead[lines:]
+	r.ahead = slices.Delete(r.ahead, 0, lines)
 	r.line += lines
 	for i, cell := range cells {
 		cells[i] = clean(cell)
@@ -85,7 +100,7 @@ func (r *records) peek(at int) (string, bool) {
 func (r *records) end() error {
 	switch err := r.lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
-		return fmt.Errorf("line %d has over %d bytes: this is no statement", r.line+1, maxLine)
+		return fmt.Errorf("line %d is longer than %d kB: this is no statement", r.line+len(r.ahead)+1, maxLine>>10)
 	case err != nil:
 		return fmt.Errorf("read the file: %w", err)
 	}
@@ -142,4 +157,14 @@ func (r *records) rejoined(cells []string) []string {
 		}
 	}
 	return whole
+}
+
+// clean removes what stands around a cell and is not part of it: Alipay's tabs,
+// WeChat Pay's backticks, a spreadsheet's ="…".
+func clean(cell string) string {
+	cell = strings.TrimSpace(cell)
+	if inner, found := strings.CutPrefix(cell, `="`); found {
+		cell = strings.TrimSuffix(inner, `"`)
+	}
+	return strings.TrimSpace(strings.TrimPrefix(cell, "`"))
 }

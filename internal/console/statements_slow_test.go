@@ -1,0 +1,55 @@
+//go:build slow
+
+package console_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/statementtest"
+)
+
+// With -artifacts, the test keeps its screenshots.
+func TestMonthInABrowser(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	shop := statementtest.NewShop(t, h.db)
+	month := shop.RunMonth()
+	b := newBrowser(t)
+	address := h.server.URL + "/console/statements?month=2025-11"
+	b.open(address)
+	b.logIn("Ann", password)
+	const differences = `document.querySelectorAll("#differ + div tbody tr").length`
+	require.Equal(t, len(month.Cases)+1, eval[int](b, differences))
+
+	b.script(fmt.Sprintf(`{
+	const chosen = new DataTransfer();
+	chosen.items.add(new File([%q], "corrected.csv"));
+	document.querySelector("#file").files = chosen.files;
+}`, month.Corrected))
+	b.submit("#upload button")
+	require.Equal(t, "The statement was imported.", b.text(".notice"))
+	require.Equal(t, len(month.Cases), eval[int](b, differences))
+	require.Equal(t, len(month.Cases), eval[int](b, `document.querySelectorAll("svg .differs").length`))
+	require.Equal(t, []string{"0.00", "0.00"}, eval[[]string](b, `[...document.querySelectorAll(".unexplained dd")].map((e) => e.textContent)`))
+	for language, scheme := range map[string]string{"en": "light", "zh": "dark"} {
+		b.scheme(scheme)
+		b.open(address + "&lang=" + language)
+		b.looksWell("the month in " + language)
+		picture := b.picture(1200, eval[int64](b, "document.documentElement.scrollHeight"))
+		require.NoError(t, os.WriteFile(filepath.Join(t.ArtifactDir(), "month."+language+".png"), picture, 0o600))
+	}
+
+	shop.Exec("SELECT payments.operator_resolve_case(case_id, 'Ann', 'checked') FROM payments.cases")
+	b.open(address + "&lang=en")
+	require.Contains(t, b.text(".answer.good"), "2025-11 is reconciled.")
+	b.open(address + "&day=2025-11-03")
+	b.looksWell("a day with its imports")
+	b.submit("#imports button")
+	require.Equal(t, 1, eval[int](b, differences), "the wrong amount is back")
+	b.quiet()
+}

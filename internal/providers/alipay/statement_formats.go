@@ -1,0 +1,125 @@
+package alipay
+
+import (
+	"errors"
+	"regexp"
+	"time"
+
+	"github.com/payonce/payonce/internal/statements"
+)
+
+var statementZone = time.FixedZone("Asia/Shanghai", 8*60*60)
+
+var statementFormats = []*statements.Format{
+	{ // 业务明细
+		Provider: Name, Name: "trade bill", Zone: statementZone, Currency: "CNY",
+		Columns: map[statements.Field][]string{
+			statements.TimeField:    {"完成时间"},
+			statements.KindField:    {"业务类型"},
+			statements.NumberField:  {"商户订单号"},
+			statements.TradeField:   {"支付宝交易号", "交易号"},
+			statements.RefundField:  {"退款批次号/请求号", "退款批次号", "退款请求号"},
+			statements.AmountField:  {"订单金额"},
+			statements.SettledField: {"商家实收"},
+			statements.FeeField:     {"服务费"},
+		},
+		Required: []statements.Field{
+			statements.TimeField, statements.KindField, statements.NumberField, statements.TradeField,
+			statements.AmountField, statements.SettledField,
+		},
+		FreeText: []string{"商品名称", "对方账户", "券名称"}, Times: []string{"创建时间", "完成时间"},
+		Title: readBillTitle, Entry: readTradeEntry,
+		Totals: statements.SentenceTotals(map[string]*regexp.Regexp{
+			"payments": totalPattern("交易合计", "商家实收"), "refunds": totalPattern("退款合计", "商家实收退款"),
+		}),
+	},
+	{ // 账务明细
+		Provider: Name, Name: "account bill", Funds: true, Zone: statementZone, Currency: "CNY",
+		Columns: map[statements.Field][]string{
+			statements.TimeField:    {"发生时间"},
+			statements.KindField:    {"业务类型"},
+			statements.IDField:      {"账务流水号"},
+			statements.NumberField:  {"商户订单号"},
+			statements.TradeField:   {"业务流水号"},
+			statements.InField:      {"收入金额"},
+			statements.OutField:     {"支出金额"},
+			statements.BalanceField: {"账户余额"},
+		},
+		Required: []statements.Field{
+			statements.TimeField, statements.KindField, statements.IDField, statements.NumberField, statements.TradeField,
+			statements.InField, statements.OutField,
+		},
+		FreeText: []string{"商品名称", "对方账号"}, Times: []string{"发生时间"},
+		Title: readBillTitle, Entry: readFundsEntry,
+		Totals: statements.SentenceTotals(map[string]*regexp.Regexp{
+			"income": totalPattern("收入合计", ""), "expenses": totalPattern("支出合计", ""),
+		}),
+	},
+}
+
+// StatementAccount implements psp.StatementOwner.
+func (p *Provider) StatementAccount() string { return p.config.SellerID }
+
+// totalPattern matches a line such as #交易合计：3笔，商家实收共168.00元.
+func totalPattern(label, amount string) *regexp.Regexp {
+	return regexp.MustCompile(`^,*#?\s*` + label + `[:：]\s*(\d+)\s*笔.*?` + amount + `共\s*(-?[\d.,]+)\s*元`)
+}
+
+var (
+	// An account number is the seller ID followed by a currency number.
+	billAccount = regexp.MustCompile(`账号[:：]\[(2088\d{12})`)
+	billPeriod  = regexp.MustCompile(`起始日期[:：]\[(\S+) 00:00:00\].*终止日期[:：]\[(\S+) 00:00:00\]`)
+)
+
+func readBillTitle(line string) (account string, period statements.Period) {
+	if found := billAccount.FindStringSubmatch(line); found != nil {
+		account = found[1]
+	}
+	if found := billPeriod.FindStringSubmatch(line); found != nil {
+		first, errFirst := time.Parse("2006年01月02日", found[1])
+		end, errEnd := time.Parse("2006年01月02日", found[2])
+		if errFirst == nil && errEnd == nil && end.After(first) && !end.After(first.AddDate(1, 0, 0)) {
+			period = statements.Period{First: first, Last: end.AddDate(0, 0, -1)}
+		}
+	}
+	return account, period
+}
+
+func readTradeEntry(r statements.Row, e *statements.Entry, tally *statements.Tally) error {
+	received := r.Amount(statements.SettledField)
+	switch r.Text(statements.KindField) {
+	case "交易":
+		e.Kind, e.Amount, e.Settled, e.Fee = statements.Payment, e.Amount.Abs(), received.Abs(), e.Fee.Abs()
+		tally.Add("payments", received)
+	case "退款":
+		e.Kind, e.Amount, e.Settled, e.Fee = statements.Refund, -e.Amount.Abs(), -received.Abs(), -e.Fee.Abs()
+		tally.Add("refunds", received)
+		if !r.Has(statements.RefundField) {
+			e.MissingColumns = "退款批次号/请求号: download the bill with all columns"
+		}
+	}
+	e.Coupon = e.Amount - e.Settled
+	return nil
+}
+
+var fundsKinds = map[string]statements.Kind{
+	"在线支付": statements.Payment, "交易付款": statements.Payment, "交易退款": statements.Refund,
+	"收费": statements.Fee, "退费": statements.Fee, "提现": statements.Payout,
+}
+
+func readFundsEntry(r statements.Row, e *statements.Entry, tally *statements.Tally) error {
+	if r.Text(statements.InField) == "" && r.Text(statements.OutField) == "" {
+		return errors.New("收入金额 and 支出金额 are empty")
+	}
+	in, out := r.Amount(statements.InField), r.Amount(statements.OutField)
+	if in != 0 {
+		tally.Add("income", in)
+	} else {
+		tally.Add("expenses", out)
+	}
+	e.Kind, e.Amount, e.Settled = fundsKinds[r.Text(statements.KindField)], in-out.Abs(), in-out.Abs()
+	if e.Kind == statements.Payment && e.Amount < 0 || e.Kind == statements.Refund && e.Amount > 0 {
+		e.Kind = statements.Other // the merchant's own purchase, or its refund
+	}
+	return nil
+}

@@ -1,0 +1,130 @@
+package stripe
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/payonce/payonce/internal/statements"
+)
+
+const downloadAdvice = `download "Balance change from activity", itemized and with all columns, ` +
+	"at https://dashboard.stripe.com/reports/balance"
+
+var statementFormats = []*statements.Format{
+	newReportFormat("balance change from activity", statements.WholeDays, readTransaction, map[statements.Field][]string{
+		statements.TimeField:         {"created_utc", "created"},
+		statements.TradeField:        {"payment_intent_id"},
+		statements.SourceField:       {"source_id", "refund_id"},
+		statements.OrderField:        {"payment_metadata[" + metaOrder + "]"},
+		statements.MarkField:         {"payment_metadata[" + metaCharge + "]"},
+		statements.RefundField:       {"refund_metadata[" + metaRefund + "]"},
+		statements.PaidField:         {"customer_facing_amount"},
+		statements.PaidCurrencyField: {"customer_facing_currency"},
+	}),
+	newReportFormat("payouts", statements.Subset, readPayout, map[statements.Field][]string{
+		statements.TimeField:  {"effective_at_utc", "effective_at"},
+		statements.TradeField: {"payout_id"},
+	}, statements.TradeField),
+	newReportFormat("balance history", statements.WholeDays, readTransaction, map[statements.Field][]string{
+		statements.TimeField:         {"created_utc"},
+		statements.IDField:           {"id"},
+		statements.KindField:         {"type"},
+		statements.SourceField:       {"source"},
+		statements.AmountField:       {"amount"},
+		statements.PaidField:         {"customerfacingamount"},
+		statements.PaidCurrencyField: {"customerfacingcurrency"},
+	}, statements.IDField, statements.SourceField, statements.NetField),
+	{
+		Provider: Name, Name: "payments export", Refusal: downloadAdvice,
+		Columns: map[statements.Field][]string{
+			statements.IDField: {"id"}, statements.AmountField: {"amount"}, statements.RefundedField: {"amountrefunded"},
+		},
+		Required: []statements.Field{statements.IDField, statements.AmountField, statements.RefundedField},
+	},
+}
+
+// newReportFormat describes a list of balance transactions, with its special columns.
+func newReportFormat(
+	name string, coverage statements.Coverage, read func(statements.Row, *statements.Entry, *statements.Tally) error,
+	special map[statements.Field][]string, required ...statements.Field,
+) *statements.Format {
+	columns := map[statements.Field][]string{
+		statements.IDField: {"balance_transaction_id"}, statements.KindField: {"reporting_category"}, statements.CurrencyField: {"currency"},
+		statements.AmountField: {"gross"}, statements.FeeField: {"fee"}, statements.NetField: {"net"}, statements.TaxField: {feeTaxColumn},
+	}
+	maps.Copy(columns, special)
+	return &statements.Format{
+		Provider: Name, Name: name, Coverage: coverage, UniqueIDs: true, Zone: time.UTC, Columns: columns, Entry: read,
+		Required: append(required, statements.TimeField, statements.KindField, statements.CurrencyField, statements.AmountField, statements.FeeField),
+	}
+}
+
+// feeTaxColumn is the tax within the fee. Only the files that Statement writes have it.
+const feeTaxColumn = "fee_details[tax]"
+
+// transactionKinds has both reporting categories and types
+// (docs.stripe.com/reports/balance-transaction-types).
+var transactionKinds = map[string]statements.Kind{
+	"charge": statements.Payment, "payment": statements.Payment,
+	"charge_failure": statements.Payment, "payment_failure_refund": statements.Payment,
+	"refund": statements.Refund, "payment_refund": statements.Refund, "refund_failure": statements.Refund,
+	"dispute": statements.Dispute, "dispute_reversal": statements.DisputeWon,
+	"fee": statements.Fee, "tax": statements.Fee, "stripe_fee": statements.Fee, "tax_fee": statements.Fee,
+	"payout": statements.Payout, "payout_reversal": statements.Payout,
+	"payout_failure": statements.Payout, "payout_cancel": statements.Payout,
+}
+
+func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally) error {
+	if r.Text(statements.NetField) != "" && e.Amount-e.Fee != r.Amount(statements.NetField) {
+		return errors.New("gross minus fee is not net: the row is truncated or was changed")
+	}
+	e.Kind, e.Number = transactionKinds[strings.ToLower(r.Text(statements.KindField))], e.Mark
+	switch source := r.Text(statements.SourceField); e.Kind {
+	case statements.Refund:
+		e.RefundNo, e.RefundTradeNo = cmp.Or(e.RefundNo, source), source
+		fallthrough
+	case statements.Payment, statements.Dispute, statements.DisputeWon:
+		// payonce stores the IDs of payment intents, not those of their charges.
+		if !r.Has(statements.TradeField) && !e.HasMark || e.Kind == statements.Refund && e.RefundNo == "" {
+			e.MissingColumns = "payment_intent_id and source_id: " + downloadAdvice
+		}
+	default:
+		e.TradeNo = cmp.Or(e.TradeNo, source)
+	}
+	if currency := strings.ToUpper(r.Text(statements.PaidCurrencyField)); currency != "" && currency != e.Currency && r.Text(statements.PaidField) != "" {
+		if e.Currency, e.Amount = currency, r.Amount(statements.PaidField).Abs(); e.Settled < 0 {
+			e.Amount = -e.Amount
+		}
+	}
+	// The most important first. The column "created" is in a time zone that the file does not name.
+	e.Detail = 1
+	for _, present := range []bool{r.HasColumn("created_utc"), r.Has(statements.PaidField), e.HasMark, r.Has(statements.TradeField), r.Has(statements.TaxField)} {
+		if e.Detail *= 2; present {
+			e.Detail++
+		}
+	}
+	requireTransactionID(e)
+	return nil
+}
+
+// readPayout takes the direction from the category, because the report's payouts are positive.
+func readPayout(r statements.Row, e *statements.Entry, _ *statements.Tally) error {
+	category := strings.ToLower(r.Text(statements.KindField))
+	if e.Kind = transactionKinds[category]; e.Kind == statements.Payout {
+		if e.Amount = e.Amount.Abs(); category == "payout" {
+			e.Amount, e.Fee = -e.Amount, e.Fee.Abs()
+		}
+		e.Settled = e.Amount
+	}
+	requireTransactionID(e)
+	return nil
+}
+
+func requireTransactionID(e *statements.Entry) {
+	if e.ID == "" {
+		e.MissingColumns = "balance_transaction_id: " + downloadAdvice
+	}
+}

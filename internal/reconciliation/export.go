@@ -1,0 +1,161 @@
+package reconciliation
+
+import (
+	"cmp"
+	"encoding/json"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/payonce/payonce/internal/csvexport"
+	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/statements"
+)
+
+// Figure is one named sum of a Day.
+type Figure struct {
+	// Name is in lower case, with underscores.
+	Name string
+	// Amount is a decimal number. Lines is nil if the figure counts none.
+	Amount string
+	Lines  *int64
+}
+
+// IsZero reports whether the figure has nothing to show.
+func (f Figure) IsZero() bool {
+	return strings.Trim(f.Amount, "0.") == "" && (f.Lines == nil || *f.Lines == 0)
+}
+
+// Figures lists the sums in the order of a report.
+func (d Day) Figures() []Figure {
+	sum := func(name string, s Sum) Figure { return Figure{name, money.Format(s.Amount, d.Currency), &s.Count} }
+	minor := func(name string, amount int64) Figure {
+		return Figure{Name: name, Amount: money.Format(amount, d.Currency)}
+	}
+	exact := func(name string, amount statements.Amount) Figure {
+		return Figure{Name: name, Amount: amount.Text(d.Currency)}
+	}
+	return []Figure{
+		sum("payments", d.Payments), sum("refunds", d.Refunds), sum("disputes", d.Disputes), minor("coupons", d.Coupons),
+		minor("converted", d.Converted), exact("fees", d.Fees), exact("tax", d.Tax), exact("withheld", d.Withheld), sum("payout", d.Payout),
+		sum("other", d.Other), sum("other_programs", d.Others), exact("other_programs_net", d.OthersNet), exact("net", d.Net),
+		minor("difference", d.Difference),
+	}
+}
+
+// Figures lists the terms of the balance check.
+func (b Balance) Figures() []Figure {
+	return []Figure{
+		{Name: "opening_balance", Amount: b.Opening.Text(b.Currency)}, {Name: "movements", Amount: b.Movements.Text(b.Currency)},
+		{Name: "closing_balance", Amount: b.Closing.Text(b.Currency)}, {Name: "unexplained", Amount: b.Unexplained().Text(b.Currency)},
+	}
+}
+
+type object map[string]any
+
+func (o object) with(figures []Figure) object {
+	for _, f := range figures {
+		if o[f.Name] = f.Amount; f.Lines != nil {
+			o[f.Name] = object{"lines": *f.Lines, "amount": f.Amount}
+		}
+	}
+	return o
+}
+
+func newEncoder(out io.Writer) *json.Encoder {
+	encoder := json.NewEncoder(out)
+	encoder.SetEscapeHTML(false)
+	return encoder
+}
+
+// monthAccounts are the accounts whose totals and status an export includes. That of a
+// single day has only day and difference rows, which is what its readers expect.
+func (r Report) monthAccounts() []*AccountReport {
+	if r.Period.IsDay() {
+		return nil
+	}
+	return r.Accounts
+}
+
+// WriteJSON writes one object a line. Its member "row" names its type.
+func (r Report) WriteJSON(out io.Writer) (err error) {
+	encoder := newEncoder(out)
+	write := func(row, provider, account string, o object) {
+		if o["row"], o["provider"], o["account"] = row, provider, account; err == nil {
+			err = encoder.Encode(o)
+		}
+	}
+	for _, d := range r.Days {
+		write("day", d.Provider, d.Account, object{"day": d.Day.Format(time.DateOnly), "time_zone": d.Zone(), "currency": d.Currency}.with(d.Figures()))
+	}
+	for _, a := range r.monthAccounts() {
+		for _, total := range a.Totals {
+			write("total", a.Provider, a.Account, object{"currency": total.Currency}.with(total.Figures()))
+		}
+		for _, b := range a.Balances {
+			write("balance", a.Provider, a.Account, object{"currency": b.Currency}.with(b.Figures()))
+		}
+		missing := []string{}
+		for _, day := range a.MissingDays {
+			missing = append(missing, day.Format(time.DateOnly))
+		}
+		write("status", a.Provider, a.Account, object{
+			"reconciled": a.Reconciled(), "missing_days": missing, "open_differences": a.Open, "findings": append([]string{}, a.Findings(i18n.English)...),
+		})
+	}
+	for _, d := range r.Differences {
+		write("difference", d.Provider, d.Account, object{
+			"day": d.Day.Format(time.DateOnly), "kind": d.Kind, "order_id": d.OrderID, "number": d.Number, "trade_no": d.TradeNo,
+			"refund_no": d.RefundNo, "currency": d.Currency, "statement": money.Format(d.Amount, d.Currency),
+			"payonce": money.Format(d.Known, d.Currency), "to_do": d.ToDo(i18n.Locale{}), "resolved": d.ResolvedBy != "",
+		})
+	}
+	return err
+}
+
+// WriteCSV writes each sum, finding and difference as a row of one table.
+func (r Report) WriteCSV(out io.Writer) error {
+	sheet, err := csvexport.New(out,
+		"day", "provider", "time zone", "currency", "what", "order", "number", "trade number", "what to do", "lines", "statement", "payonce", "account")
+	write := func(account string, texts []string, lines, statement, known string) {
+		if err == nil {
+			err = sheet.Row(texts, lines, statement, known, csvexport.Text(account))
+		}
+	}
+	figure := func(when, prefix string, of Day, f Figure) {
+		lines := ""
+		if f.Lines != nil {
+			lines = strconv.FormatInt(*f.Lines, 10)
+		}
+		write(of.Account, []string{when, of.Provider, of.Zone(), of.Currency, prefix + strings.ReplaceAll(f.Name, "_", " "), "", "", "", ""}, lines, f.Amount, "")
+	}
+	sums := func(when, prefix string, d Day) {
+		for _, f := range d.Figures() {
+			if !f.IsZero() || f.Name == "fees" || f.Name == "difference" {
+				figure(when, prefix, d, f)
+			}
+		}
+	}
+	for _, d := range r.Days {
+		sums(d.Day.Format(time.DateOnly), "", d)
+	}
+	for _, a := range r.monthAccounts() {
+		for _, total := range a.Totals {
+			sums(r.Period.String(), "total ", total)
+		}
+		for _, b := range a.Balances {
+			for _, f := range b.Figures() {
+				figure(r.Period.String(), "", Day{Provider: a.Provider, Account: a.Account, Currency: b.Currency}, f)
+			}
+		}
+		status := map[bool]string{true: "reconciled", false: "not reconciled"}[a.Reconciled()]
+		write(a.Account, []string{r.Period.String(), a.Provider, "", "", status, "", "", "", strings.Join(a.Findings(i18n.English), " ")}, "", "", "")
+	}
+	for _, d := range r.Differences {
+		write(d.Account, []string{d.Day.Format(time.DateOnly), d.Provider, "", d.Currency, d.Kind, d.OrderID, d.Number, d.TradeNo, d.ToDo(i18n.Locale{})},
+			"1", money.Format(d.Amount, d.Currency), money.Format(d.Known, d.Currency))
+	}
+	return cmp.Or(err, sheet.End())
+}

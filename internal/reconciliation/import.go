@@ -1,0 +1,276 @@
+package reconciliation
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/statements"
+)
+
+// File is a statement to import.
+type File struct {
+	Content io.ReaderAt
+	Size    int64
+	// Name and Actor are recorded with the import.
+	Name, Actor string
+	// Period, if set, is what the file covers completely, on the caller's word.
+	Period statements.Period
+	// Replaces is the import that this file corrects, or 0.
+	Replaces int64
+	// WithoutTotals and Progress are as in statements.Reader.
+	WithoutTotals bool
+	Progress      func(done float64)
+
+	// downloaded means that the provider has just returned it for Period.
+	downloaded bool
+}
+
+// Imported is the result of an import.
+type Imported struct {
+	statements.Statement
+	ID int64
+	// Duplicate means that import ID already has this file, so nothing was stored.
+	Duplicate bool
+	// LastDay is the last day of its lines or its period.
+	LastDay time.Time
+}
+
+// RefusedError means that a file or a request cannot be used. Its text is for the user.
+type RefusedError struct{ error }
+
+func (e RefusedError) Unwrap() error { return e.error }
+
+func refusef(format string, args ...any) error { return RefusedError{fmt.Errorf(format, args...)} }
+
+// systemActor is recorded for imports that no person made.
+const systemActor = "payonce"
+
+type importRecord struct {
+	ImportID       int64       `sql:"p_import_id,bigint"`
+	Provider       string      `sql:"p_provider,text"`
+	Account        string      `sql:"p_account,text"`
+	AccountNumber  string      `sql:"p_account_number,text,null"`
+	Report         string      `sql:"p_report,text"`
+	Funds          bool        `sql:"p_funds,boolean"`
+	Batch          bool        `sql:"p_batch,boolean"`
+	Zone           string      `sql:"p_zone,text"`
+	Prefix         string      `sql:"p_prefix,text"`
+	Source         string      `sql:"p_source,text"`
+	FileName       string      `sql:"p_file_name,text"`
+	SHA256         string      `sql:"p_sha256,text,null"`
+	FirstDay       time.Time   `sql:"p_first_day,date"`
+	LastDay        time.Time   `sql:"p_last_day,date"`
+	CompleteDays   []time.Time `sql:"p_complete_days,date[]"`
+	Lines          int64       `sql:"p_lines,bigint"`
+	ImportedBy     string      `sql:"p_imported_by,text"`
+	Replaces       int64       `sql:"p_replaces,bigint,null"`
+	AccountChecked bool        `sql:"p_account_checked,boolean"`
+}
+
+var finishImport = postgres.Named[importRecord]("SELECT payments.statement_finish(...)")
+
+// Import is ImportFile for a file that covers day, which may be zero.
+func (b *Books) Import(ctx context.Context, content io.ReaderAt, size int64, day time.Time) (Imported, error) {
+	return b.ImportFile(ctx, File{Content: content, Size: size, Period: statements.OneDay(day)})
+}
+
+// ImportFile stores and reconciles a file, whole or not at all.
+func (b *Books) ImportFile(ctx context.Context, file File) (result Imported, err error) {
+	reader := providers.StatementReader()
+	reader.WithoutTotals, reader.Progress = file.WithoutTotals, file.Progress
+	opened, err := reader.Open(file.Content, file.Size)
+	if err != nil {
+		return result, RefusedError{err}
+	}
+	record, err := b.newRecord(file, opened.Format)
+	if err != nil {
+		return result, err
+	}
+	err = b.write(ctx, func(tx pgx.Tx) error {
+		if result.Duplicate, err = record.begin(ctx, tx); err != nil {
+			return err
+		}
+		if result.ID = record.ImportID; result.Duplicate {
+			result.Statement, err = opened.Read(func(e statements.Entry) error {
+				result.LastDay = statements.DayOf(e.At)
+				return ctx.Err()
+			})
+			if err != nil {
+				return RefusedError{err}
+			}
+			return review(ctx, tx, &b.Account)
+		}
+		var days []time.Time
+		if result.Statement, days, err = b.storeLines(ctx, tx, record.ImportID, opened); err != nil {
+			return err
+		}
+		if err := cmp.Or(record.setDays(file, result.Statement, days), record.setAccount(b.Providers, result.Account)); err != nil {
+			return err
+		}
+		record.Lines, result.LastDay = int64(result.Entries), record.LastDay
+		return record.finish(ctx, tx)
+	})
+	return result, err
+}
+
+func (b *Books) newRecord(file File, format *statements.Format) (*importRecord, error) {
+	if format.Coverage == statements.Subset && !file.Period.IsZero() {
+		return nil, refusef("this report (%s) never lists a whole day: import it without a period", format.Name)
+	}
+	record := &importRecord{
+		Provider: format.Provider, Account: b.Account, Report: format.Name, Funds: format.Funds, Zone: format.Zone.String(),
+		Prefix: b.Prefix, Source: "declaration", FileName: strings.ToValidUTF8(file.Name, "?"), ImportedBy: cmp.Or(file.Actor, systemActor),
+		FirstDay: file.Period.First, LastDay: file.Period.Last, CompleteDays: endedDays(format.Provider, file.Period.Days()),
+		Replaces: file.Replaces, AccountChecked: file.downloaded,
+	}
+	if file.Content != nil {
+		hash := sha256.New()
+		if _, err := io.Copy(hash, io.NewSectionReader(file.Content, 0, file.Size)); err != nil {
+			return nil, fmt.Errorf("read the file: %w", err)
+		}
+		record.Source, record.SHA256 = "file", hex.EncodeToString(hash.Sum(nil))
+	}
+	if file.downloaded {
+		record.Source = "download"
+	}
+	return record, nil
+}
+
+// endedDays omits the days that can still get lines. The result is never nil.
+func endedDays(provider string, days []time.Time) []time.Time {
+	current := today(provider)
+	return slices.DeleteFunc(append([]time.Time{}, days...), func(day time.Time) bool { return !day.Before(current) })
+}
+
+func (b *Books) storeLines(ctx context.Context, tx pgx.Tx, importID int64, file *statements.File) (statements.Statement, []time.Time, error) {
+	lines := lineWriter{books: b, tx: tx, importID: importID, days: map[time.Time]bool{}, seen: map[[12]byte]uint32{}}
+	statement, err := file.Read(func(e statements.Entry) error { return lines.add(ctx, e) })
+	if err == nil {
+		err = lines.flush(ctx)
+	}
+	if err = cmp.Or(err, lines.wait()); err != nil && !errors.Is(err, errStore) {
+		err = RefusedError{err}
+	}
+	return statement, slices.Collect(maps.Keys(lines.days)), err
+}
+
+// setDays decides which days the file completes. Without the caller's word, only intact
+// totals show that.
+func (r *importRecord) setDays(file File, statement statements.Statement, lineDays []time.Time) error {
+	ownDays := lineDays
+	if !statement.Period.IsZero() {
+		ownDays = statement.Period.Days()
+	}
+	switch {
+	case file.downloaded:
+	case !file.Period.IsZero():
+		if len(ownDays) > 0 && !slices.ContainsFunc(ownDays, file.Period.Contains) {
+			return refusef("the file is of %s, not of %s", span(ownDays), file.Period)
+		}
+		if !statement.Period.IsZero() {
+			r.CompleteDays = slices.DeleteFunc(r.CompleteDays, func(day time.Time) bool { return !statement.Period.Contains(day) })
+		}
+	case len(ownDays) == 0:
+		ownDays = []time.Time{today(r.Provider)} // an empty file names no day
+	case statement.Verified && statement.Format.Coverage != statements.Subset:
+		r.CompleteDays, r.Batch = endedDays(r.Provider, ownDays), statement.Format.Coverage == statements.Batches
+	}
+	all := span(slices.Concat(lineDays, ownDays, file.Period.Days()))
+	r.FirstDay, r.LastDay = all.First, all.Last
+	return nil
+}
+
+func span(days []time.Time) statements.Period {
+	return statements.Period{First: slices.MinFunc(days, time.Time.Compare), Last: slices.MaxFunc(days, time.Time.Compare)}
+}
+
+// setAccount refuses the statement of another merchant account.
+func (r *importRecord) setAccount(configured []psp.Provider, number string) error {
+	r.AccountNumber = number
+	for _, provider := range configured {
+		owner, ok := provider.(psp.StatementOwner)
+		if !ok || provider.Name() != r.Provider || owner.StatementAccount() == "" || number == "" || r.AccountChecked {
+			continue
+		}
+		if owner.StatementAccount() != number {
+			return refusef("the file belongs to merchant account %.40q, not to %q", number, owner.StatementAccount())
+		}
+		r.AccountChecked = true
+	}
+	return nil
+}
+
+func (r *importRecord) begin(ctx context.Context, tx pgx.Tx) (duplicate bool, err error) {
+	hash := r.SHA256
+	if r.Replaces != 0 {
+		hash = "" // a known file can be the replacement too
+	}
+	err = tx.QueryRow(ctx, `
+SELECT b.outcome = 'duplicate', b.import_id
+  FROM payments.statement_begin(p_account => $1::text, p_sha256 => $2::text, p_complete_days => $3::date[], p_download => $4::boolean) AS b`,
+		r.Account, hash, r.CompleteDays, r.Source == "download").Scan(&duplicate, &r.ImportID)
+	if err != nil {
+		return false, fmt.Errorf("begin the import: %w", err)
+	}
+	return duplicate, nil
+}
+
+func (r *importRecord) finish(ctx context.Context, tx pgx.Tx) error {
+	var outcome string
+	if err := tx.QueryRow(ctx, finishImport.SQL, finishImport.Args(*r)...).Scan(&outcome); err != nil {
+		return fmt.Errorf("reconcile the statement: %w", err)
+	}
+	switch outcome {
+	case "not_replaceable":
+		return refusef("import %d is not an active import of the same account and kind of report", r.Replaces)
+	case "other_account":
+		return refusef("the file belongs to merchant account %.40q, unlike earlier imports: if the account has changed, configure the provider first",
+			r.AccountNumber)
+	}
+	return nil
+}
+
+// DeclareEmpty records that a provider had nothing more to report for a period, because
+// it delivered no file.
+func (b *Books) DeclareEmpty(ctx context.Context, provider string, period statements.Period, actor string) error {
+	if !slices.Contains(providers.Names(), provider) {
+		return refusef("unknown provider %q: use one of %s", provider, strings.Join(providers.Names(), ", "))
+	}
+	if !period.Last.Before(today(provider)) {
+		return refusef("%s has not ended yet", period)
+	}
+	file := File{Period: period, Actor: actor}
+	if slices.ContainsFunc(providers.Describe(provider).StatementFormats, func(f *statements.Format) bool { return f.Funds }) {
+		if err := b.importEmpty(ctx, provider, true, file); err != nil {
+			return err
+		}
+	}
+	return b.importEmpty(ctx, provider, false, file)
+}
+
+func (b *Books) importEmpty(ctx context.Context, provider string, funds bool, file File) error {
+	record, err := b.newRecord(file, &statements.Format{Provider: provider, Name: "no transactions", Funds: funds, Zone: providers.Describe(provider).Zone})
+	if err != nil {
+		return err
+	}
+	return b.write(ctx, func(tx pgx.Tx) error {
+		if _, err := record.begin(ctx, tx); err != nil {
+			return err
+		}
+		return record.finish(ctx, tx)
+	})
+}

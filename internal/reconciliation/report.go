@@ -1,0 +1,210 @@
+package reconciliation
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/statements"
+)
+
+// Report is the state of the books for a period.
+type Report struct {
+	Period   statements.Period
+	Days     []Day
+	Accounts []*AccountReport
+	// Differences are the first of DifferenceCount, the open ones first.
+	Differences     []Difference
+	DifferenceCount int
+}
+
+// AccountReport is the part of one provider account.
+type AccountReport struct {
+	Provider, Account string
+	// Totals has the sums of the period, one for each currency.
+	Totals []Day
+	// MissingDays have no complete statement. MissingFundsDays have no funds report,
+	// although other days have one.
+	MissingDays, MissingFundsDays []time.Time
+	Awaited                       []Awaited
+	Balances                      []Balance
+	// Open and Resolved count the differences.
+	Open, Resolved int
+	// OpenDays lists the days with open differences, by currency.
+	OpenDays map[string][]time.Time
+
+	since                                time.Time
+	complete, fundsComplete, balanceDays []time.Time
+}
+
+// Awaited sums the items of one kind that are neither matched nor differences yet.
+type Awaited struct {
+	// Kind is payment or refund for movements that are in no statement yet, and awaited
+	// for lines whose attempt has no final result.
+	Kind, Currency string
+	Sum
+}
+
+// Balance checks the provider's balances against the lines that payonce counts.
+type Balance struct {
+	Currency                    string
+	Opening, Movements, Closing statements.Amount
+}
+
+// Unexplained is zero if opening balance plus movements equals closing balance.
+func (b Balance) Unexplained() statements.Amount { return b.Closing - b.Opening - b.Movements }
+
+// Differs reports whether something is wrong, rather than still to come.
+func (a *AccountReport) Differs() bool {
+	return a.Open > 0 || slices.ContainsFunc(a.Balances, func(b Balance) bool { return b.Unexplained() != 0 })
+}
+
+// Reconciled reports whether the period is complete and everything is accounted for.
+func (a *AccountReport) Reconciled() bool {
+	return !a.Differs() && len(a.MissingDays)+len(a.MissingFundsDays)+len(a.Awaited) == 0
+}
+
+// Reconciled reports whether there are statements and every account is reconciled.
+func (r Report) Reconciled() bool {
+	return len(r.Accounts) > 0 && !slices.ContainsFunc(r.Accounts, func(a *AccountReport) bool { return !a.Reconciled() })
+}
+
+type statusRow struct {
+	Fact, Provider, Account, Currency string
+	Day                               time.Time
+	Lines, Amount                     int64
+}
+
+var readStatus = postgres.Named[scope]("SELECT fact, provider, account, currency, day, lines, amount FROM payments.statement_status(...)")
+
+// AllDifferences is the limit of a report that lists every difference.
+const AllDifferences = math.MaxInt
+
+// Report reads a period from one snapshot. It lists at most limit differences.
+func (b *Books) Report(ctx context.Context, period statements.Period, limit int) (Report, error) {
+	report := Report{Period: period}
+	err := pgx.BeginFunc(ctx, b.DB, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY"); err != nil {
+			return fmt.Errorf("read the statements: %w", err)
+		}
+		return report.read(ctx, &Books{DB: tx, Account: b.Account}, limit)
+	})
+	return report, err
+}
+
+func (r *Report) read(ctx context.Context, b *Books, limit int) error {
+	err := forEach(ctx, b, func(row statusRow) error { return r.account(row.Provider, row.Account).addFact(row) },
+		readStatus.SQL, readStatus.Args(b.scope(r.Period))...)
+	if err != nil {
+		return err
+	}
+	err = b.forEachSum(ctx, r.Period.First, r.Period.Last, func(row sumRow) error {
+		return cmp.Or(addToDays(&r.Days, row), r.account(row.Provider, row.Account).addSum(row))
+	})
+	if err != nil {
+		return err
+	}
+	for _, day := range r.Days {
+		r.account(day.Provider, day.Account).addMovements(day)
+	}
+	for _, a := range r.Accounts {
+		a.findMissingDays(r.Period)
+	}
+	var resolved []Difference
+	err = b.forEachDifference(ctx, r.Period.First, r.Period.Last, func(d Difference) error {
+		a := r.account(d.Provider, d.Account)
+		count, list := &a.Open, &r.Differences
+		if d.ResolvedBy != "" {
+			count, list = &a.Resolved, &resolved
+		} else {
+			a.OpenDays[d.Currency] = slices.CompactFunc(append(a.OpenDays[d.Currency], d.Day), time.Time.Equal)
+		}
+		*count++
+		if r.DifferenceCount++; len(*list) < limit {
+			*list = append(*list, d)
+		}
+		return nil
+	})
+	r.Differences = append(r.Differences, resolved...)[:min(limit, r.DifferenceCount)]
+	return err
+}
+
+// account finds or adds an account, and keeps them sorted.
+func (r *Report) account(provider, account string) *AccountReport {
+	at, found := slices.BinarySearchFunc(r.Accounts, provider, func(a *AccountReport, provider string) int {
+		return cmp.Or(cmp.Compare(a.Account, account), cmp.Compare(a.Provider, provider))
+	})
+	if !found {
+		r.Accounts = slices.Insert(r.Accounts, at, &AccountReport{Provider: provider, Account: account, OpenDays: map[string][]time.Time{}, since: r.Period.Last})
+	}
+	return r.Accounts[at]
+}
+
+func (a *AccountReport) addFact(row statusRow) error {
+	if row.Day.Before(a.since) {
+		a.since = row.Day
+	}
+	switch row.Fact {
+	case "since":
+	case "complete":
+		a.complete = append(a.complete, row.Day)
+	case "funds_complete":
+		a.fundsComplete = append(a.fundsComplete, row.Day)
+		if len(a.Balances) > 0 { // a day without lines carries the balance forward
+			a.balanceDays = append(a.balanceDays, row.Day)
+		}
+	case "opening", "closing":
+		return a.addBalance(row)
+	default:
+		a.Awaited = append(a.Awaited, Awaited{Kind: row.Fact, Currency: row.Currency, Sum: Sum{row.Lines, row.Amount}})
+	}
+	return nil
+}
+
+// addBalance takes the balances in order: by day, and the opening before the closing.
+func (a *AccountReport) addBalance(row statusRow) error {
+	amount, err := statements.FromMinor(money.Money{Amount: row.Amount, Currency: row.Currency})
+	a.balanceDays = append(a.balanceDays, row.Day)
+	if at := slices.IndexFunc(a.Balances, func(b Balance) bool { return b.Currency == row.Currency }); at >= 0 {
+		a.Balances[at].Closing = amount
+	} else {
+		a.Balances = append(a.Balances, Balance{Currency: row.Currency, Opening: amount})
+	}
+	return err
+}
+
+func (a *AccountReport) addMovements(day Day) {
+	for i, balance := range a.Balances {
+		if balance.Currency == day.Currency && span(a.balanceDays).Contains(day.Day) {
+			a.Balances[i].Movements += day.Net
+		}
+	}
+}
+
+func (a *AccountReport) addSum(row sumRow) error {
+	at, found := slices.BinarySearchFunc(a.Totals, row.Currency, func(d Day, currency string) int { return cmp.Compare(d.Currency, currency) })
+	if !found {
+		a.Totals = slices.Insert(a.Totals, at, Day{Provider: a.Provider, Account: a.Account, Currency: row.Currency})
+	}
+	return a.Totals[at].add(row)
+}
+
+// findMissingDays expects no statement from before the account's first activity.
+func (a *AccountReport) findMissingDays(period statements.Period) {
+	for _, day := range period.Days() {
+		switch {
+		case day.Before(a.since):
+		case !slices.ContainsFunc(a.complete, day.Equal):
+			a.MissingDays = append(a.MissingDays, day)
+		case len(a.balanceDays) > 0 && !slices.ContainsFunc(a.fundsComplete, day.Equal):
+			a.MissingFundsDays = append(a.MissingFundsDays, day)
+		}
+	}
+}

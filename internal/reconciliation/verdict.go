@@ -1,0 +1,67 @@
+package reconciliation
+
+import (
+	"strings"
+	"time"
+
+	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/statements"
+)
+
+// Verdict says in one sentence whether the period can be signed.
+func (r Report) Verdict(language i18n.Language) string {
+	text := i18n.Text{"The statements agree with payonce to the last unit.", "账单与本系统完全一致。"}
+	switch {
+	case len(r.Accounts) == 0:
+		text = i18n.Text{"No statement of %s was read.", "尚未读取%s的账单。"}
+	case !r.Reconciled():
+		text = i18n.Text{"%s is not reconciled.", "%s尚未对平。"}
+	case r.DifferenceCount > 0:
+		text = i18n.Text{"%s is reconciled. Every difference was resolved by a person.", "%s已对平，所有差异均已人工处理。"}
+	}
+	return language.Sprintf(text, r.Period)
+}
+
+var awaitedTexts = map[string]i18n.Text{
+	"payment": {"Payments in no statement yet: %d, %s.", "尚未出现在账单中的收款：%d笔，%s。"},
+	"refund":  {"Refunds in no statement yet: %d, %s.", "尚未出现在账单中的退款：%d笔，%s。"},
+	"awaited": {"Lines that await a final result from the provider: %d, %s.", "等待渠道最终结果的记录：%d笔，%s。"},
+}
+
+// Findings says what keeps the account from being reconciled.
+func (a *AccountReport) Findings(language i18n.Language) []string {
+	var findings []string
+	add := func(text i18n.Text, args ...any) { findings = append(findings, language.Sprintf(text, args...)) }
+	if len(a.MissingDays) > 0 {
+		add(i18n.Text{"No complete statement: %s.", "缺少完整账单：%s。"}, formatDays(a.MissingDays))
+	}
+	if len(a.MissingFundsDays) > 0 {
+		add(i18n.Text{"No complete funds report: %s.", "缺少完整资金账单：%s。"}, formatDays(a.MissingFundsDays))
+	}
+	for _, awaited := range a.Awaited {
+		add(awaitedTexts[awaited.Kind], awaited.Count, money.Format(awaited.Amount, awaited.Currency)+" "+awaited.Currency)
+	}
+	if a.Open > 0 {
+		add(i18n.Text{"Open differences: %d.", "未处理的差异：%d笔。"}, a.Open)
+	}
+	for _, b := range a.Balances {
+		if b.Unexplained() != 0 {
+			add(i18n.Text{"The lines do not explain %s of the closing balance.", "期末余额中有%s无法由明细解释。"}, b.Unexplained().Text(b.Currency)+" "+b.Currency)
+		}
+	}
+	return findings
+}
+
+// formatDays writes sorted days, and consecutive ones as a range.
+func formatDays(days []time.Time) string {
+	var ranges []string
+	first := 0
+	for i, day := range days {
+		if i+1 == len(days) || !days[i+1].Equal(day.AddDate(0, 0, 1)) {
+			ranges = append(ranges, statements.Period{First: days[first], Last: day}.String())
+			first = i + 1
+		}
+	}
+	return strings.Join(ranges, ", ")
+}

@@ -1,0 +1,163 @@
+package statements
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Field is the meaning of a column, whatever a provider calls it.
+type Field int
+
+// The fields. Those from AmountField on are amounts.
+const (
+	TimeField Field = iota
+	ClockField
+	KindField
+	StateField
+	IDField
+	CurrencyField
+	PaidCurrencyField
+	AccountField
+	NumberField
+	TradeField
+	RefundField
+	SourceField
+	MarkField
+	OrderField
+	AmountField
+	PaidField
+	RefundedField
+	SettledField
+	InField
+	OutField
+	FeeField
+	TaxField
+	WithheldField
+	BalanceField
+	NetField
+	fields
+)
+
+// Coverage says how much of a day one file of a format lists.
+type Coverage int
+
+const (
+	// WholeDays files list everything of their days, if their totals are intact.
+	WholeDays Coverage = iota
+	// Batches are files of which a day may have several, with lines of other days too.
+	Batches
+	// Subset files list only some kinds of lines, and never complete a day.
+	Subset
+)
+
+// Format describes one kind of file of one provider.
+type Format struct {
+	Provider, Name string
+	// Funds means that the file lists each change of the balance, while another file
+	// lists the payments.
+	Funds    bool
+	Coverage Coverage
+	// UniqueIDs means that Entry.ID alone identifies a line, in all of the provider's files.
+	UniqueIDs bool
+	Zone      *time.Location
+	// DayFirst means that the provider writes dates as day/month/year.
+	DayFirst bool
+	// Currency applies to files without a currency column.
+	Currency string
+
+	// Columns lists the names of each field's column, the preferred one first: in lower
+	// case, without spaces and units. Required fields identify the format.
+	Columns  map[Field][]string
+	Required []Field
+	// FreeText names the columns in which the provider leaves separators unquoted. The
+	// columns named in Times, and those with amounts, show where such a text ends.
+	FreeText, Times []string
+	// Positions, counted from 1, replace Columns in a file without column names.
+	// IsFirstRecord identifies such a file.
+	Positions     map[Field]int
+	IsFirstRecord func(cells []string) bool
+	// Refusal marks a known but unusable report. It says what to download instead.
+	Refusal string
+
+	// Entry completes an entry whose plain fields are set, and adds it to the tally.
+	Entry func(Row, *Entry, *Tally) error
+	// Totals is nil if the format has none.
+	Totals TotalsReader
+	// Title, if set, reads the account or the period from a line outside the table.
+	Title func(line string) (account string, period Period)
+}
+
+// header is the position of a format's columns in one file.
+type header struct {
+	format *Format
+	// at has the index of each field, or -1.
+	at [fields]int
+	// titles are the cells of the header row, and names their normalized forms.
+	titles, names []string
+}
+
+// matchHeader finds the format that has these column names. Without one, the error
+// names the column that a format lacks, if it lacks only one.
+func matchHeader(formats []*Format, cells []string) (*header, error) {
+	for len(cells) > 0 && cells[len(cells)-1] == "" {
+		cells = cells[:len(cells)-1]
+	}
+	names := make([]string, len(cells))
+	for i, cell := range cells {
+		names[i] = normalizeName(cell)
+	}
+	err := errUnknown
+	for _, format := range formats {
+		if format.Positions != nil {
+			continue
+		}
+		h := &header{format: format, titles: cells, names: names}
+		var missing []string
+		for f := range fields {
+			h.at[f] = -1
+			for _, name := range format.Columns[f] {
+				if h.at[f] = slices.Index(names, name); h.at[f] >= 0 {
+					break
+				}
+			}
+			if h.at[f] < 0 && slices.Contains(format.Required, f) {
+				missing = append(missing, format.Columns[f][0])
+			}
+		}
+		if len(missing) == 0 {
+			return h, nil
+		}
+		if len(missing) == 1 && format.Refusal == "" && (errors.Is(err, errUnknown) || format.Coverage != Subset) {
+			err = fmt.Errorf("this %s report (%s) lacks the column %s: download it with all columns", format.Provider, format.Name, missing[0])
+		}
+	}
+	return nil, err
+}
+
+// matchFirstRecord finds the format without column names that begins with this record.
+func matchFirstRecord(formats []*Format, cells []string) *header {
+	for _, format := range formats {
+		if format.Positions != nil && format.IsFirstRecord(cells) {
+			h := &header{format: format, titles: cells}
+			for f := range fields {
+				h.at[f] = format.Positions[f] - 1
+			}
+			return h
+		}
+	}
+	return nil
+}
+
+var nameReplacer = strings.NewReplacer("(utc)", "_utc", "（", "(", "）", ")", " ", "", "\u00a0", "", "\u3000", "", `"`, "", "\ufeff", "")
+
+// normalizeName removes a column name's unit, spaces and letter case.
+func normalizeName(cell string) string {
+	name := nameReplacer.Replace(strings.ToLower(cell))
+	if begin, end := strings.IndexByte(name, '('), strings.IndexByte(name, ')'); begin >= 0 && end > begin {
+		name = name[:begin] + name[end+1:]
+	}
+	return name
+}

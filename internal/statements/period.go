@@ -1,0 +1,68 @@
+package statements
+
+import (
+	"fmt"
+	"time"
+)
+
+// Period is a range of calendar days, both included. A day is midnight UTC of its date.
+type Period struct{ First, Last time.Time }
+
+// DayOf returns the date that t has in its own time zone.
+func DayOf(t time.Time) time.Time {
+	year, month, day := t.Date()
+	return time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
+}
+
+// OneDay is the period of t's date. It is zero if t is.
+func OneDay(t time.Time) Period { return Period{DayOf(t), DayOf(t)} }
+
+// MonthOf is the calendar month of t's date.
+func MonthOf(t time.Time) Period {
+	first := DayOf(t).AddDate(0, 0, 1-t.Day())
+	return Period{first, first.AddDate(0, 1, -1)}
+}
+
+const monthLayout = "2006-01"
+
+// ParsePeriod reads a day such as 2026-12-19 or a month such as 2026-12.
+func ParsePeriod(text string) (Period, error) {
+	if day, err := time.Parse(time.DateOnly, text); err == nil {
+		return OneDay(day), nil
+	}
+	if month, err := time.Parse(monthLayout, text); err == nil {
+		return MonthOf(month), nil
+	}
+	return Period{}, fmt.Errorf("%.40q is neither a day nor a month: write it as 2026-12-19 or 2026-12", text)
+}
+
+// IsZero reports whether the period is unset.
+func (p Period) IsZero() bool { return p.First.IsZero() }
+
+// IsDay reports whether it is a single day.
+func (p Period) IsDay() bool { return p.First.Equal(p.Last) }
+
+// Contains reports whether day is in it.
+func (p Period) Contains(day time.Time) bool { return !day.Before(p.First) && !day.After(p.Last) }
+
+// Days lists its days.
+func (p Period) Days() []time.Time {
+	var days []time.Time
+	for day := p.First; !p.IsZero() && !day.After(p.Last); day = day.AddDate(0, 0, 1) {
+		days = append(days, day)
+	}
+	return days
+}
+
+// String writes a day or a month as ParsePeriod reads it, and otherwise both ends.
+func (p Period) String() string {
+	switch {
+	case p.IsZero():
+		return ""
+	case p.IsDay():
+		return p.First.Format(time.DateOnly)
+	case p.First.Day() == 1 && p.Last.Equal(MonthOf(p.First).Last):
+		return p.First.Format(monthLayout)
+	}
+	return p.First.Format(time.DateOnly) + ".." + p.Last.Format(time.DateOnly)
+}

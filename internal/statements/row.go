@@ -1,0 +1,122 @@
+package statements
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Row is one record of a file.
+type Row struct {
+	*layout
+	line  int
+	cells []string
+	// unterminated is the last line of the file, if no line break follows it.
+	unterminated string
+	// last means that no line follows.
+	last bool
+}
+
+// Has reports whether the file has a column for the field.
+func (r Row) Has(f Field) bool { return r.at[f] >= 0 }
+
+// HasColumn reports whether the file has a column of this normalized name.
+func (r Row) HasColumn(name string) bool { return slices.Contains(r.names, name) }
+
+// Text returns a field's cell, or "" if the file has none.
+func (r Row) Text(f Field) string { return r.Cell(r.at[f] + 1) }
+
+// Cell returns the cell at a position counted from 1, or "".
+func (r Row) Cell(position int) string {
+	if position < 1 || position > len(r.cells) {
+		return ""
+	}
+	return r.cells[position-1]
+}
+
+// Amount returns a field's amount, 0 if it is empty. Only Format.Entry may call it.
+func (r Row) Amount(f Field) Amount { return r.amounts[f] }
+
+// name is what an error calls a field's column.
+func (r Row) name(f Field) string {
+	if r.Has(f) && r.names != nil {
+		return r.names[r.at[f]]
+	}
+	return fmt.Sprintf("column %d", r.at[f]+1)
+}
+
+var sumLabel = regexp.MustCompile(`(?i)^((grand |sub)?totals?|sum|summe|合计|总计|小计|汇总)[:：]?$`)
+
+// isEntry tells the table's rows from comments, notes and sums that somebody added.
+func (r Row) isEntry() bool {
+	filled := 0
+	for _, cell := range r.cells {
+		if cell != "" {
+			filled++
+		}
+	}
+	if filled <= 2 {
+		return false
+	}
+	if at := r.Text(TimeField); at != "" && strings.Contains(digits, at[:1]) {
+		return true
+	}
+	return !strings.HasPrefix(r.cells[0], "#") && !slices.ContainsFunc(r.cells, sumLabel.MatchString) &&
+		r.Text(TimeField)+r.Text(NumberField)+r.Text(TradeField)+r.Text(KindField) != ""
+}
+
+// isTruncated reports whether the file may have been cut inside this row.
+func (r Row) isTruncated() bool {
+	if !r.last || r.part.workbook || !r.isEntry() {
+		return false
+	}
+	if len(r.cells) < len(r.titles) {
+		return r.unterminated != "" || strings.Count(strings.Join(r.cells, ""), `"`)%2 == 1
+	}
+	if r.unterminated == "" || strings.HasSuffix(r.unterminated, `"`) && strings.Count(r.unterminated, `"`)%2 == 0 {
+		return false
+	}
+	// Nothing else would reveal a cut in a last cell that says which money moved when.
+	f := Field(slices.Index(r.at[:], len(r.cells)-1))
+	return f >= 0 && (f < AccountField || f >= AmountField && f != NetField)
+}
+
+// joinFreeText repairs a row with unquoted separators. Each free-text column takes as
+// many surplus cells as puts times and amounts under the headings that follow it.
+func (l *layout) joinFreeText(cells []string) []string {
+	for at, name := range l.names {
+		surplus := len(cells) - len(l.names)
+		if surplus <= 0 {
+			break
+		}
+		if !slices.Contains(l.format.FreeText, name) {
+			continue
+		}
+		best, bestScore := 0, -1
+		for taken := range min(surplus, maxSeparators) + 1 {
+			if score := l.countAligned(cells[taken:], at+1); score > bestScore {
+				best, bestScore = taken, score
+			}
+		}
+		cells = slices.Replace(cells, at, at+best+1, strings.Join(cells[at:at+best+1], l.separator))
+	}
+	return cells
+}
+
+// maxSeparators is the most that one free text can hold.
+const maxSeparators = 256
+
+// countAligned counts the cells of the right type, up to the next free-text column.
+func (l *layout) countAligned(cells []string, from int) int {
+	count := 0
+	for at := from; at < len(l.names) && !slices.Contains(l.format.FreeText, l.names[at]); at++ {
+		_, _, isDate := dateParts(cells[at])
+		isNumber := cells[at] != "" && strings.Trim(tidy(cells[at]), digits+"-.,") == ""
+		wantsNumber := slices.Contains(l.at[AmountField:], at) || strings.ContainsAny(l.titles[at], "(（") // a unit
+		if isDate && slices.Contains(l.format.Times, l.names[at]) || isNumber && wantsNumber {
+			count++
+		}
+	}
+	return count
+}

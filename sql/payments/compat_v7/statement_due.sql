@@ -1,0 +1,17 @@
+-- For servers of schema version 7 during a rolling upgrade. They leave downloads to the new servers.
+CREATE OR REPLACE FUNCTION payments.statement_due(p_provider text, p_funds boolean, p_last date)
+RETURNS SETOF date
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET jit = off
+AS $function$
+BEGIN
+    PERFORM p_provider, p_funds, p_last;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.statement_due IS
+'Returns no days. statement_list_due replaces it.';

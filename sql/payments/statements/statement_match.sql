@@ -1,0 +1,86 @@
+-- Decides what a line means. Only paid_twice advises a refund, and it needs two payments that
+-- are evidently ours.
+CREATE OR REPLACE FUNCTION payments.statement_match(p_line payments.statement_lines, p_zone text, p_now timestamptz)
+RETURNS payments.statement_lines
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    c_query_time CONSTANT interval := interval '30 minutes';
+    v_line    payments.statement_lines := p_line;
+    v_match   payments.match := payments.statement_find_attempt(p_line => p_line);
+    v_charge  payments.movements := v_match.charge;
+    v_attempt payments.movements;
+    v_order   payments.orders;
+    v_prefix  text;
+    v_owned   boolean;
+    v_foreign boolean := v_match.outcome IN ('foreign', 'earlier_payment');
+BEGIN
+    v_line.difference := CASE WHEN p_line.kind IN ('payment', 'refund') THEN 'unknown_' || p_line.kind ELSE 'disputed' END;
+    IF v_match.outcome IN ('unknown', 'foreign') THEN
+        SELECT * INTO v_order
+          FROM payments.orders AS o
+         WHERE o.order_id = p_line.order_id AND (o.merchant = p_line.account OR p_line.account = '' AND NOT o.listed);
+        v_prefix := coalesce((SELECT i.prefix FROM payments.statement_imports AS i WHERE i.import_id = p_line.import_id), '');
+        IF p_line.mark <> '' THEN
+            v_owned := payments.owns_charge_id(p_charge_id => p_line.mark, p_prefix => v_prefix, p_order_id => nullif(p_line.order_id, ''));
+            -- The ID of a released version names no owner. Then only a foreign prefix speaks against it.
+            v_foreign := NOT coalesce(v_owned, NOT v_foreign AND (p_line.ours OR v_prefix = '' OR p_line.number = p_line.mark));
+            IF p_line.kind = 'payment' AND p_line.amount > 0 AND p_line.trade_no <> '' AND v_order.paid_charge_id IS NOT NULL
+                AND coalesce(v_owned, p_line.ours)
+            THEN
+                v_line.difference := 'paid_twice';
+            END IF;
+        ELSIF NOT v_foreign THEN
+            -- Without metadata or a prefix, a reference that equals an order ID is worth a check.
+            v_foreign := (p_line.ours OR p_line.mark IS NULL AND v_prefix = '' AND p_line.number = v_order.order_id) IS NOT TRUE;
+        END IF;
+    ELSIF v_match.outcome = 'other_payment' THEN
+        IF p_line.mark <> '' AND p_line.amount > 0 AND payments.statement_lists(p_attempt => v_charge, p_sign => 1, p_except => p_line.line_id) THEN
+            v_line.difference := 'paid_twice';
+        END IF;
+    ELSIF p_line.kind IN ('dispute', 'dispute_won') THEN
+        SELECT * INTO v_attempt
+          FROM payments.movements AS m
+         WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND m.kind = 'dispute' AND m.of_id = v_charge.movement_id
+         ORDER BY m.amount = abs(p_line.amount) DESC, m.created_at
+         LIMIT 1;
+        -- A dispute that the merchant won has failed.
+        v_line.difference := CASE WHEN NOT FOUND OR p_line.kind = 'dispute_won' AND v_attempt.status <> 'failed' THEN 'disputed' END;
+    ELSIF v_match.outcome = 'unknown_refund' AND v_charge.failure_kind = 'returned' THEN
+        v_line.difference := NULL; -- our cancel returned the payment
+    ELSIF v_match.outcome IN ('matched', 'amount_mismatch') THEN
+        v_attempt := CASE WHEN p_line.kind = 'refund' THEN v_match.refund ELSE v_charge END;
+        v_line.difference := payments.statement_compare(p_line => p_line, p_attempt => v_attempt, p_zone => p_zone);
+        IF v_match.outcome = 'amount_mismatch' THEN
+            v_line.difference := coalesce(nullif(v_line.difference, 'awaited'), 'other_amount');
+        ELSIF v_line.difference IS NOT NULL THEN
+            -- A status query usually explains it. The case waits for that.
+            v_line.queried_at := coalesce(p_line.queried_at, p_now);
+            IF p_line.difference IN ('unsettled', 'awaited') AND p_now < v_line.queried_at + c_query_time THEN
+                v_line.difference := 'awaited';
+            END IF;
+        ELSIF p_line.overcharged THEN
+            v_line.difference := 'unexpected_fee';
+        END IF;
+    END IF;
+
+    v_line.difference := CASE WHEN p_line.repeated THEN 'duplicate_line' WHEN NOT v_foreign THEN v_line.difference END;
+    v_line.movement_id := v_attempt.movement_id;
+    v_line.known := CASE
+        WHEN v_foreign AND NOT p_line.repeated THEN NULL
+        WHEN v_line.difference IS NULL OR v_line.difference IN ('unexpected_fee', 'awaited') THEN p_line.amount
+        WHEN v_line.difference = 'other_amount' AND v_attempt.currency = p_line.currency THEN sign(p_line.amount)::bigint * v_attempt.amount
+        ELSE 0 END;
+    IF NOT v_foreign THEN
+        v_line.merchant := coalesce(v_order.merchant, v_charge.merchant);
+        v_line.order_id := coalesce(v_order.order_id, v_charge.order_id, p_line.order_id);
+    END IF;
+    RETURN v_line;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.statement_match IS
+'Internal: a payment, refund or dispute line with what payonce now has of it.';

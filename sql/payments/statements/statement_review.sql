@@ -1,0 +1,27 @@
+-- Applies what payonce has learned since the last import, such as the results of status queries.
+CREATE OR REPLACE FUNCTION payments.statement_review(p_account text)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET jit = off
+AS $function$
+DECLARE
+    v_since   date := clock_timestamp()::date - 35;
+    v_account record;
+BEGIN
+    FOR v_account IN
+        SELECT DISTINCT l.provider, l.account
+          FROM payments.statement_lines AS l
+         WHERE l.difference IS NOT NULL AND l.in_force
+           AND (l.account = p_account OR p_account IS NULL AND (l.day >= v_since OR l.difference = 'awaited'))
+    LOOP
+        PERFORM payments.statement_reconcile(p_provider => v_account.provider, p_account => v_account.account, p_days => ARRAY[]::date[]);
+    END LOOP;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.statement_review IS
+'Matches the differences of p_account again, under the import lock. Null: every account with recent ones.';

@@ -1,0 +1,54 @@
+-- Lists the successful movements that have no line, not even one that marks them as missing.
+CREATE OR REPLACE FUNCTION payments.statement_unlisted(p_provider text, p_account text, p_zone text, p_first date, p_last date)
+RETURNS TABLE (
+    day         date,
+    first_day   date,
+    at          timestamptz,
+    account     text,
+    merchant    text,
+    order_id    text,
+    movement_id text,
+    kind        text,
+    number      text,
+    trade_no    text,
+    refund_no   text,
+    currency    text,
+    amount      bigint,
+    expected    boolean
+)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET jit = off
+AS $function$
+DECLARE
+    -- Buyers have at most 15 days to pay.
+    c_longest CONSTANT interval := make_interval(days => 16);
+    v_begins  timestamptz := p_first::timestamp AT TIME ZONE p_zone;
+    v_ends    timestamptz := (p_last + 1)::timestamp AT TIME ZONE p_zone;
+BEGIN
+    RETURN QUERY
+    WITH moved AS MATERIALIZED (
+        SELECT m.created_at, m.updated_at, m.account, m.merchant, m.order_id, m.movement_id, m.kind, m.number, m.trade_no, m.currency,
+               CASE WHEN m.kind = 'charge' THEN m.amount::bigint ELSE -m.amount END AS amount,
+               CASE WHEN m.kind = 'refund' THEN m.of_id ELSE m.movement_id END AS payment_id
+          FROM payments.movements AS m
+         WHERE m.created_at >= v_begins - c_longest AND m.created_at < v_ends AND m.updated_at >= v_begins AND m.updated_at < v_ends
+           AND m.provider = p_provider AND m.account = coalesce(p_account, m.account) AND m.status = 'succeeded'
+    )
+    SELECT (m.updated_at AT TIME ZONE p_zone)::date, (m.created_at AT TIME ZONE p_zone)::date, m.updated_at, m.account, m.merchant,
+           m.order_id, m.movement_id, CASE WHEN m.kind = 'charge' THEN 'payment' ELSE m.kind::text END,
+           CASE WHEN m.kind = 'charge' THEN coalesce(m.number, m.order_id) ELSE '' END, coalesce(m.trade_no, ''),
+           CASE WHEN m.kind = 'refund' THEN coalesce(m.number, '') ELSE '' END, m.currency, m.amount,
+           -- A payment that was voided before settlement is in no statement, and neither is its refund.
+           m.kind <> 'dispute' AND sum(m.amount) OVER (PARTITION BY m.merchant, m.payment_id) <> 0
+      FROM moved AS m
+     WHERE (SELECT true FROM payments.statement_lines AS l
+             WHERE l.movement_id = m.movement_id AND l.account = m.account AND l.in_force LIMIT 1) IS NULL;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.statement_unlisted IS
+'Internal: movements of a period that no statement has. expected: one should. A null p_account means all accounts.';
