@@ -109,7 +109,7 @@ func TestWeChatOrdersArePaidAtOnce(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})
 	client := f.wechatClient(t, nil)
-	notifyURL, description, total := core.String(f.url + "/unused"), core.String("Tea"), core.Int64(1050)
+	notifyURL, description, total := core.String(f.url+"/unused"), core.String("Tea"), core.Int64(1050)
 
 	codeURL, err := f.wechatNative(client, "native-1", 1050)
 	require.NoError(t, err)

@@ -92,7 +92,7 @@ func (w *world) act(actor string, t *trade, action string) bool {
 	}
 	switch action {
 	case "debit":
-		t.debiting, t.submittedAt = true, clock.Now()
+		t.debiting, t.submittedAt, t.order.mayBlock = true, clock.Now(), true
 	case "debit_fails":
 		t.debiting, t.submittedAt = false, time.Time{}
 	}

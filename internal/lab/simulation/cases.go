@@ -61,6 +61,12 @@ func (w *world) isTrue(c reportedCase, o *order) bool {
 		return len(paid) > 1
 	case "paid_after_close":
 		return len(paid) > 0 && (o.view.closed || !o.cancelledAt.IsZero())
+	case "unverified_payment":
+		return len(paid) > 0 && w.walletRules.OmitPassback
+	case "refunded_at_provider":
+		return some(func(t *trade) bool { return t.staffRefunded || t.reversed })
+	case "refunded_twice":
+		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 })
 	case "oversold":
 		return len(paid) > 0 && w.stock < int64(len(w.plans))
 	case "dispute", "disputed", "fraud_warning":

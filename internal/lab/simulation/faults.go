@@ -31,8 +31,8 @@ const (
 
 var faultTypes = []string{
 	unreachable, crashBefore, crashAfter, webhookFirst, responseLost,
-	"error_before", "error_after", "drop_after", "error_then_apply", "error_then_apply", "drop_then_apply",
-	"rate_limit", "decline", "low_balance", "pending", "pending", "rolled_back",
+	"error_before", "error_after", "drop_after", "error_then_apply", "drop_then_apply",
+	"rate_limit", "decline", "low_balance", "pending", "rolled_back",
 }
 
 // trouble is what goes wrong during one step.

@@ -45,6 +45,8 @@ type history struct {
 	dice dice
 	// chosen is filled in by the first run. It keeps the meaning of a step when others are removed.
 	chosen *[stepsPerHistory]choice
+	// stopAt is the signature of a violation that ends the history.
+	stopAt string
 }
 
 func newHistory(seed uint64) history {
@@ -53,6 +55,7 @@ func newHistory(seed uint64) history {
 
 func (l *lab) run(h history) result {
 	w := l.newWorld(h.seed)
+	w.stopAt = h.stopAt
 	defer w.close()
 	for n, step := range h.dice {
 		if step.action == 0 || w.aborted {
@@ -141,6 +144,7 @@ func (l *lab) shrink(h history, signature string) history {
 	} {
 		require.NoError(l.t, flag.Set("rapid."+name, value))
 	}
+	h.stopAt = signature
 	fails, smallest := map[dice]bool{h.dice: true}, h
 	rapid.Check(silent{l.t}, func(t *rapid.T) {
 		candidate := h

@@ -42,8 +42,9 @@ type installation struct {
 	books      *reconciliation.Books
 
 	// calls counts the provider calls of the running reconciler round, which stop ends.
-	calls int
-	stop  context.CancelFunc
+	calls  int
+	stop   context.CancelFunc
+	paused map[string]pause
 	// states has the last seen status of each order and attempt.
 	states map[string]string
 }
@@ -60,6 +61,7 @@ func (w *world) install(name string, db *database) {
 // startServer wires a server as `payonce serve` does, without its background loops.
 func (w *world) startServer(in *installation) {
 	db := in.db
+	in.paused = map[string]pause{}
 	settings := w.keys.Environment(pspURL, in.url)
 	settings["PAYONCE_ALIPAY_NOTIFY_URL"] = in.url + "/webhooks/alipay"
 	maps.DeleteFunc(settings, func(variable, _ string) bool {

@@ -51,6 +51,10 @@ func (w *world) checkResponse(i *intent) {
 			w.violatef("false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
 		}
 	}
+	if i.last.Problem == "charge_in_progress" && !i.order.mayBlock {
+		w.violatef("needless_block/"+i.provider(), "%s is blocked, although nothing can debit its buyer", i.order)
+	}
+	i.order.mayBlock = i.order.mayBlock || i.method.direct || i.last.code == 0
 	if i.last.Status != "succeeded" {
 		return
 	}
@@ -72,6 +76,11 @@ func (w *world) checkConfirmation(o *order, chargeID string) {
 		w.violatef("shop_state/order", "%s was confirmed under two ids", o)
 	}
 	o.view.confirmed = true
+	w.checkPayment(o, chargeID)
+}
+
+// checkPayment finds the trade of the charge that pays an order.
+func (w *world) checkPayment(o *order, chargeID string) {
 	charge := w.get(o.shop, "charges", chargeID)
 	for _, t := range o.payments() {
 		if t.Provider == charge.Provider && (t.TradeNo == charge.TradeNo || t.OutTradeNo == charge.Number) {
@@ -93,8 +102,8 @@ type discrepancy struct {
 }
 
 var (
-	paymentCases = []string{"second_payment", "paid_after_close", "paid_twice", "unknown_payment", "unknown_charge"}
-	refundCases  = []string{"unknown_refund"}
+	paymentCases = []string{"second_payment", "paid_after_close", "paid_twice", "unknown_payment", "unknown_charge", "unverified_payment"}
+	refundCases  = []string{"unknown_refund", "refunded_at_provider"}
 )
 
 // findDiscrepancies compares an order's final state with the ledger (invariants 1, 2 and 4).
@@ -111,8 +120,8 @@ func (w *world) findDiscrepancies(o *order, recorded response) (found []discrepa
 	if t == nil {
 		return found
 	}
-	if t.reversed {
-		add("payment_returned/"+t.Provider, nil, "payonce returned %s, which pays the order", t.name)
+	if t.reversed && o.view.confirmed {
+		add("payment_returned/"+t.Provider, []string{"refunded_at_provider"}, "payonce returned %s, which pays the order", t.name)
 	}
 	if recorded.Refunded != t.refunded {
 		cases := refundCases
@@ -128,7 +137,7 @@ func (w *world) findDiscrepancies(o *order, recorded response) (found []discrepa
 		switch {
 		case i.order != o || i.op != opRefund:
 		case i.moved > 1 && i.overdue > 0:
-			add("late_double_refund/"+t.Provider, refundCases, "%s was paid out %d times", i.name, i.moved)
+			add("late_double_refund/"+t.Provider, []string{"refunded_twice", "unknown_refund"}, "%s was paid out %d times", i.name, i.moved)
 		case i.moved == 0 && i.last.code == http.StatusCreated && t.kept() >= i.amount:
 			add("refund_lost/"+t.Provider, []string{"refund_failed", "missing_refund"}, "%s was accepted, but the buyer has no money", i.name)
 		}
@@ -168,6 +177,9 @@ func (w *world) findUnexplained(in *installation) (unexplained []discrepancy) {
 			continue
 		}
 		recorded := w.get(o.shop, "orders", o.id)
+		if !o.view.confirmed && recorded.PaidChargeID != "" {
+			w.checkPayment(o, recorded.PaidChargeID)
+		}
 		w.checkShop(o, recorded)
 		for _, d := range w.findDiscrepancies(o, recorded) {
 			if !slices.ContainsFunc(cases, func(c reportedCase) bool {

@@ -18,6 +18,8 @@ type order struct {
 	created     bool
 	cancelledAt time.Time
 	trades      []*trade
+	// mayBlock is set by a direct debit, a bank debit, or a request that may still be running.
+	mayBlock bool
 	// view is what the shop has concluded from its webhooks.
 	view view
 }
@@ -163,6 +165,11 @@ func (w *world) bookRefund(t *trade, amount int64) {
 		w.checkMovement(t, i, w.cause.request, w.cause.overdue)
 	case amount == price && !t.reversed:
 		t.reversed = true
+		if by := w.cause.installation; by != nil && by != t.order.shop.installation && !slices.ContainsFunc(w.intents, func(i *intent) bool {
+			return i.order.shop.installation == by && i.op == opRefund && i.amount == price
+		}) {
+			w.violatef("foreign_payment_returned/"+t.Provider, "installation %s returned %s of %s", by.name, t.name, t.order)
+		}
 		if t.debit != nil {
 			t.debit.intent.moved--
 		}

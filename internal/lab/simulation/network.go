@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -66,6 +67,7 @@ func (w *world) callProvider(in *installation, r *http.Request) (*http.Response,
 		w.crash()
 	}
 	response, err := serve(w.pspHandler, r)
+	w.checkRetryAfter(in, r, response)
 	w.readLedger()
 	if w.cause.request != nil && w.strikes(crashAfter) {
 		w.crash()
@@ -75,6 +77,24 @@ func (w *world) callProvider(in *installation, r *http.Request) (*http.Response,
 	}
 	return response, err
 }
+
+// checkRetryAfter checks that the reconciler repeats no request before the time that the provider stated.
+func (w *world) checkRetryAfter(in *installation, r *http.Request, response *http.Response) {
+	if in.stop == nil {
+		return
+	}
+	target, now := r.Method+r.URL.String(), clock.Now()
+	if until, ok := in.paused[target]; ok && now.Before(until.end) && now.After(until.start) {
+		w.violatef("unbounded_calls/retry_after", "a request was repeated %s before its Retry-After", until.end.Sub(now))
+	}
+	if response != nil {
+		if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil {
+			in.paused[target] = pause{now, now.Add(time.Duration(seconds) * time.Second)}
+		}
+	}
+}
+
+type pause struct{ start, end time.Time }
 
 // crash freezes the running handler until the history is over, so that not even its
 // deferred calls reach the database.

@@ -104,8 +104,9 @@ func newSetup(seed uint64) setup {
 		offered := slices.DeleteFunc(slices.Clone(methods), func(m method) bool { return m.provider != provider })
 		s.methods = append(s.methods, pick(r, offered...), pick(r, offered...))
 	}
-	if chance(r, 0.2) {
-		s.faults, s.faultRate = append(s.faults[:1], "pending"), 0.6 // refunds that take days
+	// These two start the longest sequences, so they get histories of their own.
+	if focus := pick(r, "", "", "", "", "pending", "error_then_apply"); focus != "" {
+		s.faults, s.faultRate = append(s.faults[:1], focus, focus), 0.6
 	}
 	for _, kind := range actionKinds {
 		s.weights[kind.name] = pick(r, kind.weights...)

@@ -172,6 +172,9 @@ func (w *world) findOrder(s *shop, id string) *order {
 
 // checkShop compares the shop's conclusions with the API (invariant 5).
 func (w *world) checkShop(o *order, recorded response) {
+	if t := o.view.payment; t != nil && !o.view.confirmed && (t.staffRefunded || t.reversed) {
+		return // a payment that is already refunded when payonce learns of it is not confirmed
+	}
 	if o.view.confirmed != (recorded.PaidChargeID != "") || !o.view.confirmed && o.view.closed != (recorded.Status == "closed") {
 		w.violatef("shop_state/order", "%s is %s; the shop has confirmed %t, closed %t", o, recorded.Status, o.view.confirmed, o.view.closed)
 	}

@@ -5,6 +5,7 @@ package simulation
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -66,8 +67,9 @@ type world struct {
 	names   map[string]int
 	trouble trouble
 	cause   cause
-	// aborted ends a history in which payonce does not stop calling a provider.
+	// aborted ends a history at stopAt, or if payonce does not stop calling a provider.
 	aborted bool
+	stopAt  string
 }
 
 // cause says on whose behalf a provider is working. The zero value is a buyer or a bank.
@@ -136,11 +138,27 @@ func (w *world) notef(format string, args ...any) { w.logf("    "+format, args..
 
 func (w *world) count(parts ...string) { w.coverage[strings.Join(parts, " ")]++ }
 
+// unmarked starts the signatures of a history in which Alipay showed one installation
+// the trade of the other without saying whose it is.
+const unmarked = "unmarked/"
+
 func (w *world) violatef(signature, format string, args ...any) {
+	if w.hasUnmarkedCollision() && !strings.HasPrefix(signature, "foreign_payment_returned") {
+		signature = unmarked + signature
+	}
+	w.aborted = w.aborted || signature == w.stopAt
 	if _, seen := w.violations[signature]; !seen {
 		w.violations[signature] = fmt.Sprintf(format, args...)
 		w.logf("VIOLATION %s: %s", signature, w.violations[signature])
 	}
+}
+
+func (w *world) hasUnmarkedCollision() bool {
+	return w.walletRules.OmitPassback && slices.ContainsFunc(w.trades, func(t *trade) bool {
+		return t.Provider == alipay && slices.ContainsFunc(w.intents, func(i *intent) bool {
+			return i.order != t.order && i.method.provider == alipay && i.order.id == t.OutTradeNo
+		})
+	})
 }
 
 // runAs attributes to a cause whatever happens at the providers during do.
