@@ -35,8 +35,12 @@ func (w *world) orderOfCase(in *installation, c reportedCase) *order {
 	if t := w.findTrade(c.Detail.TradeNo); t != nil {
 		return t.order
 	}
-	i := slices.IndexFunc(in.shops, func(s *shop) bool { return s.name == c.Merchant })
-	return w.findOrder(in.shops[max(i, 0)], c.OrderID)
+	return w.findOrder(in.shopOfCase(c), c.OrderID)
+}
+
+// shopOfCase gives a case without a merchant to the unlisted shop.
+func (in *installation) shopOfCase(c reportedCase) *shop {
+return in.shops[max(0, slices.IndexFunc(in.shops, func(s *shop) bool { return s.name == c.Merchant }))]
 }
 
 // checkCases looks for cases that claim something the ledger does not show (invariant 4).
@@ -47,8 +51,8 @@ func (w *world) checkCases(in *installation) {
 		if w.neighbor && !w.prefixes && (strings.HasPrefix(c.Kind, "unknown_") || c.Kind == "earlier_payment") {
 			continue
 		}
-		if o := w.orderOfCase(in, c); o == nil || o.shop.installation != in || !w.isTrue(c, o) {
-			w.violatef("false_case/"+c.Kind+"/"+c.Detail.Provider, "%s has a case %s for %v, amount %d", in.name, c.Kind, o, c.Detail.Amount)
+		if o := w.orderOfCase(in, c); o == nil || o.shop != in.shopOfCase(c) || !w.isTrue(c, o) {
+			w.violatef("false_case/"+c.Kind+"/"+c.Detail.Provider, "%s has a case %s for %v, amount %d", in.shopOfCase(c).name, c.Kind, o, c.Detail.Amount)
 		}
 	}
 }

@@ -191,7 +191,7 @@ func (w *world) send(i *intent) {
 		sent.during = o.trades[n-1]
 	}
 	i.requests = append(i.requests, sent)
-	w.runAs(cause{installation: o.shop.installation, request: sent}, func() {
+	w.runAs(cause{request: sent}, func() {
 		i.last = w.call(o.shop, http.MethodPost, "/v1/"+i.op+"s", i.key, i.body)
 	})
 	if w.strikes(responseLost) {
@@ -240,13 +240,11 @@ func (w *world) readsFailed(i *intent) bool {
 
 func (w *world) cancel(o *order) {
 	w.logf("client cancels %s", o)
-	w.runAs(cause{installation: o.shop.installation}, func() {
 		got := w.call(o.shop, http.MethodPost, "/v1/orders/"+o.id+"/cancel", "", nil)
 		w.notef("%s", got)
 		w.count("response cancel", got.String())
 		if got.code < http.StatusMultipleChoices {
 			o.cancelledAt = clock.Now()
 		}
-	})
 	w.recordTransitions(o.shop.installation)
 }

@@ -38,8 +38,7 @@ type installation struct {
 	handler    http.Handler
 	reconciler *reconciler.Reconciler
 	sender     *outbox.Sender
-	adapters   []psp.Provider
-	books      *reconciliation.Books
+merchants merchants.Set
 
 	// calls counts the provider calls of the running reconciler round, which stop ends.
 	calls  int
@@ -49,43 +48,58 @@ type installation struct {
 	states map[string]string
 }
 
-func (w *world) install(name string, db *database) {
+func (w *world) install(name string, db *database, listed ...string) {
 	in := &installation{name: name, url: "http://" + name + ".invalid", db: db, states: map[string]string{}}
 	db.reset()
 	db.syncClock()
-	w.openShop(in, name)
+	w.openShop(in, name, "")
+for _, merchant := range listed {
+w.openShop(in, merchant, merchant)
+}
 	w.startServer(in)
+for _, s := range in.shops {
+require.Equal(w.t, http.StatusOK, w.call(s, http.MethodPut, "/v1/stock/"+s.sku(), "", map[string]any{"on_hand": w.stock}).code)
+}
 	w.installations = append(w.installations, in)
 }
 
 // startServer wires a server as `payonce serve` does, without its background loops.
 func (w *world) startServer(in *installation) {
-	db := in.db
-	in.paused = map[string]pause{}
-	settings := w.keys.Environment(pspURL, in.url)
-	settings["PAYONCE_ALIPAY_NOTIFY_URL"] = in.url + "/webhooks/alipay"
+	in.paused, in.merchants = map[string]pause{}, merchants.Set{}
+	for _, s := range in.shops {
+		in.merchants[s.account] = w.configureMerchant(s)
+	}
+	pool, shared, limits := in.db.pool, in.merchants[""], payments.DefaultLimits()
+	limits.GiveBack, limits.NumberPrefix = w.autoRefund, shared.NumberPrefix
+	log := slog.New(slog.NewTextHandler(serverLog{w}, &slog.HandlerOptions{Level: slog.LevelError}))
+	service, err := payments.New(pool, shared.Providers, limits, log)
+	require.NoError(w.t, err)
+	service.SetMerchants(in.merchants.Accounts())
+	in.handler = api.New(service, payments.NewAPIKeys(pool), log)
+	in.reconciler = reconciler.New(service, api.Stored, log)
+	shops := transport(func(r *http.Request) (*http.Response, error) { return w.receiveEvent(in, r) })
+	in.sender = outbox.NewSender(pool, in.merchants.Endpoints(), shops, log)
+}
+
+// configureMerchant gives every shop the same provider accounts, which is the hardest case.
+func (w *world) configureMerchant(s *shop) (m merchants.Merchant) {
+	settings := w.keys.Environment(pspURL, "")
+	for _, provider := range []string{alipay, wechat, twoctwop} {
+		settings[providers.Variable(provider, "notify_url")] = s.notifyURL(provider)
+	}
 	maps.DeleteFunc(settings, func(variable, _ string) bool {
 		return !slices.Contains(w.providers, strings.ToLower(strings.Split(variable, "_")[1]))
 	})
-	client := newClient(func(r *http.Request) (*http.Response, error) { return w.callProvider(in, r) })
+	client := newClient(func(r *http.Request) (*http.Response, error) { return w.callProvider(s, r) })
 	var err error
-	in.adapters, err = providers.Configured(func(variable string) string { return settings[variable] }, client)
+	m.Providers, err = providers.Configured(func(variable string) string { return settings[variable] }, client)
 	require.NoError(w.t, err)
-	limits := payments.DefaultLimits()
-	limits.GiveBack = w.autoRefund
+	m.Webhook, err = outbox.NewReceiver(s.endpoint(), "")
+	require.NoError(w.t, err)
 	if w.prefixes {
-		limits.NumberPrefix = in.name
+		m.NumberPrefix = s.name
 	}
-	log := slog.New(slog.NewTextHandler(serverLog{w}, &slog.HandlerOptions{Level: slog.LevelError}))
-	service, err := payments.New(db.pool, in.adapters, limits, log)
-	require.NoError(w.t, err)
-	in.handler = api.New(service, payments.NewAPIKeys(db.pool), log)
-	in.reconciler = reconciler.New(service, api.Stored, log)
-	receiver, err := outbox.NewReceiver(in.shops[0].endpoint(), "")
-	require.NoError(w.t, err)
-	shops := transport(func(r *http.Request) (*http.Response, error) { return w.receiveEvent(in, r) })
-	in.sender = outbox.NewSender(db.pool, outbox.Endpoints{"": receiver}, shops, log)
-	in.books = &reconciliation.Books{DB: db.pool, Prefix: limits.NumberPrefix}
+	return m
 }
 
 // serverLog turns a logged SQL error into a violation: the database never fails here.
@@ -107,11 +121,9 @@ func (w *world) reconcile(in *installation) int {
 	defer stop()
 	in.calls, in.stop = 0, stop
 	in.db.syncClock()
-	w.runAs(cause{installation: in}, func() {
-		if _, err := in.reconciler.Once(ctx); err != nil && !w.aborted {
+			if _, err := in.reconciler.Once(ctx); err != nil && !w.aborted {
 			w.violatef("server_error/reconciler", "%v", err)
 		}
-	})
 	in.stop = nil
 	if in.calls > 0 {
 		w.recordTransitions(in)
@@ -140,10 +152,10 @@ func (w *world) recordTransitions(in *installation) {
 }
 
 // importStatements reads the statement of each day with a ledger entry, and of the day after.
-func (w *world) importStatements(in *installation) {
-	w.logf("%s reads the statements", in.name)
+func (w *world) importStatements(s *shop) {
+	w.logf("%s reads the statements", s.name)
 	w.count("action read statements")
-	in.db.syncClock()
+	s.installation.db.syncClock()
 	read := map[string]bool{}
 	for _, entry := range w.psp.Ledger() {
 		year, month, first := entry.At.In(statementZones[entry.Provider]).Date()
@@ -151,7 +163,7 @@ func (w *world) importStatements(in *installation) {
 			date := time.Date(year, month, first+offset, 0, 0, 0, 0, time.UTC)
 			if key := entry.Provider + date.String(); !read[key] {
 				read[key] = true
-				if err := w.importStatement(in, entry.Provider, date); err != nil {
+				if err := w.importStatement(s, entry.Provider, date); err != nil {
 					w.violatef("server_error/statement", "%s, %s: %v", entry.Provider, date.Format(time.DateOnly), err)
 				}
 			}
@@ -163,14 +175,16 @@ var statementZones = map[string]*time.Location{
 	alipay: time.FixedZone("", 8*3600), wechat: time.FixedZone("", 8*3600), stripe: time.UTC, twoctwop: time.FixedZone("", 7*3600),
 }
 
-func (w *world) importStatement(in *installation, provider string, date time.Time) error {
+func (w *world) importStatement(s *shop, provider string, date time.Time) error {
+m := s.installation.merchants[s.account]
+books := reconciliation.Books{DB: s.installation.db.pool, Account: s.account, Providers: m.Providers, Prefix: m.NumberPrefix}
 	if provider == twoctwop {
 		file := strings.NewReader(w.psp.Settlement(date.Format(time.DateOnly), currency))
-		_, err := in.books.Import(w.t.Context(), file, file.Size(), date)
+		_, err := books.Import(w.t.Context(), file, file.Size(), date)
 		return err
 	}
-	i := slices.IndexFunc(in.adapters, func(p psp.Provider) bool { return p.Name() == provider })
-	fetched, err := in.books.Fetch(w.t.Context(), in.adapters[i:i+1], date)
+	i := slices.IndexFunc(m.Providers, func(p psp.Provider) bool { return p.Name() == provider })
+	fetched, err := books.Fetch(w.t.Context(), m.Providers[i:i+1], date)
 	for _, f := range fetched {
 		if !errors.Is(f.Err, psp.ErrStatementLater) {
 			err = errors.Join(err, f.Err)

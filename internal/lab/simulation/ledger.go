@@ -73,12 +73,12 @@ func (w *world) readLedger() {
 		t := w.trades[n]
 		entries, ended := current.Entries[len(t.Entries):], t.Payable && !current.Payable
 		t.Trade = current
-		if by := w.cause.installation; by != nil && by != t.order.shop.installation && (ended || len(entries) > 0) {
-			w.violatef("foreign_trade_touched/"+t.Provider, "installation %s changed %s of %s", by.name, t.name, t.order)
+		if by := w.cause.shop; by != nil && by != t.order.shop && (ended || len(entries) > 0) {
+			w.violatef("foreign_trade_touched/"+t.Provider, "shop %s changed %s of %s", by.name, t.name, t.order)
 		}
 		if ended && len(entries) == 0 {
 			w.notef("ledger: %s is closed", t.name)
-			if t.debiting && w.cause.installation != nil && t.order.cancelledAt.IsZero() && len(t.order.trades) == 1 && !w.cause.postponed {
+			if t.debiting && w.cause.shop != nil && t.order.cancelledAt.IsZero() && len(t.order.trades) == 1 && !w.cause.postponed {
 				w.violatef("debit_cancelled/"+t.Provider, "payonce cancelled the bank debit that was paying %s", t.order)
 			}
 		}
@@ -107,7 +107,7 @@ func (w *world) ownerOf(opened pspsim.Trade) *order {
 		return sent.intent.order
 	}
 	for _, i := range slices.Backward(w.intents) {
-		if i.method.direct && i.order.shop.installation == w.cause.installation && i.order.id == opened.OutTradeNo {
+		if i.method.direct && i.order.shop == w.cause.shop && i.order.id == opened.OutTradeNo {
 			return i.order
 		}
 	}
@@ -165,10 +165,10 @@ func (w *world) bookRefund(t *trade, amount int64) {
 		w.checkMovement(t, i, w.cause.request, w.cause.overdue)
 	case amount == price && !t.reversed:
 		t.reversed = true
-		if by := w.cause.installation; by != nil && by != t.order.shop.installation && !slices.ContainsFunc(w.intents, func(i *intent) bool {
-			return i.order.shop.installation == by && i.op == opRefund && i.amount == price
+		if by := w.cause.shop; by != nil && by != t.order.shop && !slices.ContainsFunc(w.intents, func(i *intent) bool {
+			return i.order.shop == by && i.op == opRefund && i.amount == price
 		}) {
-			w.violatef("foreign_payment_returned/"+t.Provider, "installation %s returned %s of %s", by.name, t.name, t.order)
+			w.violatef("foreign_payment_returned/"+t.Provider, "shop %s returned %s of %s", by.name, t.name, t.order)
 		}
 		if t.debit != nil {
 			t.debit.intent.moved--

@@ -54,7 +54,8 @@ func serve(handler http.Handler, r *http.Request) (response *http.Response, err 
 const callsPerAttempt = 10
 
 // callProvider is the network between a server and the providers.
-func (w *world) callProvider(in *installation, r *http.Request) (*http.Response, error) {
+func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response, err error) {
+in := s.installation
 	if in.calls++; in.stop != nil && in.calls > callsPerAttempt*(len(in.states)+1) {
 		w.violatef("unbounded_calls/loop", "%d provider calls in one reconciler round", in.calls)
 		w.aborted = true
@@ -66,9 +67,8 @@ func (w *world) callProvider(in *installation, r *http.Request) (*http.Response,
 	if w.cause.request != nil && w.strikes(crashBefore) {
 		w.crash()
 	}
-	response, err := serve(w.pspHandler, r)
-	w.checkRetryAfter(in, r, response)
-	w.readLedger()
+	w.runAs(cause{shop: s, request: w.cause.request}, func() { response, err = serve(w.pspHandler, r) }) //nolint:bodyclose // the caller closes it
+	w.checkRetryAfter(s, r, response)
 	if w.cause.request != nil && w.strikes(crashAfter) {
 		w.crash()
 	}
@@ -79,11 +79,12 @@ func (w *world) callProvider(in *installation, r *http.Request) (*http.Response,
 }
 
 // checkRetryAfter checks that the reconciler repeats no request before the time that the provider stated.
-func (w *world) checkRetryAfter(in *installation, r *http.Request, response *http.Response) {
+func (w *world) checkRetryAfter(s *shop, r *http.Request, response *http.Response) {
+in := s.installation
 	if in.stop == nil {
 		return
 	}
-	target, now := r.Method+r.URL.String(), clock.Now()
+	target, now := s.name+r.Method+r.URL.String(), clock.Now()
 	if until, ok := in.paused[target]; ok && now.Before(until.end) && now.After(until.start) {
 		w.violatef("unbounded_calls/retry_after", "a request was repeated %s before its Retry-After", until.end.Sub(now))
 	}
@@ -143,10 +144,10 @@ func (w *world) deliverWebhook(h *webhook) {
 	h.held = true
 	in := w.installations[slices.IndexFunc(w.installations, func(in *installation) bool { return strings.HasPrefix(h.URL, in.url) })]
 	in.db.syncClock()
-	w.runAs(cause{installation: in}, func() {
+	w.runAs(cause{}, func() {
 		status, acknowledged := h.Deliver(w.t.Context(), newClient(func(r *http.Request) (*http.Response, error) { return serve(in.handler, r) }))
 		h.acknowledged = h.acknowledged || acknowledged
-		w.notef("webhook %s (%s of %s) to %s: %d", h.name, h.Event, w.findTrade(h.TradeNo).name, in.name, status)
+		w.notef("webhook %s (%s of %s) to %s: %d", h.name, h.Event, w.findTrade(h.TradeNo).name, strings.Replace(h.URL[len("http://"):], ".invalid/webhooks", "", 1), status)
 		w.count("webhook", h.Provider, h.Event)
 		if !acknowledged && status != http.StatusServiceUnavailable {
 			w.violatef("webhook_rejected/"+h.Provider, "an authentic webhook got %d", status)

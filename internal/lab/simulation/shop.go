@@ -21,6 +21,8 @@ import (
 // shop is a merchant's program: it calls the API and receives merchant webhooks.
 type shop struct {
 	name         string
+// account is the name of a listed merchant, and empty otherwise.
+account string
 	installation *installation
 	refunds      int
 	// failing makes the endpoint fail or time out on some deliveries.
@@ -36,6 +38,10 @@ func (s *shop) apiKey() string { return "sk_test_simulation_" + s.name }
 
 func (s *shop) endpoint() string { return shopURL + "/" + s.name }
 
+func (s *shop) notifyURL(provider string) string {
+return strings.TrimSuffix(s.installation.url+"/webhooks/"+provider+"/"+s.account, "/")
+}
+
 func (s *shop) sku() string { return "tea-" + s.name }
 
 // newRefundID counts from 1 in every shop if prefixes keep the shops apart.
@@ -47,10 +53,9 @@ func (s *shop) newRefundID(prefixes bool) string {
 	return fmt.Sprint("return", s.name, s.refunds)
 }
 
-func (w *world) openShop(in *installation, name string) {
-	s := &shop{name: name, installation: in, seen: map[string]bool{}, sequences: map[string]int64{}}
+func (w *world) openShop(in *installation, name, account string) {
+	s := &shop{name: name, account: account, installation: in, seen: map[string]bool{}, sequences: map[string]int64{}}
 	require.NoError(w.t, payments.StoreAPIKey(w.t.Context(), in.db.owner, s.apiKey(), name, "simulation"))
-	in.db.exec("SELECT payments.set_stock($1, $2)", s.sku(), w.stock)
 	in.shops = append(in.shops, s)
 	for n, plan := range w.plans {
 		w.orders = append(w.orders, &order{
@@ -66,6 +71,7 @@ type event struct {
 	Kind     string `json:"kind"`
 	Merchant string `json:"merchant"`
 	Sequence int64  `json:"sequence"`
+OrderStatus string `json:"order_status"`
 	Payload  struct {
 		reportedCase
 
@@ -83,6 +89,9 @@ func (e event) String() string {
 // view is an order as its shop knows it from webhooks alone.
 type view struct {
 	confirmed, closed bool
+// status is that of the event with the highest sequence.
+status string
+sequence int64
 	payment           *trade
 	refunds, disputes map[string]int64
 }
@@ -134,6 +143,9 @@ func (w *world) applyEvent(s *shop, e event) {
 	if o == nil {
 		return
 	}
+if e.OrderID == o.id && e.Sequence > o.view.sequence {
+o.view.status, o.view.sequence = e.OrderStatus, e.Sequence
+}
 	if subject := p.RefundID + p.DisputeID; subject != "" {
 		if e.Sequence < s.sequences[subject] {
 			w.count("event outdated")
@@ -172,6 +184,9 @@ func (w *world) findOrder(s *shop, id string) *order {
 
 // checkShop compares the shop's conclusions with the API (invariant 5).
 func (w *world) checkShop(o *order, recorded response) {
+if final := recorded.PaidChargeID != "" || recorded.Status == "closed"; final && o.view.status != recorded.Status {
+w.violatef("shop_state/status", "%s is %s; the shop has %q", o, recorded.Status, o.view.status)
+}
 	if t := o.view.payment; t != nil && !o.view.confirmed && (t.staffRefunded || t.reversed) {
 		return // a payment that is already refunded when payonce learns of it is not confirmed
 	}

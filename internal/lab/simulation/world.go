@@ -74,7 +74,8 @@ type world struct {
 
 // cause says on whose behalf a provider is working. The zero value is a buyer or a bank.
 type cause struct {
-	installation *installation
+// shop is the merchant whose adapter made the call.
+shop *shop
 	request      *request
 	staff        bool
 	// postponed marks a request that takes effect later, overdue one that does so after its in-flight window.
@@ -96,13 +97,15 @@ func (l *lab) newWorld(seed uint64) *world {
 	}
 	clock.Set(w.start)
 	w.timeline = []string{w.String()}
-	w.install("a", l.databases[0])
+	w.install("a", l.databases[0], w.listed...)
 	if w.neighbor {
 		w.install("b", l.databases[1])
 	}
 	options := pspsim.Options{Keys: l.keys, Buyer: pspsim.BuyerDriven, Driver: w, PublicURL: pspURL, StripeVersion: w.stripeVersion}
 	for _, in := range w.installations {
-		options.StripeEndpoints = append(options.StripeEndpoints, in.url+"/webhooks/stripe")
+		for _, s := range in.shops {
+options.StripeEndpoints = append(options.StripeEndpoints, s.notifyURL(stripe))
+}
 	}
 	w.psp = pspsim.New(options)
 	w.psp.SetWalletRules(w.walletRules)
