@@ -106,6 +106,11 @@ func Run(ctx context.Context, options Options) (report Report, err error) {
 	}
 	w.say("%d servers, %d clients, %s, failover %s, seed %d", options.Servers, options.Clients, options.Duration,
 		options.Failover, options.Seed)
+	background, stop := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { w.shortenWindows(background) })
+	defer running.Wait()
+	defer stop()
 	if err := w.run(ctx); err != nil {
 		return Report{}, err
 	}

@@ -22,6 +22,10 @@ type evidence struct {
 	refunds map[string]int64 // what the database says was given back, by order
 	// returned is how much of that were payments which the order could not take.
 	returned map[string]int64
+	// held are payments so close to a cancel that a case leaves them to a person.
+	held map[string]int64
+	// reported has the orders with an open case.
+	reported map[string]bool
 	wavered  map[string]bool
 	items    []item
 	onHand   map[string][2]int64 // on hand and reserved, by sku
@@ -42,21 +46,22 @@ type movements struct {
 
 type order struct {
 	paid     bool
-	closed   bool
+	closed   bool // at any time: a payment made before a cancel may pay it afterwards
 	amount   int64
 	provider string // of the charge that paid it
-	oversold bool
 }
 
 type item struct {
 	orderID, sku string
 	quantity     int64
-	taken        bool
+	taken, sold  bool // sold: its order is paid and has no case oversold
 }
 
+// orderOf takes a charge's reference, which begins with its order ID.
+func orderOf(reference string) string { return reference[:min(len(reference), len("c00order00000"))] }
+
 func (e *evidence) move(entry pspsim.Entry) {
-	// A charge's number is its order's, or begins with it.
-	orderID := entry.OutTradeNo[:min(len(entry.OutTradeNo), len("c00order00000"))]
+	orderID := orderOf(entry.OutTradeNo)
 	m := e.ledger[orderID]
 	if m == nil {
 		m = &movements{}
@@ -74,22 +79,24 @@ func (e *evidence) move(entry pspsim.Entry) {
 func (e *evidence) read(ctx context.Context, conn *pgx.Conn) error {
 	e.orders, e.refunds, e.returned = map[string]order{}, map[string]int64{}, map[string]int64{}
 	e.onHand, e.cases = map[string][2]int64{}, map[string]int{}
+	e.held, e.reported = map[string]int64{}, map[string]bool{}
 	var id, text string
 	var o order
-	err := each(ctx, conn, `SELECT o.order_id, o.paid_charge_id IS NOT NULL, o.status = 'closed', o.amount, coalesce(c.provider, ''),
-       EXISTS (SELECT FROM payments.cases AS k WHERE k.order_id = o.order_id AND k.kind = 'oversold')
+	err := each(ctx, conn, `SELECT o.order_id, o.paid_charge_id IS NOT NULL, o.status = 'closed' OR o.order_id IN (SELECT order_id FROM payments.journal WHERE event = 'order_closed'),
+       o.amount, coalesce(c.provider, '')
   FROM payments.orders AS o LEFT JOIN payments.charges AS c ON c.charge_id = o.paid_charge_id`,
-		[]any{&id, &o.paid, &o.closed, &o.amount, &o.provider, &o.oversold}, func() { e.orders[id] = o })
+		[]any{&id, &o.paid, &o.closed, &o.amount, &o.provider}, func() { e.orders[id] = o })
 	if err != nil {
 		return err
 	}
 	var amount int64
 	var kind string
-	var pays bool
-	err = each(ctx, conn, `SELECT m.order_id, m.movement_id, m.kind, m.amount, coalesce(m.of_id, m.movement_id) IS NOT DISTINCT FROM o.paid_charge_id
-  FROM payments.movements AS m JOIN payments.orders AS o ON o.order_id = m.order_id
+	var pays, inCase bool
+	err = each(ctx, conn, `SELECT m.order_id, coalesce(m.retry_of, m.movement_id), m.kind, m.amount, coalesce(m.of_id, m.movement_id) IS NOT DISTINCT FROM o.paid_charge_id,
+       m.movement_id IN (SELECT charge_id FROM payments.cases WHERE kind = 'paid_after_close' AND resolved_at IS NULL) IS TRUE
+  FROM payments.movements AS m JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id
  WHERE m.status = 'succeeded'`,
-		[]any{&id, &text, &kind, &amount, &pays}, func() {
+		[]any{&id, &text, &kind, &amount, &pays, &inCase}, func() {
 			switch {
 			case kind == "refund":
 				e.refunds[id] += amount
@@ -99,14 +106,19 @@ func (e *evidence) read(ctx context.Context, conn *pgx.Conn) error {
 				}
 			case !pays:
 				e.notices = append(e.notices, id+" payment_not_taken "+text)
+				if inCase {
+					e.held[id] += amount
+				}
 			}
 		})
 	if err != nil {
 		return err
 	}
 	var i item
-	err = each(ctx, conn, "SELECT order_id, sku, quantity, stock = 'taken' FROM payments.order_items",
-		[]any{&i.orderID, &i.sku, &i.quantity, &i.taken}, func() { e.items = append(e.items, i) })
+	err = each(ctx, conn, `SELECT order_id, i.sku, i.quantity, i.stock = 'taken',
+       o.paid_charge_id IS NOT NULL AND (merchant, order_id) NOT IN (SELECT merchant, order_id FROM payments.cases WHERE kind = 'oversold')
+  FROM payments.order_items AS i JOIN payments.orders AS o USING (merchant, order_id)`,
+		[]any{&i.orderID, &i.sku, &i.quantity, &i.taken, &i.sold}, func() { e.items = append(e.items, i) })
 	if err != nil {
 		return err
 	}
@@ -116,8 +128,9 @@ func (e *evidence) read(ctx context.Context, conn *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
-	return each(ctx, conn, "SELECT kind, order_id, payments.case_message(kind, order_id, event_key) FROM payments.cases",
-		[]any{&kind, &id, &text}, func() {
+	return each(ctx, conn, "SELECT kind, order_id, payments.case_message(kind, order_id, event_key), resolved_at IS NULL FROM payments.cases",
+		[]any{&kind, &id, &text, &inCase}, func() {
+			e.reported[id] = e.reported[id] || inCase
 			e.cases[kind]++
 			e.notices = append(e.notices, id+" case_opened "+text)
 		})

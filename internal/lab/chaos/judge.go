@@ -15,6 +15,8 @@ type Verdict struct {
 	Judged int `json:"judged"`
 	// Broken tells where it does not hold.
 	Broken []string `json:"broken,omitempty"`
+	// NotPromised marks what cannot hold once commits are lost. It is listed, but fails no run.
+	NotPromised bool `json:"not_promised,omitempty"`
 }
 
 func (v *Verdict) check(held bool, format string, args ...any) {
@@ -59,6 +61,9 @@ func (w *world) judge(ctx context.Context) (Report, error) {
 		Failover: w.options.Failover, Keys: len(e.stories), Orders: len(e.orders), Mails: len(w.Mailbox.Mails()),
 		Statuses: map[string]int{}, Faults: w.Faults(),
 		Cases: e.cases, Verdicts: e.verdicts(),
+	}
+	if r.Failover == Asynchronous {
+		r.Verdicts = e.verdictsAfterLoss(w.Simulator.Trades())
 	}
 	for _, s := range e.stories {
 		for _, answer := range s.Answers() {

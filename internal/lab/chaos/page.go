@@ -90,15 +90,33 @@ func figures(reports []Report) string {
 
 	out.WriteString("\n")
 	head("promise: places judged, broken")
-	for i, verdict := range reports[0].Verdicts {
-		row(verdict.Promise, func(r Report) string {
-			if broken := len(r.Verdicts[i].Broken); broken > 0 {
-				return fmt.Sprintf("%d, **%d**", r.Verdicts[i].Judged, broken)
+	var promises []string
+	for _, r := range reports {
+		for _, v := range r.Verdicts {
+			if !slices.Contains(promises, v.Promise) {
+				promises = append(promises, v.Promise)
 			}
-			return fmt.Sprintf("%d, 0", r.Verdicts[i].Judged)
-		})
+		}
+	}
+	for _, promise := range promises {
+		row(promise, func(r Report) string { return r.formatVerdict(promise) })
 	}
 	return out.String()
+}
+
+func (r Report) formatVerdict(promise string) string {
+	for _, v := range r.Verdicts {
+		switch {
+		case v.Promise != promise:
+		case v.NotPromised:
+			return fmt.Sprintf("%d, %d (not promised)", v.Judged, len(v.Broken))
+		case len(v.Broken) > 0:
+			return fmt.Sprintf("%d, **%d**", v.Judged, len(v.Broken))
+		default:
+			return fmt.Sprintf("%d, 0", v.Judged)
+		}
+	}
+	return ""
 }
 
 // union are the names that any of the reports has, sorted.

@@ -18,13 +18,13 @@ func (e *evidence) verdicts() []Verdict {
 }
 
 func (e *evidence) onePayment() Verdict {
-	v := Verdict{Promise: "nobody paid an order twice, or one that was cancelled, without getting it back"}
+	v := Verdict{Promise: "nobody paid an order twice, or one that was cancelled, without a refund or a case"}
 	for id, m := range e.ledger {
 		var due int64
 		if o := e.orders[id]; o.paid {
 			due = o.amount
 		}
-		v.check(m.charged-e.returned[id] == due, "order %s: %d payments of %d in all, of which %d went back; it took %d",
+		v.check(m.charged-e.returned[id]-e.held[id] == due, "order %s: %d payments of %d in all, of which %d went back; it took %d",
 			id, m.charges, m.charged, e.returned[id], due)
 	}
 	return v
@@ -84,7 +84,7 @@ func (e *evidence) paidIsCharged() Verdict {
 	v := Verdict{Promise: "paid in the database if and only if charged in the ledger, by the same provider, the same amount"}
 	for id, o := range e.orders {
 		m := e.of(id)
-		v.check(o.paid == (m.charged > e.returned[id]), "order %s: paid is %t, the ledger has %d charges, of which %d went back",
+		v.check(o.paid == (m.charged > e.returned[id]+e.held[id]), "order %s: paid is %t, the ledger has %d charges, of which %d went back",
 			id, o.paid, m.charges, e.returned[id])
 		if o.paid && m.charges == 1 {
 			v.check(o.amount == m.charged && o.provider == m.provider, "order %s: %d by %s in the database, %d by %s in the ledger",
@@ -113,9 +113,7 @@ func (e *evidence) stockIsExact(stock map[string]int64) Verdict {
 	v := Verdict{Promise: "stock is exact"}
 	sold := map[string]int64{}
 	for _, i := range e.items {
-		o := e.orders[i.orderID]
-		// What could not be had any more is in a case for a person.
-		v.check(i.taken == (o.paid && !o.oversold), "order %s: paid is %t, %s taken is %t", i.orderID, o.paid, i.sku, i.taken)
+		v.check(i.taken == i.sold, "order %s: sold is %t, %s taken is %t", i.orderID, i.sold, i.sku, i.taken)
 		if i.taken {
 			sold[i.sku] += i.quantity
 		}
@@ -205,7 +203,7 @@ func (e *evidence) allLearned() Verdict {
 
 func (e *evidence) noSecondPayment() Verdict {
 	v := Verdict{Promise: "no payment over another amount, for nothing that is known, or left to a person"}
-	for _, kind := range []string{"second_payment", "amount_mismatch", "unknown_order", "unknown_charge"} {
+	for _, kind := range []string{"second_payment", "amount_mismatch", "unknown_order", "unknown_charge", "unverified_payment", "refunded_twice"} {
 		v.check(e.cases[kind] == 0, "%d cases %s", e.cases[kind], kind)
 	}
 	return v

@@ -37,6 +37,9 @@ type Report struct {
 func (r Report) Broken() []string {
 	var broken []string
 	for _, v := range r.Verdicts {
+		if v.NotPromised {
+			continue
+		}
 		for _, where := range v.Broken {
 			broken = append(broken, v.Promise+": "+where)
 		}
@@ -82,7 +85,10 @@ func (r Report) Print(out io.Writer) error {
 		line("%-60s %8d", "cases for a person: "+kind, r.Cases[kind])
 	}
 	line("\n%-90s %8s %8s", "promise", "judged", "broken")
-	for _, v := range r.Verdicts {
+	for i, v := range r.Verdicts {
+		if v.NotPromised && (i == 0 || !r.Verdicts[i-1].NotPromised) {
+			line("\nnot promised after lost commits")
+		}
 		line("%-90s %8d %8d", v.Promise, v.Judged, len(v.Broken))
 		for _, where := range v.Broken[:min(shown, len(v.Broken))] {
 			line("    %s", strings.ReplaceAll(where, "\n", " "))

@@ -23,12 +23,37 @@ const (
 // leaves alone what a holder is at work on.
 var makeDueSQL = []string{
 	"UPDATE payments.movements SET due_at = now() WHERE due_at > now() AND status <> 'processing'",
-	"UPDATE payments.outbox SET due_at = now() WHERE due_at > now() AND delivered_at IS NULL AND withdrawn_at IS NULL",
+	"UPDATE payments.outbox SET due_at = now() WHERE due_at > now() AND delivered_at IS NULL AND withdrawn_at IS NULL AND withdrawn_at IS NULL",
+}
+
+// endWindowsSQL ends an in-flight window after 20 seconds instead of up to a day. That is
+// still several times the longest delay of a provider in a run.
+const endWindowsSQL = `UPDATE payments.movements SET sent_at = sent_at - interval '25 hours'
+ WHERE ctid IN (SELECT ctid FROM payments.movements
+                 WHERE status = 'in_doubt' AND sent_at BETWEEN now() - interval '1 hour' AND now() - interval '20 seconds'
+                   FOR NO KEY UPDATE SKIP LOCKED)`
+
+// shortenWindows runs until ctx ends. It ignores errors, since the database is often down.
+func (w *world) shortenWindows(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(2 * time.Second):
+		}
+		w.database.mu.Lock()
+		url := w.database.ownerURL()
+		w.database.mu.Unlock()
+		if conn, err := pgx.Connect(ctx, url); err == nil {
+			_, _ = conn.Exec(ctx, "SET synchronous_commit = off; "+endWindowsSQL)
+			_ = conn.Close(ctx)
+		}
+	}
 }
 
 // openSQL counts what has no end yet.
-const openSQL = `SELECT (SELECT count(*) FROM payments.charges WHERE due_at IS NOT NULL),
-       (SELECT count(*) FROM payments.refunds WHERE due_at IS NOT NULL),
+const openSQL = `SELECT (SELECT count(*) FROM payments.movements WHERE kind = 'charge' AND due_at IS NOT NULL),
+       (SELECT count(*) FROM payments.movements WHERE kind = 'refund' AND due_at IS NOT NULL),
        (SELECT count(*) FROM payments.outbox WHERE delivered_at IS NULL AND withdrawn_at IS NULL),
        (SELECT count(*) FROM guard.idempotency_keys WHERE completed_at IS NULL)`
 

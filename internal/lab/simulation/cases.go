@@ -40,7 +40,7 @@ func (w *world) orderOfCase(in *installation, c reportedCase) *order {
 
 // shopOfCase gives a case without a merchant to the unlisted shop.
 func (in *installation) shopOfCase(c reportedCase) *shop {
-return in.shops[max(0, slices.IndexFunc(in.shops, func(s *shop) bool { return s.name == c.Merchant }))]
+	return in.shops[max(0, slices.IndexFunc(in.shops, func(s *shop) bool { return s.name == c.Merchant }))]
 }
 
 // checkCases looks for cases that claim something the ledger does not show (invariant 4).

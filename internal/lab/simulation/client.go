@@ -240,11 +240,11 @@ func (w *world) readsFailed(i *intent) bool {
 
 func (w *world) cancel(o *order) {
 	w.logf("client cancels %s", o)
-		got := w.call(o.shop, http.MethodPost, "/v1/orders/"+o.id+"/cancel", "", nil)
-		w.notef("%s", got)
-		w.count("response cancel", got.String())
-		if got.code < http.StatusMultipleChoices {
-			o.cancelledAt = clock.Now()
-		}
+	got := w.call(o.shop, http.MethodPost, "/v1/orders/"+o.id+"/cancel", "", nil)
+	w.notef("%s", got)
+	w.count("response cancel", got.String())
+	if got.code < http.StatusMultipleChoices {
+		o.cancelledAt = clock.Now()
+	}
 	w.recordTransitions(o.shop.installation)
 }

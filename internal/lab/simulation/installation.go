@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/outbox"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
@@ -38,7 +39,7 @@ type installation struct {
 	handler    http.Handler
 	reconciler *reconciler.Reconciler
 	sender     *outbox.Sender
-merchants merchants.Set
+	merchants  merchants.Set
 
 	// calls counts the provider calls of the running reconciler round, which stop ends.
 	calls  int
@@ -53,13 +54,13 @@ func (w *world) install(name string, db *database, listed ...string) {
 	db.reset()
 	db.syncClock()
 	w.openShop(in, name, "")
-for _, merchant := range listed {
-w.openShop(in, merchant, merchant)
-}
+	for _, merchant := range listed {
+		w.openShop(in, merchant, merchant)
+	}
 	w.startServer(in)
-for _, s := range in.shops {
-require.Equal(w.t, http.StatusOK, w.call(s, http.MethodPut, "/v1/stock/"+s.sku(), "", map[string]any{"on_hand": w.stock}).code)
-}
+	for _, s := range in.shops {
+		require.Equal(w.t, http.StatusOK, w.call(s, http.MethodPut, "/v1/stock/"+s.sku(), "", map[string]any{"on_hand": w.stock}).code)
+	}
 	w.installations = append(w.installations, in)
 }
 
@@ -121,9 +122,9 @@ func (w *world) reconcile(in *installation) int {
 	defer stop()
 	in.calls, in.stop = 0, stop
 	in.db.syncClock()
-			if _, err := in.reconciler.Once(ctx); err != nil && !w.aborted {
-			w.violatef("server_error/reconciler", "%v", err)
-		}
+	if _, err := in.reconciler.Once(ctx); err != nil && !w.aborted {
+		w.violatef("server_error/reconciler", "%v", err)
+	}
 	in.stop = nil
 	if in.calls > 0 {
 		w.recordTransitions(in)
@@ -175,16 +176,21 @@ var statementZones = map[string]*time.Location{
 	alipay: time.FixedZone("", 8*3600), wechat: time.FixedZone("", 8*3600), stripe: time.UTC, twoctwop: time.FixedZone("", 7*3600),
 }
 
+func (s *shop) books() *reconciliation.Books {
+	m := s.installation.merchants[s.account]
+	return &reconciliation.Books{DB: s.installation.db.pool, Account: s.account, Providers: m.Providers, Prefix: m.NumberPrefix}
+}
+
 func (w *world) importStatement(s *shop, provider string, date time.Time) error {
-m := s.installation.merchants[s.account]
-books := reconciliation.Books{DB: s.installation.db.pool, Account: s.account, Providers: m.Providers, Prefix: m.NumberPrefix}
+	m := s.installation.merchants[s.account]
+	books := reconciliation.Books{DB: s.installation.db.pool, Account: s.account, Providers: m.Providers, Prefix: m.NumberPrefix}
 	if provider == twoctwop {
 		file := strings.NewReader(w.psp.Settlement(date.Format(time.DateOnly), currency))
 		_, err := books.Import(w.t.Context(), file, file.Size(), date)
 		return err
 	}
-	i := slices.IndexFunc(m.Providers, func(p psp.Provider) bool { return p.Name() == provider })
-	fetched, err := books.Fetch(w.t.Context(), m.Providers[i:i+1], date)
+	i := slices.IndexFunc(books.Providers, func(p psp.Provider) bool { return p.Name() == provider })
+	fetched, err := books.Fetch(w.t.Context(), books.Providers[i:i+1], date)
 	for _, f := range fetched {
 		if !errors.Is(f.Err, psp.ErrStatementLater) {
 			err = errors.Join(err, f.Err)

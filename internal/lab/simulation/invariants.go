@@ -148,10 +148,15 @@ func (w *world) findDiscrepancies(o *order, recorded response) (found []discrepa
 // checkFinalState runs after the faults have stopped and all deadlines have passed.
 func (w *world) checkFinalState(in *installation) {
 	if w.readStatements || len(w.findUnexplained(in)) > 0 {
-for _, s := range in.shops {
-w.importStatements(s)
-}
+		for _, s := range in.shops {
+			w.importStatements(s)
+		}
+		w.wait(time.Minute)
 		w.wait(time.Hour)
+		for _, s := range in.shops {
+			require.NoError(w.t, s.books().Review(w.t.Context()))
+		}
+		w.deliverOutboxes()
 		for _, d := range w.findUnexplained(in) {
 			w.violatef(d.signature, "%s, and no open case says so", d.message)
 		}

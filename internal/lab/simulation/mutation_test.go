@@ -2,11 +2,21 @@
 
 package simulation
 
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
 // mutations break one rule of docs/orders.md each, by editing an installed SQL function.
-var mutations = []struct{
-rule, function, original, broken, violation string
-// relevant saves time by skipping the seeds whose setup does not exercise the rule.
-relevant func(setup) bool
+var mutations = []struct {
+	rule, function, original, broken, violation string
+	// relevant saves time by skipping the seeds whose setup does not exercise the rule.
+	relevant func(setup) bool
 }{
 	{
 		"a reference never changes", "resume_movement",
@@ -42,7 +52,7 @@ func TestBrokenRulesAreFound(t *testing.T) {
 		t.Run(m.rule, func(t *testing.T) {
 			restore := l.mutate(t, m.function, m.original, m.broken)
 			defer restore()
-			seed, signature := l.search(regexp.MustCompile("^(" + m.violation + ")"), m.relevant)
+			seed, signature := l.search(regexp.MustCompile("^("+m.violation+")"), m.relevant)
 			require.NotZero(t, seed, "no history has the violation %s", m.violation)
 			t.Logf("seed %d: %s", seed, signature)
 			restore()
@@ -87,11 +97,17 @@ func (l *lab) search(violation *regexp.Regexp, relevant func(setup) bool) (uint6
 	return 0, ""
 }
 
-func appliesLate(s setup) bool { return s.faultRate > 0.5 && slices.Contains(s.faults, "error_then_apply") }
+func appliesLate(s setup) bool {
+	return s.faultRate > 0.5 && slices.Contains(s.faults, "error_then_apply")
+}
 
-func sharesReferences(s setup) bool { return s.neighbor && !s.prefixes && slices.Contains(s.providers, alipay) }
+func sharesReferences(s setup) bool {
+	return s.neighbor && !s.prefixes && slices.Contains(s.providers, alipay)
+}
 
-func refundsUnmarked(s setup) bool { return sharesReferences(s) && s.autoRefund && s.walletRules.OmitPassback }
+func refundsUnmarked(s setup) bool {
+	return sharesReferences(s) && s.autoRefund && s.walletRules.OmitPassback
+}
 
 func reordersRefunds(s setup) bool {
 	return slices.Contains(s.providers, stripe) && s.holdRate > 0 && s.weights["refund"] > 0 && s.weights["end refund"] > 0

@@ -55,7 +55,7 @@ const callsPerAttempt = 10
 
 // callProvider is the network between a server and the providers.
 func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response, err error) {
-in := s.installation
+	in := s.installation
 	if in.calls++; in.stop != nil && in.calls > callsPerAttempt*(len(in.states)+1) {
 		w.violatef("unbounded_calls/loop", "%d provider calls in one reconciler round", in.calls)
 		w.aborted = true
@@ -80,7 +80,7 @@ in := s.installation
 
 // checkRetryAfter checks that the reconciler repeats no request before the time that the provider stated.
 func (w *world) checkRetryAfter(s *shop, r *http.Request, response *http.Response) {
-in := s.installation
+	in := s.installation
 	if in.stop == nil {
 		return
 	}

@@ -74,12 +74,12 @@ type setup struct {
 	autoRefund          bool
 	// neighbor adds a second installation with the same accounts and order ids.
 	neighbor, prefixes bool
-// listed are further merchants of the first installation, also with the same accounts and order ids.
-listed []string
-	stripeVersion      string
-	readStatements     bool
-	walletRules        pspsim.WalletRules
-	cardRules          pspsim.CardRules
+	// listed are further merchants of the first installation, also with the same accounts and order ids.
+	listed         []string
+	stripeVersion  string
+	readStatements bool
+	walletRules    pspsim.WalletRules
+	cardRules      pspsim.CardRules
 }
 
 // orderPlan says how an order is created. Without items, its first charge creates it.
@@ -117,8 +117,8 @@ func newSetup(seed uint64) setup {
 		s.plans = append(s.plans, orderPlan{items: chance(r, 0.6), lifetime: pick(r, 0, 0, 40*time.Minute, 3*day)})
 	}
 	if !s.neighbor && chance(r, 0.15) {
-s.listed, s.prefixes, s.plans = []string{"m", "n"}, true, s.plans[:1]
-}
+		s.listed, s.prefixes, s.plans = []string{"m", "n"}, true, s.plans[:1]
+	}
 	return s
 }
 

@@ -20,9 +20,9 @@ import (
 
 // shop is a merchant's program: it calls the API and receives merchant webhooks.
 type shop struct {
-	name         string
-// account is the name of a listed merchant, and empty otherwise.
-account string
+	name string
+	// account is the name of a listed merchant, and empty otherwise.
+	account      string
 	installation *installation
 	refunds      int
 	// failing makes the endpoint fail or time out on some deliveries.
@@ -39,7 +39,7 @@ func (s *shop) apiKey() string { return "sk_test_simulation_" + s.name }
 func (s *shop) endpoint() string { return shopURL + "/" + s.name }
 
 func (s *shop) notifyURL(provider string) string {
-return strings.TrimSuffix(s.installation.url+"/webhooks/"+provider+"/"+s.account, "/")
+	return strings.TrimSuffix(s.installation.url+"/webhooks/"+provider+"/"+s.account, "/")
 }
 
 func (s *shop) sku() string { return "tea-" + s.name }
@@ -66,13 +66,13 @@ func (w *world) openShop(in *installation, name, account string) {
 
 // event is a merchant webhook.
 type event struct {
-	ID       string `json:"id"`
-	OrderID  string `json:"order_id"`
-	Kind     string `json:"kind"`
-	Merchant string `json:"merchant"`
-	Sequence int64  `json:"sequence"`
-OrderStatus string `json:"order_status"`
-	Payload  struct {
+	ID          string `json:"id"`
+	OrderID     string `json:"order_id"`
+	Kind        string `json:"kind"`
+	Merchant    string `json:"merchant"`
+	Sequence    int64  `json:"sequence"`
+	OrderStatus string `json:"order_status"`
+	Payload     struct {
 		reportedCase
 
 		ChargeID  string `json:"charge_id"`
@@ -89,9 +89,9 @@ func (e event) String() string {
 // view is an order as its shop knows it from webhooks alone.
 type view struct {
 	confirmed, closed bool
-// status is that of the event with the highest sequence.
-status string
-sequence int64
+	// status is that of the event with the highest sequence.
+	status            string
+	sequence          int64
 	payment           *trade
 	refunds, disputes map[string]int64
 }
@@ -143,9 +143,9 @@ func (w *world) applyEvent(s *shop, e event) {
 	if o == nil {
 		return
 	}
-if e.OrderID == o.id && e.Sequence > o.view.sequence {
-o.view.status, o.view.sequence = e.OrderStatus, e.Sequence
-}
+	if e.OrderID == o.id && e.Sequence > o.view.sequence {
+		o.view.status, o.view.sequence = e.OrderStatus, e.Sequence
+	}
 	if subject := p.RefundID + p.DisputeID; subject != "" {
 		if e.Sequence < s.sequences[subject] {
 			w.count("event outdated")
@@ -184,9 +184,9 @@ func (w *world) findOrder(s *shop, id string) *order {
 
 // checkShop compares the shop's conclusions with the API (invariant 5).
 func (w *world) checkShop(o *order, recorded response) {
-if final := recorded.PaidChargeID != "" || recorded.Status == "closed"; final && o.view.status != recorded.Status {
-w.violatef("shop_state/status", "%s is %s; the shop has %q", o, recorded.Status, o.view.status)
-}
+	if final := recorded.PaidChargeID != "" || recorded.Status == "closed"; final && o.view.status != recorded.Status {
+		w.violatef("shop_state/status", "%s is %s; the shop has %q", o, recorded.Status, o.view.status)
+	}
 	if t := o.view.payment; t != nil && !o.view.confirmed && (t.staffRefunded || t.reversed) {
 		return // a payment that is already refunded when payonce learns of it is not confirmed
 	}

@@ -74,10 +74,10 @@ type world struct {
 
 // cause says on whose behalf a provider is working. The zero value is a buyer or a bank.
 type cause struct {
-// shop is the merchant whose adapter made the call.
-shop *shop
-	request      *request
-	staff        bool
+	// shop is the merchant whose adapter made the call.
+	shop    *shop
+	request *request
+	staff   bool
 	// postponed marks a request that takes effect later, overdue one that does so after its in-flight window.
 	postponed, overdue bool
 }
@@ -104,8 +104,8 @@ func (l *lab) newWorld(seed uint64) *world {
 	options := pspsim.Options{Keys: l.keys, Buyer: pspsim.BuyerDriven, Driver: w, PublicURL: pspURL, StripeVersion: w.stripeVersion}
 	for _, in := range w.installations {
 		for _, s := range in.shops {
-options.StripeEndpoints = append(options.StripeEndpoints, s.notifyURL(stripe))
-}
+			options.StripeEndpoints = append(options.StripeEndpoints, s.notifyURL(stripe))
+		}
 	}
 	w.psp = pspsim.New(options)
 	w.psp.SetWalletRules(w.walletRules)
