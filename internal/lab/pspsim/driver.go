@@ -89,3 +89,10 @@ func (s *Simulator) Act(provider, id, action string) error {
 	_, err := s.act(buyerRequest{Provider: provider, OutTradeNo: id, Action: action})
 	return err
 }
+
+// SetBuyer changes how buyers respond to the payments offered from now on.
+func (s *Simulator) SetBuyer(buyer Buyer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.buyers[""] = buyer
+}
