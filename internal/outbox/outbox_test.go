@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,7 +22,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/lab/upgrade"
 	"github.com/payonce/payonce/internal/outbox"
+	"github.com/payonce/payonce/migrations"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -240,4 +243,41 @@ func (l *lines) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.String()
+}
+
+// The fields and IDs that released versions sent stay as they were.
+func TestWebhooksKeepTheirReleasedFields(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Empty(t)
+	require.NoError(t, upgrade.Releases[1].Restore(t.Context(), db.Conn(t)))
+	conn := db.Conn(t)
+	const makeDue = "UPDATE payments.outbox SET delivered_at = NULL, attempts = 0, due_at = now()"
+	_, err := conn.Exec(t.Context(), makeDue)
+	require.NoError(t, err)
+	var released map[string]map[string]any
+	require.NoError(t, conn.QueryRow(t.Context(), `
+		SELECT jsonb_object_agg(e.kind || ':' || coalesce(nullif(e.reference, ''), e.order_id), jsonb_strip_nulls(jsonb_build_object(
+		           'order_id', e.order_id, 'kind', e.kind, 'reference', nullif(e.reference, ''), 'payload', e.payload)))
+		  FROM payments.claim_outbox(1000) AS e`).Scan(&released))
+	require.Greater(t, len(released), 10)
+	require.NoError(t, migrations.Apply(t.Context(), conn))
+	_, err = conn.Exec(t.Context(), makeDue)
+	require.NoError(t, err)
+
+	var received sync.Map
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var event map[string]any
+		if body, err := io.ReadAll(r.Body); err == nil && signed(r.Header, body) && json.Unmarshal(body, &event) == nil {
+			id, _ := url.PathUnescape(r.Header.Get("Idempotency-Key"))
+			received.Store(id, event)
+		}
+	}))
+	t.Cleanup(receiver.Close)
+	endpoints := outbox.Endpoints{"": to(t, receiver.URL, oldSecret+" "+newSecret)}
+	require.NoError(t, outbox.NewSender(db.Pool(t), endpoints, nil, slog.New(slog.DiscardHandler)).DeliverDue(t.Context()))
+	for id, want := range released {
+		got, ok := received.Load(id)
+		require.True(t, ok, id)
+		require.Subset(t, got, want, id)
+	}
 }
