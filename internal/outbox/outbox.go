@@ -24,6 +24,8 @@ const (
 	slowAfter   = time.Second
 	pollEvery   = time.Second
 	sendTimeout = 8 * time.Second // below the 10 s after which an event may be claimed again
+	restFactor  = 10
+	maxRest     = 30 * time.Second
 	callTimeout = 10 * time.Second
 
 	listDueSQL = `SELECT payments.list_due_merchants()`
@@ -77,33 +79,39 @@ func (s *Sender) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	var draining sync.Map
-	for {
+	for ctx.Err() == nil {
 		var merchants []string
 		s.logFailure(ctx, s.call(ctx, &merchants, listDueSQL))
 		for _, merchant := range merchants {
 			if _, busy := draining.LoadOrStore(merchant, true); !busy {
 				running.Go(func() {
 					defer draining.Delete(merchant)
-					s.drain(ctx, merchant, &running)
+					// A merchant that left the file may have a long backlog that nobody delivers. Scan it rarely.
+					if start := time.Now(); !s.drain(ctx, merchant, &running) {
+						sleep(ctx, min(restFactor*time.Since(start), maxRest))
+					}
 				})
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pollEvery):
-		}
+		sleep(ctx, pollEvery)
 	}
 }
 
-// drain keeps a merchant's workers busy until nothing is due.
-func (s *Sender) drain(ctx context.Context, merchant string, running *sync.WaitGroup) {
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// drain keeps a merchant's workers busy until nothing is due. It returns false if nothing was due at all.
+func (s *Sender) drain(ctx context.Context, merchant string, running *sync.WaitGroup) (busy bool) {
 	released := make(chan struct{}, workers)
-	for free := workers; ; {
+	for free := workers; ; busy = true {
 		receiver, rows, err := s.claim(ctx, merchant, free)
 		s.logFailure(ctx, err)
 		if free -= len(rows); free == workers {
-			return
+			return busy || err != nil
 		}
 		for _, row := range rows {
 			running.Go(func() {
