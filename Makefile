@@ -7,6 +7,8 @@ GOVULNCHECK_VERSION := v1.9.0
 ACTIONLINT_VERSION := v1.7.12
 
 TEST_TAGS := slow,manual,simulation
+# vet needs only the types of dependencies, so they are compiled without optimization.
+VET_FLAGS := -tags $(TEST_TAGS) -gcflags='all=-N -l -dwarf=false'
 
 # Empty: Go tells the version from git.
 VERSION :=
@@ -78,8 +80,8 @@ lint: tools ## Check the sources of every language and the GitHub workflow
 
 .PHONY: vet-cross
 vet-cross: ## Run go vet for macOS and Linux on arm64
-	GOOS=darwin GOARCH=arm64 go vet -tags $(TEST_TAGS) ./...
-	GOOS=linux GOARCH=arm64 go vet -tags $(TEST_TAGS) ./...
+	GOOS=darwin GOARCH=arm64 go vet $(VET_FLAGS) ./...
+	GOOS=linux GOARCH=arm64 go vet $(VET_FLAGS) ./...
 
 .PHONY: vuln
 vuln: ## Look for known vulnerabilities in what the programs call

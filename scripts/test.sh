@@ -18,7 +18,8 @@ done
 
 # Results are never cached: they depend on PostgreSQL, which Go's cache cannot see.
 # `make lint` runs vet. The fixed -parallel keeps a package within its server's connections.
-run_tests() { go test -count=1 -vet=off -parallel 4 -timeout 30m "$@"; }
+# A GOGC that speeds up the compiler must not reach the tests that measure memory.
+run_tests() { go test -count=1 -vet=off -exec 'env -u GOGC' -parallel 4 -timeout 30m "$@"; }
 
 list_test_files() {
     go list -f '{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}' "$@" | sort
