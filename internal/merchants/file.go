@@ -56,7 +56,7 @@ func readFile(path string) ([]entry, error) {
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return nil, fmt.Errorf("%s (invalid YAML; indent with spaces, and put Windows paths in single quotes)", strings.TrimPrefix(err.Error(), "yaml: "))
+			return nil, explainSyntax(err)
 		}
 		if root := document.Content[0]; root.Tag != "!!null" {
 			documents = append(documents, entry{line: root.Line, value: root})
@@ -78,6 +78,14 @@ func readFile(path string) ([]entry, error) {
 		return nil, empty
 	}
 	return top[0].entries()
+}
+
+func explainSyntax(err error) error {
+	cause := strings.TrimPrefix(err.Error(), "yaml: ")
+	if strings.HasPrefix(cause, "found ") || strings.HasPrefix(cause, "did not find ") {
+		cause = "line 1: " + cause // the parser numbers every line but the first
+	}
+	return fmt.Errorf("%s (invalid YAML; use plain spaces, not tabs or non-breaking ones, and put Windows paths in single quotes)", cause)
 }
 
 // entries reads a mapping in file order, with anchors and merge keys resolved. If any keys are given, it refuses others.

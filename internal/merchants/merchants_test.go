@@ -74,6 +74,7 @@ func TestBadFileIsRefusedWithLineAndCause(t *testing.T) {
 		{file, "merchants: {tea: {}}", "line 1: merchants.tea: providers is missing"},
 		{file, file + "---\n" + file, "line 14: top level: a second YAML document"},
 		{"    providers", "\tproviders", "line 5: "},
+		{file, "```yaml\n" + file, "line 1: found character"},
 		{"1001", "tea", "line 9: merchants.tea: already defined in line 2"},
 		{"1001", "webhook", "line 9: merchants.webhook: a merchant's name"},
 		{"1001", "\xb2\xe8", "not UTF-8"},
