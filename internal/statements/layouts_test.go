@@ -265,3 +265,12 @@ func TestOversizedFilesAreRefusedEarly(t *testing.T) {
 	_, _, err = providers.StatementReader().Summarize(strings.NewReader(stripe), statements.MaxSize+1)
 	require.ErrorIs(t, err, statements.ErrTooLarge)
 }
+
+func TestInsertedColumnBetweenBackticks(t *testing.T) {
+	t.Parallel()
+	want, err := describe(wechat)
+	require.NoError(t, err)
+	got, err := describe(strings.NewReplacer(",商户号", ",,商户号", ",`190", ",,`190").Replace(wechat))
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+}

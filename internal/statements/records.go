@@ -115,6 +115,12 @@ func (r *records) cut(text string) []string {
 		return strings.Split(text, r.separator)
 	}
 	cells := strings.Split(strings.ReplaceAll(text, r.separator+" `", r.separator+"`"), r.separator+"`")
+	if len(cells) < r.width { // a column that somebody inserted has no backticks
+		if plain := strings.Split(text, r.separator); len(plain) == r.width {
+			return plain
+		}
+		return r.rejoined(strings.Split(text, r.separator))
+	}
 	last := &cells[len(cells)-1]
 	*last, _, _ = strings.Cut(*last, r.separator)
 	return cells

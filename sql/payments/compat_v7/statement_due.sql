@@ -2,11 +2,9 @@
 CREATE OR REPLACE FUNCTION payments.statement_due(p_provider text, p_funds boolean, p_last date)
 RETURNS SETOF date
 LANGUAGE plpgsql
-STABLE
+IMMUTABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET jit = off
 AS $function$
 BEGIN
     PERFORM p_provider, p_funds, p_last;
