@@ -100,7 +100,7 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 		{"once", isPackage, checkOnce},
 		{"FastAPI", isPython, checkFastAPI},
 		{"Express", s.runtime == "node", checkExpress},
-		{"context deadline", s.runtime == "go", checkDeadline},
+		{"Go", s.runtime == "go", checkGo},
 		{"claim in an open transaction", isPackage, checkOpenClaim},
 		{"locked table", true, checkLockedTable},
 		{"late claim", isPackage && !s.legacy, checkLateClaim},

@@ -38,7 +38,17 @@ func checkTransaction(t *testing.T, s *target) {
 	require.Equal(t, map[string]int{"201": 1, "201 replay": 49}, sendFifty(t, s, r))
 	require.Equal(t, 1, s.countOrders(t, r.id))
 
-	for _, status := range []int{500, 307} {
+	for _, sql := range []string{`"sql":"COMMIT"`, `"sql":"ROLLBACK"`} { // by the handler itself
+		r = newRequest("/orders", sql)
+		s.send(t.Context(), r).expect(t, "500", "500 internal_error")
+		require.Zero(t, s.countOrders(t, r.id)+s.countKeys(t, r.id), sql)
+	}
+
+	statuses := []int{500, 307}
+	if s.runtime != "go" && s.runtime != "java" {
+		statuses = append(statuses, 202) // from the app's error handler
+	}
+	for _, status := range statuses {
 		r = newRequest("/orders")
 		s.psp.respondWith(r.id, status)
 		s.expect(t, r, strconv.Itoa(status))

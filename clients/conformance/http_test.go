@@ -242,6 +242,15 @@ func checkExpress(t *testing.T, s *target) {
 	require.Equal(t, readFile(t, "apps/app.js"), disconnectAndRetry(t, s, newRequest("/charges", `"then":"file"`)).body)
 }
 
-func checkDeadline(t *testing.T, s *target) {
+func checkGo(t *testing.T, s *target) {
+	s.expect(t, newRequest("/twice"), "500", "500")
+	form, upload := newRequest("/parsed").with("Content-Type", "application/x-www-form-urlencoded"), newRequest("/parsed")
+	s.expect(t, form.withBody("a=1"), "204", "204 replay")
+	s.expect(t, form.withBody("a=2"), "422 key_reused")
+	s.expect(t, upload.withFile("b", "1"), "204", "204 replay")
+	s.expect(t, upload.withFile("b", "2"), "422 key_reused")
+	if !s.legacy {
+		s.expect(t, newRequest("/parsed"), "500 internal_error")
+	}
 	s.expect(t, newRequest("/deadline"), "504", "409 outcome_unknown")
 }

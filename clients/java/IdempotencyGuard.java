@@ -29,6 +29,7 @@ import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.SQLWarning;
+import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -77,7 +78,9 @@ public class IdempotencyGuard implements Filter {
     private static final String FINISH = "SELECT outcome, coalesce(response_status, 0) AS status, ARRAY(SELECT unnest(ARRAY[h.key, h.value]) FROM jsonb_each_text(response_headers) AS h) AS headers, response_body AS body FROM guard.finish_request(p_scope => ?::text, p_key => ?::text, p_fence => ?::text::bigint, p_recovered => ?::boolean, p_target => ?::text, p_request_hash => ?::bytea, p_status => ?::int, p_headers => jsonb_object(?::text[]), p_body => ?::bytea, p_no_effect => ?::boolean, p_transaction => ?::text, p_recovers => ?::boolean, p_store_408 => ?::boolean, p_ttl => make_interval(secs => ?::float8))";
     private static final String HOLD = "SELECT guard.hold(p_scope => ?::text, p_key => ?::text, p_fence => ?::text::bigint) AS ok";
     private static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
+    private static final String SEAL = "DECLARE payonce_transaction CURSOR WITH HOLD FOR SELECT current_setting('only payonce may commit this transaction')";
     private static final String UNCLAIM = "SELECT guard.unclaim(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
+    private static final String UNSEAL = "CLOSE payonce_transaction";
     private static final Pattern TRANSIENT = Pattern.compile("^(08|25006|40|53|55|57|IK010)");
     private static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");
     private static final List<String> STORED_HEADERS = List.of("Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range", "Last-Modified", "Location", "ETag", "Link", "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials", "Access-Control-Expose-Headers");
@@ -243,6 +246,12 @@ public class IdempotencyGuard implements Filter {
             return outcome("body_too_large");
         }
         content.writeBytes(body);
+        if (!legacy && content.size() == 0 && request.getContentLengthLong() > 0 && !String.valueOf(request.getContentType()).contains("form")) {
+            throw new ServletException("an earlier filter has consumed the body, so retries cannot be compared");
+        }
+        if (request.getAttribute(Claim.class.getName()) instanceof Claim outer && outer.identity.scope.equals(owner)) {
+            throw new ServletException("this request is guarded twice");
+        }
         String query = request.getQueryString();
         String target = request.getMethod() + " " + request.getRequestURI() + (query == null || query.isEmpty() ? "" : "?" + query);
         Identity identity = new Identity(owner, key, target, sha256(content.toByteArray()));
@@ -255,6 +264,7 @@ public class IdempotencyGuard implements Filter {
             if (transaction != null) {
                 claim.tx = transaction.getConnection();
                 claim.tx.setAutoCommit(false);
+                execute(claim.tx, SEAL); // makes the servlet's own commit fail
             }
         } catch (SQLException e) {
             claim.release();
@@ -364,6 +374,9 @@ public class IdempotencyGuard implements Filter {
         if (claim.tx != null) {
             try (Connection tx = claim.tx) {
                 try {
+                    if (status < 400) {
+                        execute(tx, UNSEAL);
+                    }
                     if (status < 400 && query(tx, FINISH, describe.apply("open"))[0].equals("completed")) {
                         tx.clearWarnings();
                         tx.commit();
@@ -477,6 +490,12 @@ public class IdempotencyGuard implements Filter {
             if (!db.isClosed()) {
                 db.setNetworkTimeout(WORKERS, previous);
             }
+        }
+    }
+
+    private static void execute(Connection tx, String sql) throws SQLException {
+        try (Statement statement = tx.createStatement()) {
+            statement.execute(sql);
         }
     }
 

@@ -94,6 +94,9 @@ public class App {
         IdempotencyGuard.Claim claim = IdempotencyGuard.Claim.of(request);
         if (request.getRequestURI().equals("/orders")) {
             insert(claim.tx(), order);
+            if (!field(body, "sql").isEmpty()) {
+                claim.tx().createStatement().execute(field(body, "sql"));
+            }
         }
         int status = claim.recovered && callProvider("GET", order) == 200 ? 201 : callProvider("POST", order + "?" + claim.downstreamKey);
         if (status == 503) {

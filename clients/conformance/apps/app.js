@@ -56,7 +56,11 @@ const capture = (req, res) => res.sendStatus(204)
 post('/charges', charge)
 post('/short-lease', charge, { lease: 1 })
 post('/recovering', charge, { recovers: true })
-post('/orders', (req, res) => insert(req.claim.tx, req).then(() => charge(req, res)), { transaction: true })
+post('/orders', async (req, res) => {
+  await insert(req.claim.tx, req)
+  if (req.body.sql) await req.claim.tx.query(req.body.sql)
+  await charge(req, res)
+}, { transaction: true })
 post('/held', async (req, res) => {
   await callProvider('POST', req.body.order_id)
   await knex.transaction((tx) => req.claim.hold(tx).then(() => tx('orders').insert({ order_id: req.body.order_id })))

@@ -91,6 +91,7 @@ class Order(BaseModel):
     order_id: str
     padding: int = 0
     then: str = ""
+    sql: str = ""
 
 
 @post("/charges")
@@ -114,6 +115,8 @@ def charge(order: Order, response: Response, tasks: BackgroundTasks, claim: Clai
 @post("/orders", transaction=begin if ORM else True)
 async def create_order(order: Order, response: Response, tasks: BackgroundTasks, claim: Claim = CLAIM) -> Any:
     await insert(claim.tx, order.order_id)
+    if order.sql:
+        await fetch(claim.tx, order.sql, ())
     return await asyncio.to_thread(charge, order, response, tasks, claim)
 
 

@@ -22,7 +22,7 @@ type Claim struct {
 	DownstreamKey string
 	// Recovered means that an earlier attempt may have done the work: check before repeating it.
 	Recovered bool
-	// Tx is the transaction of a route with the Transaction option. The guard commits it.
+	// Tx is the transaction of a route with the Transaction option. Never call its Commit or Rollback.
 	Tx pgx.Tx
 
 	guard          *Guard
@@ -163,7 +163,10 @@ func (a *attempt) commit(ctx context.Context, response *recorder) bool {
 		return false
 	}
 	var got outcome
-	err := a.guard.query(ctx, a.tx, "finish", a.describe(response, "open")...).Scan(got.targets()...)
+	err := a.tx.unseal(ctx)
+	if err == nil {
+		err = a.guard.query(ctx, a.tx, "finish", a.describe(response, "open")...).Scan(got.targets()...)
+	}
 	if err == nil && got.name == "completed" {
 		err = a.tx.confirm(ctx)
 	}

@@ -3,6 +3,7 @@ package guard
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"regexp"
 	"slices"
@@ -107,7 +108,7 @@ func (g *Guard) begin(ctx context.Context, timeout time.Duration) (tx *transacti
 		if err != nil {
 			return err
 		}
-		begun, err := conn.Begin(ctx)
+		begun, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: "BEGIN; " + g.statements["seal"]})
 		if err != nil {
 			conn.Release()
 			return err
@@ -119,6 +120,14 @@ func (g *Guard) begin(ctx context.Context, timeout time.Duration) (tx *transacti
 }
 
 func (*transaction) Commit(context.Context) error { return errManaged }
+
+// unseal takes the transaction back from the application. It fails if that has ended it.
+func (t *transaction) unseal(ctx context.Context) error {
+	if _, err := t.Exec(ctx, contract.Statements["unseal"]); err != nil {
+		return fmt.Errorf("the transaction failed or was ended early; leave Commit and Rollback to the guard: %w", err)
+	}
+	return nil
+}
 
 func (t *transaction) confirm(ctx context.Context) error {
 	return confirmCommit(t.conn, func() error { return t.Tx.Commit(ctx) })

@@ -96,6 +96,9 @@ func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, 
 		err = work(tx)
 	}
 	if err == nil {
+		err = tx.unseal(ctx)
+	}
+	if err == nil {
 		err = tx.confirm(ctx) // a duplicate commits too, to wait for the standby
 	}
 	return first && err == nil, err

@@ -119,7 +119,11 @@ func (s *route) wrap(next http.Handler) http.Handler {
 
 func (s *route) serve(w http.ResponseWriter, r *http.Request, scope string, next http.Handler) {
 	ctx := context.WithoutCancel(r.Context())
-	read, instead := readRequest(w, r, s.limit)
+	read, instead := readRequest(w, r, s.limit, s.legacy)
+	if outer, ok := ctx.Value(contextKey{}).(*Claim); ok && outer.scope == scope && outer.Key == read.key {
+		outer.Release()
+		panic("payonce: this request is guarded twice")
+	}
 	a := &attempt{route: s, request: read, claim: Claim{Key: read.key, guard: s.guard, scope: scope}}
 	if instead == nil {
 		instead = a.begin(ctx, w)

@@ -5,10 +5,15 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
+	"log/slog"
+	"maps"
 	"mime"
+	"mime/multipart"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -27,7 +32,7 @@ type request struct {
 }
 
 // readRequest returns the request or a problem.
-func readRequest(w http.ResponseWriter, r *http.Request, limit int64) (request, *outcome) {
+func readRequest(w http.ResponseWriter, r *http.Request, limit int64, legacy bool) (request, *outcome) {
 	keys := r.Header.Values("Idempotency-Key")
 	if len(keys) == 0 {
 		return request{}, &outcome{name: "key_missing"}
@@ -61,7 +66,38 @@ func readRequest(w http.ResponseWriter, r *http.Request, limit int64) (request, 
 	if err == nil && strings.HasPrefix(kind, "multipart/") {
 		read.hash = sha256.Sum256(bytes.ReplaceAll(body, []byte("--"+parameters["boundary"]), []byte("--")))
 	}
+	if len(r.PostForm) > 0 || r.MultipartForm != nil { // earlier middleware has parsed the body
+		if read.hash, err = hashForm(r); err != nil {
+			return request{}, &outcome{name: "body_malformed"}
+		}
+		if !legacy && len(body) == 0 { // only Legacy has stored such keys with the hash of nothing
+			read.rawHash = read.hash
+		}
+	} else if len(body) == 0 && r.ContentLength > 0 && !legacy {
+		slog.ErrorContext(r.Context(), "payonce: earlier middleware has consumed the body, so retries cannot be compared; restore r.Body")
+		return request{}, &outcome{name: "failed"}
+	}
 	return read, nil
+}
+
+func hashForm(r *http.Request) (sum [sha256.Size]byte, err error) {
+	hash := sha256.New()
+	_, _ = fmt.Fprintln(hash, r.PostForm.Encode())
+	files := cmp.Or(r.MultipartForm, &multipart.Form{}).File
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		for _, header := range files[name] {
+			file, err := header.Open()
+			if err != nil {
+				return sum, err
+			}
+			_, _ = fmt.Fprintf(hash, "%q %q %d\n", name, header.Filename, header.Size)
+			_, err = io.Copy(hash, file)
+			if err = errors.Join(err, file.Close()); err != nil {
+				return sum, err
+			}
+		}
+	}
+	return [sha256.Size]byte(hash.Sum(nil)), nil
 }
 
 // parseKey returns the key, or "" if it is malformed. A quoted key (RFC 8941) equals the bare one.

@@ -129,6 +129,7 @@ class Attempt {
     await this.#extending
     const committed = await connection?.end(async () => {
       if (!response || response.status >= 400) return false
+      await connection.unseal()
       const { rows } = await connection.run(database.statements.finish, this.#describe(response, 'open'))
       return rows[0].outcome === 'completed'
     }).catch((error) => console.error("payonce: could not end the handler's transaction:", String(error)))

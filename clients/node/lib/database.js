@@ -41,6 +41,8 @@ class Connection {
   #broken = false
   #released = false
   #writable = true
+  /** After the application's own ROLLBACK, each further write would commit by itself. */
+  #onReady = (/** @type {{ status: string }} */ { status }) => { this.#writable &&= status !== 'I' }
   #onError = () => { this.#broken = true }
   /** @param {{ routine?: string }} notice */
   #onNotice = (notice) => { this.#unconfirmed ||= contract.standby_warnings.includes(notice.routine ?? '') }
@@ -51,7 +53,7 @@ class Connection {
     /** What the application gets: it must not reach a connection that has moved on to another request. */
     this.tx = /** @type {Client} */ ({
       query: (/** @type {unknown[]} */ ...args) => {
-        if (!this.#writable) throw new Error('this transaction has ended: write before you respond')
+        if (!this.#writable) throw new Error('this transaction has ended: write before you respond, and leave COMMIT and ROLLBACK to the guard')
         return Reflect.apply(client.query, client, args)
       }
     })
@@ -67,6 +69,19 @@ class Connection {
     return result
   }
 
+  /** @param {number} deadline */
+  async begin (deadline) {
+    await this.run(`BEGIN; ${contract.statements.seal}`, [], deadline)
+    this.#client.connection?.on('readyForQuery', this.#onReady)
+    return this
+  }
+
+  /** Takes the transaction back from the application. Fails if it has ended or had an error. */
+  async unseal () {
+    this.#writable = false
+    await this.run(contract.statements.unseal)
+  }
+
   /**
    * Commits if decide returns true, and otherwise rolls back. Releases the connection.
    * @param {() => Promise<boolean>} decide
@@ -74,8 +89,7 @@ class Connection {
   async end (decide) {
     try {
       const commit = await decide().finally(() => { this.#writable = false })
-      const { command } = await this.run(commit ? 'COMMIT' : 'ROLLBACK')
-      if (commit && command !== 'COMMIT') throw new Error('the transaction was rolled back after an earlier error')
+      await this.run(commit ? 'COMMIT' : 'ROLLBACK')
       return commit
     } catch (error) {
       this.#broken = true
@@ -88,6 +102,7 @@ class Connection {
   release () {
     if (this.#released) return
     this.#released = true
+    this.#client.connection?.off('readyForQuery', this.#onReady)
     this.#client.release(this.#broken)
     this.#client.off('notice', this.#onNotice).off('error', this.#onError)
   }
@@ -147,7 +162,7 @@ class Database {
 
   /** @param {number} timeout */
   begin (timeout) {
-    return this.#retry(timeout, (connection, deadline) => connection.run('BEGIN', [], deadline).then(() => connection))
+    return this.#retry(timeout, (connection, deadline) => connection.begin(deadline))
   }
 }
 

@@ -6,6 +6,7 @@
 
 const { Attempt } = require('./attempt')
 const { Capture } = require('./capture')
+const { watchErrors } = require('./errors')
 const { hashBody, parseKey, readBody } = require('./request')
 const { sendOutcome } = require('./response')
 
@@ -30,7 +31,7 @@ function createMiddleware (base, options) {
     const owner = typeof scope === 'function' ? await scope(req) : scope
     if (!accepts(owner)) {
       console.error('payonce: scope must return a non-empty string or a number; does the guard run after authentication?')
-      return sendOutcome(res, 'scope_missing')
+      return sendOutcome(res, owner ? 'failed' : 'scope_missing')
     }
     if (owner !== null) return guardRequest(settings, owner, req, res, next)
     if (!warned) console.warn('payonce: a request without a scope is not guarded; Guard.express rejects such requests')
@@ -60,11 +61,13 @@ async function guardRequest (settings, scope, req, res, next) {
   if (refusal) return sendOutcome(res, refusal)
   if (isOver()) return attempt.cancel()
 
+  const hasFailed = settings.transactions && watchErrors(req)
   const capture = new Capture(res)
   req.claim = attempt.start(() => settings.transactions ? capture.abort() : capture.releaseSocket())
   next()
   const response = await capture.response
-  const replacement = await attempt.finish(response)
+  // An error handler's page or redirect must not commit half of the work.
+  const replacement = await attempt.finish(response && response.status < 400 && hasFailed?.() ? null : response)
   if (!response) capture.flush(null, () => res.destroy())
   else if (replacement) capture.flush(null, () => sendOutcome(res, replacement))
   else capture.flush(response, () => res.end(response.body))

@@ -39,6 +39,7 @@ class Guard {
     await connection.end(async () => {
       first = await once(connection.tx, { ...options, schema: this.#schema })
       if (first) await work(connection.tx)
+      await connection.unseal()
       return true // a duplicate commits too, to wait for the standby
     })
     return first

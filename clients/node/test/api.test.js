@@ -31,7 +31,9 @@ test('a swallowed error is no commit, and an ended transaction is unusable', asy
   const guard = new Guard({ connectionString })
   t.after(() => guard.close())
   const event = { scope: 'queue', key: 'swallowed' }
-  await assert.rejects(guard.once(event, (tx) => tx.query('SELECT 1 / 0').catch(() => {})), /rolled back/)
+  await assert.rejects(guard.once(event, (tx) => tx.query('SELECT 1 / 0').catch(() => {})), /aborted/)
+  await assert.rejects(guard.once(event, (tx) => tx.query('ROLLBACK')), /payonce_transaction/)
+  await assert.rejects(guard.once(event, (tx) => tx.query('ROLLBACK').then(() => tx.query('SELECT 1'))), /has ended/)
   let leaked
   assert.equal(await guard.once(event, (tx) => { leaked = tx }), true)
   assert.throws(() => leaked.query('SELECT 1'), /has ended/)

@@ -14,7 +14,7 @@ from starlette.responses import Response
 from ._contract import CONTRACT
 from ._database import CLAIM_TIMEOUT, FINISH_TIMEOUT, UNCLAIM_TIMEOUT, Database, is_key_locked, is_transient, log, spawn
 from ._http import build_problem, build_response, hash_body, read_target
-from ._transaction import Row, check, check_sync, enter, fetch, require_transaction
+from ._transaction import Row, check, check_sync, enter, fetch
 
 
 class LeaseLostError(Exception):
@@ -113,7 +113,7 @@ class Attempt:
         # No extensions here: above READ COMMITTED they would make the commit fail.
         try:
             self.claim.tx = await self._transaction.enter_async_context(enter(options.transaction()))
-            await require_transaction(self.claim.tx)
+            await fetch(self.claim.tx, options.database.statements["seal"], ())
         except Exception as error:
             self.claim.release()
             return await self.finish(_report_failure(error))
@@ -161,13 +161,16 @@ class Attempt:
             self._timer.cancel()
         if self._extending:
             await self._extending
+        recorded = response
         if self._options.transaction:
+            if raised and response.status_code < 400:  # an exception handler's page or redirect
+                recorded = Response(status_code=500)
             # The call below confirms the commit: the application's context manager may
             # have rolled back silently, and it does not report standby warnings.
-            await self._end_transaction(response, raised)
+            await self._end_transaction(recorded)
         state = "ended" if self._options.transaction or self.claim._lost else "none"
         try:
-            row = await self._options.database.call("finish", self._describe(response, state), FINISH_TIMEOUT)
+            row = await self._options.database.call("finish", self._describe(recorded, state), FINISH_TIMEOUT)
         except Exception:
             log.exception("could not record a response; its idempotency key may be in doubt")
             return build_problem("unconfirmed")
@@ -175,11 +178,12 @@ class Attempt:
             log.error("the handler's transaction did not commit; transaction= must commit on exit, as Session.begin does")
         return response if row[0] in ("completed", "released", "abandoned") else build_response(self._request, row)
 
-    async def _end_transaction(self, response: Response, raised: bool) -> None:
+    async def _end_transaction(self, response: Response) -> None:
         try:
             async with self._transaction:
-                if raised or response.status_code >= 400:
+                if response.status_code >= 400:
                     raise _RollbackError
+                await fetch(self.claim.tx, self._options.database.statements["unseal"], ())
                 row = await fetch(self.claim.tx, self._options.database.statements["finish"], self._describe(response, "open"))
                 if row[0] != "completed":
                     raise _RollbackError

@@ -33,8 +33,9 @@ class Exchange:
         if "idempotency_claim" in request.scope:
             raise RuntimeError("this request is guarded twice")
         if not isinstance(owner, str | int | UUID) or isinstance(owner, bool) or owner == "":
-            log.error("scope must be a non-empty str, an int or a UUID that identifies the caller; got %s", type(owner).__name__)
-            return build_problem("scope_missing")
+            is_empty = owner is None or owner == ""
+            log.error("scope must be a str, int or UUID that identifies the caller; got %r", owner if is_empty else type(owner))
+            return build_problem("scope_missing" if is_empty else "failed")
         key = read_key(request)
         if isinstance(key, Response):
             return key
@@ -46,6 +47,8 @@ class Exchange:
             return build_problem("body_too_large")
         if not self._has_body:
             return build_problem("body_malformed")
+        if not self._body and int(request.headers.get("content-length", 0)):
+            raise RuntimeError("earlier middleware has consumed the body, so retries cannot be compared")
         attempt = Attempt(options, request, str(owner), key, bytes(self._body))
         with anyio.CancelScope(shield=True):
             refusal = await attempt.begin()

@@ -40,7 +40,10 @@ class Guard:
         """Prepares an app for guarded routes. The order of its other middleware does not matter."""
 
         def wrap(app: ASGIApp) -> ASGIApp:
-            self._check_routes(router)
+            try:
+                self._check_routes(router)
+            except RuntimeError as error:
+                return functools.partial(_fail_startup, str(error))
             return functools.partial(self._serve, app)
 
         router = app.router
@@ -94,6 +97,8 @@ class Guard:
     def _wrap(self, handler: Handler, scope: Any, options: Options) -> Handler:
         if inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
             raise TypeError("a guarded handler cannot be a generator: its whole response is stored")
+        if options.transaction == self._transactions.begin and not inspect.iscoroutinefunction(handler):
+            raise TypeError("transaction=True needs `async def`; for `def`, pass a synchronous Session.begin or pool.connection")
         self._handlers.append(handler)
         signature = inspect.signature(handler, eval_str=True)
         claims = [name for name, parameter in signature.parameters.items() if parameter.annotation is Claim]
@@ -129,6 +134,13 @@ class Guard:
 
             vars(guarded)["__signature__"] = build_signature(signature, claims, scope)
         return guarded
+
+
+async def _fail_startup(message: str, scope: Scope, receive: Receive, send: Send) -> None:
+    if scope["type"] == "lifespan":  # servers take a bare exception to mean "no lifespan support"
+        await receive()
+        await send({"type": "lifespan.startup.failed", "message": message})
+    raise RuntimeError(message)
 
 
 async def resolve_scope(scope: Any, request: Request) -> object:

@@ -48,7 +48,8 @@ def to_seconds(duration: float | timedelta) -> float:
 
 
 async def check(tx: Any, statement: str, args: Sequence[object]) -> bool:
-    await require_transaction(tx)
+    for probe in _REQUIRE_TRANSACTION:
+        await fetch(tx, probe, ())
     return bool((await fetch(tx, statement, args))[0])
 
 
@@ -58,11 +59,6 @@ def check_sync(tx: Any, statement: str, args: Sequence[object]) -> bool:
     for probe in _REQUIRE_TRANSACTION:
         _fetch_sync(tx, probe, ())
     return bool(_fetch_sync(tx, statement, args)[0])
-
-
-async def require_transaction(tx: Any) -> None:
-    for probe in _REQUIRE_TRANSACTION:
-        await fetch(tx, probe, ())
 
 
 async def fetch(tx: Any, statement: str, args: Sequence[object]) -> Row:

@@ -4,6 +4,7 @@ import os
 import unittest
 import uuid
 from typing import Any
+from unittest.mock import AsyncMock
 
 import asyncpg
 import payonce
@@ -64,7 +65,7 @@ class APITest(unittest.IsolatedAsyncioTestCase):
     async def test_object_is_no_scope(self) -> None:
         self.guard.attach(self.app)
         self.app.post("/")(self.guard.route(scope=Depends(lambda: object()))(lambda: self.fail()))
-        self.assertIn(b"scope_missing", (await self.post(self.app))[1])
+        self.assertIn(b"internal_error", (await self.post(self.app))[1])
 
     async def test_missing_attach(self) -> None:
         self.app.post("/")(self.guard.route(scope="shop")(lambda: self.fail()))
@@ -75,7 +76,8 @@ class APITest(unittest.IsolatedAsyncioTestCase):
         self.guard.attach(self.app)
         self.guard.route(scope="shop")(self.app.post("/")(lambda: self.fail()))
         with self.assertRaisesRegex(RuntimeError, "below"):
-            await self.post(self.app)
+            await self.app({"type": "lifespan"}, AsyncMock(), send := AsyncMock())
+        self.assertEqual(send.call_args.args[0]["type"], "lifespan.startup.failed")
 
     def test_invalid_options(self) -> None:
         for kind in (ConnectionPool, psycopg.AsyncConnection, AsyncSession, AsyncEngine):
@@ -83,6 +85,7 @@ class APITest(unittest.IsolatedAsyncioTestCase):
         self.assertRaises(TypeError, payonce.IdempotencyGuard, None, pool=URL)
         self.assertRaises(TypeError, self.guard.route, scope=None)
         self.assertRaises(ValueError, self.guard.route, scope="shop", lease=0)
+        self.assertRaisesRegex(TypeError, "async def", self.guard.route(scope="shop", transaction=True), lambda: None)
         self.assertRaises(ValueError, payonce.sql, "a; b")
 
     async def test_once_needs_a_transaction(self) -> None:

@@ -57,6 +57,13 @@ func main() {
 	}, idempotency.Guard{Recovers: true}, guard.Recovers()))
 	router.With(middleware.Timeout(time.Millisecond)).Handle("/deadline",
 		wrap(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, idempotency.Guard{}))
+	guarded := wrap(capture, idempotency.Guard{})
+	router.Handle("/twice", wrap(guarded.ServeHTTP, idempotency.Guard{}))
+	router.Post("/parsed", func(w http.ResponseWriter, r *http.Request) {
+		r.FormValue("csrf")
+		must(io.Copy(io.Discard, r.Body))
+		guarded.ServeHTTP(w, r)
+	})
 	router.Post("/unguarded", capture)
 	router.Post("/messages", func(w http.ResponseWriter, r *http.Request) {
 		ctx, id := r.Context(), readOrder(r).ID
@@ -90,6 +97,7 @@ type order struct {
 	ID      string `json:"order_id"`
 	Padding int    `json:"padding"`
 	Then    string `json:"then"`
+	SQL     string `json:"sql"`
 }
 
 func readOrder(r *http.Request) (o order) {
@@ -105,6 +113,7 @@ func charge(w http.ResponseWriter, r *http.Request) {
 	}
 	if claim.Tx != nil {
 		check(insert(r.Context(), claim.Tx, o.ID))
+		must(claim.Tx.Exec(r.Context(), o.SQL))
 	}
 	status := http.StatusCreated
 	if !claim.Recovered || callProvider(r.Context(), http.MethodGet, o.ID) != http.StatusOK {

@@ -1,0 +1,35 @@
+'use strict'
+// Express does not tell a middleware that a later handler failed, so an error handler is added to the end of the route.
+/** @import { ErrorRequestHandler, Request } from 'express' */
+
+/** @type {WeakSet<Request>} */
+const failed = new WeakSet()
+/** @type {WeakMap<object, string[]>} the methods of each route that have noteError */
+const watched = new WeakMap()
+
+/** @type {ErrorRequestHandler} */
+function noteError (error, req, res, next) {
+  if (!res.headersSent) failed.add(req)
+  return next(error)
+}
+
+/**
+ * Returns a function that tells whether the request's route failed before it responded.
+ * @type {(req: Request) => () => boolean}
+ */
+function watchErrors (req) {
+  const method = req.method.toLowerCase()
+  let current = req.route
+  /** @param {Request['route']} route */
+  const watch = (route) => {
+    current = route
+    if (!route || watched.get(route)?.includes(method)) return
+    watched.set(route, [...watched.get(route) ?? [], method])
+    route[method](noteError)
+  }
+  watch(current)
+  Object.defineProperty(req, 'route', { configurable: true, enumerable: true, get: () => current, set: watch })
+  return () => failed.has(req)
+}
+
+module.exports = { watchErrors }
