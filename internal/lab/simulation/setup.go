@@ -74,10 +74,12 @@ type setup struct {
 	autoRefund          bool
 	// neighbor adds a second installation with the same accounts and order ids.
 	neighbor, prefixes bool
-	stripeVersion      string
-	readStatements     bool
-	walletRules        pspsim.WalletRules
-	cardRules          pspsim.CardRules
+	// listed are further merchants of the first installation, also with the same accounts and order ids.
+	listed         []string
+	stripeVersion  string
+	readStatements bool
+	walletRules    pspsim.WalletRules
+	cardRules      pspsim.CardRules
 }
 
 // orderPlan says how an order is created. Without items, its first charge creates it.
@@ -104,14 +106,18 @@ func newSetup(seed uint64) setup {
 		offered := slices.DeleteFunc(slices.Clone(methods), func(m method) bool { return m.provider != provider })
 		s.methods = append(s.methods, pick(r, offered...), pick(r, offered...))
 	}
-	if chance(r, 0.2) {
-		s.faults, s.faultRate = append(s.faults[:1], "pending"), 0.6 // refunds that take days
+	// These two start the longest sequences, so they get histories of their own.
+	if focus := pick(r, "", "", "", "", "pending", "error_then_apply"); focus != "" {
+		s.faults, s.faultRate = append(s.faults[:1], focus, focus), 0.6
 	}
 	for _, kind := range actionKinds {
 		s.weights[kind.name] = pick(r, kind.weights...)
 	}
 	for range pick(r, 1, 2, 2) {
 		s.plans = append(s.plans, orderPlan{items: chance(r, 0.6), lifetime: pick(r, 0, 0, 40*time.Minute, 3*day)})
+	}
+	if !s.neighbor && chance(r, 0.15) {
+		s.listed, s.prefixes, s.plans = []string{"m", "n"}, true, s.plans[:1]
 	}
 	return s
 }

@@ -5,6 +5,7 @@ package simulation
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -66,15 +67,17 @@ type world struct {
 	names   map[string]int
 	trouble trouble
 	cause   cause
-	// aborted ends a history in which payonce does not stop calling a provider.
+	// aborted ends a history at stopAt, or if payonce does not stop calling a provider.
 	aborted bool
+	stopAt  string
 }
 
 // cause says on whose behalf a provider is working. The zero value is a buyer or a bank.
 type cause struct {
-	installation *installation
-	request      *request
-	staff        bool
+	// shop is the merchant whose adapter made the call.
+	shop    *shop
+	request *request
+	staff   bool
 	// postponed marks a request that takes effect later, overdue one that does so after its in-flight window.
 	postponed, overdue bool
 }
@@ -94,13 +97,15 @@ func (l *lab) newWorld(seed uint64) *world {
 	}
 	clock.Set(w.start)
 	w.timeline = []string{w.String()}
-	w.install("a", l.databases[0])
+	w.install("a", l.databases[0], w.listed...)
 	if w.neighbor {
 		w.install("b", l.databases[1])
 	}
 	options := pspsim.Options{Keys: l.keys, Buyer: pspsim.BuyerDriven, Driver: w, PublicURL: pspURL, StripeVersion: w.stripeVersion}
 	for _, in := range w.installations {
-		options.StripeEndpoints = append(options.StripeEndpoints, in.url+"/webhooks/stripe")
+		for _, s := range in.shops {
+			options.StripeEndpoints = append(options.StripeEndpoints, s.notifyURL(stripe))
+		}
 	}
 	w.psp = pspsim.New(options)
 	w.psp.SetWalletRules(w.walletRules)
@@ -136,11 +141,27 @@ func (w *world) notef(format string, args ...any) { w.logf("    "+format, args..
 
 func (w *world) count(parts ...string) { w.coverage[strings.Join(parts, " ")]++ }
 
+// unmarked starts the signatures of a history in which Alipay showed one installation
+// the trade of the other without saying whose it is.
+const unmarked = "unmarked/"
+
 func (w *world) violatef(signature, format string, args ...any) {
+	if w.hasUnmarkedCollision() && !strings.HasPrefix(signature, "foreign_payment_returned") {
+		signature = unmarked + signature
+	}
+	w.aborted = w.aborted || signature == w.stopAt
 	if _, seen := w.violations[signature]; !seen {
 		w.violations[signature] = fmt.Sprintf(format, args...)
 		w.logf("VIOLATION %s: %s", signature, w.violations[signature])
 	}
+}
+
+func (w *world) hasUnmarkedCollision() bool {
+	return w.walletRules.OmitPassback && slices.ContainsFunc(w.trades, func(t *trade) bool {
+		return t.Provider == alipay && slices.ContainsFunc(w.intents, func(i *intent) bool {
+			return i.order != t.order && i.method.provider == alipay && i.order.id == t.OutTradeNo
+		})
+	})
 }
 
 // runAs attributes to a cause whatever happens at the providers during do.
