@@ -124,6 +124,9 @@ type Limits struct {
 	GiveBack bool
 	// PaceRefunds keeps the time that a provider wants between two refunds of one payment.
 	PaceRefunds bool
+	// LeaveRecovery leaves look-ups to the servers. It is for a process that may not know
+	// NumberPrefix, and would record an order as checked after asking for the wrong references.
+	LeaveRecovery bool
 	// SerialRecovery makes the calls of a recovery one at a time, so that a run can be repeated.
 	SerialRecovery bool
 }

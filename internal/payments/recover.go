@@ -38,6 +38,9 @@ type recoveryWindow struct {
 // Recover does all recovery work that is due. Outside a recovery window that is the heartbeat,
 // and the look-ups that statements have asked for.
 func (s *Service) Recover(ctx context.Context) error {
+	if s.limits.LeaveRecovery {
+		return nil
+	}
 	var lists []eventList
 	required := []string{}
 	for _, account := range slices.Sorted(maps.Keys(s.accounts.Load().byName)) {
@@ -99,7 +102,7 @@ func (s *Service) sweepOrders(ctx context.Context) error {
 // lookUpFirst runs a request, and once more after a look-up if SQL asks for one.
 func (s *Service) lookUpFirst(ctx context.Context, merchant, orderID string, price money.Money, request func() (Result, error)) (Result, error) {
 	result, err := request()
-	if result.Outcome != Recovering {
+	if result.Outcome != Recovering || s.limits.LeaveRecovery {
 		return result, err
 	}
 	if _, err := s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, price: price, within: lookupTime}); err != nil {
@@ -116,7 +119,7 @@ func (s *Service) lookUpFirst(ctx context.Context, merchant, orderID string, pri
 func (s *Service) lookUpUnknown(ctx context.Context, merchant, orderID string) bool {
 	var needed bool
 	err := s.db.QueryRow(ctx, needsLookupSQL, merchant, orderID).Scan(&needed)
-	if needed {
+	if needed && !s.limits.LeaveRecovery {
 		_, err = s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: lookupTime})
 	}
 	if err != nil {

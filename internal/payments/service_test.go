@@ -145,3 +145,17 @@ func TestEveryAcceptedLimitWorks(t *testing.T) {
 		require.Equal(t, payments.Applied, effect)
 	}
 }
+
+func TestACommandLeavesLookupsToTheServers(t *testing.T) {
+	t.Parallel()
+	pool, limits := pgtest.New(t).Pool(t), payments.DefaultLimits()
+	limits.LeaveRecovery = true
+	service, _ := newService(t, pool, limits)
+	_, err := pool.Exec(t.Context(), "DELETE FROM guard.continuity")
+	require.NoError(t, err)
+	require.Equal(t, payments.Recovering, chargeOrder(t, service, "k", "o").Outcome)
+	require.NoError(t, service.Recover(t.Context()))
+	var waiting int
+	require.NoError(t, pool.QueryRow(t.Context(), "SELECT waiting FROM payments.recovery_status()").Scan(&waiting))
+	require.Equal(t, 1, waiting)
+}
