@@ -1,4 +1,4 @@
--- payonce: the guard alone, version 10.
+-- payonce: the guard alone, version 12.
 --
 -- Idempotency keys in PostgreSQL 15 or newer: claim a key before the work,
 -- store the response with it, replay that response to every retry. Nothing
@@ -80,8 +80,8 @@ BEGIN
     END IF;
     IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
         EXECUTE 'SELECT guard.version()' INTO v_installed;
-        IF v_installed > 10 THEN
-            RAISE EXCEPTION 'guard version % is installed, this file has the older version 10', v_installed
+        IF v_installed > 12 THEN
+            RAISE EXCEPTION 'guard version % is installed, this file has the older version 12', v_installed
                 USING ERRCODE = 'object_not_in_prerequisite_state';
         END IF;
     END IF;
@@ -2107,7 +2107,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN 10;
+    RETURN 12;
 END;
 $function$;
 
@@ -2119,7 +2119,7 @@ COMMENT ON FUNCTION guard.version() IS
 DO $do$
 DECLARE
     c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
-    c_gone   CONSTANT text := 'Gone since version 10.';
+    c_gone   CONSTANT text := 'Gone since version 12.';
     v_schema text;
     v_old    record;
     v_type   pg_catalog.regtype;
