@@ -67,3 +67,17 @@ func TestPaymentFoundRefundedIsNotConfirmed(t *testing.T) {
 		p.expectCases()
 	})
 }
+
+func TestReorderedDashboardRefundsKeepTheirAmounts(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayQR)
+	p.complete()
+	require.NoError(t, p.simulator.RefundInWalletDashboard("alipay", "order1", 100))
+	first := p.takeWebhooks()
+	require.NoError(t, p.simulator.RefundInWalletDashboard("alipay", "order1", 250))
+	p.deliver(p.takeWebhooks())
+	p.expectOrder("refunded", 250)
+	p.deliver(first)
+	p.expectOrder("refunded", 350)
+	p.expectEvents("refund_notice", 2)
+}

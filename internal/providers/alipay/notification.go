@@ -8,9 +8,11 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	sdk "github.com/smartwalle/alipay/v3"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -50,10 +52,35 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 	if err != nil {
 		return psp.Notification{}, fmt.Errorf("alipay: the notification's total_amount: %w", err)
 	}
-	return event(psp.Notification{
+	n, err := event(psp.Notification{
 		Number: told.OutTradeNo, Mark: parseMark(told.PassbackParams), TradeNo: told.TradeNo, Money: total, Code: string(told.TradeStatus),
 		Key: keyOf(told.OutTradeNo), PaidAt: moment(told.GmtPayment),
 	}, told)
+	if err != nil || n.RefundID == "" {
+		return n, err
+	}
+	return p.addRefundAmount(ctx, n, moment(told.GmtRefund))
+}
+
+// lookUpTime bounds the query that a refund webhook waits for.
+const lookUpTime = 5 * time.Second
+
+// addRefundAmount queries the amount of the refund that a webhook names. The webhook has
+// only the running total, whose differences are wrong when webhooks are lost or reordered.
+// The total is kept if it is the whole payment, or if the query will never find the refund.
+func (p *Provider) addRefundAmount(ctx context.Context, n psp.Notification, refundedAt time.Time) (psp.Notification, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookUpTime)
+	defer cancel()
+	status := p.findRefund(ctx, n.Number, n.RefundID)
+	n.Refunded = status.Paid
+	switch {
+	case n.Event == psp.EventRefundFull:
+	case status.Verdict == psp.Succeeded:
+		n.RefundedTotal = money.Money{}
+	case status.Verdict != psp.NotFound || clock.Now().Sub(refundedAt) < inFlightWindow:
+		return psp.Notification{}, errors.Join(fmt.Errorf("alipay: the amount of refund %q: %w", n.RefundID, psp.ErrLookupFailed), status.Err)
+	}
+	return n, nil
 }
 
 // read reads the form. The signature is over its parameters joined by &, so that a
@@ -95,12 +122,11 @@ func (p *Provider) askedAbout(ctx context.Context, told *sdk.Notification) (psp.
 		n.Event = psp.EventPaid
 		return n, nil
 	}
-	answer, err := p.refundQuery(ctx, told.OutTradeNo, number)
-	if problem, failed := failure(asking, err, answer, func() sdk.Error { return answer.Error }); failed {
-		return psp.Notification{}, errors.Join(errors.New("alipay: the notification is ambiguous, and asking Alipay about the refund failed"), psp.ErrLookupFailed, problem.Err)
+	back := p.findRefund(ctx, told.OutTradeNo, number)
+	if back.Verdict == psp.InDoubt {
+		return psp.Notification{}, errors.Join(errors.New("alipay: the notification is ambiguous, and asking Alipay about the refund failed"), psp.ErrLookupFailed, back.Err)
 	}
-	back := paid(psp.Result{}, answer.RefundAmount)
-	if answer.RefundStatus != refundSuccess || back.Verdict != psp.Succeeded {
+	if back.Verdict != psp.Succeeded {
 		n.Event = psp.EventPaid
 		return n, nil
 	}

@@ -1,6 +1,7 @@
 package alipay_test
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -66,7 +67,7 @@ func TestNotifications(t *testing.T) {
 		require.False(t, seen[first.Key], "another event is another key: %s", first.Key)
 		seen[first.Key] = true
 		require.Equal(t, test.event, first.Event)
-		require.Equal(t, test.refunded, first.RefundedTotal.Amount)
+		require.Equal(t, test.refunded, cmp.Or(first.Refunded.Amount, first.RefundedTotal.Amount))
 	}
 	acknowledged := provider.Acknowledge()
 	require.Equal(t, "success", string(acknowledged.Body))
@@ -237,9 +238,7 @@ func TestEventOfEachStatus(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			made, err := keys()
-			require.NoError(t, err)
-			provider := newForPlatform(t, stoppedServer(), made.AlipaySellerID)
+			provider := newGateway(t, map[string]string{"alipay.trade.fastpay.refund.query": `{"code":"10000"}`}).provider
 			n, err := provider.ParseNotification(t.Context(), nil, notification(t, test.told))
 			require.NoError(t, err)
 			require.Equal(t, test.event, n.Event)

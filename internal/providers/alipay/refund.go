@@ -53,7 +53,17 @@ const refundSuccess = "REFUND_SUCCESS"
 func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (result psp.Result) {
 	ctx, call := watchCall(ctx)
 	defer call.annotate(&result)
-	answer, err := p.refundQuery(ctx, request.Trade.Number, request.RefundID)
+	result = p.findRefund(ctx, request.Trade.Number, request.RefundID)
+	if result.Verdict == psp.Succeeded && result.Paid != request.Money {
+		result.Verdict = psp.InDoubt
+		result.Err = fmt.Errorf("alipay: refund %s is over %d fen, not %d", request.RefundID, result.Paid.Amount, request.Money.Amount)
+	}
+	return result
+}
+
+// findRefund reports a refund with its amount in Paid.
+func (p *Provider) findRefund(ctx context.Context, number, refundID string) psp.Result {
+	answer, err := send[sdk.TradeFastPayRefundQueryRsp](ctx, p, sdk.TradeFastPayRefundQuery{OutTradeNo: number, OutRequestNo: refundID})
 	if result, failed := failure(asking, err, answer, func() sdk.Error { return answer.Error }); failed {
 		return result
 	}
@@ -64,14 +74,5 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (
 	default:
 		return psp.Result{Code: answer.RefundStatus}
 	}
-	result = paid(psp.Result{TradeNo: answer.TradeNo, Code: answer.RefundStatus}, answer.RefundAmount)
-	if result.Verdict == psp.Succeeded && result.Paid != request.Money {
-		result.Verdict = psp.InDoubt
-		result.Err = fmt.Errorf("alipay: refund %s is over %d fen, not %d", request.RefundID, result.Paid.Amount, request.Money.Amount)
-	}
-	return result
-}
-
-func (p *Provider) refundQuery(ctx context.Context, number, refundID string) (*sdk.TradeFastPayRefundQueryRsp, error) {
-	return send[sdk.TradeFastPayRefundQueryRsp](ctx, p, sdk.TradeFastPayRefundQuery{OutTradeNo: number, OutRequestNo: refundID})
+	return paid(psp.Result{TradeNo: answer.TradeNo, Code: answer.RefundStatus}, answer.RefundAmount)
 }
