@@ -76,6 +76,7 @@ var alipayMethods = map[string]alipayMethod{
 	"alipay.trade.cancel":               {opClose, (*alipayGateway).cancel},
 	"alipay.trade.refund":               {opRefund, (*alipayGateway).refund},
 	"alipay.trade.fastpay.refund.query": {opQuery, (*alipayGateway).queryRefund},
+	"alipay.data.bill.accountlog.query": {opQuery, (*alipayGateway).listAccountLog},
 	alipayBillMethod:                    {"statement", (*alipayGateway).bill},
 
 	"alipay.open.app.alipaycert.download": {"certificate", (*alipayGateway).downloadCertificate},

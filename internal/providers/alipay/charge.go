@@ -38,8 +38,10 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (resul
 		result = p.create(ctx, trade, request)
 	}
 	switch result.Code {
-	case codeHasSuccess, codeHasClose, codeAuthCodeInvalid:
+	case codeHasSuccess, codeAuthCodeInvalid:
 		result = p.lookedUp(ctx, request, result)
+	case codeHasClose, codeOtherTerms, codeOtherBuyer:
+		result = p.examineTakenReference(ctx, request, result)
 	case codeNoMoreQRCodes:
 		result.Spent = true
 	}
@@ -50,7 +52,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (resul
 }
 
 // lookedUp queries a trade after a rejection that an earlier payment can cause: the trade
-// is paid, it is closed (perhaps by a full refund), or the payment code is used up. The
+// is paid, or the payment code is used up. The
 // caller decides by the mark whose payment it is.
 func (p *Provider) lookedUp(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
 	status := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
@@ -59,6 +61,20 @@ func (p *Provider) lookedUp(ctx context.Context, request psp.ChargeRequest, reje
 	}
 	if status.Verdict == psp.InDoubt || status.Verdict == psp.Terminal {
 		status.Code, status.Message = rejection.Code, rejection.Message
+	}
+	return status
+}
+
+// examineTakenReference reports the payment of the trade that has our reference, or that
+// the charge needs another reference. A closed trade may have been paid and refunded.
+func (p *Provider) examineTakenReference(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
+	status := p.lookedUp(ctx, request, rejection)
+	switch {
+	case status.Verdict == psp.Succeeded && status.Paid != request.Money:
+		return rejection
+	case (status.Verdict == psp.Pending || status.Ended) && status.Mark != request.Mark:
+		rejection.Verdict, rejection.InUse, rejection.Spent = psp.Transient, true, true
+		return rejection
 	}
 	return status
 }

@@ -14,6 +14,9 @@ const (
 	codeHasSuccess = "ACQ.TRADE_HAS_SUCCESS"
 	// codeHasClose says that the trade ended unpaid or was refunded in full.
 	codeHasClose = "ACQ.TRADE_HAS_CLOSE"
+	// These say that a trade with other terms has the out_trade_no.
+	codeOtherTerms = "ACQ.CONTEXT_INCONSISTENT"
+	codeOtherBuyer = "ACQ.TRADE_BUYER_NOT_MATCH"
 	// codeNoMoreQRCodes says that this out_trade_no gets no further QR code.
 	codeNoMoreQRCodes = "ACQ.APPLY_PC_MERCHANT_CODE_ERROR"
 	// codeAuthCodeInvalid says that the buyer's code is wrong or used up, be
@@ -67,7 +70,7 @@ var codes = map[string]verdicts{
 	"ACQ.BUYER_PAYMENT_AMOUNT_DAY_LIMIT_ERROR":   {charge: psp.Terminal},
 	"ACQ.BUYER_PAYMENT_AMOUNT_MONTH_LIMIT_ERROR": {charge: psp.Terminal},
 	"ACQ.BUYER_SELLER_EQUAL":                     {charge: psp.Terminal},
-	"ACQ.CONTEXT_INCONSISTENT":                   {charge: psp.Terminal},
+	codeOtherTerms:                               {charge: psp.Terminal},
 	"ACQ.ERROR_BALANCE_PAYMENT_DISABLE":          {charge: psp.Terminal},
 	"ACQ.ERROR_BUYER_CERTIFY_LEVEL_LIMIT":        {charge: psp.Terminal},
 	"ACQ.EXIST_FORBIDDEN_WORD":                   {charge: psp.Terminal},
@@ -88,7 +91,7 @@ var codes = map[string]verdicts{
 	"ACQ.SELLER_BEEN_BLOCKED":                    {charge: psp.Terminal},
 	"ACQ.SELLER_NOT_EXIST":                       {charge: psp.Terminal},
 	"ACQ.TOTAL_FEE_EXCEED":                       {charge: psp.Terminal},
-	"ACQ.TRADE_BUYER_NOT_MATCH":                  {charge: psp.Terminal},
+	codeOtherBuyer:                               {charge: psp.Terminal},
 	"ACQ.USER_FACE_PAYMENT_SWITCH_OFF":           {charge: psp.Terminal},
 
 	// Charges rejected for a limit, a risk rule or the merchant's setup.

@@ -78,3 +78,19 @@ func TestLinkLifetimeMustBeWithinAlipaysLimits(t *testing.T) {
 		require.ErrorContains(t, err, "from 2m to 360h")
 	}
 }
+
+func TestReferenceOfAnEarlierChargeIsInUseUnlessPaid(t *testing.T) {
+	t.Parallel()
+	for action, verdict := range map[string]psp.Verdict{"": psp.Transient, "cancel": psp.Transient, "pay": psp.Succeeded} {
+		provider, simulator, _ := setup(t, func(_ *alipay.Config, o *pspsim.Options) { o.Buyer = pspsim.BuyerWaits })
+		request := order("order-1", 1000)
+		provider.Charge(t.Context(), request)
+		if action != "" {
+			require.NoError(t, simulator.Act("alipay", "order-1", action))
+		}
+		request.Subject, request.Mark = "Green tea", psp.Mark{ChargeID: "ch_" + strings.Repeat("a", 32)}
+		result := provider.Charge(t.Context(), request)
+		require.Equal(t, verdict, result.Verdict, action)
+		require.Equal(t, verdict == psp.Transient, result.InUse, action)
+	}
+}

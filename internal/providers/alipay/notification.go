@@ -104,37 +104,11 @@ func read(body []byte) (form url.Values, ambiguous bool, err error) {
 // cake", for a hint: what it tells of is asked about, and the answer counts. It is the
 // same event as in a notification that is clear.
 func (p *Provider) askedAbout(ctx context.Context, told *sdk.Notification) (psp.Notification, error) {
-	trade := psp.Trade{Number: told.OutTradeNo}
-	result := p.Query(ctx, trade)
-	n := psp.Notification{
-		Number: told.OutTradeNo, Mark: cmp.Or(result.Mark, parseMark(told.PassbackParams)), TradeNo: result.TradeNo, Money: result.Paid, Code: result.Code, Key: keyOf(told.OutTradeNo),
-		PaidAt: result.PaidAt,
+	n, err := p.confirmEntry(ctx, logEntry{told.OutTradeNo, refundOf(told)})
+	if err != nil {
+		return psp.Notification{}, fmt.Errorf("the notification is ambiguous: %w", err)
 	}
-	switch result.Verdict {
-	case psp.Succeeded:
-	case psp.InDoubt:
-		return psp.Notification{}, errors.Join(errors.New("alipay: the notification is ambiguous, and asking Alipay about the payment failed"), psp.ErrLookupFailed, result.Err)
-	default:
-		return psp.Notification{Event: psp.EventOther}, nil // nothing was paid; the reconciler closes what is over
-	}
-	number := refundOf(told)
-	if number == "" {
-		n.Event = psp.EventPaid
-		return n, nil
-	}
-	back := p.findRefund(ctx, told.OutTradeNo, number)
-	if back.Verdict == psp.InDoubt {
-		return psp.Notification{}, errors.Join(errors.New("alipay: the notification is ambiguous, and asking Alipay about the refund failed"), psp.ErrLookupFailed, back.Err)
-	}
-	if back.Verdict != psp.Succeeded {
-		n.Event = psp.EventPaid
-		return n, nil
-	}
-	n.Event, n.RefundID, n.Refunded = psp.EventRefundPartial, number, back.Paid
-	if back.Paid == n.Money {
-		n.Event = psp.EventRefundFull
-	}
-	n.Key += ":refund:" + number
+	n.Mark = cmp.Or(n.Mark, parseMark(told.PassbackParams))
 	return n, nil
 }
 
@@ -156,13 +130,13 @@ func event(n psp.Notification, told *sdk.Notification) (psp.Notification, error)
 	switch told.TradeStatus {
 	case sdk.TradeStatusSuccess:
 		if isRefund {
-			return refund(n, told, refunded), nil
+			return refund(n, refundOf(told), refunded), nil
 		}
 		n.Event = psp.EventPaid
 		return n, nil
 	case sdk.TradeStatusClosed:
 		if isRefund {
-			return refund(n, told, refunded), nil
+			return refund(n, refundOf(told), refunded), nil
 		}
 		n.Event = psp.EventClosed
 	case sdk.TradeStatusFinished:
@@ -191,12 +165,12 @@ func refundedTotal(told *sdk.Notification) (money.Money, error) {
 
 // refund is the event of one refund. out_biz_no is its out_request_no; a
 // refund without any number is told apart by the total that it leads to.
-func refund(n psp.Notification, told *sdk.Notification, total money.Money) psp.Notification {
+func refund(n psp.Notification, number string, total money.Money) psp.Notification {
 	n.Event, n.RefundedTotal = psp.EventRefundPartial, total
 	if total.Amount >= n.Money.Amount {
 		n.Event = psp.EventRefundFull
 	}
-	n.RefundID = refundOf(told)
+	n.RefundID = number
 	if n.RefundID != "" {
 		n.Key += ":refund:" + n.RefundID
 	} else {

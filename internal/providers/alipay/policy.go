@@ -20,7 +20,7 @@ const (
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
 		ChargeWindow: inFlightWindow, RefundWindow: inFlightWindow, ResendCharge: true, ResendRefund: true,
-		CancelAfter: passwordTime, RefundGap: 3 * time.Second,
+		CancelAfter: passwordTime, RefundGap: 3 * time.Second, Currencies: []string{"CNY"},
 	}
 }
 

@@ -192,9 +192,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	switch result.Code {
 	case codeOrderPaid:
 		return p.paidAlready(ctx, request, result)
-	case codeOrderClosed, codeOrderClosedOld:
-		result.Ended, result.Spent = result.Verdict == psp.Terminal, true
-	case codeNumberUsed, codeInvalidRequest:
+	case codeOrderClosed, codeOrderClosedOld, codeNumberUsed, codeInvalidRequest:
 		result.Spent = true
 		return p.paidOrRefused(ctx, request, result)
 	}
@@ -212,8 +210,8 @@ func (p *Provider) paidAlready(ctx context.Context, request psp.ChargeRequest, r
 }
 
 // paidOrRefused finds out whether an order whose number was used before is
-// paid: then it is the success that it is. If it is not, or over another
-// amount, the refusal stands.
+// paid: then it is the success that it is. If it is unpaid, the charge needs another
+// reference. Otherwise the refusal stands.
 func (p *Provider) paidOrRefused(ctx context.Context, request psp.ChargeRequest, refusal psp.Result) psp.Result {
 	if refusal.Verdict != psp.Terminal {
 		return refusal
@@ -221,6 +219,9 @@ func (p *Provider) paidOrRefused(ctx context.Context, request psp.ChargeRequest,
 	told := p.Query(ctx, tradeOf(request))
 	if told.Verdict == psp.InDoubt {
 		refusal.Verdict, refusal.Err = psp.InDoubt, told.Err
+	}
+	if told.Barred || told.Verdict == psp.Terminal { // open or closed
+		refusal.Verdict, refusal.InUse = psp.Transient, true
 	}
 	if told.Verdict == psp.Succeeded && told.Paid == request.Money {
 		return told

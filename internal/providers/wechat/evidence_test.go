@@ -2,6 +2,7 @@ package wechat_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/providers/wechat"
 )
 
 func TestClosedRefundHasEnded(t *testing.T) {
@@ -59,5 +61,21 @@ func TestResultKeepsRequestIDAndRetryAfter(t *testing.T) {
 	} {
 		require.Equal(t, "08F78BB5AF06", result.RequestID)
 		require.Equal(t, 30*time.Second, result.RetryAfter)
+	}
+}
+
+func TestReferenceOfAnEarlierChargeIsInUseUnlessPaid(t *testing.T) {
+	t.Parallel()
+	for action, verdict := range map[string]psp.Verdict{"": psp.Transient, "cancel": psp.Transient, "pay": psp.Succeeded} {
+		provider, simulator, _ := setup(t, func(_ *wechat.Config, o *pspsim.Options) { o.Buyer = pspsim.BuyerWaits })
+		request := order("order-1", 1000)
+		provider.Charge(t.Context(), request)
+		if action != "" {
+			require.NoError(t, simulator.Act("wechat", "order-1", action))
+		}
+		request.Subject, request.Mark = "Green tea", psp.Mark{ChargeID: "ch_" + strings.Repeat("a", 32)}
+		result := provider.Charge(t.Context(), request)
+		require.Equal(t, verdict, result.Verdict, action)
+		require.Equal(t, verdict == psp.Transient, result.InUse, action)
 	}
 }

@@ -14,7 +14,7 @@ const inFlightWindow = 10 * time.Minute
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
 		ChargeWindow: inFlightWindow, RefundWindow: inFlightWindow, ResendCharge: true, ResendRefund: true,
-		RefundGap: time.Minute, FailedRefundsPerSecond: 6, QueriesPerSecond: 50,
+		RefundGap: time.Minute, FailedRefundsPerSecond: 6, QueriesPerSecond: 50, Currencies: []string{currency},
 	}
 }
 

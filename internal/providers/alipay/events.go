@@ -1,0 +1,129 @@
+package alipay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	sdk "github.com/smartwalle/alipay/v3"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+var _ psp.EventLister = (*Provider)(nil)
+
+const (
+	// logPageSize is Alipay's smallest page, which stays below the limit on responses.
+	logPageSize = 1000
+	// logSpan is how much of the account log is held and sorted at a time: its order is not documented.
+	logSpan = 24 * time.Hour
+)
+
+// logEntry is a change of balance that names a trade, and perhaps one of its refunds.
+type logEntry struct{ number, refundID string }
+
+// ListEvents implements psp.EventLister from the account log, which is selected by booking
+// time and so includes new refunds of old trades. The log has no mark, and also lists fees
+// and transfers, so a query confirms each entry.
+func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
+	// Totals come last, so that they add only what the named refunds leave unexplained.
+	var totals []psp.Notification
+	for end := clock.Now().Add(time.Second); since.Before(end); since = since.Add(logSpan) {
+		entries, err := p.readAccountLog(ctx, since, since.Add(min(logSpan, end.Sub(since))))
+		if err != nil {
+			return err
+		}
+		for _, entry := range entries {
+			n, err := p.confirmEntry(ctx, entry)
+			switch {
+			case err != nil, n.Event == psp.EventOther:
+			case n.Event == psp.EventRefundFull && n.RefundID == "":
+				totals = append(totals, n)
+			default:
+				err = apply(n)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	for _, n := range totals {
+		if err := apply(n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readAccountLog lists the distinct entries of a half-open period, oldest first.
+func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]logEntry, error) {
+	var items []sdk.AccountLogItem
+	for page := 1; len(items) == (page-1)*logPageSize; page++ {
+		response, err := send[struct {
+			sdk.Error
+			Items []sdk.AccountLogItem `json:"detail_list"`
+		}](ctx, p, sdk.BillAccountLogQuery{
+			StartTime: from.In(beijing).Format(time.DateTime), EndTime: to.In(beijing).Format(time.DateTime),
+			PageNo: strconv.Itoa(page), PageSize: strconv.Itoa(logPageSize),
+		})
+		if result, failed := failure(asking, err, response, func() sdk.Error { return response.Error }); failed {
+			return nil, describeFailure("read the account log", result)
+		}
+		items = append(items, response.Items...)
+	}
+	slices.SortStableFunc(items, func(a, b sdk.AccountLogItem) int {
+		return cmp.Or(cmp.Compare(a.TransDt, b.TransDt), cmp.Compare(a.MerchantOutRefundNo, b.MerchantOutRefundNo))
+	})
+	var entries []logEntry
+	seen := map[logEntry]bool{}
+	for _, item := range items {
+		if entry := (logEntry{item.MerchantOrderNo, item.MerchantOutRefundNo}); reference.MatchString(entry.number) && !seen[entry] {
+			entries, seen[entry] = append(entries, entry), true
+		}
+	}
+	return entries, nil
+}
+
+// reference matches what can be an out_trade_no. Alipay rejects a query for anything else.
+var reference = regexp.MustCompile(`^[\w-]{1,64}$`)
+
+// confirmEntry builds the event for an entry from queries. A fully refunded payment is
+// reported as a refund, so that it confirms no order.
+func (p *Provider) confirmEntry(ctx context.Context, entry logEntry) (psp.Notification, error) {
+	status := p.Query(ctx, psp.Trade{Number: entry.number})
+	if status.Verdict == psp.InDoubt {
+		return psp.Notification{}, describeFailure("query trade "+entry.number, status)
+	}
+	if status.Verdict != psp.Succeeded {
+		return psp.Notification{Event: psp.EventOther}, nil
+	}
+	n := psp.Notification{
+		Event: psp.EventPaid, Key: keyOf(entry.number), Number: entry.number,
+		Mark: status.Mark, TradeNo: status.TradeNo, Money: status.Paid, PaidAt: status.PaidAt, Code: status.Code,
+	}
+	back := psp.Result{Verdict: psp.NotFound}
+	if entry.refundID != "" {
+		back = p.findRefund(ctx, entry.number, entry.refundID)
+	}
+	switch {
+	case back.Verdict == psp.InDoubt:
+		return psp.Notification{}, describeFailure("query refund "+entry.refundID, back)
+	case back.Verdict == psp.Succeeded:
+		n = refund(n, entry.refundID, back.Paid)
+		n.Refunded, n.RefundedTotal = back.Paid, money.Money{}
+	case status.Refunded:
+		n = refund(n, "", status.RefundedTotal)
+	}
+	return n, nil
+}
+
+func describeFailure(action string, result psp.Result) error {
+	return errors.Join(fmt.Errorf("alipay: %s: %w: %s %s", action, psp.ErrLookupFailed, result.Code, result.Message), result.Err)
+}
