@@ -48,7 +48,7 @@ PAYONCE_DATABASE_URL_FILE.`,
 	}
 	root.AddCommand(newServe(), newDev(), newMigrate(), newSQL(), newAPIKey(), newReconcile(), newProxy(), newDoctor(),
 		newKeys(), newOrders(), newPayments(), newRefunds(), newCases(), newEvents(), newStock(), newStatement(), newDemo(), newUnguarded(), newVersion(),
-		newHealthcheck())
+		newRecover(), newDetachCopy(), newHealthcheck())
 	root.SetVersionTemplate("payonce {{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath())

@@ -66,6 +66,7 @@ func (s *settings) service(ctx context.Context) (service *payments.Service, done
 	}
 	limits := payments.DefaultLimits()
 	limits.Checkout = 0 // serve knows how long its buyers have
+	limits.NumberPrefix = s.limits.NumberPrefix
 	if service, err = payments.New(pool, set[""].Providers, limits, warnings()); err != nil {
 		pool.Close()
 		return nil, nil, err

@@ -100,6 +100,13 @@ groups:
           summary: "{{ $value }} statements of providers were not read: `payonce statement`."
           runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncestatementsoverdue
 
+      - alert: PayonceRecoveryOpen
+        expr: max by (job) (payonce_recovery_open) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "The database may have lost commits: `payonce recover`."
+          runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncerecoveryopen
+
       - alert: PayonceProviderFailing
         expr: |
           sum by (job, provider) (rate(payonce_provider_calls_total{class=~"in_doubt|transient"}[10m]))

@@ -254,6 +254,23 @@ tests:
               summary: "2 statements of providers were not read: `payonce statement`."
               runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncestatementsoverdue
 
+  - name: "PayonceRecoveryOpen: It fires at once, and ends with the window."
+    interval: 1m
+    input_series:
+      - series: 'payonce_recovery_open{job="payonce",instance="a"}'
+        values: '0 1 1 0 0'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: PayonceRecoveryOpen
+        exp_alerts:
+          - exp_labels: {severity: page, job: payonce}
+            exp_annotations:
+              summary: "The database may have lost commits: `payonce recover`."
+              runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncerecoveryopen
+      - eval_time: 4m
+        alertname: PayonceRecoveryOpen
+        exp_alerts: []
+
   - name: "PayonceProviderFailing: A third of the calls of one provider; buyers who are refused are no fault of the other."
     interval: 1m
     input_series:

@@ -5,6 +5,10 @@ import "github.com/payonce/payonce/internal/i18n"
 // texts are all that the pages say. Those with a dot are looked up by a value
 // from the database: state.held, event.key_claimed.
 var texts = map[string]i18n.Text{
+	"recovering": {
+		"The database may have lost recent changes, and payonce is checking with the providers. Before you refund an order, check at its provider that it has not been refunded.",
+		"数据库可能丢失了最近的更改，payonce 正在向支付渠道核对。退款之前，请先在支付渠道确认该订单尚未退款。",
+	},
 	"console":        {"payonce console", "payonce 控制台"},
 	"skip":           {"Skip to the content", "跳到正文"},
 	"navigation":     {"Pages", "页面"},

@@ -198,6 +198,8 @@ type page struct {
 	FormToken string
 	// Notice is the text for what was done just now.
 	Notice string
+	// Recovering says that a recovery window is open.
+	Recovering bool
 	// Other is the address of this page in the other language.
 	Other string
 	Query string
@@ -212,6 +214,9 @@ func (v *visit) render(status int, name, title string, body any) error {
 	p := page{
 		Title: title, Here: v.r.URL.Path, Person: v.person, LoggedIn: v.login != nil, Acts: v.acts, Zone: v.zone.String(), FormToken: v.formToken,
 		Notice: v.takeNotice(), Other: v.inOtherLanguage(), Query: v.r.URL.Query().Get("q"), First: name == "start", Body: body,
+	}
+	if v.person != "" && status < http.StatusInternalServerError {
+		p.Recovering, _ = v.desk.IsRecovering(v.r.Context()) // the page is worth showing without its banner
 	}
 	if err := v.pages[v.language].render(&out, name, v.locale(), p); err != nil {
 		return err

@@ -51,6 +51,7 @@ const (
 	RefundsOverdue       Code = "refunds_overdue"
 	OutboxBacklog        Code = "outbox_backlog"
 	CasesOpen            Code = "cases_open"
+	RecoveryOpen         Code = "recovery_open"
 	AccountMissing       Code = "account_missing"
 	ProviderUnreachable  Code = "provider_unreachable"
 	ProviderClock        Code = "provider_clock"
@@ -93,7 +94,7 @@ var catalogue = map[Code]explanation{
 		"Set synchronous_commit = on (or remote_apply), for this server, database and role."},
 	StandbyAsynchronous: {Warning, "Commits do not wait for this standby. A failover to it loses the keys and charges that it had not " +
 		"received, and a retry charges again.",
-		"Name it in synchronous_standby_names, or never promote it: see Failover in docs/operations.md."},
+		"Name it in synchronous_standby_names, or never promote it: see docs/failover.md."},
 	StandbyQuorum: {Note, "With ANY, each commit is on some of these standbys, not on all of them.",
 		"In a failover, promote the standby that has received the most (pg_last_wal_receive_lsn), and no other."},
 	StandbyMissing: {Problem, "Every commit waits for a synchronous standby, and none is connected: requests hang.",
@@ -172,6 +173,8 @@ var catalogue = map[Code]explanation{
 		"Configure that account again, and give `doctor` the same environment as `serve`: docs/merchants.md."},
 	CasesOpen: {Warning, "Money moved in a way that payonce cannot settle by itself, such as an order that was paid twice.",
 		"List them with `payonce cases list`, which says what to do about each."},
+	RecoveryOpen: {Warning, "The database crashed, failed over or was restored. Cancellations and API key revocations may be lost.",
+		"Run `payonce recover` and follow docs/failover.md."},
 	ProviderUnreachable: {Problem, "The provider does not answer, so nobody can pay with it.",
 		"Check that this machine reaches the provider: DNS, firewall, proxy. If the settings name an address, check that too."},
 	ProviderClock: {Problem, "Signatures contain the time, and the provider refuses those that are minutes off.",

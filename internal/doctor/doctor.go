@@ -99,6 +99,7 @@ func checks() []check {
 		{"keys", keys, callsGuard},
 		{"purge job", purgeJob, callsGuard},
 		{"backlog", backlog, callsPayments},
+		{"recovery", checkRecovery, callsPayments},
 	}
 }
 

@@ -99,3 +99,12 @@ func (absent) Refund(context.Context, psp.RefundRequest) psp.Result {
 func (absent) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 	return psp.Result{Err: errAbsent}
 }
+
+// NumberPrefixes maps each account to the start of its references.
+func (s *Service) NumberPrefixes() map[string]string {
+	prefixes := map[string]string{}
+	for name, account := range s.accounts.Load().byName {
+		prefixes[name] = account.NumberPrefix
+	}
+	return prefixes
+}

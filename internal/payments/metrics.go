@@ -13,8 +13,9 @@ var BacklogMetrics = metrics.Reading{
        b.open_cases::double precision,
        extract(epoch FROM pg_catalog.clock_timestamp() - b.oldest_case)::double precision,
        extract(epoch FROM payments.next_deadline())::double precision,
-       payments.statement_overdue()::double precision
-  FROM payments.backlog() AS b`,
+       payments.statement_overdue()::double precision,
+       (r.since IS NOT NULL)::int::double precision, r.waiting::double precision
+  FROM payments.backlog() AS b LEFT JOIN payments.recovery_status() AS r ON r.ended_at IS NULL`,
 	Gauges: []metrics.Gauge{
 		{Name: "reconciler_due", Help: dueHelp, Label: [2]string{"work", string(metrics.Charge)}},
 		{Name: "reconciler_due", Help: dueHelp, Label: [2]string{"work", string(metrics.Refund)}},
@@ -26,6 +27,8 @@ var BacklogMetrics = metrics.Reading{
 		{Name: "cases_oldest_age_seconds", Help: "Age of the oldest case that waits for a person."},
 		{Name: "cases_next_deadline_timestamp_seconds", Help: "Unix time by which the next open case has to be answered, such as a dispute; 0: no case has a deadline."},
 		{Name: "statements_overdue", Help: "Providers' statements that should have been read a day ago and were not."},
+		{Name: "recovery_open", Help: "1 while a recovery window is open: the database may have lost commits."},
+		{Name: "recovery_orders_waiting", Help: "Orders that wait for a look-up at the providers in the open recovery window."},
 	},
 }
 

@@ -24,6 +24,8 @@ const (
 	logPageSize = 1000
 	// logSpan is how much of the account log is held and sorted at a time: its order is not documented.
 	logSpan = 24 * time.Hour
+	// logCallTime bounds one page, or the queries for one entry. Calls are made one at a time.
+	logCallTime = 30 * time.Second
 )
 
 // logEntry is a change of balance that names a trade, and perhaps one of its refunds.
@@ -66,13 +68,15 @@ func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(p
 func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]logEntry, error) {
 	var items []sdk.AccountLogItem
 	for page := 1; len(items) == (page-1)*logPageSize; page++ {
+		bounded, cancel := context.WithTimeout(ctx, logCallTime)
 		response, err := send[struct {
 			sdk.Error
 			Items []sdk.AccountLogItem `json:"detail_list"`
-		}](ctx, p, sdk.BillAccountLogQuery{
+		}](bounded, p, sdk.BillAccountLogQuery{
 			StartTime: from.In(beijing).Format(time.DateTime), EndTime: to.In(beijing).Format(time.DateTime),
 			PageNo: strconv.Itoa(page), PageSize: strconv.Itoa(logPageSize),
 		})
+		cancel()
 		if result, failed := failure(asking, err, response, func() sdk.Error { return response.Error }); failed {
 			return nil, describeFailure("read the account log", result)
 		}
@@ -97,6 +101,8 @@ var reference = regexp.MustCompile(`^[\w-]{1,64}$`)
 // confirmEntry builds the event for an entry from queries. A fully refunded payment is
 // reported as a refund, so that it confirms no order.
 func (p *Provider) confirmEntry(ctx context.Context, entry logEntry) (psp.Notification, error) {
+	ctx, cancel := context.WithTimeout(ctx, logCallTime)
+	defer cancel()
 	status := p.Query(ctx, psp.Trade{Number: entry.number})
 	if status.Verdict == psp.InDoubt {
 		return psp.Notification{}, describeFailure("query trade "+entry.number, status)

@@ -211,7 +211,7 @@ func TestDuplicatesOfAnUnpaidOrder(t *testing.T) {
 	require.NotEqual(t, first.Next["code_url"], again.Next["code_url"], "a fresh code, which ends the old one")
 	other := order("order-1", 1000)
 	other.Subject = "Coffee"
-	require.Equal(t, psp.Terminal, provider.Charge(t.Context(), other).Verdict)
+	require.True(t, provider.Charge(t.Context(), other).InUse)
 	require.Equal(t, psp.NotFound, provider.Query(t.Context(), trade("order-1", 1000)).Verdict)
 	require.Empty(t, simulator.Ledger())
 	post(t, server.URL+"/buyer", `{"provider":"wechat","out_trade_no":"order-1","action":"pay"}`, nil)
@@ -260,21 +260,21 @@ func TestPaidAlready(t *testing.T) {
 		query   told
 		verdict psp.Verdict
 	}{
-		"paid":                    {"ORDERPAID", transaction(t, nil), psp.Succeeded},
-		"paid differently":        {"ORDERPAID", transaction(t, map[string]any{"amount": map[string]any{"total": 1, "currency": "CNY"}}), psp.Succeeded},
-		"paid, no amount":         {"ORDERPAID", transaction(t, map[string]any{"amount": nil}), psp.InDoubt},
-		"paid, other money":       {"ORDERPAID", transaction(t, map[string]any{"amount": map[string]any{"total": 1000, "currency": "USD"}}), psp.InDoubt},
-		"another order's":         {"ORDERPAID", transaction(t, map[string]any{"out_trade_no": "order-2"}), psp.InDoubt},
-		"another merchant's":      {"ORDERPAID", transaction(t, map[string]any{"mchid": "1900000009"}), psp.InDoubt},
-		"no such order":           {"ORDERPAID", problem(http.StatusNotFound, "ORDER_NOT_EXIST"), psp.InDoubt},
-		"query fails":             {"ORDERPAID", problem(http.StatusInternalServerError, "SYSTEM_ERROR"), psp.InDoubt},
-		"used, paid":              {"OUT_TRADE_NO_USED", transaction(t, nil), psp.Succeeded},
-		"used, paid differently":  {"OUT_TRADE_NO_USED", transaction(t, map[string]any{"amount": map[string]any{"total": 1, "currency": "CNY"}}), psp.Terminal},
-		"used, unpaid":            {"OUT_TRADE_NO_USED", transaction(t, map[string]any{"trade_state": "NOTPAY"}), psp.Terminal},
-		"used, query fails":       {"OUT_TRADE_NO_USED", problem(http.StatusInternalServerError, "SYSTEM_ERROR"), psp.InDoubt},
-		"invalid, paid":           {"INVALID_REQUEST", transaction(t, nil), psp.Succeeded},
-		"invalid, no such order":  {"INVALID_REQUEST", problem(http.StatusNotFound, "ORDER_NOT_EXIST"), psp.Terminal},
-		"closed, and not a query": {"ORDER_CLOSED", told{}, psp.Terminal},
+		"paid":                   {"ORDERPAID", transaction(t, nil), psp.Succeeded},
+		"paid differently":       {"ORDERPAID", transaction(t, map[string]any{"amount": map[string]any{"total": 1, "currency": "CNY"}}), psp.Succeeded},
+		"paid, no amount":        {"ORDERPAID", transaction(t, map[string]any{"amount": nil}), psp.InDoubt},
+		"paid, other money":      {"ORDERPAID", transaction(t, map[string]any{"amount": map[string]any{"total": 1000, "currency": "USD"}}), psp.InDoubt},
+		"another order's":        {"ORDERPAID", transaction(t, map[string]any{"out_trade_no": "order-2"}), psp.InDoubt},
+		"another merchant's":     {"ORDERPAID", transaction(t, map[string]any{"mchid": "1900000009"}), psp.InDoubt},
+		"no such order":          {"ORDERPAID", problem(http.StatusNotFound, "ORDER_NOT_EXIST"), psp.InDoubt},
+		"query fails":            {"ORDERPAID", problem(http.StatusInternalServerError, "SYSTEM_ERROR"), psp.InDoubt},
+		"used, paid":             {"OUT_TRADE_NO_USED", transaction(t, nil), psp.Succeeded},
+		"used, paid differently": {"OUT_TRADE_NO_USED", transaction(t, map[string]any{"amount": map[string]any{"total": 1, "currency": "CNY"}}), psp.Terminal},
+		"used, unpaid":           {"OUT_TRADE_NO_USED", transaction(t, map[string]any{"trade_state": "NOTPAY"}), psp.Transient},
+		"used, query fails":      {"OUT_TRADE_NO_USED", problem(http.StatusInternalServerError, "SYSTEM_ERROR"), psp.InDoubt},
+		"invalid, paid":          {"INVALID_REQUEST", transaction(t, nil), psp.Succeeded},
+		"invalid, no such order": {"INVALID_REQUEST", problem(http.StatusNotFound, "ORDER_NOT_EXIST"), psp.Terminal},
+		"closed":                 {"ORDER_CLOSED", transaction(t, map[string]any{"trade_state": "CLOSED"}), psp.Transient},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -409,7 +409,7 @@ func TestCloseOrders(t *testing.T) {
 	require.Equal(t, psp.Terminal, asked.Verdict)
 	require.Equal(t, "CLOSED", asked.Code)
 	closed := provider.Charge(t.Context(), order("order-1", 1000))
-	require.Equal(t, psp.Terminal, closed.Verdict)
+	require.True(t, closed.InUse)
 	require.Equal(t, "ORDER_CLOSED", closed.Code)
 
 	provider.Charge(t.Context(), order("order-2", 1000))

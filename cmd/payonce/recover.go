@@ -1,0 +1,204 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/payonce/payonce/internal/config/textfile"
+	"github.com/payonce/payonce/internal/operator"
+)
+
+// recoverCall is one run of payonce recover.
+type recoverCall struct {
+	byHand
+
+	sinceText, ordersFile, merchant, automatic string
+	dryRun, end, asJSON                        bool
+	wait                                       time.Duration
+
+	since    time.Time
+	orderIDs []string
+}
+
+func newRecover() *cobra.Command {
+	var c recoverCall
+	cmd := &cobra.Command{
+		Use:   "recover",
+		Short: "Show and control recovery after a failover or restore",
+		Long: `Reports the recovery window, the payments and refunds recovered in it, and what
+you must repeat by hand. Running servers do the look-ups. Connect as the
+database's owner. The runbook is docs/failover.md.
+
+Only --dry-run calls the providers itself. It needs the provider settings,
+--merchants and --number-prefix of serve.
+
+Exit code: 0 done, 1 failed, 2 not confirmed, or --wait ran out.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := c.readInput(); err != nil {
+				return err
+			}
+			return c.withDesk(cmd.Context(), func(desk *operator.Desk) error { return c.run(cmd, desk) })
+		},
+	}
+	flags := cmd.Flags()
+	c.databaseFlags(flags)
+	c.merchantsFlag(flags)
+	flags.StringVar(&c.limits.NumberPrefix, "number-prefix", "", "the same as for payonce serve")
+	flags.StringVar(&c.sinceText, "since", "", "open a window for commits lost after this time: 2026-01-02T15:04:05Z, or 2h for two hours ago")
+	flags.StringVar(&c.ordersFile, "orders", "", "look up the order IDs in this file, one a line, up to 64 MiB")
+	flags.StringVar(&c.merchant, "merchant", "", "the merchant of --orders, if there are several")
+	flags.BoolVar(&c.dryRun, "dry-run", false, "list what the providers' event lists and --orders would add, and record none of it")
+	flags.DurationVar(&c.wait, "wait", 0, "show progress until all queued orders are checked, for at most this long")
+	flags.BoolVar(&c.end, "end", false, "end the window now")
+	flags.StringVar(&c.automatic, "automatic", "", "on or off: whether a crash, failover or restore opens a window by itself")
+	flags.BoolVar(&c.yes, "yes", false, "do not ask before --end")
+	flags.BoolVar(&c.asJSON, "json", false, "print JSON")
+	for _, other := range []string{"since", "orders", "wait"} {
+		cmd.MarkFlagsMutuallyExclusive("end", other)
+	}
+	for _, other := range []string{"end", "automatic", "wait"} {
+		cmd.MarkFlagsMutuallyExclusive("dry-run", other)
+	}
+	return cmd
+}
+
+func (c *recoverCall) readInput() (err error) {
+	if !slices.Contains([]string{"", "on", "off"}, c.automatic) {
+		return errors.New("--automatic must be on or off")
+	}
+	if c.sinceText != "" {
+		now := time.Now()
+		c.since, _ = time.Parse(time.RFC3339, c.sinceText) // the zero time is refused below
+		if ago, err := time.ParseDuration(c.sinceText); err == nil {
+			c.since = now.Add(-ago)
+		}
+		if !c.since.Before(now) || c.since.Before(now.AddDate(-1, 0, 0)) {
+			return errors.New("--since must be within the past year: a time with its zone (2026-01-02T15:04:05+08:00) or a duration (2h)")
+		}
+	}
+	if c.ordersFile != "" {
+		if c.orderIDs, err = readOrderIDs(c.ordersFile); err != nil {
+			return fmt.Errorf("--orders: %w", err)
+		}
+	}
+	return nil
+}
+
+// readOrderIDs returns the distinct lines of a file, sorted.
+func readOrderIDs(path string) ([]string, error) {
+	const maxBytes, maxIDLength = 64 << 20, 64
+	file, err := os.Open(path) //nolint:gosec // the operator names the file
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }()
+	content, err := io.ReadAll(io.LimitReader(file, maxBytes+1))
+	if err != nil || len(content) > maxBytes {
+		return nil, cmp.Or(err, errors.New("the file is larger than 64 MiB: split it"))
+	}
+	if content, err = textfile.Decode(content); err != nil {
+		return nil, err
+	}
+	var ids []string
+	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content)), "\n") {
+		id := strings.TrimSpace(line)
+		if len(id) > maxIDLength || strings.ContainsFunc(id, func(r rune) bool { return r < ' ' || r > '~' }) {
+			return nil, fmt.Errorf("line %d is not an order ID: %.70q", i+1, id)
+		}
+		if id != "" {
+			ids = append(ids, id)
+		}
+	}
+	if len(ids) == 0 {
+		return nil, errors.New("the file has no order ID")
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
+}
+
+func (c *recoverCall) run(cmd *cobra.Command, desk *operator.Desk) error {
+	ctx := cmd.Context()
+	window, err := desk.GetRecovery(ctx)
+	if err == nil && c.orderIDs != nil {
+		err = c.chooseMerchant(ctx, desk)
+	}
+	if err != nil {
+		return err
+	}
+	if c.dryRun {
+		return c.preview(cmd, desk, window)
+	}
+	if err := c.applyChanges(cmd, desk, window); err != nil {
+		return err
+	}
+	errWait := c.awaitLookups(cmd, desk)
+	report, err := desk.ReportRecovery(ctx)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(printRecovery(cmd.OutOrStdout(), report, c.asJSON), errWait)
+}
+
+// chooseMerchant refuses an unknown name, under which no look-up could find anything.
+func (c *recoverCall) chooseMerchant(ctx context.Context, desk *operator.Desk) error {
+	names, err := desk.ListMerchants(ctx)
+	if c.merchant == "" && len(names) == 1 {
+		c.merchant = names[0]
+	}
+	if err == nil && !slices.Contains(names, c.merchant) {
+		return errors.New("--orders needs --merchant with a name that payonce apikey list shows")
+	}
+	return err
+}
+
+func (c *recoverCall) applyChanges(cmd *cobra.Command, desk *operator.Desk, window *operator.RecoveryWindow) (err error) {
+	ctx := cmd.Context()
+	switch {
+	case !c.since.IsZero():
+		err = desk.OpenRecovery(ctx, c.since)
+	case c.orderIDs != nil && !window.IsOpen():
+		err = errors.New("no recovery window is open: add --since")
+	case c.end && window.IsOpen():
+		if err = c.confirm(cmd, "If commits were lost, the retry of a lost charge can be paid twice once the window has ended."); err == nil {
+			err = desk.EndRecovery(ctx)
+		}
+	}
+	if err == nil && c.automatic != "" {
+		err = desk.SetAutomaticRecovery(ctx, c.automatic == "on")
+	}
+	if err != nil {
+		return err
+	}
+	return desk.QueueLookups(ctx, c.merchant, c.orderIDs)
+}
+
+func (c *recoverCall) awaitLookups(cmd *cobra.Command, desk *operator.Desk) error {
+	if c.wait <= 0 {
+		return nil
+	}
+	for deadline, last := time.After(c.wait), ""; ; {
+		window, err := desk.GetRecovery(cmd.Context())
+		if err != nil || !window.IsBusy() {
+			return err
+		}
+		if progress := describeProgress(window); progress != last {
+			cmd.PrintErrln(progress)
+			last = progress
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-deadline:
+			return exitError{exitFound, errors.New("orders are still waiting: check that a server runs and that the providers respond")}
+		}
+	}
+}

@@ -1,0 +1,149 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+var recoveredList = list[operator.RecoveredMovement]{
+	what: "payments or refunds", head: "MERCHANT\tORDER\tKIND\tPROVIDER\tREFERENCE\tAMOUNT",
+	row: func(m operator.RecoveredMovement) []string {
+		return []string{cmp.Or(m.Merchant, "(unproven)"), orDash(m.OrderID), m.Kind, m.Provider, m.Number, amount(m.Amount, m.Currency)}
+	},
+}
+
+const manualSteps = `
+Open cases: %d (payonce cases list).
+
+Repeat what was done between %s and %s:
+  - API key revocations and creations (payonce apikey list)
+  - order cancellations
+  - refunds, with the same idempotency key or refund_id
+  - POST /v1/orders, which restores the items and metadata of a recovered order
+  - stock changes and case resolutions
+`
+
+func describeProgress(window *operator.RecoveryWindow) string {
+	progress := fmt.Sprintf("Orders: %d checked, %d waiting", window.Checked, window.Waiting)
+	switch {
+	case window.EndsAfter == nil:
+		return progress + ". No server has begun yet: payonce serve does the look-ups."
+	case !window.Swept:
+		return progress + ", more are being queued."
+	}
+	return progress + "."
+}
+
+func printRecovery(out io.Writer, report operator.RecoveryReport, asJSON bool) error {
+	if asJSON {
+		return printJSON(out, report)
+	}
+	window := report.Window
+	lines := []string{"No recovery window is open."}
+	if window.IsOpen() {
+		var lists []string
+		for _, name := range window.Listed {
+			lists = append(lists, shown(strings.TrimSuffix(name, "/")))
+		}
+		lines = []string{
+			"A recovery window has been open since " + at(window.DetectedAt) + ".", "Earliest end: " + atOrDash(window.EndsAfter),
+			describeProgress(window), "Provider event lists read: " + cmp.Or(strings.Join(lists, ", "), "none yet"),
+		}
+	} else if window != nil {
+		lines = append(lines, "The last one ended at "+at(*window.EndedAt)+".")
+	}
+	if !report.Automatic {
+		lines = append(lines, "Automatic recovery is off: after a restore, run payonce recover --since.")
+	}
+	if _, err := fmt.Fprintln(out, strings.Join(lines, "\n")); err != nil || window == nil {
+		return err
+	}
+	errTable := printRecovered(out, "\nRecovered from the providers", report.Recovered)
+	_, err := fmt.Fprintf(out, manualSteps, report.OpenCases, at(window.Since), at(window.DetectedAt))
+	return cmp.Or(errTable, err)
+}
+
+func printRecovered(out io.Writer, title string, found []operator.RecoveredMovement) error {
+	if _, err := fmt.Fprintf(out, "%s: %d\n", title, len(found)); err != nil || len(found) == 0 {
+		return err
+	}
+	return recoveredList.print(out, found, 0, false)
+}
+
+// preview prints what the providers have and the database lacks. A provider that fails does
+// not hide what the others report.
+func (c *recoverCall) preview(cmd *cobra.Command, desk *operator.Desk, window *operator.RecoveryWindow) error {
+	if c.since.IsZero() && window.IsOpen() {
+		c.since = window.Since
+	}
+	if c.since.IsZero() && c.orderIDs == nil {
+		return errors.New("no recovery window is open: --dry-run needs --since or --orders")
+	}
+	service, done, err := c.service(cmd.Context())
+	if err != nil {
+		return err
+	}
+	defer done()
+	found := map[operator.RecoveredMovement]bool{}
+	err = errors.Join(c.previewEvents(cmd.Context(), desk, service, found), c.previewOrders(cmd.Context(), service, found))
+	missing := slices.AppendSeq([]operator.RecoveredMovement{}, maps.Keys(found))
+	slices.SortFunc(missing, func(a, b operator.RecoveredMovement) int {
+		return slices.Compare(recoveredList.row(a), recoveredList.row(b))
+	})
+	if c.asJSON {
+		return errors.Join(err, printJSON(cmd.OutOrStdout(), map[string]any{"missing": missing, "complete": err == nil}))
+	}
+	return errors.Join(err, printRecovered(cmd.OutOrStdout(), "Dry run. Missing from the database", missing))
+}
+
+func (c *recoverCall) previewEvents(ctx context.Context, desk *operator.Desk, service *payments.Service, found map[operator.RecoveredMovement]bool) (failed error) {
+	if c.since.IsZero() {
+		return nil
+	}
+	for account, prefix := range service.NumberPrefixes() {
+		for _, provider := range service.ProvidersOf(account) {
+			failed = errors.Join(failed, service.ListEvents(ctx, account, provider, c.since, func(n psp.Notification) error {
+				movement, missing, err := desk.FindUnrecorded(ctx, account, provider, prefix, n)
+				if missing {
+					found[movement] = true
+				}
+				return err
+			}))
+		}
+	}
+	return failed
+}
+
+func (c *recoverCall) previewOrders(ctx context.Context, service *payments.Service, found map[operator.RecoveredMovement]bool) (failed error) {
+	for _, orderID := range c.orderIDs {
+		lookup, err := service.LookUp(ctx, c.merchant, orderID, true)
+		if err != nil {
+			return err
+		}
+		if failed == nil && len(lookup.Unchecked) > 0 {
+			failed = fmt.Errorf("the list is incomplete: %s did not respond, first for order %q", strings.Join(lookup.Unchecked, ", "), orderID)
+		}
+		for _, paid := range lookup.Payments {
+			movement := operator.RecoveredMovement{
+				OrderID: orderID, Kind: "charge", Provider: paid.Provider, Number: paid.Number, Amount: paid.Money.Amount, Currency: paid.Money.Currency,
+			}
+			if paid.Verified {
+				movement.Merchant = c.merchant
+			}
+			found[movement] = true
+		}
+	}
+	return failed
+}

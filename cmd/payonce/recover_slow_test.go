@@ -1,0 +1,132 @@
+//go:build slow
+
+package main
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/payments"
+)
+
+// Every command of docs/failover.md runs, on a backup that lacks two payments and a refund.
+func TestFailoverRunbook(t *testing.T) {
+	page, err := os.ReadFile("../../docs/failover.md")
+	require.NoError(t, err)
+	blocks := shellBlocks.FindAllStringSubmatch(string(page), -1)
+	runNextBlock := func() (output string) {
+		for line := range strings.Lines(blocks[0][1]) {
+			output = runRunbookLine(t, line)
+		}
+		blocks = blocks[1:]
+		return output
+	}
+	restored, staging := pgtest.Empty(t), pgtest.Empty(t)
+	simulator := backUpThenPay(t)
+	require.NoError(t, os.WriteFile("orders.txt", []byte("order-wechat\n"), 0o600))
+
+	t.Setenv("PAYONCE_DATABASE_URL", restored.URL)
+	runNextBlock()
+	require.Contains(t, runNextBlock(), "A recovery window has been open")
+	runNextBlock()
+	const lost = `: 3\n.*\nshop +order-alipay +charge .*10.00.*\nshop +order-alipay +refund .*3.00.*\nshop +order-wechat +charge .*10.00`
+	require.Regexp(t, "Missing from the database"+lost, runNextBlock())
+	conn := restored.Conn(t)
+	require.Equal(t, "1", one(t, conn, "SELECT count(*)::text FROM payments.orders"))
+
+	server := openPrefixedService(t, restored.AppURL)
+	require.NoError(t, server.Recover(t.Context()))
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
+			_ = server.Recover(ctx) // the report shows a failure
+		}
+	})
+	defer running.Wait()
+	defer stop()
+	require.Regexp(t, "Recovered from the providers"+lost, runNextBlock())
+	require.Contains(t, runRunbookLine(t, "payonce recover --dry-run --orders orders.txt"), "Missing from the database: 0")
+	require.Contains(t, runNextBlock(), "No recovery window is open")
+	require.Contains(t, runNextBlock(), "Automatic recovery is off")
+	text, code := command(t, "", "detach-copy", "--yes")
+	require.Equal(t, exitRefused, code, text)
+
+	t.Setenv("PAYONCE_DATABASE_URL", staging.URL)
+	require.Contains(t, runNextBlock(), "attempts frozen: 1")
+	const installation = "SELECT payments.get_installation()"
+	require.NotEqual(t, one(t, conn, installation), one(t, staging.Conn(t), installation))
+	require.Contains(t, runRunbookLine(t, "payonce recover --dry-run --since 1h"), "Missing from the database: 0")
+	require.Empty(t, blocks)
+	require.Len(t, simulator.Ledger(), 4)
+}
+
+func runRunbookLine(t *testing.T, line string) string {
+	t.Helper()
+	if args, ok := payonceLine(t, line); ok {
+		text, code := command(t, "yes\n", args...)
+		require.Zero(t, code, "%s%s", line, text)
+		t.Log(line, text)
+		return text
+	}
+	output, err := exec.CommandContext(t.Context(), "sh", "-c", line).CombinedOutput()
+	require.NoError(t, err, "%s%s", line, output)
+	return string(output)
+}
+
+func openPrefixedService(t *testing.T, url string) *payments.Service {
+	t.Helper()
+	s := settings{databaseURL: url, limits: payments.Limits{NumberPrefix: "t"}}
+	service, done, err := s.service(t.Context())
+	require.NoError(t, err)
+	t.Cleanup(done)
+	return service
+}
+
+// backUpThenPay leaves payonce.dump in a new working directory.
+func backUpThenPay(t *testing.T) *pspsim.Simulator {
+	t.Helper()
+	keys, err := pspsim.SharedKeys()
+	require.NoError(t, err)
+	simulator := pspsim.New(pspsim.Options{Keys: keys, Quiet: true})
+	provider := httptest.NewServer(simulator.Handler())
+	t.Cleanup(provider.Close)
+	t.Cleanup(simulator.Close)
+	for name, value := range keys.Environment(provider.URL, provider.URL) {
+		t.Setenv(name, value)
+	}
+	db := pgtest.New(t)
+	t.Chdir(t.TempDir())
+	t.Setenv("PAYONCE_NUMBER_PREFIX", "t")
+	t.Setenv("PAYONCE_DATABASE_URL", db.URL)
+	pool := db.Pool(t)
+	require.NoError(t, payments.StoreAPIKey(t.Context(), pool, "sk_test_shop", "shop", ""))
+	handler := api.New(openPrefixedService(t, db.AppURL), payments.NewAPIKeys(pool), slog.New(slog.DiscardHandler))
+	post := func(path, key, body string) {
+		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, strings.NewReader(body))
+		request.Header = http.Header{"Authorization": {"Bearer sk_test_shop"}, "Idempotency-Key": {key}, "Content-Type": {"application/json"}}
+		response := httptest.NewRecorder()
+		handler.ServeHTTP(response, request)
+		require.Equal(t, http.StatusCreated, response.Code, response.Body)
+	}
+	const byCode = `"provider":"alipay","auth_code":"287634438256643948","amount":1000,"currency":"CNY"}`
+	post("/v1/charges", "k1", `{"order_id":"order-kept",`+byCode)
+	runRunbookLine(t, `pg_dump --format=custom --file=payonce.dump --dbname="$PAYONCE_DATABASE_URL"`)
+	post("/v1/charges", "k2", `{"order_id":"order-alipay",`+byCode)
+	post("/v1/refunds", "k3", `{"order_id":"order-alipay","amount":300}`)
+	post("/v1/charges", "k4", `{"order_id":"order-wechat","provider":"wechat","amount":1000,"currency":"CNY"}`)
+	return simulator
+}

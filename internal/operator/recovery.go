@@ -1,0 +1,186 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// RecoveryWindow is a period after a loss of commits, in which providers are asked before money moves.
+type RecoveryWindow struct {
+	DetectedAt time.Time `json:"detected_at"`
+	// Since is when the loss began.
+	Since time.Time `json:"since"`
+	// EndsAfter is nil until a server has seen the window.
+	EndsAfter *time.Time `json:"ends_after"`
+	EndedAt   *time.Time `json:"ended_at"`
+	// Swept says that every order that may have a lost payment has been queued.
+	Swept bool `json:"swept"`
+	// Listed has PROVIDER/ACCOUNT for each list of events that has been applied.
+	Listed  []string `json:"listed"`
+	Checked int64    `json:"checked"`
+	Waiting int64    `json:"waiting"`
+}
+
+// IsOpen is false for a nil window.
+func (w *RecoveryWindow) IsOpen() bool { return w != nil && w.EndedAt == nil }
+
+// IsBusy reports whether orders still have to be looked up.
+func (w *RecoveryWindow) IsBusy() bool { return w.IsOpen() && (!w.Swept || w.Waiting > 0) }
+
+// RecoveredMovement is a payment or refund that only its provider knew.
+type RecoveredMovement struct {
+	Merchant string `json:"merchant"`
+	OrderID  string `json:"order_id"`
+	Kind     string `json:"kind"`
+	Provider string `json:"provider"`
+	Number   string `json:"number"`
+	Amount   int64  `json:"amount"`
+	Currency string `json:"currency"`
+}
+
+// RecoveryReport is what the latest window has found.
+type RecoveryReport struct {
+	Automatic bool `json:"automatic"`
+	// Window is nil if there never was one.
+	Window    *RecoveryWindow     `json:"window"`
+	Recovered []RecoveredMovement `json:"recovered"`
+	OpenCases int64               `json:"open_cases"`
+}
+
+// IsRecovering reports whether a window is open. It only reads.
+func (d *Desk) IsRecovering(ctx context.Context) (open bool, err error) {
+	if d.payments {
+		err = d.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM payments.recoveries WHERE ended_at IS NULL)`).Scan(&open)
+	}
+	return open, doing("look for a recovery window", err)
+}
+
+// GetRecovery returns the latest window or nil, after noticing a loss that no server has seen yet.
+func (d *Desk) GetRecovery(ctx context.Context) (window *RecoveryWindow, err error) {
+	if !d.payments {
+		return nil, ErrNoPayments
+	}
+	if _, err = d.pool.Exec(ctx, `SELECT payments.get_recovery()`); err == nil {
+		err = d.pool.QueryRow(ctx, `SELECT (SELECT pg_catalog.to_json(s) FROM payments.recovery_status() AS s)`).Scan(&window)
+	}
+	return window, doing("read the recovery window", err)
+}
+
+// OpenRecovery declares that commits after since may be lost.
+func (d *Desk) OpenRecovery(ctx context.Context, since time.Time) error {
+	var done bool
+	return doing("open a recovery window", d.db.QueryRow(ctx, `SELECT true FROM payments.open_recovery(p_since => $1)`, since).Scan(&done))
+}
+
+// EndRecovery ends the open window, if there is one.
+func (d *Desk) EndRecovery(ctx context.Context) error {
+	var done bool
+	return doing("end the recovery window", d.db.QueryRow(ctx, `SELECT payments.end_recovery()`).Scan(&done))
+}
+
+// SetAutomaticRecovery sets whether a detected crash, failover or restore opens a window.
+func (d *Desk) SetAutomaticRecovery(ctx context.Context, on bool) error {
+	return doing("store the setting", d.db.QueryRow(ctx,
+		`UPDATE payments.installation SET automatic_recovery = $1 WHERE only_row RETURNING automatic_recovery`, on).Scan(&on))
+}
+
+// ListMerchants names the merchants that have, or had, an API key.
+func (d *Desk) ListMerchants(ctx context.Context) (names []string, err error) {
+	err = d.pool.QueryRow(ctx, `SELECT pg_catalog.array_agg(DISTINCT merchant) FROM payments.api_keys`).Scan(&names)
+	return names, doing("list the merchants", err)
+}
+
+// QueueLookups has the servers look orders up in the open window. Small transactions keep
+// requests for these orders from waiting.
+func (d *Desk) QueueLookups(ctx context.Context, merchant string, orderIDs []string) error {
+	for batch := range slices.Chunk(orderIDs, 500) {
+		var count int64
+		if err := d.db.QueryRow(ctx, `SELECT count(payments.needs_lookup(p_merchant => $1, p_order_id => id)) FROM unnest($2::text[]) AS id`,
+			merchant, batch).Scan(&count); err != nil {
+			return doing("queue the orders", err)
+		}
+	}
+	return nil
+}
+
+// ReportRecovery describes the latest window. Its refunds include those made in a provider's
+// dashboard meanwhile, which cannot be told from lost ones.
+func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err error) {
+	if report.Window, err = d.GetRecovery(ctx); err != nil {
+		return report, err
+	}
+	report.Recovered = []RecoveredMovement{}
+	err = d.pool.QueryRow(ctx, `SELECT i.automatic_recovery, b.open_cases FROM payments.installation AS i, payments.backlog() AS b`).
+		Scan(&report.Automatic, &report.OpenCases)
+	if err != nil || report.Window == nil {
+		return report, doing("report on the recovery", err)
+	}
+	// An adopted charge has the time in its ID, which a server's clock may have set early.
+	rows, err := d.pool.Query(ctx, `
+		SELECT m.merchant, m.order_id, m.kind, m.provider, m.number, m.amount, m.currency
+		  FROM payments.movements AS m
+		 WHERE m.created_at BETWEEN $1::timestamptz - interval '1 hour' AND coalesce($2::timestamptz, 'infinity') AND m.status = 'succeeded'
+		   AND (m.kind = 'refund' AND NOT m.direct AND m.created_at >= $1
+		        OR EXISTS (SELECT FROM payments.journal AS j
+		                    WHERE j.merchant = m.merchant AND j.order_id = m.order_id AND j.charge_id = m.movement_id
+		                      AND j.event = 'charge_adopted' AND j.at >= $1))
+		 ORDER BY m.merchant, m.order_id, m.created_at`, report.Window.Since, report.Window.EndedAt)
+	if err == nil {
+		report.Recovered, err = pgx.CollectRows(rows, pgx.RowToStructByPos[RecoveredMovement])
+	}
+	return report, doing("list what was recovered", err)
+}
+
+// FindUnrecorded returns the payment or refund that an event reports, if it may be ours and
+// the database does not have it as succeeded. Merchant is empty if its owner is unproven.
+func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix string, n psp.Notification) (RecoveredMovement, bool, error) {
+	found := RecoveredMovement{Kind: "charge", Provider: provider, Number: n.Number, Amount: n.Money.Amount, Currency: n.Money.Currency}
+	if (n.Event == psp.EventRefundPartial || n.Event == psp.EventRefundFull) && n.RefundID != "" {
+		found.Kind, found.Number, found.Amount = "refund", n.RefundID, n.Refunded.Amount
+	} else if n.Event != psp.EventPaid {
+		return found, false, nil
+	}
+	evidence := map[string]string{
+		"kind": found.Kind, "provider": provider, "number": n.Number, "trade_no": n.TradeNo, "mark": n.Mark.ChargeID,
+		"order_id": n.Mark.OrderID, "refund_number": n.RefundID, "refund_trade_no": n.RefundTradeNo,
+	}
+	maps.DeleteFunc(evidence, func(_, value string) bool { return value == "" })
+	evidence["account"] = account
+	var missing bool
+	err := d.pool.QueryRow(ctx, `
+		SELECT coalesce((m.charge).merchant, owner, ''), coalesce((m.charge).order_id, e.order_id, ''),
+		       m.outcome <> 'foreign' AND coalesce((m.charge).merchant, owner) IS DISTINCT FROM ''
+		       AND CASE WHEN e.kind = 'refund' THEN (m.refund).status ELSE (m.charge).status END IS DISTINCT FROM 'succeeded'
+		  FROM pg_catalog.jsonb_populate_record(NULL::payments.evidence, $1) AS e, payments.match_attempt(p_evidence => e) AS m,
+		       payments.find_charge_owner(p_charge_id => e.mark, p_prefix => $2, p_order_id => e.order_id) AS owner`,
+		evidence, prefix).Scan(&found.Merchant, &found.OrderID, &missing)
+	return found, missing, doing("match an event", err)
+}
+
+// ErrDatabaseInUse means that other sessions are connected, as they are in production.
+var ErrDatabaseInUse = errors.New("other sessions are connected to this database")
+
+// DetachCopy makes a copied database an installation of its own. conn must be its only session.
+func DetachCopy(ctx context.Context, conn *pgx.Conn) (attempts, events int64, err error) {
+	for range 10 { // the session that restored the copy may still be ending
+		var alone bool
+		err = conn.QueryRow(ctx, `SELECT count(*) = 1 FROM pg_catalog.pg_stat_activity
+			WHERE datname = pg_catalog.current_database() AND usesysid IS NOT NULL
+			  AND coalesce(backend_type, 'client backend') = 'client backend' AND application_name <> 'pg_cron scheduler'`).Scan(&alone)
+		if alone {
+			err = conn.QueryRow(ctx, `SELECT attempts, events FROM payments.detach_copy()`).Scan(&attempts, &events)
+		}
+		if alone || err != nil {
+			return attempts, events, doing("detach the copy", err)
+		}
+		time.Sleep(200 * time.Millisecond)
+	}
+	return 0, 0, ErrDatabaseInUse
+}
