@@ -8,9 +8,11 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	sdk "github.com/smartwalle/alipay/v3"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -50,10 +52,35 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 	if err != nil {
 		return psp.Notification{}, fmt.Errorf("alipay: the notification's total_amount: %w", err)
 	}
-	return event(psp.Notification{
+	n, err := event(psp.Notification{
 		Number: told.OutTradeNo, Mark: parseMark(told.PassbackParams), TradeNo: told.TradeNo, Money: total, Code: string(told.TradeStatus),
 		Key: keyOf(told.OutTradeNo), PaidAt: moment(told.GmtPayment),
 	}, told)
+	if err != nil || n.RefundID == "" {
+		return n, err
+	}
+	return p.addRefundAmount(ctx, n, moment(told.GmtRefund))
+}
+
+// lookUpTime bounds the query that a refund webhook waits for.
+const lookUpTime = 5 * time.Second
+
+// addRefundAmount queries the amount of the refund that a webhook names. The webhook has
+// only the running total, whose differences are wrong when webhooks are lost or reordered.
+// The total is kept if it is the whole payment, or if the query will never find the refund.
+func (p *Provider) addRefundAmount(ctx context.Context, n psp.Notification, refundedAt time.Time) (psp.Notification, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookUpTime)
+	defer cancel()
+	status := p.findRefund(ctx, n.Number, n.RefundID)
+	n.Refunded = status.Paid
+	switch {
+	case n.Event == psp.EventRefundFull:
+	case status.Verdict == psp.Succeeded:
+		n.RefundedTotal = money.Money{}
+	case status.Verdict != psp.NotFound || clock.Now().Sub(refundedAt) < inFlightWindow:
+		return psp.Notification{}, errors.Join(fmt.Errorf("alipay: the amount of refund %q: %w", n.RefundID, psp.ErrLookupFailed), status.Err)
+	}
+	return n, nil
 }
 
 // read reads the form. The signature is over its parameters joined by &, so that a
@@ -77,38 +104,11 @@ func read(body []byte) (form url.Values, ambiguous bool, err error) {
 // cake", for a hint: what it tells of is asked about, and the answer counts. It is the
 // same event as in a notification that is clear.
 func (p *Provider) askedAbout(ctx context.Context, told *sdk.Notification) (psp.Notification, error) {
-	trade := psp.Trade{Number: told.OutTradeNo}
-	result := p.Query(ctx, trade)
-	n := psp.Notification{
-		Number: told.OutTradeNo, Mark: cmp.Or(result.Mark, parseMark(told.PassbackParams)), TradeNo: result.TradeNo, Money: result.Paid, Code: result.Code, Key: keyOf(told.OutTradeNo),
-		PaidAt: result.PaidAt,
+	n, err := p.confirmEntry(ctx, logEntry{told.OutTradeNo, refundOf(told)})
+	if err != nil {
+		return psp.Notification{}, fmt.Errorf("the notification is ambiguous: %w", err)
 	}
-	switch result.Verdict {
-	case psp.Succeeded:
-	case psp.InDoubt:
-		return psp.Notification{}, errors.Join(errors.New("alipay: the notification is ambiguous, and asking Alipay about the payment failed"), psp.ErrLookupFailed, result.Err)
-	default:
-		return psp.Notification{Event: psp.EventOther}, nil // nothing was paid; the reconciler closes what is over
-	}
-	number := refundOf(told)
-	if number == "" {
-		n.Event = psp.EventPaid
-		return n, nil
-	}
-	answer, err := p.refundQuery(ctx, told.OutTradeNo, number)
-	if problem, failed := failure(asking, err, answer, func() sdk.Error { return answer.Error }); failed {
-		return psp.Notification{}, errors.Join(errors.New("alipay: the notification is ambiguous, and asking Alipay about the refund failed"), psp.ErrLookupFailed, problem.Err)
-	}
-	back := paid(psp.Result{}, answer.RefundAmount)
-	if answer.RefundStatus != refundSuccess || back.Verdict != psp.Succeeded {
-		n.Event = psp.EventPaid
-		return n, nil
-	}
-	n.Event, n.RefundID, n.Refunded = psp.EventRefundPartial, number, back.Paid
-	if back.Paid == n.Money {
-		n.Event = psp.EventRefundFull
-	}
-	n.Key += ":refund:" + number
+	n.Mark = cmp.Or(n.Mark, parseMark(told.PassbackParams))
 	return n, nil
 }
 
@@ -130,13 +130,13 @@ func event(n psp.Notification, told *sdk.Notification) (psp.Notification, error)
 	switch told.TradeStatus {
 	case sdk.TradeStatusSuccess:
 		if isRefund {
-			return refund(n, told, refunded), nil
+			return refund(n, refundOf(told), refunded), nil
 		}
 		n.Event = psp.EventPaid
 		return n, nil
 	case sdk.TradeStatusClosed:
 		if isRefund {
-			return refund(n, told, refunded), nil
+			return refund(n, refundOf(told), refunded), nil
 		}
 		n.Event = psp.EventClosed
 	case sdk.TradeStatusFinished:
@@ -165,12 +165,12 @@ func refundedTotal(told *sdk.Notification) (money.Money, error) {
 
 // refund is the event of one refund. out_biz_no is its out_request_no; a
 // refund without any number is told apart by the total that it leads to.
-func refund(n psp.Notification, told *sdk.Notification, total money.Money) psp.Notification {
+func refund(n psp.Notification, number string, total money.Money) psp.Notification {
 	n.Event, n.RefundedTotal = psp.EventRefundPartial, total
 	if total.Amount >= n.Money.Amount {
 		n.Event = psp.EventRefundFull
 	}
-	n.RefundID = refundOf(told)
+	n.RefundID = number
 	if n.RefundID != "" {
 		n.Key += ":refund:" + n.RefundID
 	} else {
