@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -198,4 +199,25 @@ SELECT concat_ws(',', line_id, at AT TIME ZONE 'UTC', currency, round(fee / 1e5,
 
 	s.Exec("SELECT payments.statement_undo(import_id, 'ann') FROM payments.statement_imports")
 	require.Empty(t, s.Query("SELECT kind FROM payments.statement_sums UNION ALL SELECT kind FROM payments.cases WHERE detail ? 'day' AND resolved_at IS NULL"))
+}
+
+func TestLinesThatMayBeLostAreLookedUp(t *testing.T) {
+	t.Parallel()
+	s := openShop(t)
+	s.Books.Prefix = ""
+	s.Exec("INSERT INTO payments.recoveries (detected_at, since) VALUES (now(), $1)", noon)
+	s.Pay("alipay", "before", 700, noon.Add(-time.Hour), false)
+	s.Pay("alipay", "coffee", 900, noon, false)
+	s.Pay("alipay", "unmarked", 1000, noon, true)
+	s.Pay("wechat", "marked", 1000, noon, true)
+	s.Fetch(noon)
+	require.Equal(t, []string{"coffee", "marked", "unmarked"}, s.Query("SELECT number FROM payments.reference_lookups ORDER BY 1"))
+	require.Equal(t, []string{"unknown_payment wechat marked 1000 0"}, s.OpenCases())
+
+	s.Commit()
+	s.Exec("UPDATE payments.statement_lines SET queried_at = queried_at - interval '1 hour'")
+	s.Exec("SELECT payments.statement_review('')")
+	require.Empty(t, s.OpenCases())
+	require.Regexp(t, "payments=10.00 .* other_programs=16.00", totalsOf(s))
+	require.True(t, reportOf(s, statements.OneDay(noon)).Reconciled())
 }

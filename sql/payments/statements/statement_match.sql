@@ -67,7 +67,13 @@ BEGIN
         END IF;
     END IF;
 
-    v_line.difference := CASE WHEN p_line.repeated THEN 'duplicate_line' WHEN NOT v_foreign THEN v_line.difference END;
+    v_line.difference := CASE
+        WHEN p_line.repeated THEN 'duplicate_line'
+        WHEN NOT v_foreign THEN v_line.difference
+        WHEN p_now < p_line.queried_at + c_query_time THEN 'awaited' END;
+    IF v_line.difference IN ('unknown_payment', 'paid_twice', 'unknown_refund') THEN
+        v_line.queried_at := coalesce(p_line.queried_at, p_now); -- the database may have lost its attempt
+    END IF;
     v_line.movement_id := v_attempt.movement_id;
     v_line.known := CASE
         WHEN v_foreign AND NOT p_line.repeated THEN NULL

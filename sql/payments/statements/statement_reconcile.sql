@@ -14,24 +14,17 @@ DECLARE
     v_now     timestamptz := clock_timestamp();
     v_zone    text;
     v_changed date[];
-    v_line    payments.statement_lines;
-    v_attempt payments.movements;
 BEGIN
     SELECT i.zone INTO v_zone FROM payments.statement_imports AS i WHERE i.account = p_account AND i.provider = p_provider LIMIT 1;
     DELETE FROM payments.statements AS t WHERE t.provider = p_provider AND t.account = p_account AND t.day = ANY (p_days);
     PERFORM payments.statement_covers(p_provider => p_provider, p_account => p_account, p_zone => v_zone, p_days => p_days);
+    PERFORM payments.statement_suspect_loss(p_provider => p_provider, p_account => p_account, p_now => v_now);
     v_changed := payments.statement_settle(p_provider => p_provider, p_account => p_account, p_zone => v_zone, p_now => v_now);
     v_changed := v_changed
         || payments.statement_missing(p_provider => p_provider, p_account => p_account, p_zone => v_zone, p_days => p_days, p_now => v_now);
     PERFORM payments.statement_sum(p_provider => p_provider, p_account => p_account, p_days => p_days || v_changed);
     PERFORM payments.statement_cases(p_provider => p_provider, p_account => p_account);
-    FOR v_line IN
-        SELECT * FROM payments.statement_lines AS l
-         WHERE l.provider = p_provider AND l.account = p_account AND l.in_force AND l.difference IS NOT NULL AND l.queried_at = v_now
-    LOOP
-        SELECT * INTO v_attempt FROM payments.movements AS m WHERE m.merchant = v_line.merchant AND m.movement_id = v_line.movement_id;
-        PERFORM payments.request_status_query(p_attempt => v_attempt);
-    END LOOP;
+    PERFORM payments.statement_request_queries(p_provider => p_provider, p_account => p_account, p_now => v_now);
 END;
 $function$;
 
