@@ -57,15 +57,21 @@ BEGIN
     END IF;
 
     IF v_match.outcome = 'unknown_refund' THEN
-        -- Of a refund made in the portal, the provider may have reported only the amount.
+        -- Of a refund made in the portal, the provider may have reported only the amount, or only
+        -- the total of several.
         FOR v_refund IN
             SELECT * FROM payments.movements AS m
              WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND m.of_id = v_charge.movement_id
-               AND m.kind = 'refund' AND m.status = 'succeeded' AND m.amount = -p_line.amount
+               AND m.kind = 'refund' AND m.status = 'succeeded' AND p_line.amount < 0
+               AND (m.amount = -p_line.amount OR m.idempotency_key = '' AND NOT m.direct AND m.trade_no IS NULL)
                AND (m.idempotency_key = '' OR p_line.refund_no = '')
-             ORDER BY m.created_at
+             ORDER BY m.amount, m.created_at
         LOOP
-            IF NOT payments.statement_lists(p_attempt => v_refund, p_sign => -1, p_except => p_line.line_id) THEN
+            IF v_refund.amount + p_line.amount >= (
+                SELECT coalesce(-sum(l.amount), 0) FROM payments.statement_lines AS l
+                 WHERE l.movement_id = v_refund.movement_id AND l.account = p_line.account AND l.in_force AND l.line_id <> p_line.line_id)
+            THEN
+                v_evidence.refund_amount := NULL;
                 RETURN payments.match_attempt(p_evidence => v_evidence, p_attempt => v_refund);
             END IF;
         END LOOP;
