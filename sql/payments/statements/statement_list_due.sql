@@ -18,8 +18,9 @@ BEGIN
     SELECT s.source, s.last - b.back
       FROM ROWS FROM (unnest(p_providers), unnest(p_accounts), unnest(p_funds), unnest(p_last))
            WITH ORDINALITY AS s (provider, account, funds, last, source),
-           LATERAL (SELECT min(i.last_day) FROM payments.statement_imports AS i
-                     WHERE i.provider = s.provider AND i.account = s.account) AS f (first),
+           LATERAL (SELECT least(
+               (SELECT min(t.day) FROM payments.statements AS t WHERE t.provider = s.provider AND t.account = s.account),
+               (SELECT min(i.last_day) FROM payments.statement_imports AS i WHERE i.provider = s.provider AND i.account = s.account))) AS f (first),
            generate_series(0, least(c_back, coalesce(s.last - f.first, 0))) AS b (back)
      WHERE (SELECT true FROM payments.statements AS t
              WHERE t.provider = s.provider AND t.account = s.account AND t.day = s.last - b.back AND t.funds = s.funds) IS NULL
