@@ -194,7 +194,9 @@ func TestRedirectOfTheReceiverIsNotFollowed(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 
-	for _, address := range []string{receiver.URL, "http://127.0.0.1:1"} {
+	broken := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	t.Cleanup(broken.Close)
+	for _, address := range []string{receiver.URL, broken.URL} {
 		write(t, owner, address)
 		_, err := owner.Exec(t.Context(), `UPDATE payments.outbox SET due_at = pg_catalog.now()`)
 		require.NoError(t, err)
