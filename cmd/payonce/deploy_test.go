@@ -21,6 +21,7 @@ import (
 	strictyaml "sigs.k8s.io/yaml"
 
 	"github.com/payonce/payonce/internal/config/secret"
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
@@ -81,11 +82,11 @@ func providerVariables(t *testing.T, c container) []string {
 	t.Helper()
 	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
-	simulator, err := stage.NewSimulator(t.Context(), keys, "http://127.0.0.1:9")
+	simulator, err := stage.NewSimulator(t.Context(), keys, "http://"+freeport.Closed())
 	require.NoError(t, err)
 	defer simulator.Close()
 	values := map[string]string{}
-	for _, setting := range simulator.Environment("http://127.0.0.1:9") {
+	for _, setting := range simulator.Environment("http://" + freeport.Closed()) {
 		name, value, _ := strings.Cut(setting, "=")
 		values[name] = value
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 )
@@ -37,7 +38,7 @@ func TestDoctorAsksTheProviders(t *testing.T) {
 	require.Contains(t, text, "bind the application wx0000000000000009")
 	require.Contains(t, text, "PostgreSQL ")
 
-	text, code = command(t, "", "doctor", "--ask-providers", "--database-url", "postgres://127.0.0.1:1/nowhere?connect_timeout=2")
+	text, code = command(t, "", "doctor", "--ask-providers", "--database-url", "postgres://"+freeport.Closed()+"/nowhere?connect_timeout=2")
 	require.Equal(t, exitFailed, code)
 	require.Contains(t, text, "provider_account")
 	require.Contains(t, text, "connect to the database")

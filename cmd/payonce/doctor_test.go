@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/doctor"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 )
@@ -52,7 +53,7 @@ func TestDoctor(t *testing.T) {
 	require.NotEmpty(t, report.Findings)
 	require.NotContains(t, asJSON, db.URL)
 
-	text, code = command(t, "", "doctor", "--database-url", "postgres://127.0.0.1:1/nowhere?connect_timeout=2")
+	text, code = command(t, "", "doctor", "--database-url", "postgres://"+freeport.Closed()+"/nowhere?connect_timeout=2")
 	require.Equal(t, exitFailed, code)
 	require.Contains(t, text, "connect to the database")
 }

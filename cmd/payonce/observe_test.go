@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/lab/pgtest"
@@ -50,7 +51,7 @@ func TestServeIsTraced(t *testing.T) {
 	defer simulator.Close()
 	sim := httptest.NewServer(simulator.Handler())
 	defer sim.Close()
-	all, err := providers.Configured(keys.Configure(sim.URL, "http://127.0.0.1:9"), s.tracing.Client())
+	all, err := providers.Configured(keys.Configure(sim.URL, "http://"+freeport.Closed()), s.tracing.Client())
 	require.NoError(t, err)
 
 	ctx, stop := context.WithCancel(t.Context())

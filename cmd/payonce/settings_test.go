@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 )
 
@@ -56,8 +57,8 @@ func TestMistakesAreAnsweredWithWhatToDo(t *testing.T) {
 		"payonce is not installed in this database":       {"keys", "list", "--database-url", empty.URL},
 		"(SQLSTATE 42501): connect as the owner":          {"migrate", "--database-url", empty.AppURL},
 		"a newer payonce has migrated the database":       {"migrate", "--database-url", newer.URL},
-		"Use the newer one":                               {"proxy", "--upstream", "http://127.0.0.1:9", "--database-url", newer.URL},
-		"schema version 0, this payonce needs ":           {"proxy", "--upstream", "http://127.0.0.1:9", "--database-url", empty.AppURL},
+		"Use the newer one":                               {"proxy", "--upstream", "http://" + freeport.Closed(), "--database-url", newer.URL},
+		"schema version 0, this payonce needs ":           {"proxy", "--upstream", "http://" + freeport.Closed(), "--database-url", empty.AppURL},
 		"--upstream must be http://HOST or https://HOST":  {"proxy", "--upstream", "127.0.0.1:9000", "--database-url", empty.URL},
 	} {
 		text, code := command(t, "", args...)
@@ -95,7 +96,7 @@ func TestDatabaseURLFromAFile(t *testing.T) {
 	require.Zero(t, code, text)
 	require.Equal(t, "no such keys\n", text)
 
-	text, code = command(t, "", "keys", "list", "--database-url", "postgres://127.0.0.1:1/x?connect_timeout=2")
+	text, code = command(t, "", "keys", "list", "--database-url", "postgres://"+freeport.Closed()+"/x?connect_timeout=2")
 	require.Equal(t, exitFailed, code, "a flag counts for more than the environment: %s", text)
 	t.Setenv("PAYONCE_DATABASE_URL", db.URL)
 	text, code = command(t, "", "keys", "list")

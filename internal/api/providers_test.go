@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers"
@@ -215,7 +216,7 @@ func TestEveryProviderIsInTheSuite(t *testing.T) {
 	t.Parallel()
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
-	all, err := providers.Configured(keys.Configure("http://127.0.0.1:9", "http://127.0.0.1:9"), nil)
+	all, err := providers.Configured(keys.Configure("http://"+freeport.Closed(), "http://"+freeport.Closed()), nil)
 	require.NoError(t, err)
 	for _, provider := range all {
 		require.Contains(t, providerCases, provider.Name())

@@ -58,7 +58,7 @@ type running struct {
 }
 
 // nowhere is an address that nobody listens on.
-const nowhere = "http://127.0.0.1:1"
+var nowhere = "http://" + freeport.Closed()
 
 // serve starts `payonce serve` with the console on.
 func serve(t *testing.T, program string) *running {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -62,7 +63,7 @@ func TestAskProviders(t *testing.T) {
 		for _, name := range []string{"PAYONCE_ALIPAY_PRIVATE_KEY", "PAYONCE_WECHAT_PUBLIC_KEY", "PAYONCE_STRIPE_SECRET_KEY"} {
 			settings[name] = other.Environment("", "")[name]
 		}
-		settings["PAYONCE_2C2P_BASE_URL"], settings["PAYONCE_2C2P_MAINTENANCE_URL"] = "http://127.0.0.1:1", "http://127.0.0.1:1/"
+		settings["PAYONCE_2C2P_BASE_URL"], settings["PAYONCE_2C2P_MAINTENANCE_URL"] = "http://"+freeport.Closed(), "http://"+freeport.Closed()+"/"
 	})
 	require.Equal(t, []Code{ProviderKey}, wrong["alipay"])
 	require.Equal(t, []Code{ProviderPublicKey}, wrong["wechat"])

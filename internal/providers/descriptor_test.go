@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -32,7 +33,7 @@ func TestDescriptorsDeclareWhatTheyRead(t *testing.T) {
 
 func TestFromMap(t *testing.T) {
 	t.Parallel()
-	env := simulatorKeys(t).Configure("http://127.0.0.1:9", "http://127.0.0.1:9")
+	env := simulatorKeys(t).Configure("http://"+freeport.Closed(), "http://"+freeport.Closed())
 	for _, d := range providers.All() {
 		values := map[string]string{}
 		for _, setting := range d.Settings {

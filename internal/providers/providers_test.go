@@ -20,6 +20,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers"
@@ -101,7 +102,7 @@ func TestConfigured(t *testing.T) {
 	all, err := providers.Configured(environment(everything...), nil)
 	require.NoError(t, err)
 	require.Len(t, all, len(everything))
-	simulated, err := providers.Configured(simulatorKeys(t).Configure("http://127.0.0.1:9", "http://127.0.0.1:9"), nil)
+	simulated, err := providers.Configured(simulatorKeys(t).Configure("http://"+freeport.Closed(), "http://"+freeport.Closed()), nil)
 	require.NoError(t, err)
 	require.Len(t, everything, len(simulated), "a provider's settings are not in the table")
 }
@@ -193,7 +194,7 @@ func TestNotifyURLsAreAddresses(t *testing.T) {
 
 func TestSimulatedProvidersAreAllThereAre(t *testing.T) {
 	t.Parallel()
-	all, err := providers.Configured(simulatorKeys(t).Configure("http://127.0.0.1:9", "http://127.0.0.1:9"), nil)
+	all, err := providers.Configured(simulatorKeys(t).Configure("http://"+freeport.Closed(), "http://"+freeport.Closed()), nil)
 	require.NoError(t, err)
 	names := map[string]bool{}
 	for _, provider := range all {
@@ -217,7 +218,7 @@ func TestAStrangersCertificateIsRefused(t *testing.T) {
 	stranger.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	stranger.StartTLS()
 	t.Cleanup(stranger.Close)
-	all, err := providers.Configured(simulatorKeys(t).Configure(stranger.URL, "http://127.0.0.1:9"), nil)
+	all, err := providers.Configured(simulatorKeys(t).Configure(stranger.URL, "http://"+freeport.Closed()), nil)
 	require.NoError(t, err)
 	for _, provider := range all {
 		currency := "CNY"

@@ -406,7 +406,7 @@ func TestAccessLog(t *testing.T) {
 func TestDatabaseAway(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
-	config, err := pgxpool.ParseConfig("postgres://nobody@127.0.0.1:1/none?connect_timeout=1")
+	config, err := pgxpool.ParseConfig("postgres://nobody@" + freeport.Closed() + "/none?connect_timeout=1")
 	require.NoError(t, err)
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/payonce/payonce/internal/database/cluster"
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/stage"
 )
 
@@ -77,7 +78,7 @@ func (d *database) open(ctx context.Context, servers int) error {
 		links := make([]*toxiproxy.Proxy, d.failover.places())
 		for place := range links {
 			// Nothing listens on port 1, which stands for a place without a server.
-			links[place] = toxiproxy.NewProxy(d.api, fmt.Sprintf("server %d to place %d", len(d.links), place), "127.0.0.1:0", "127.0.0.1:1")
+			links[place] = toxiproxy.NewProxy(d.api, fmt.Sprintf("server %d to place %d", len(d.links), place), "127.0.0.1:0", freeport.Closed())
 		}
 		links[0].Upstream = d.places[0].Address()
 		for _, link := range links {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/stage"
 	"github.com/payonce/payonce/internal/payments"
@@ -29,7 +30,7 @@ func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
 	start := func(name string) *stage.Server {
 		server, err := stage.NewServer(t.Context(), stage.ServerOptions{
 			Binary: binary, Args: []string{"serve", "--lease", "11s", "--provider-deadline", "1s"}, Dir: dir, Name: name,
-			Environment: append(simulator.Environment("http://127.0.0.1:1"), "PAYONCE_DATABASE_URL="+db.AppURL),
+			Environment: append(simulator.Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+db.AppURL),
 		})
 		require.NoError(t, err)
 		t.Cleanup(server.Kill)

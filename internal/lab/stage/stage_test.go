@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
@@ -26,7 +27,7 @@ func newSimulator(t *testing.T) *stage.Simulator {
 	t.Helper()
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
-	simulator, err := stage.NewSimulator(t.Context(), keys, "http://127.0.0.1:1")
+	simulator, err := stage.NewSimulator(t.Context(), keys, "http://"+freeport.Closed())
 	require.NoError(t, err)
 	t.Cleanup(simulator.Close)
 	return simulator
@@ -36,7 +37,7 @@ func newSimulator(t *testing.T) *stage.Simulator {
 func TestEnvironmentConfiguresEveryProvider(t *testing.T) {
 	t.Parallel()
 	given := map[string]string{}
-	for _, variable := range newSimulator(t).Environment("http://127.0.0.1:1") {
+	for _, variable := range newSimulator(t).Environment("http://" + freeport.Closed()) {
 		name, value, ok := strings.Cut(variable, "=")
 		require.True(t, ok)
 		given[name] = value
@@ -45,7 +46,7 @@ func TestEnvironmentConfiguresEveryProvider(t *testing.T) {
 	require.NoError(t, err)
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
-	registered, err := providers.Configured(keys.Configure("http://127.0.0.1:1", "http://127.0.0.1:1"), nil)
+	registered, err := providers.Configured(keys.Configure("http://"+freeport.Closed(), "http://"+freeport.Closed()), nil)
 	require.NoError(t, err)
 	require.Len(t, all, len(registered))
 }
@@ -57,7 +58,7 @@ func newServer(t *testing.T, args ...string) *stage.Server {
 	require.NoError(t, err)
 	server, err := stage.NewServer(t.Context(), stage.ServerOptions{
 		Binary: binary, Args: args, Dir: dir, Name: "server",
-		Environment: append(newSimulator(t).Environment("http://127.0.0.1:1"), "PAYONCE_DATABASE_URL="+pgtest.New(t).AppURL),
+		Environment: append(newSimulator(t).Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+pgtest.New(t).AppURL),
 	})
 	require.NoError(t, err)
 	t.Cleanup(server.Kill)

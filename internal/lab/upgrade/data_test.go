@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
@@ -104,7 +105,7 @@ func upgradeDump(t *testing.T, release Release) {
 
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
-	simulator, err := stage.NewSimulator(t.Context(), keys, "http://127.0.0.1:1")
+	simulator, err := stage.NewSimulator(t.Context(), keys, "http://"+freeport.Closed())
 	require.NoError(t, err)
 	t.Cleanup(simulator.Close)
 	mailbox, err := stage.NewMailbox(t.Context())
@@ -119,7 +120,7 @@ func upgradeDump(t *testing.T, release Release) {
 
 	server := startServer(t, stage.ServerOptions{
 		Binary: program, Dir: dir, Name: "server", Args: []string{"serve", "--outbox-url", mailbox.URL()},
-		Environment: append(simulator.Environment("http://127.0.0.1:1"), "PAYONCE_DATABASE_URL="+db.AppURL),
+		Environment: append(simulator.Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+db.AppURL),
 	}).URL()
 	for key, c := range calls {
 		if c.Answer.Status == 0 { // it had none

@@ -23,6 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/stage"
 	"github.com/payonce/payonce/internal/providers"
@@ -119,7 +120,7 @@ func findVariables(t *testing.T, program string) func(name string) bool {
 	t.Helper()
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
-	read, environment := map[string]bool{}, keys.Environment("http://127.0.0.1:1", "http://127.0.0.1:1")
+	read, environment := map[string]bool{}, keys.Environment("http://"+freeport.Closed(), "http://"+freeport.Closed())
 	_, err = providers.Configured(func(name string) string {
 		read[name] = true
 		return environment[name]
@@ -277,7 +278,7 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 	t.Helper()
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
-	simulator, err := stage.NewSimulator(t.Context(), keys, "http://127.0.0.1:1")
+	simulator, err := stage.NewSimulator(t.Context(), keys, "http://"+freeport.Closed())
 	require.NoError(t, err)
 	t.Cleanup(simulator.Close)
 	var receiving sync.Mutex
@@ -300,7 +301,7 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 	start := func(name string, args ...string) string {
 		return startServer(t, stage.ServerOptions{
 			Binary: program, Dir: dir, Name: name, Args: args,
-			Environment: append(simulator.Environment("http://127.0.0.1:1"), "PAYONCE_DATABASE_URL="+url, "PAYONCE_OUTBOX_URL="+receiver.URL),
+			Environment: append(simulator.Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+url, "PAYONCE_OUTBOX_URL="+receiver.URL),
 		}).URL()
 	}
 	server := start("server", "serve")

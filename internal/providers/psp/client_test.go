@@ -76,7 +76,7 @@ func TestDoubtIsNeverUnsent(t *testing.T) {
 		"timeout":          func(*http.Request) (*http.Response, error) { return nil, context.DeadlineExceeded },
 		"reset while read": func(*http.Request) (*http.Response, error) { return nil, &net.OpError{Op: "read", Err: io.EOF} },
 	} {
-		require.NotErrorIs(t, post(t, psp.NewClient(&http.Client{Transport: transport}), "http://127.0.0.1:9"), psp.ErrUnsent, name)
+		require.NotErrorIs(t, post(t, psp.NewClient(&http.Client{Transport: transport}), "http://"+freeport.Closed()), psp.ErrUnsent, name)
 	}
 	server := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(server.Close)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/psptest"
 	"github.com/payonce/payonce/internal/money"
@@ -229,7 +230,7 @@ func TestHTTPErrorsAreInDoubt(t *testing.T) {
 				_, _ = io.WriteString(w, signed(t, paidClaims))
 				return
 			}
-			w.Header().Set("Location", "http://127.0.0.1:1/")
+			w.Header().Set("Location", "http://"+freeport.Closed()+"/")
 			w.WriteHeader(status)
 		}))
 		t.Cleanup(server.Close)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/twoctwop"
@@ -25,7 +26,7 @@ func TestConfigurationErrorsAndSecrets(t *testing.T) {
 	t.Parallel()
 	made, err := keys()
 	require.NoError(t, err)
-	good := configOf(made, "http://127.0.0.1:9")
+	good := configOf(made, "http://"+freeport.Closed())
 	for says, change := range map[string]func(*twoctwop.Config){
 		"merchant id is missing":           func(c *twoctwop.Config) { c.MerchantID = "" },
 		"secret key is missing":            func(c *twoctwop.Config) { c.SecretKey = "" },

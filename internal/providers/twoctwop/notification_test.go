@@ -15,6 +15,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -37,7 +38,7 @@ func TestPublishedNotification(t *testing.T) {
 	t.Parallel()
 	made, err := keys()
 	require.NoError(t, err)
-	config := configOf(made, "http://127.0.0.1:9")
+	config := configOf(made, "http://"+freeport.Closed())
 	config.MerchantID, config.SecretKey = "JT04", "your-256-bit-secret"
 	provider, err := twoctwop.New(config)
 	require.NoError(t, err)
@@ -58,7 +59,7 @@ func TestARequestIsNoNotification(t *testing.T) {
 	t.Parallel()
 	made, err := keys()
 	require.NoError(t, err)
-	config := configOf(made, "http://127.0.0.1:9")
+	config := configOf(made, "http://"+freeport.Closed())
 	config.SecretKey = "1F4EDB965BBB3094F791A83750FBDCDA3852131CB5218E21E4F42929A1975E60"
 	provider, err := twoctwop.New(config)
 	require.NoError(t, err)

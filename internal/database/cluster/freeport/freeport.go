@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"sync"
 )
 
 // Ports below those that Linux gives to who asks for any (32768 to 60999,
@@ -15,7 +16,19 @@ const first, last = 10_000, 32_767
 
 // Address is an address on 127.0.0.1 at which nobody listens. Nothing reserves
 // it: two callers get the same one with a chance of one in twenty thousand.
-func Address(ctx context.Context) (string, error) {
+func Address(ctx context.Context) (string, error) { return findAddress(ctx, first, last) }
+
+// Closed returns an address that refuses connections, for tests: this process listened
+// on it and closed it. It is outside the range of Address, so no test server takes it.
+var Closed = sync.OnceValue(func() string {
+	address, err := findAddress(context.Background(), first-500, first-1)
+	if err != nil {
+		panic(err)
+	}
+	return address
+})
+
+func findAddress(ctx context.Context, first, last int) (string, error) {
 	var err error
 	for range 100 {
 		address := fmt.Sprintf("127.0.0.1:%d", first+rand.IntN(last-first+1)) //nolint:gosec // no secret
