@@ -23,7 +23,8 @@ BEGIN
           FROM payments.outbox AS d
          WHERE d.merchant = p_merchant AND d.delivered_at IS NULL AND d.withdrawn_at IS NULL AND d.due_at <= v_now
            AND (p_listed OR NOT coalesce(
-               (SELECT o.listed FROM payments.orders AS o WHERE o.merchant = d.merchant AND o.order_id = d.order_id), d.merchant <> ''))
+               (SELECT o.listed FROM payments.orders AS o WHERE o.merchant = d.merchant AND o.order_id = d.order_id),
+               d.merchant <> '' AND d.order_id <> ''))
            AND (SELECT bool_or(CASE WHEN b.withdrawn_at IS NULL THEN b.attempts = 0 OR b.first_attempt_at > v_now - c_hold
                                     ELSE b.last_result IS NULL AND b.last_attempt_at > v_now - c_lease END)
                        FILTER (WHERE b.created_at < d.created_at AND b.delivered_at IS NULL)
