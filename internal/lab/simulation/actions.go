@@ -31,6 +31,8 @@ var actionKinds = []struct {
 	{"deliver webhook", []int{0, 2, 6}},
 	{"repeat webhook", []int{0, 0, 1}},
 	{"toggle shop", []int{0, 0, 1}},
+	{"back up", []int{2, 20}},
+	{"lose commits", []int{2, 6}},
 	{"wait", []int{2, 5}},
 }
 
@@ -75,6 +77,7 @@ func (w *world) listActions() actions {
 	a := actions{"wait": {{do: w.passTime}}}
 	w.addShopActions(a)
 	w.addBuyerActions(a)
+	w.addLossActions(a)
 	for _, t := range w.trades {
 		a.addIf(t.debiting, "end bank debit", t.name, func(r *rand.Rand) { w.act("bank", t, pick(r, "debit_succeeds", "debit_fails")) })
 		a.addIf(w.canEndRefund(t), "end refund", t.name, func(r *rand.Rand) { w.endRefund(t, chance(r, 0.3)) })

@@ -65,10 +65,12 @@ func (w *world) isTrue(c reportedCase, o *order) bool {
 		return len(paid) > 1
 	case "paid_after_close":
 		return len(paid) > 0 && (o.view.closed || !o.cancelledAt.IsZero())
+	case "earlier_payment":
+		return len(paid) > 0 && w.walletRules.OmitPassback && !w.lostAt.IsZero()
 	case "unverified_payment":
 		return len(paid) > 0 && w.walletRules.OmitPassback
 	case "refunded_at_provider":
-		return some(func(t *trade) bool { return t.staffRefunded || t.reversed })
+		return some(func(t *trade) bool { return t.staffRefunded || t.reversed || t.refunded > 0 && !w.lostAt.IsZero() })
 	case "refunded_twice":
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 })
 	case "oversold":
@@ -87,6 +89,18 @@ func (w *world) isTrue(c reportedCase, o *order) bool {
 		return c.ResolvedAt != nil // a later statement had the line
 	}
 	return false
+}
+
+// resolveBlockingCases resolves the cases whose attempt waits for a person.
+func (w *world) resolveBlockingCases(in *installation) {
+	for _, c := range listCases(in) {
+		if c.Kind == "earlier_payment" && c.ResolvedAt == nil {
+			w.logf("support resolves case %s", c.Kind)
+			_, err := in.db.desk.ResolveCase(w.t.Context(), c.ID, "support", "checked")
+			require.NoError(w.t, err)
+			w.wait(2 * day)
+		}
+	}
 }
 
 // followAdvice does what the text of a case tells support staff to do.

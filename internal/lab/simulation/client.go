@@ -95,10 +95,10 @@ type intent struct {
 	amount int64
 	body   map[string]any
 
-	key      string
-	keySince time.Time
-	requests []*request
-	last     response
+	key              string
+	keySince, sentAt time.Time
+	requests         []*request
+	last             response
 
 	// moved is how often the ledger has this money, less reversals. overdue is the
 	// part that moved after its in-flight window.
@@ -186,6 +186,7 @@ func (w *world) send(i *intent) {
 		what = fmt.Sprint(i.amount, ", refund_id ", cmp.Or(i.body["refund_id"], "none"))
 	}
 	w.logf("client sends %s of %s (%s) with %s", i.name, o, what, i.key)
+	i.sentAt = clock.Now()
 	sent := &request{intent: i}
 	if n := len(o.trades); n > 0 && o.trades[n-1].debiting && w.trouble.fault == "" {
 		sent.during = o.trades[n-1]
@@ -202,6 +203,9 @@ func (w *world) send(i *intent) {
 	w.count("response", i.op, i.last.String())
 	w.checkResponse(i)
 	if len(i.last.NextAction) > 0 {
+		if t := w.tradeBehind(i.last.NextAction); t != nil && i.method.direct {
+			t.debit = sent // an earlier request may have opened the trade without confirming it
+		}
 		w.offers = append(w.offers, &offer{name: w.newName("page"), intent: i, next: i.last.NextAction})
 	}
 }

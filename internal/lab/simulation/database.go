@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -52,13 +53,14 @@ const vacuumEvery = 50
 
 // database has the shipped schema on the simulated clock. Histories reuse it.
 type database struct {
-	t      *testing.T
-	owner  *pgx.Conn
-	pool   *pgxpool.Pool // with the rights of payonce_app
-	desk   *operator.Desk
-	tables []string // those that the migrations leave empty
-	resets int
-	now    time.Time
+	t                     *testing.T
+	owner                 *pgx.Conn
+	pool                  *pgxpool.Pool // with the rights of payonce_app
+	desk                  *operator.Desk
+	tables                []string // those that the migrations leave empty
+	backupSQL, restoreSQL string
+	resets                int
+	now                   time.Time
 }
 
 func newDatabase(t *testing.T) *database {
@@ -78,6 +80,7 @@ func newDatabase(t *testing.T) *database {
 			d.exec("ALTER TABLE " + table + " SET (autovacuum_enabled = off)")
 		}
 	}
+	d.prepareBackups()
 	config, err := pgxpool.ParseConfig(made.AppURL)
 	require.NoError(t, err)
 	config.MaxConns = 1 // one backend keeps all plans warm
@@ -109,6 +112,18 @@ func (d *database) reset() {
 	if d.resets++; d.resets%vacuumEvery == 0 {
 		d.exec("VACUUM (TRUNCATE false) " + strings.Join(d.tables, ", "))
 	}
+}
+
+// prepareBackups creates a copy of each table. Like a real one, a restore empties the unlogged table.
+func (d *database) prepareBackups() {
+	d.restoreSQL = "BEGIN; SET LOCAL session_replication_role = replica; DELETE FROM guard.continuity;"
+	for _, table := range append([]string{"payments.installation"}, d.tables...) {
+		backup := "simulation." + strings.ReplaceAll(table, ".", "_")
+		d.exec("CREATE TABLE " + backup + " (LIKE " + table + ")")
+		d.backupSQL += fmt.Sprintf("DELETE FROM %s; INSERT INTO %[1]s TABLE %s;", backup, table)
+		d.restoreSQL += fmt.Sprintf("DELETE FROM %s; INSERT INTO %[1]s OVERRIDING SYSTEM VALUE TABLE %s;", table, backup)
+	}
+	d.restoreSQL += "COMMIT"
 }
 
 // syncClock sets the database's clock to that of the process.

@@ -53,6 +53,7 @@ func (w *world) install(name string, db *database, listed ...string) {
 	in := &installation{name: name, url: "http://" + name + ".invalid", db: db, states: map[string]string{}}
 	db.reset()
 	db.syncClock()
+	db.exec("UPDATE payments.installation SET heartbeat_at = simulation.time(); SELECT guard.mark_loss(NULL)")
 	w.openShop(in, name, "")
 	for _, merchant := range listed {
 		w.openShop(in, merchant, merchant)
@@ -71,7 +72,7 @@ func (w *world) startServer(in *installation) {
 		in.merchants[s.account] = w.configureMerchant(s)
 	}
 	pool, shared, limits := in.db.pool, in.merchants[""], payments.DefaultLimits()
-	limits.GiveBack, limits.NumberPrefix = w.autoRefund, shared.NumberPrefix
+	limits.GiveBack, limits.NumberPrefix, limits.SerialRecovery = w.autoRefund, shared.NumberPrefix, true
 	log := slog.New(slog.NewTextHandler(serverLog{w}, &slog.HandlerOptions{Level: slog.LevelError}))
 	service, err := payments.New(pool, shared.Providers, limits, log)
 	require.NoError(w.t, err)
@@ -182,8 +183,7 @@ func (s *shop) books() *reconciliation.Books {
 }
 
 func (w *world) importStatement(s *shop, provider string, date time.Time) error {
-	m := s.installation.merchants[s.account]
-	books := reconciliation.Books{DB: s.installation.db.pool, Account: s.account, Providers: m.Providers, Prefix: m.NumberPrefix}
+	books := s.books()
 	if provider == twoctwop {
 		file := strings.NewReader(w.psp.Settlement(date.Format(time.DateOnly), currency))
 		_, err := books.Import(w.t.Context(), file, file.Size(), date)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/lab/chaos"
 )
 
@@ -23,6 +24,9 @@ func (w *world) checkDebit(t *trade) {
 	for _, other := range t.order.payments() {
 		if other != t && other.debit != nil && other.kept() > 0 && !other.overdue && !t.overdue {
 			w.violatef("double_debit/"+t.Provider, "%s was debited by %s and %s", t.order, other.name, t.name)
+			if other.debit.intent == t.debit.intent && other.paidAt.Before(w.lostAt) && clock.Now().Sub(w.lostAt) < keyTTL {
+				w.violatef("retry_debited/"+t.Provider, "the retry of %s debited the buyer again", t.debit.intent.name)
+			}
 		}
 	}
 }
@@ -79,7 +83,8 @@ func (w *world) checkConfirmation(o *order, chargeID string) {
 	w.checkPayment(o, chargeID)
 }
 
-// checkPayment finds the trade of the charge that pays an order.
+// checkPayment finds the trade of the charge that pays an order. A payment counts as
+// before a cancel by the provider's time, which has whole seconds.
 func (w *world) checkPayment(o *order, chargeID string) {
 	charge := w.get(o.shop, "charges", chargeID)
 	for _, t := range o.payments() {
@@ -90,7 +95,7 @@ func (w *world) checkPayment(o *order, chargeID string) {
 	switch t := o.view.payment; {
 	case t == nil:
 		w.violatef("confirmed_unpaid/"+charge.Provider, "%s is confirmed by a charge that its buyer did not pay", o)
-	case !o.cancelledAt.IsZero() && cmp.Or(t.submittedAt, t.paidAt).After(o.cancelledAt):
+	case !o.cancelledAt.IsZero() && cmp.Or(t.submittedAt, t.paidAt).Truncate(time.Second).After(o.cancelledAt):
 		w.violatef("confirmed_after_cancel/"+t.Provider, "%s is confirmed by a payment %s after its cancel", o, t.paidAt.Sub(o.cancelledAt))
 	}
 }
@@ -102,7 +107,7 @@ type discrepancy struct {
 }
 
 var (
-	paymentCases = []string{"second_payment", "paid_after_close", "paid_twice", "unknown_payment", "unknown_charge", "unverified_payment"}
+	paymentCases = []string{"second_payment", "paid_after_close", "paid_twice", "unknown_payment", "unknown_charge", "unknown_order", "earlier_payment", "unverified_payment"}
 	refundCases  = []string{"unknown_refund", "refunded_at_provider"}
 )
 
@@ -162,6 +167,7 @@ func (w *world) checkFinalState(in *installation) {
 		}
 	}
 	w.checkCases(in)
+	w.resolveBlockingCases(in)
 	stock := map[string]int64{}
 	for _, s := range in.shops {
 		stock[s.sku()] = w.stock
@@ -183,7 +189,10 @@ func (w *world) findUnexplained(in *installation) (unexplained []discrepancy) {
 			continue
 		}
 		recorded := w.get(o.shop, "orders", o.id)
-		if !o.view.confirmed && recorded.PaidChargeID != "" {
+		if !w.lostAt.IsZero() {
+			o.view.payment = nil // another payment may pay the order now
+		}
+		if o.view.payment == nil && recorded.PaidChargeID != "" {
 			w.checkPayment(o, recorded.PaidChargeID)
 		}
 		w.checkShop(o, recorded)

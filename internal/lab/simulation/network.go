@@ -53,10 +53,19 @@ func serve(handler http.Handler, r *http.Request) (response *http.Response, err 
 // callsPerAttempt bounds the provider calls for one attempt in one reconciler round.
 const callsPerAttempt = 10
 
+func (w *world) callLimit(in *installation) int {
+	units := len(in.states) + 1
+	if !w.lostAt.IsZero() {
+		// Recovery also lists each day since the backup, and queries the trades that it finds.
+		units += len(in.shops) * (len(w.trades) + int(clock.Now().Sub(w.backedUpAt)/day))
+	}
+	return callsPerAttempt * units
+}
+
 // callProvider is the network between a server and the providers.
 func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response, err error) {
 	in := s.installation
-	if in.calls++; in.stop != nil && in.calls > callsPerAttempt*(len(in.states)+1) {
+	if in.calls++; in.stop != nil && in.calls > w.callLimit(in) {
 		w.violatef("unbounded_calls/loop", "%d provider calls in one reconciler round", in.calls)
 		w.aborted = true
 		in.stop()
@@ -64,12 +73,14 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	if w.strikes(unreachable) {
 		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	}
-	if w.cause.request != nil && w.strikes(crashBefore) {
+	// Recovery calls providers from goroutines that a crash would not freeze.
+	canCrash := w.cause.request != nil && w.lostAt.IsZero()
+	if canCrash && w.strikes(crashBefore) {
 		w.crash()
 	}
 	w.runAs(cause{shop: s, request: w.cause.request}, func() { response, err = serve(w.pspHandler, r) }) //nolint:bodyclose // the caller closes it
 	w.checkRetryAfter(s, r, response)
-	if w.cause.request != nil && w.strikes(crashAfter) {
+	if canCrash && w.strikes(crashAfter) {
 		w.crash()
 	}
 	if w.cause.request != nil && w.strikes(webhookFirst) {

@@ -71,6 +71,7 @@ type setup struct {
 
 	faultRate, holdRate float64
 	loseWebhooks        bool
+	losesCommits        bool
 	autoRefund          bool
 	// neighbor adds a second installation with the same accounts and order ids.
 	neighbor, prefixes bool
@@ -119,6 +120,7 @@ func newSetup(seed uint64) setup {
 	if !s.neighbor && chance(r, 0.15) {
 		s.listed, s.prefixes, s.plans = []string{"m", "n"}, true, s.plans[:1]
 	}
+	s.losesCommits = chance(r, 0.2)
 	return s
 }
 

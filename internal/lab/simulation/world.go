@@ -63,10 +63,11 @@ type world struct {
 	over     chan struct{}
 	handlers sync.WaitGroup
 
-	step    int
-	names   map[string]int
-	trouble trouble
-	cause   cause
+	step               int
+	names              map[string]int
+	backedUpAt, lostAt time.Time
+	trouble            trouble
+	cause              cause
 	// aborted ends a history at stopAt, or if payonce does not stop calling a provider.
 	aborted bool
 	stopAt  string
@@ -146,6 +147,13 @@ func (w *world) count(parts ...string) { w.coverage[strings.Join(parts, " ")]++ 
 const unmarked = "unmarked/"
 
 func (w *world) violatef(signature, format string, args ...any) {
+	if !w.lostAt.IsZero() {
+		if notPromised.MatchString(signature) {
+			w.count("not promised after a loss:", signature)
+			return
+		}
+		signature += "/after_loss"
+	}
 	if w.hasUnmarkedCollision() && !strings.HasPrefix(signature, "foreign_payment_returned") {
 		signature = unmarked + signature
 	}

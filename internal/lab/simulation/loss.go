@@ -1,0 +1,43 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"math/rand/v2"
+	"regexp"
+
+	"github.com/payonce/payonce/internal/clock"
+)
+
+// notPromised are the violations that docs/failover.md allows after lost commits, because no
+// provider knows of cancels, responses, delivered webhooks or requests still in flight.
+// A second debit must still be refunded or have a case, and a retry must not cause one.
+// Stripe replays the error of a lost refund request, so there a denial is still wrong.
+var notPromised = regexp.MustCompile(
+	`^(confirmed_after_cancel|double_debit|false_denial/(charge|refund/(alipay|wechat|2c2p))|shop_state|refund_lost|false_case/(unknown_|paid_after_close))`)
+
+// addLossActions lets the first installation's database lose all steps since a backup, once.
+func (w *world) addLossActions(a actions) {
+	if !w.losesCommits {
+		return
+	}
+	in := w.installations[0]
+	a.addIf(w.backedUpAt.IsZero(), "back up", "", func(*rand.Rand) {
+		w.logf("the database of %s is backed up", in.name)
+		in.db.exec(in.db.backupSQL)
+		w.backedUpAt = clock.Now()
+	})
+	a.addIf(!w.backedUpAt.IsZero() && w.lostAt.IsZero() && len(w.trades) > 0, "lose commits", "", func(r *rand.Rand) {
+		w.logf("the database of %s loses everything since the backup", in.name)
+		in.db.exec(in.db.restoreSQL)
+		w.lostAt = clock.Now()
+		if chance(r, 0.5) {
+			w.startServer(in)
+		}
+	})
+	// The shop is told to repeat its requests of that time with the same keys.
+	for _, i := range w.intents {
+		lost := i.order.shop.installation == in && i.sentAt.After(w.backedUpAt) && i.sentAt.Before(w.lostAt)
+		a.addIf(lost && clock.Now().Sub(i.keySince) < keyTTL, "retry", i.name, func(*rand.Rand) { w.send(i) })
+	}
+}
