@@ -16,9 +16,8 @@ func TestReadmeVerdict(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../" + documentFile)
 	require.NoError(t, err)
-	_, row, found := strings.Cut(string(page), "| "+guardAdds+",")
-	require.True(t, found)
-	row, _, _ = strings.Cut(row, "\n")
+	rows := regexp.MustCompile(`, p50 / p99 \|.*`).FindAllString(string(page), -1)
+	require.Len(t, rows, 3, "handler, API and proxy")
 	figures := regexp.MustCompile(`-?\d+\.\d\d`)
 	for _, readme := range []string{"../README.md", "../README.zh-CN.md"} {
 		text, err := os.ReadFile(readme)
@@ -27,6 +26,6 @@ func TestReadmeVerdict(t *testing.T) {
 		for _, figure := range regexp.MustCompile(`(-?\d+\.\d\d) ms`).FindAllStringSubmatch(string(text), -1) {
 			quoted = append(quoted, figure[1])
 		}
-		require.Equal(t, figures.FindAllString(row, -1), quoted, readme)
+		require.Equal(t, figures.FindAllString(strings.Join(rows, " "), -1), quoted, readme)
 	}
 }
