@@ -126,7 +126,7 @@ func TestREADMEsAreEqual(t *testing.T) {
 			"links": `\]\([^)]+\)`, "figures": `\d+(?:\.\d+)?`, "lines": `(?m)^(?:#+|\||-) `,
 		} {
 			for _, fact := range regexp.MustCompile(pattern).FindAllString(text, -1) {
-				found[what] = append(found[what], strings.NewReplacer("."+language+".png", ".png", other, "README").Replace(fact))
+				found[what] = append(found[what], strings.NewReplacer("."+language+".png", ".png", "("+other, "(README").Replace(fact))
 			}
 			slices.Sort(found[what])
 		}
