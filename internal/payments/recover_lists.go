@@ -19,7 +19,8 @@ const (
 	// listIdle ends a list that yields nothing for so long.
 	listIdle = 5 * time.Minute
 
-	recordListSQL = `SELECT payments.record_list(p_detected_at => $1::timestamptz, p_list => $2::text)`
+	findChargeOwnerSQL = `SELECT coalesce(payments.find_charge_owner(p_charge_id => $1::text, p_prefix => $2::text, p_order_id => $3::text), '')`
+	recordListSQL      = `SELECT payments.record_list(p_detected_at => $1::timestamptz, p_list => $2::text)`
 )
 
 // eventList is a provider account that can list its events.
@@ -87,15 +88,64 @@ func (s *Service) applyList(ctx context.Context, window recoveryWindow, list eve
 	defer cancel()
 	idle := time.AfterFunc(listIdle, cancel)
 	defer idle.Stop()
+	var events []psp.Notification
 	err := s.ListEvents(ctx, list.account, list.provider, window.Since, func(n psp.Notification) error {
 		idle.Reset(listIdle)
-		return s.applyFound(ctx, list.account, list.provider, n)
+		events = append(events, n)
+		return nil
 	})
+	idle.Stop()
 	if err != nil {
+		return err
+	}
+	if err := s.applyEvents(ctx, list, events); err != nil {
 		return err
 	}
 	var first bool
 	return s.settling.QueryRow(ctx, recordListSQL, window.DetectedAt, list.name()).Scan(&first)
+}
+
+// applyEvents applies a list in order, except for payments that payonce refunded automatically.
+// Such a payment was an excess, so the order's real payment is looked for and credited first.
+func (s *Service) applyEvents(ctx context.Context, list eventList, events []psp.Notification) error {
+	installation, err := s.installationID(ctx)
+	if err != nil {
+		return err
+	}
+	excess := map[string]bool{}
+	for _, event := range events {
+		for _, n := range append([]psp.Notification{event}, event.More...) {
+			if n.RefundID == "rf_"+deriveDigits(installation, list.provider, list.account, n.Number) { // see payments.handle_excess_payment
+				excess[n.Number] = true
+			}
+		}
+	}
+	for _, last := range []bool{false, true} {
+		for _, n := range events {
+			if excess[n.Number] != last {
+				continue
+			}
+			if last {
+				if err := s.lookUpElsewhere(ctx, list, n.Mark); err != nil {
+					return err
+				}
+			}
+			if err := s.applyFound(ctx, list.account, list.provider, n); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// lookUpElsewhere looks up the order of a listed charge at the other providers.
+func (s *Service) lookUpElsewhere(ctx context.Context, list eventList, mark psp.Mark) error {
+	var merchant string
+	err := s.settling.QueryRow(ctx, findChargeOwnerSQL, mark.ChargeID, s.account(list.account).NumberPrefix, mark.OrderID).Scan(&merchant)
+	if err == nil && merchant != "" {
+		_, err = s.lookUp(ctx, orderLookup{merchant: merchant, orderID: mark.OrderID, within: lookupTime, except: list.provider})
+	}
+	return err
 }
 
 // ListEvents reads a provider account's events since a time, without applying them. A provider

@@ -49,6 +49,7 @@ type orderLookup struct {
 	price             money.Money // zero: unknown
 	within            time.Duration
 	again, dryRun     bool
+	except            string // a provider that is left unchecked
 }
 
 // lookupPlan is the result of payments.plan_lookup.
@@ -150,7 +151,7 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 		lost := lost
 		lost.Provider = name
 		group.Go(func() error {
-			if !o.queryKnown(ctx, name) || !o.searchLost(ctx, installation, lost) {
+			if name == o.except || !o.queryKnown(ctx, name) || !o.searchLost(ctx, installation, lost) {
 				o.mu.Lock()
 				defer o.mu.Unlock()
 				o.Unchecked = append(o.Unchecked, name)

@@ -6,6 +6,7 @@ LANGUAGE plpgsql
 STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
 AS $function$
 DECLARE
     v_merchant text;
@@ -25,4 +26,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.find_charge_owner(text, text, text) IS
-'Internal: the merchant for whom this installation made a charge ID; empty if it is another system''s; null if the ID cannot tell.';
+'The merchant for whom this installation made a charge ID; empty if it is another system''s; null if the ID cannot tell.';
