@@ -93,11 +93,12 @@ func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
 	if sent.Verdict != psp.InDoubt {
 		return sent
 	}
-	a.inFlight = !sent.Replayed
+	// A stored error without a recorded request is that of a request whose row was lost.
+	a.inFlight = !sent.Replayed || !a.movement.sentBefore
 	a.journalStatusQuery(ctx, sent.Code)
 	found := a.queryStatus(ctx, a.movement)
 	if !found.decisive() { // the request's own error says more than "not found"
-		found.Code, found.Message, found.RequestID = cmp.Or(sent.Code, found.Code), sent.Message, sent.RequestID
+		found.Code, found.Message, found.RequestID = cmp.Or(sent.Code, found.errorCode()), sent.Message, sent.RequestID
 		found.Spent, found.RetryAfter = found.Spent || sent.Spent, max(found.RetryAfter, sent.RetryAfter)
 	}
 	return found
@@ -127,7 +128,7 @@ func (a *attempt) cancelOverdue(ctx context.Context, found report) report {
 			return closed
 		}
 	}
-	found.Code, found.Message = cmp.Or(m.FailureCode, found.Code), cmp.Or(m.FailureMessage, found.Message)
+	found.Code, found.Message = cmp.Or(m.FailureCode, found.errorCode()), cmp.Or(m.FailureMessage, found.Message)
 	return found
 }
 

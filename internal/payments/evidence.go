@@ -98,6 +98,14 @@ func (r report) decisive() bool {
 	return r.Verdict == psp.Succeeded || r.Verdict == psp.Pending || r.Verdict == psp.Terminal
 }
 
+// errorCode is the code of an undecided query, unless that only says "not found".
+func (r report) errorCode() string {
+	if r.Verdict == psp.NotFound {
+		return ""
+	}
+	return r.Code
+}
+
 // invalidField returns the field of a refund that the provider can never accept.
 func (r report) invalidField() *psp.FieldError {
 	var invalid *psp.FieldError

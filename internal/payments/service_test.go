@@ -159,3 +159,19 @@ func TestACommandLeavesLookupsToTheServers(t *testing.T) {
 	require.NoError(t, pool.QueryRow(t.Context(), "SELECT waiting FROM payments.recovery_status()").Scan(&waiting))
 	require.Equal(t, 1, waiting)
 }
+
+func (*recorder) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
+	return psp.Result{Verdict: psp.NotFound, Code: "10000"}
+}
+
+// The provider has stored the error of a request whose row the database lost.
+func TestAReplayedErrorOfAnUnrecordedRequestIsInDoubt(t *testing.T) {
+	t.Parallel()
+	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultLimits())
+	chargeOrder(t, service, "k", "o")
+	provider.result = psp.Result{Verdict: psp.InDoubt, Replayed: true, Spent: true}
+	result, err := service.RefundOrder(t.Context(), payments.RefundRequest{Guard: keyed("r"), OrderID: "o", Amount: 1}, respond)
+	require.NoError(t, err)
+	require.Equal(t, payments.LeftInDoubt, result.Outcome)
+	require.Empty(t, result.Code, "the query's code is not the request's")
+}

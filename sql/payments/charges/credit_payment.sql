@@ -22,6 +22,8 @@ DECLARE
     v_refund  boolean := p_auto_refund AND p_evidence.refunded IS NOT TRUE AND p_evidence.dispute_amount IS NULL;
 BEGIN
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
+    -- Providers give whole seconds, so the second of the cancel is unclear too.
+    v_paid_at := nullif(v_paid_at, date_trunc('second', v_order.cancelled_at));
     IF v_order.paid_charge_id IS NOT NULL THEN
         SELECT * INTO STRICT v_paid FROM payments.movements AS m WHERE m.merchant = p_charge.merchant AND m.movement_id = v_order.paid_charge_id;
         -- In schema version 3, two charges could be one payment at their provider.

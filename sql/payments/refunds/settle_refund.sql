@@ -14,6 +14,7 @@ DECLARE
     v_order    payments.orders;
     v_total    bigint;
     v_current  payments.movements;
+    v_charge   payments.movements;
     v_repeated boolean;
 BEGIN
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_refund.merchant AND o.order_id = p_refund.order_id;
@@ -62,6 +63,18 @@ BEGIN
         END IF;
         IF v_repeated THEN
             PERFORM payments.open_refund_case(p_refund => p_refund, p_kind => 'refunded_twice');
+        END IF;
+    ELSIF p_before <> 'failed' AND p_refund.of_id IS DISTINCT FROM v_order.paid_charge_id THEN
+        -- The excess payment is still here. refund_failed would have the shop refund the order's own payment.
+        SELECT * INTO STRICT v_charge FROM payments.movements AS m WHERE m.merchant = p_refund.merchant AND m.movement_id = p_refund.of_id;
+        PERFORM 1 FROM payments.cases AS c
+          WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
+            AND c.kind IN ('second_payment', 'paid_after_close', 'unverified_payment');
+        IF NOT FOUND AND v_total < v_charge.amount THEN
+            PERFORM payments.open_payment_case(
+                p_charge => v_charge, p_paid_by => v_order.paid_charge_id, p_event_key => p_refund.movement_id,
+                p_kind => CASE WHEN v_charge.unmarked THEN 'unverified_payment' WHEN v_order.paid_charge_id IS NULL THEN 'paid_after_close'
+                               ELSE 'second_payment' END);
         END IF;
     ELSIF p_before <> 'failed' AND p_refund.failure_kind <> 'unsent' THEN
         PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id, p_kind => 'refund_failed',
