@@ -40,7 +40,8 @@ func (v *visit) card(one operator.Case) caseCard {
 			Kind: one.Kind, OrderID: one.OrderID, Currency: one.Currency, Provider: one.Provider, Detail: one.Detail,
 		}),
 	}
-	card.Refunds = card.Acts && v.Refund != nil && one.Known && slices.Contains(refundSettles, one.Kind)
+	excess := one.Kind == "paid_after_close" && card.Portal != "" // the form refunds only an order's own payment
+	card.Refunds = card.Acts && !excess && v.Refund != nil && one.Known && slices.Contains(refundSettles, one.Kind)
 	card.Urgent = card.Acts && !card.Due.IsZero() && time.Until(card.Due) < soon
 	return card
 }

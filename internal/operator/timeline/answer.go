@@ -51,7 +51,7 @@ var (
 	}
 	isUntried = i18n.Text{"Not paid yet: nobody has tried to pay the {amount}.", "尚未支付：订单金额{amount}，买家还未发起付款。"}
 
-	comesBack  = i18n.Text{" A refund of {amount} is on its way.", "另有{amount}正在退款。"}
+	comesBack  = i18n.Text{" A refund of {amount} is not complete yet.", "另有{amount}的退款尚未完成。"}
 	isDisputed = i18n.Text{" The buyer disputes it, and the bank took {amount} back.", "买家已拒付，银行划回{amount}。"}
 	wasLost    = i18n.Text{" The buyer disputed it and won: {amount} is gone.", "买家拒付成功，{amount}已无法收回。"}
 	paidAgain  = i18n.Text{" The buyer also paid {amount} with {provider}, which this order did not need.", "买家另外通过{provider}支付了{amount}，属于多付款项。"}

@@ -39,7 +39,7 @@ func TestAnswer(t *testing.T) {
 		"Paid ¥12.34 with Alipay on 20 December.":                        paid + `}`,
 		"Paid ¥12.34 with Alipay on 20 December; ¥2.00 of it went back.": paid + `,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"succeeded","amount":200},{"refund_id":"r2","charge_id":"c1","status":"failed","amount":200}]}`,
 		"Paid ¥12.34 with Alipay on 20 December, and refunded in full.":  paid + `,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"succeeded","amount":1234}]}`,
-		"Paid ¥12.34 with Alipay on 20 December. A refund of ¥2.00 is on its way.": paid +
+		"Paid ¥12.34 with Alipay on 20 December. A refund of ¥2.00 is not complete yet.": paid +
 			`,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"pending","amount":200}]}`,
 		"Paid ¥12.34 with Alipay on 20 December. The buyer disputes it, and the bank took ¥12.34 back.": paid +
 			`,"disputes":[{"status":"pending","amount":1234},{"status":"failed","amount":900}]}`,
