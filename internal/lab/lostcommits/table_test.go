@@ -61,9 +61,9 @@ func TestLostCommits(t *testing.T) {
 		right      int
 	}{
 		"no loss":                 {func(*world, *pgtest.Instance) func() { return func() {} }, false, 95},
-		"promoted replica":        {makeReplica, false, 82},
-		"pg_restore":              {makeDump, false, 82},
-		"without passback_params": {makeDump, true, 70},
+		"promoted replica":        {makeReplica, false, 87},
+		"pg_restore":              {makeDump, false, 87},
+		"without passback_params": {makeDump, true, 79},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -89,7 +89,11 @@ func TestLostCommits(t *testing.T) {
 
 			w.importStatements()
 			w.settle()
-			w.score(cells)
+			err := (&reconciliation.Books{DB: w.db.Pool(t)}).Review(t.Context())
+			require.NoError(t, err)
+			if score := w.score(cells); !test.noPassback {
+				require.Equal(t, len(cells), score[right]+score[cancelLost], "after the next statements")
+			}
 		})
 	}
 }
