@@ -1,6 +1,7 @@
 package payments
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -13,6 +14,9 @@ import (
 
 // maxPause bounds a provider's Retry-After.
 const maxPause = time.Hour
+
+// defaultQueriesPerSecond is for a provider that publishes no limit.
+const defaultQueriesPerSecond = 100
 
 // throttle keeps one server within the rate limits of one provider account.
 type throttle struct {
@@ -29,7 +33,7 @@ type pause struct {
 
 func newThrottle(policy psp.Policy) *throttle {
 	return &throttle{
-		background: newLimiter(policy.QueriesPerSecond), failedRefunds: newLimiter(policy.FailedRefundsPerSecond),
+		background: newLimiter(cmp.Or(policy.QueriesPerSecond, defaultQueriesPerSecond)), failedRefunds: newLimiter(policy.FailedRefundsPerSecond),
 		pauses: map[string]pause{},
 	}
 }

@@ -26,7 +26,7 @@ type Policy struct {
 	RefundGap time.Duration
 	// FailedRefundsPerSecond limits refund calls while they fail. Zero: no limit.
 	FailedRefundsPerSecond int
-	// QueriesPerSecond limits the reconciler's calls, per server. Zero: no limit.
+	// QueriesPerSecond limits the reconciler's calls, per server. Zero: the provider publishes none.
 	QueriesPerSecond int
 	// Currencies are the only ones that the provider takes. Empty: many.
 	Currencies []string
