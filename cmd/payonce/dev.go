@@ -33,13 +33,12 @@ func newDev() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("--buyer: %w", err)
 			}
-			if !cmd.Flags().Changed("second-payment") {
-				s.limits.GiveBack = true
-			}
 			return s.dev(cmd.Context(), apiKey, behaviour, cmd.OutOrStdout())
 		},
 	}
 	s.serverFlags(cmd.Flags())
+	s.limits.GiveBack = true
+	cmd.Flags().Lookup("second-payment").DefValue = "refund"
 	cmd.Flags().StringVar(&s.simListen, "sim-listen", "127.0.0.1:9090", "address of the PSP simulator")
 	cmd.Flags().StringVar(&apiKey, "api-key", "sk_dev_payonce", "api key of merchant dev")
 	cmd.Flags().StringVar(&buyer, "buyer", string(pspsim.BuyerSoon), "how the simulated buyers behave: "+pspsim.BuyersHelp)

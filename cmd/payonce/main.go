@@ -40,11 +40,16 @@ PostgreSQL; this program is the HTTP layer and the tools around them.
 
 Every flag can be set in the environment too: --database-url is
 PAYONCE_DATABASE_URL. What may hold a secret can be in a file, whose name is in
-PAYONCE_DATABASE_URL_FILE.`,
-		Version:           version.Get().String(),
-		SilenceUsage:      true,
-		SilenceErrors:     true,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return fromEnvironment(cmd) },
+PAYONCE_DATABASE_URL_FILE. Choose --json, --csv or --format on the command line.`,
+		Version:       version.Get().String(),
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			if err := applyFormatAlias(cmd); err != nil {
+				return err
+			}
+			return fromEnvironment(cmd)
+		},
 	}
 	root.AddCommand(newServe(), newDev(), newMigrate(), newSQL(), newAPIKey(), newReconcile(), newProxy(), newDoctor(),
 		newKeys(), newOrders(), newPayments(), newRefunds(), newCases(), newEvents(), newStock(), newStatement(), newDemo(), newUnguarded(), newVersion(),
@@ -54,6 +59,7 @@ PAYONCE_DATABASE_URL_FILE.`,
 		return fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath())
 	})
 	explainInput(root)
+	addFormatAliases(root)
 	return root
 }
 

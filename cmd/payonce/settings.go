@@ -127,7 +127,8 @@ func variable(flag *pflag.Flag) string {
 func fromEnvironment(cmd *cobra.Command) error {
 	var failed error
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
-		if flag.Changed || failed != nil {
+		// Aliases have no variable: PAYONCE_FORMAT must not change commands that ignored it.
+		if _, alias := flag.Annotations[aliasFlag]; alias || flag.Changed || failed != nil {
 			return
 		}
 		value, ok := os.LookupEnv(variable(flag))
