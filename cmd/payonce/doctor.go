@@ -88,7 +88,7 @@ func (s *settings) examine(ctx context.Context, askProviders bool) (report docto
 		}
 		accounts, err := doctor.CheckAccounts(ctx, conn, set.Providers())
 		report = report.With(accounts)
-		return err
+		return errors.Join(err, set.CheckComplete(ctx, conn, nil))
 	})
 	return report, err
 }

@@ -60,7 +60,7 @@ func (s *settings) notifyReloads() (signals <-chan os.Signal, stop func()) {
 	return hangups, func() { signal.Stop(hangups) }
 }
 
-// watchAccounts warns of accounts that unresolved payments still need, and of expiring certificates.
+// watchAccounts warns of accounts that unresolved payments still need, unsigned webhooks and expiring certificates.
 func watchAccounts(ctx context.Context, db guard.DB, set merchants.Set, log *slog.Logger) {
 	report, err := doctor.CheckAccounts(ctx, db, set.Providers())
 	if err != nil && ctx.Err() == nil {
@@ -71,6 +71,9 @@ func watchAccounts(ctx context.Context, db guard.DB, set merchants.Set, log *slo
 	}
 	var watching sync.WaitGroup
 	for name, merchant := range set {
+		if name != "" && merchant.Webhook.Unsigned() {
+			log.WarnContext(ctx, "webhooks are not signed: set webhook.secret_file", "merchant", name)
+		}
 		watching.Go(func() { doctor.WatchCertificates(ctx, merchant.Providers, log.With("account", name)) })
 	}
 	watching.Wait()
@@ -80,6 +83,7 @@ func watchAccounts(ctx context.Context, db guard.DB, set merchants.Set, log *slo
 type reloader struct {
 	signals <-chan os.Signal
 	load    merchantLoader
+	db      guard.DB
 	// apply switches requests to a new set.
 	apply func(merchants.Set)
 	// jobs run in the background, and start again with each new set.
@@ -110,16 +114,14 @@ func (r reloader) awaitReload(ctx context.Context, old merchants.Set) merchants.
 		case <-r.signals:
 		}
 		set, err := r.load()
+		if err == nil {
+			err = set.CheckComplete(ctx, r.db, old)
+		}
 		if err != nil {
 			r.log.ErrorContext(ctx, "merchants file refused; the previous settings stay in use", "error", err)
 			continue
 		}
 		r.apply(set)
-		for name := range old {
-			if _, listed := set[name]; !listed {
-				r.log.WarnContext(ctx, "merchant is no longer listed; its new charges use the shared accounts unless its API keys are revoked", "merchant", name)
-			}
-		}
 		r.log.InfoContext(ctx, "merchants file reloaded", "merchants", len(set)-1)
 		return set
 	}

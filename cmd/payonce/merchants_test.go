@@ -46,10 +46,14 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	s := settings{merchantsFile: filepath.Join(t.TempDir(), "merchants.yaml")}
 	source, err := s.serverSource(lookupIn(nil))
 	require.NoError(t, err)
+	db := pgtest.New(t)
+	owner := db.Conn(t)
+	require.NoError(t, payments.StoreAPIKey(t.Context(), owner, "sk_test_of_cafe", "cafe", ""))
 	signals, stop := s.notifyReloads()
 	defer stop()
 	log, applied, started := make(logChannel, 10), make(chan merchants.Set, 10), make(chan merchants.Set, 10)
 	go reloader{
+		db:      db.AppConn(t),
 		signals: signals, load: source.Load, log: slog.New(slog.NewTextHandler(log, nil)), apply: func(set merchants.Set) { applied <- set },
 		jobs: []func(context.Context, merchants.Set){func(_ context.Context, set merchants.Set) { started <- set }},
 	}.run(t.Context(), nil)
@@ -64,7 +68,17 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	require.Contains(t, reload("tea", "cafe"), "merchants=2")
 	require.Contains(t, <-applied, "cafe")
 	require.Contains(t, <-started, "cafe")
-	require.Contains(t, reload("tea"), "no longer listed")
+	require.Contains(t, reload("tea", "Cafe"), "still has an API key")
+	require.Empty(t, applied)
+
+	// After a restart, only its orders show that a merchant was listed.
+	require.NoError(t, merchants.Set{}.CheckComplete(t.Context(), owner, nil))
+	run(t, owner, `INSERT INTO payments.orders (merchant, order_id, listed, amount, currency, status, created_at, updated_at)
+		VALUES ('cafe', '1001', true, 100, 'CNY', 'pending', now(), now())`)
+	restarted := settings{databaseURL: db.AppURL}
+	require.ErrorContains(t, restarted.serve(t.Context(), sharedOnly(nil), slog.New(slog.DiscardHandler), nil), `merchant "cafe" was listed`)
+	run(t, owner, "UPDATE payments.api_keys SET revoked_at = now()")
+	require.Contains(t, reload("tea"), "merchants=1")
 }
 
 func TestIdleRoundCostsTheSameWith1000Merchants(t *testing.T) {

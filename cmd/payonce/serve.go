@@ -81,6 +81,9 @@ func (s *settings) serve(
 		return err
 	}
 	defer pool.Close()
+	if err := set.CheckComplete(ctx, pool, nil); err != nil {
+		return err
+	}
 	terms, err := s.parseFees()
 	if err != nil {
 		return err
@@ -122,7 +125,7 @@ func (s *settings) serve(
 	}
 	running.Go(func() { reconciler.Run(background) })
 	reloading := reloader{
-		signals: reloads, load: load, log: log,
+		signals: reloads, load: load, db: pool, log: log,
 		apply: func(set merchants.Set) {
 			sender.SetEndpoints(set.Endpoints())
 			books.Store(new(s.openBooks(pool, set, terms)))

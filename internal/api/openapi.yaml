@@ -1176,7 +1176,7 @@ components:
       pattern: '^[A-Za-z]{3}$'
       description: ISO 4217 code in upper or lower case. Responses use upper case.
     Metadata:
-      description: Your own data. It is returned with the object and its events, never changes, and is not sent to the provider.
+      description: Your own data. It is returned with the object and its events, and is not sent to the provider.
       type: object
       maxProperties: 50
       propertyNames: { minLength: 1, maxLength: 40 }

@@ -85,7 +85,7 @@ func explainSyntax(err error) error {
 	if strings.HasPrefix(cause, "found ") || strings.HasPrefix(cause, "did not find ") {
 		cause = "line 1: " + cause // the parser numbers every line but the first
 	}
-	return fmt.Errorf("%s (invalid YAML; use plain spaces, not tabs or non-breaking ones, and put Windows paths in single quotes)", cause)
+	return fmt.Errorf("%s (invalid YAML here or just below; use plain spaces, not tabs or non-breaking ones, and put Windows paths in single quotes)", cause)
 }
 
 // entries reads a mapping in file order, with anchors and merge keys resolved. If any keys are given, it refuses others.

@@ -3,8 +3,10 @@
 package merchants
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"path/filepath"
@@ -13,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/payonce/payonce/internal/config/secret"
+	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/outbox"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers"
@@ -66,6 +69,22 @@ func (s Set) Providers() map[string][]psp.Provider {
 		all[name] = merchant.Providers
 	}
 	return all
+}
+
+// CheckComplete refuses a set that leaves out a formerly listed merchant that can still charge:
+// its money would go to the shared accounts. previous is the set in use, or nil.
+func (s Set) CheckComplete(ctx context.Context, db guard.DB, previous Set) error {
+	var dropped []string
+	err := db.QueryRow(ctx, `SELECT payments.find_dropped_merchants(p_listed => $1::text[], p_listed_before => $2::text[])`,
+		slices.Collect(maps.Keys(s)), slices.Collect(maps.Keys(previous))).Scan(&dropped)
+	if err != nil {
+		return fmt.Errorf("check for missing merchants: %w", err)
+	}
+	if len(dropped) > 0 {
+		return fmt.Errorf("merchant %q was listed and still has an API key, so it would charge through the shared accounts: "+
+			"list it in the --merchants file, or revoke its keys first (%d missing in all)", dropped[0], len(dropped))
+	}
+	return nil
 }
 
 // Source says where the configuration comes from.

@@ -42,6 +42,9 @@ func NewReceiver(address, secrets string) (Receiver, error) {
 	return receiver, nil
 }
 
+// Unsigned reports whether the receiver gets webhooks without a signature.
+func (r Receiver) Unsigned() bool { return r.address != "" && len(r.signers) == 0 }
+
 // minSecret is the length of whsec_ and 24 bytes in base64, the least that Standard
 // Webhooks takes.
 const minSecret = len("whsec_") + 32
