@@ -42,6 +42,7 @@ services:
       PAYONCE_DATABASE_URL: postgres://payonce_server@database:5432/payonce
       PGPASSWORD: ${SERVER_PASSWORD:-server}
       PAYONCE_ALIPAY_APP_ID: "2021000000000001"
+      PAYONCE_SECOND_PAYMENT: refund
       PAYONCE_ALIPAY_PRIVATE_KEY_FILE: /data/keys/alipay-merchant.pem
       PAYONCE_ALIPAY_PUBLIC_KEY_FILE: /data/keys/alipay-public.pem
       PAYONCE_ALIPAY_LINK_LIFETIME: 30m

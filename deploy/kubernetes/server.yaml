@@ -39,6 +39,7 @@ spec:
           env:
             - {name: PAYONCE_DATABASE_URL_FILE, value: /etc/payonce/database/url}
             - {name: PAYONCE_ALIPAY_APP_ID, value: "2021000000000001"}
+            - {name: PAYONCE_SECOND_PAYMENT, value: refund}
             - {name: PAYONCE_ALIPAY_PRIVATE_KEY_FILE, value: /etc/payonce/alipay/private-key.pem}
             - {name: PAYONCE_ALIPAY_PUBLIC_KEY_FILE, value: /etc/payonce/alipay/alipay-public-key.pem}
             - {name: PAYONCE_ALIPAY_LINK_LIFETIME, value: 30m}

@@ -102,6 +102,7 @@ groups:
 
       - alert: PayonceRecoveryOpen
         expr: max by (job) (payonce_recovery_open) > 0
+        for: 1m
         labels: {severity: page}
         annotations:
           summary: "The database may have lost commits: `payonce recover`."

@@ -254,13 +254,13 @@ tests:
               summary: "2 statements of providers were not read: `payonce statement`."
               runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncestatementsoverdue
 
-  - name: "PayonceRecoveryOpen: It fires at once, and ends with the window."
+  - name: "PayonceRecoveryOpen: It fires after a minute, and ends with the window."
     interval: 1m
     input_series:
       - series: 'payonce_recovery_open{job="payonce",instance="a"}'
         values: '0 1 1 0 0'
     alert_rule_test:
-      - eval_time: 1m
+      - eval_time: 2m
         alertname: PayonceRecoveryOpen
         exp_alerts:
           - exp_labels: {severity: page, job: payonce}
