@@ -129,6 +129,13 @@ func TestOnlyWhatCanMoveMoneyBlocks(t *testing.T) {
 			step{`test.start('o', 'k2', 'wechat', false)`, "close_first"},
 			step{`(movement).debiting FROM payments.record_evidence('m', 'o', 'ch_k', '{"result": "pending", "debiting": true}')`, "true"},
 			step{`test.start('o', 'k2', 'wechat', false, 'ch_k')`, "charge_in_progress"}),
+		"a card in authentication whose close is not confirmed": {
+			retryDebit, {`test.finish('k', '{"result": "pending"}')`, "completed pending"},
+			{`test.start('o', 'k2', 'stripe', true)`, "close_first"},
+			{`test.start('o', 'k2', 'stripe', true, 'ch_k')`, "charge_in_progress"},
+			{`test.event('closed')`, "applied"},
+			{`test.start('o', 'k2', 'stripe', true, 'ch_k')`, "claimed"},
+		},
 		"a code that nobody received": {
 			{`test.start('o', 'k', 'alipay', false)`, "claimed"},
 			{`test.finish('k', '{"result": "unknown", "in_flight": true}')`, "left_in_doubt in_doubt"},

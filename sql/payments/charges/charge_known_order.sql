@@ -70,7 +70,8 @@ BEGIN
         -- A double tap waits for the code that is being made. A buyer may leave a provider that hangs.
         OR v_row.status = 'processing' AND v_row.earlier_sent_at IS NULL
            AND (v_row.provider = p_request.provider OR v_row.sent_at > v_now - c_patience)
-        OR v_row.status = 'pending' AND v_row.movement_id <> p_checked
+        -- A card that awaited authentication may have been debited, unless its close is confirmed.
+        OR v_row.status = 'pending' AND p_checked IS NOT NULL AND (v_row.direct OR v_row.movement_id <> p_checked)
     THEN
         v_outcome := 'charge_in_progress';
     ELSIF v_row.status = 'pending' AND p_checked IS NULL THEN
