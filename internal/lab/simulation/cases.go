@@ -68,7 +68,8 @@ func (w *world) isTrue(c reportedCase, o *order) bool {
 	case "earlier_payment":
 		return len(paid) > 0 && w.walletRules.OmitPassback && !w.lostAt.IsZero()
 	case "unverified_payment":
-		return len(paid) > 0 && w.walletRules.OmitPassback
+		// After a loss, one of two payments may have been refunded already.
+		return len(paid) > 0 && w.walletRules.OmitPassback || len(paid) > 1 && !w.lostAt.IsZero()
 	case "refunded_at_provider":
 		return some(func(t *trade) bool { return t.staffRefunded || t.reversed || t.refunded > 0 && !w.lostAt.IsZero() })
 	case "refunded_twice":

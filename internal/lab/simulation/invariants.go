@@ -83,8 +83,7 @@ func (w *world) checkConfirmation(o *order, chargeID string) {
 	w.checkPayment(o, chargeID)
 }
 
-// checkPayment finds the trade of the charge that pays an order. A payment counts as
-// before a cancel by the provider's time, which has whole seconds.
+// checkPayment finds the trade of the charge that pays an order.
 func (w *world) checkPayment(o *order, chargeID string) {
 	charge := w.get(o.shop, "charges", chargeID)
 	for _, t := range o.payments() {
@@ -95,7 +94,7 @@ func (w *world) checkPayment(o *order, chargeID string) {
 	switch t := o.view.payment; {
 	case t == nil:
 		w.violatef("confirmed_unpaid/"+charge.Provider, "%s is confirmed by a charge that its buyer did not pay", o)
-	case !o.cancelledAt.IsZero() && cmp.Or(t.submittedAt, t.paidAt).Truncate(time.Second).After(o.cancelledAt):
+	case !o.cancelledAt.IsZero() && cmp.Or(t.submittedAt, t.paidAt).After(o.cancelledAt):
 		w.violatef("confirmed_after_cancel/"+t.Provider, "%s is confirmed by a payment %s after its cancel", o, t.paidAt.Sub(o.cancelledAt))
 	}
 }
@@ -126,7 +125,11 @@ func (w *world) findDiscrepancies(o *order, recorded response) (found []discrepa
 		return found
 	}
 	if t.reversed && o.view.confirmed {
-		add("payment_returned/"+t.Provider, []string{"refunded_at_provider"}, "payonce returned %s, which pays the order", t.name)
+		cases := []string{"refunded_at_provider"}
+		if !w.lostAt.IsZero() {
+			cases = append(cases, "unverified_payment") // the extra payment was found first
+		}
+		add("payment_returned/"+t.Provider, cases, "payonce returned %s, which pays the order", t.name)
 	}
 	if recorded.Refunded != t.refunded {
 		cases := refundCases

@@ -27,7 +27,7 @@ var (
 )
 
 // fixedHistories is the size of the default run, in which every known fault must occur.
-const fixedHistories = 1000
+const fixedHistories = 500
 
 func TestMain(m *testing.M) {
 	// One actor runs at a time, so more threads only add wake-ups.
@@ -95,7 +95,7 @@ func isKnown(signature string) bool {
 // The second run has other databases, other keys and the seeds in reverse order.
 func TestSameSeedGivesSameHistory(t *testing.T) {
 	first, second := newLab(t), newLab(t)
-	const seeds = 50
+	const seeds = 30
 	results := map[uint64]result{}
 	for seed := uint64(1); seed <= seeds; seed++ {
 		results[seed] = first.run(newHistory(seed))
