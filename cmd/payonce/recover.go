@@ -94,7 +94,7 @@ func (c *recoverCall) readInput() (err error) {
 	return nil
 }
 
-// readOrderIDs returns the distinct lines of a file, sorted.
+// readOrderIDs returns the distinct lines of a file and their first cells, sorted.
 func readOrderIDs(path string) ([]string, error) {
 	const maxBytes, maxIDLength = 64 << 20, 64
 	file, err := os.Open(path) //nolint:gosec // the operator names the file
@@ -117,6 +117,10 @@ func readOrderIDs(path string) ([]string, error) {
 		}
 		if id != "" {
 			ids = append(ids, id)
+		}
+		// An ID may contain these characters, but more likely the file is a CSV export: look up both.
+		if cells := strings.FieldsFunc(id, func(r rune) bool { return r == ',' || r == ';' || r == '"' }); len(cells) > 0 {
+			ids = append(ids, cells[0])
 		}
 	}
 	if len(ids) == 0 {

@@ -62,3 +62,10 @@ func TestOrdersFileInAnyTextForm(t *testing.T) {
 		require.Error(t, err, "%q", content)
 	}
 }
+
+func TestOrdersFileMayBeACSVExport(t *testing.T) {
+	t.Parallel()
+	ids, err := readOrderIDs(writeOrders(t, "\"a-1\"\nb-2,10.00\nc-3;10,00\n"))
+	require.NoError(t, err)
+	require.Subset(t, ids, []string{"a-1", "b-2", "c-3", "b-2,10.00"})
+}

@@ -58,7 +58,7 @@ func TestMistakesAreAnsweredWithWhatToDo(t *testing.T) {
 		"(SQLSTATE 42501): connect as the owner":          {"migrate", "--database-url", empty.AppURL},
 		"a newer payonce has migrated the database":       {"migrate", "--database-url", newer.URL},
 		"Use the newer one":                               {"proxy", "--upstream", "http://" + freeport.Closed(), "--database-url", newer.URL},
-		"schema version 0, this payonce needs ":           {"proxy", "--upstream", "http://" + freeport.Closed(), "--database-url", empty.AppURL},
+		"the guard is missing or too old":                 {"proxy", "--upstream", "http://" + freeport.Closed(), "--database-url", empty.AppURL},
 		"--upstream must be http://HOST or https://HOST":  {"proxy", "--upstream", "127.0.0.1:9000", "--database-url", empty.URL},
 	} {
 		text, code := command(t, "", args...)

@@ -461,8 +461,7 @@ func TestPathsAndMethods(t *testing.T) {
 	}{
 		{http.MethodGet, "/nowhere", 404, ""},
 		{http.MethodGet, "/v1//charges/x", 404, ""},
-		{http.MethodGet, "/v1/charges", 405, "POST"},
-		{http.MethodPut, "/v1/charges", 405, "POST"},
+		{http.MethodPut, "/v1/charges", 405, "GET, HEAD, POST"},
 		{http.MethodDelete, "/v1/orders/o", 405, "GET, HEAD"},
 		{http.MethodGet, "/v1/charges/ch_unknown", 404, ""},
 		{http.MethodGet, "/v1/orders/unknown", 404, ""},

@@ -71,13 +71,14 @@ func TestAnotherInstallationsRefundChangesNothing(t *testing.T) {
 	}
 }
 
-func TestOwnLostPaymentOpensACaseDespiteAPrefix(t *testing.T) {
+func TestOwnLostPaymentIsAdoptedDespiteAPrefix(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(_ *testing.T, p *purchase) {
 		p.start()
 		p.exec("TRUNCATE payments.movements") // as a failover can
 		p.act("pay")
 		p.deliver(p.takeWebhooks())
-		p.expectCases("unknown_charge")
+		p.expectOrder("status", "paid")
+		p.expectCases()
 	}, func(o *setupOptions) { o.limits.NumberPrefix = "a" })
 }

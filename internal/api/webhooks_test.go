@@ -374,7 +374,7 @@ func TestRefundOfASecondPaymentLeavesTheOrderPaid(t *testing.T) {
 				require.Equal(t, step.open, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'second_payment' AND resolved_at IS NULL"))
 			}
 			require.Zero(t, h.sum("SELECT refunded FROM payments.orders"), "it is none of what the order bought")
-			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'refund_failed' AND resolved_at IS NULL"))
+			require.Zero(t, h.sum("SELECT count(*) FROM payments.cases WHERE resolved_at IS NULL"), "nobody is advised to refund the order")
 		})
 	}
 }

@@ -9,8 +9,10 @@ const (
 )
 
 var (
-	merchantKnown = []step{{`count(*) FROM payments.create_api_key(sha256('key'), 'm')`, "1"}}
-	commitsLost   = step{`count(*) FROM guard.mark_loss(clock_timestamp())`, "1"}
+	merchantKnown         = []step{{`count(*) FROM payments.create_api_key(sha256('key'), 'm')`, "1"}}
+	secondAttemptReported = step{`test.event('refund_partial', jsonb_build_object('refund_amount', 300,
+		'refund_number', 'rf_' || payments.derive_digits('{m,o,r,2}')))`, "applied"}
+	commitsLost = step{`count(*) FROM guard.mark_loss(clock_timestamp())`, "1"}
 )
 
 func lookedUp(unchecked string) step {
@@ -63,6 +65,19 @@ func TestRecoveryWindow(t *testing.T) {
 			step{track("0", "{stripe/}"), "false"},
 			commitsLost, lookedUp("{}"),
 			step{track("1 day", "{}"), "true"}, step{track("1 day", "{}"), "true"}, step{track("1 day", "{}"), "true"}),
+		"a lost second attempt is taken over": then(orderPaid, commitsLost, secondAttemptReported, lookedUp("{}"),
+			step{`test.refund('o', 'k2', 'r')`, "claimed"},
+			step{`test.summary()`, "partially_refunded 300; charge succeeded, refund succeeded"},
+			step{`(movement).attempt FROM payments.get_movement('m', 'r', 'refund')`, "2"}),
+		"also beside a first attempt that failed": then(refunded,
+			step{`test.event('refund_failed', '{"refund_number": "r"}')`, "applied"}, commitsLost, secondAttemptReported, lookedUp("{}"),
+			step{`test.refund('o', 'k2', 'r')`, "claimed"},
+			step{`test.summary()`, "partially_refunded 300; charge succeeded, refund returned, refund succeeded"},
+			step{`(movement).status FROM payments.get_movement('m', 'r', 'refund')`, "succeeded"}),
+		"a lost refund is repeated with another amount": then(orderPaid,
+			step{`test.refund('o', 'k1', 'r')`, "claimed"},
+			step{`test.event('refund_partial', '{"refund_number": "r", "refund_amount": 200}')`, "applied"},
+			step{`test.summary()`, "partially_refunded 200; charge succeeded, refund succeeded"}),
 		"the retry of a lost refund takes over what the provider reported": then(orderPaid, commitsLost,
 			step{`test.refund('o', 'k1', 'r')`, "look_first"},
 			step{`test.event('refund_partial', '{"refund_number": "r", "refund_amount": 300}')`, "applied"}, lookedUp("{}"),

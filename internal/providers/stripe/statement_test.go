@@ -26,8 +26,8 @@ func TestStatementOfAnotherCurrency(t *testing.T) {
 	require.NoError(t, s.provider.Statement(t.Context(), "", time.Date(2026, 12, 15, 0, 0, 0, 0, time.UTC), &file))
 	lines := strings.Split(strings.TrimSpace(file.String()), "\n")
 	require.Equal(t, []string{
-		"txn_2,2026-12-15 02:00:00,usd,-21.60,0.00,-21.60,refund,re_1,ch_1,pi_1,tea-1,,rf-1,-20.00,eur",
-		"txn_1,2026-12-14 23:13:20,usd,108.00,3.43,104.57,charge,ch_1,ch_1,pi_1,tea-1,ch_9,,100.00,eur",
+		"txn_2,2026-12-15 02:00:00,usd,-21.60,0.00,-21.60,refund,re_1,ch_1,pi_1,tea-1,,rf-1,-20.00,eur,0.00",
+		"txn_1,2026-12-14 23:13:20,usd,108.00,3.43,104.57,charge,ch_1,ch_1,pi_1,tea-1,ch_9,,100.00,eur,0.00",
 	}, lines[1:])
 	asked := s.requests()[0].form
 	require.Equal(t, "1797292800 1797379200", asked.Get("created[gte]")+" "+asked.Get("created[lt]"))

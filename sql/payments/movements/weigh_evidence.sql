@@ -34,6 +34,8 @@ BEGIN
                                            p_charge_id => p_attempt.movement_id, p_event_key => p_attempt.movement_id, p_detail => v_detail);
             END IF;
         ELSIF v_outcome IN ('amount_mismatch', 'earlier_payment') AND p_evidence.result IN ('succeeded', 'returned') THEN
+            -- The advice of amount_mismatch is about a payment.
+            v_outcome := CASE WHEN p_attempt.kind = 'refund' THEN 'refunded_twice' ELSE v_outcome END;
             PERFORM payments.open_case(
                 p_merchant => p_attempt.merchant, p_kind => v_outcome, p_order_id => p_attempt.order_id,
                 p_charge_id => coalesce(p_attempt.of_id, p_attempt.movement_id), p_event_key => v_case_key, p_detail => v_detail);

@@ -28,7 +28,10 @@ BEGIN
     IF p_merchant IS NOT NULL
         AND payments.owns_charge_id(p_charge_id => v_evidence.mark, p_prefix => v_evidence.prefix, p_order_id => v_evidence.order_id) IS NOT FALSE
     THEN
-        PERFORM payments.open_case(p_merchant => p_merchant, p_kind => 'unverified_payment', p_order_id => v_evidence.order_id, p_charge_id => NULL,
+        -- A case without an order belongs to the provider account.
+        PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_evidence.order_id FOR NO KEY UPDATE;
+        PERFORM payments.open_case(p_merchant => CASE WHEN FOUND THEN p_merchant ELSE v_evidence.account END,
+                                   p_kind => 'unverified_payment', p_order_id => v_evidence.order_id, p_charge_id => NULL,
                                    p_event_key => v_evidence.trade_no, p_detail => payments.describe_evidence(p_evidence => v_evidence));
     END IF;
     RETURN payments.build_result(p_outcome => NULL);

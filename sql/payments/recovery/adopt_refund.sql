@@ -1,8 +1,13 @@
 -- A refund of ours whose row was lost looks like an external one once the provider reports it.
--- The retry of its request takes it over instead of refunding again.
+-- The retry of its request takes it over instead of refunding again, whichever attempt it was.
 --
 -- The caller holds the key and has locked the order.
-CREATE OR REPLACE FUNCTION payments.adopt_refund(p_charge payments.movements, p_request payments.movements, p_prefix text)
+CREATE OR REPLACE FUNCTION payments.adopt_refund(
+    p_charge  payments.movements,
+    p_request payments.movements,
+    p_current payments.movements,
+    p_prefix  text
+)
 RETURNS payments.movements
 LANGUAGE plpgsql
 VOLATILE
@@ -10,29 +15,57 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_id         text := payments.derive_refund_id(p_order_id => p_charge.order_id, p_request => p_request);
-    v_recovering boolean := EXISTS (SELECT 1 FROM payments.recoveries AS r WHERE r.ended_at IS NULL);
-    v_row        payments.movements;
+    c_lost_attempts CONSTANT int := 20;
+    v_id            text := coalesce(p_current.retry_of, p_current.movement_id);
+    v_recovering    boolean;
+    v_references    text[];
+    v_row           payments.movements;
 BEGIN
-    SELECT * INTO v_row
-      FROM payments.movements AS m
-     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
-       AND NOT m.direct AND m.amount = p_request.amount AND m.status <> 'failed'
-       -- Outside a window, a client's own ID on an external refund gets refund_exists.
-       AND (v_recovering OR m.movement_id IS DISTINCT FROM p_request.movement_id)
-       AND (m.number = ANY (payments.list_refund_references(p_charge => p_charge, p_refund_id => v_id, p_attempt => 1, p_prefix => p_prefix))
-            OR v_recovering AND m.trade_no IS NULL AND m.amount = p_charge.amount)
-       AND NOT EXISTS (SELECT 1 FROM payments.movements AS t
-                        WHERE t.movement_id = v_id AND t.movement_id <> m.movement_id AND (t.merchant = m.merchant OR t.account = m.account))
-     LIMIT 1;
+    PERFORM 1 FROM payments.movements AS m
+      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.kind = 'refund' AND NOT m.direct AND m.amount = p_request.amount;
+    IF NOT FOUND THEN
+        RETURN NULL;
+    END IF;
+    v_id := coalesce(v_id, payments.derive_refund_id(p_order_id => p_charge.order_id, p_request => p_request));
+    v_recovering := EXISTS (SELECT 1 FROM payments.recoveries AS r WHERE r.ended_at IS NULL);
+    FOR v_attempt IN 1..coalesce(p_current.attempt, 0) + c_lost_attempts LOOP
+        v_references := payments.list_refund_references(p_charge => p_charge, p_refund_id => v_id, p_attempt => v_attempt, p_prefix => p_prefix);
+        SELECT * INTO v_row
+          FROM payments.movements AS m
+         WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
+           AND NOT m.direct AND m.amount = p_request.amount AND m.status <> 'failed'
+           -- Outside a window, a client's own ID on an external refund gets refund_exists.
+           AND (v_recovering OR m.movement_id IS DISTINCT FROM p_request.movement_id)
+           -- A full refund may be known from the payment's state alone.
+           AND (m.number = ANY (v_references) OR v_recovering AND m.trade_no IS NULL AND m.amount = p_charge.amount)
+         LIMIT 1;
+        v_row.attempt := v_attempt;
+        EXIT WHEN FOUND;
+    END LOOP;
+    -- The refund ID may belong to another order by now.
+    IF v_row.movement_id IS NULL OR EXISTS (
+        SELECT 1 FROM payments.movements AS m
+         WHERE m.movement_id = v_id AND m.of_id IS DISTINCT FROM v_row.of_id AND (m.merchant = v_row.merchant OR m.account = v_row.account))
+    THEN
+        RETURN NULL;
+    END IF;
+
     UPDATE payments.movements AS m
-       SET movement_id = v_id, idempotency_key = p_request.idempotency_key, terms = md5(p_request.idempotency_key), fence = p_request.fence,
-           direct = true, metadata = p_request.metadata
+       SET superseded = true
+     WHERE m.merchant = v_row.merchant AND m.order_id = v_row.order_id AND coalesce(m.retry_of, m.movement_id) = v_id AND m.movement_id <> v_row.movement_id;
+    v_row.retry_of := CASE WHEN FOUND THEN v_id END;
+    UPDATE payments.movements AS m
+       SET movement_id = CASE WHEN v_row.retry_of IS NULL THEN v_id ELSE m.movement_id END, retry_of = v_row.retry_of, attempt = v_row.attempt,
+           idempotency_key = p_request.idempotency_key, terms = md5(p_request.idempotency_key), fence = p_request.fence, direct = true,
+           metadata = p_request.metadata
      WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id
     RETURNING m.* INTO v_row;
+    IF v_row.retry_of IS NOT NULL THEN
+        PERFORM payments.settle_refund(p_refund => v_row, p_before => v_row.status);
+    END IF;
     RETURN v_row;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.adopt_refund(payments.movements, payments.movements, text) IS
-'Internal: the refund that p_request made before its row was lost; null if there is none.';
+COMMENT ON FUNCTION payments.adopt_refund(payments.movements, payments.movements, payments.movements, text) IS
+'Internal: the refund that p_request made before its row was lost; null if there is none. p_current: the attempt that represents it so far.';

@@ -67,8 +67,8 @@ BEGIN
             OR p_refund_id IS NULL AND m.fence <> 0 AND m.idempotency_key = p_key AND m.amount = p_amount)
      ORDER BY m.created_at DESC
      LIMIT 1;
-    IF v_row.direct IS NOT TRUE AND v_charge.movement_id IS NOT NULL THEN
-        v_adopted := payments.adopt_refund(p_charge => v_charge, p_request => v_request, p_prefix => v_prefix);
+    IF (v_row.direct IS NOT TRUE OR v_row.status = 'failed') AND v_charge.movement_id IS NOT NULL THEN
+        v_adopted := payments.adopt_refund(p_charge => v_charge, p_request => v_request, p_current => v_row, p_prefix => v_prefix);
         IF v_adopted.movement_id IS NOT NULL THEN
             RETURN payments.build_result(p_outcome => 'claimed', p_fence => v_claim.fence, p_attempt => v_adopted);
         END IF;

@@ -52,7 +52,10 @@ BEGIN
             END IF;
         END IF;
     END IF;
-    IF v_match.outcome = 'other_refund' THEN
+    IF v_match.outcome = 'amount_mismatch' AND v_evidence.result = 'succeeded' AND v_refund.status NOT IN ('pending', 'succeeded') THEN
+        -- A lost request used this reference with another amount. The provider refunds it once, so that amount counts.
+        UPDATE payments.movements AS m SET amount = p_evidence.refund_amount WHERE m.merchant = v_refund.merchant AND m.movement_id = v_refund.movement_id;
+    ELSIF v_match.outcome = 'other_refund' THEN
         -- The provider made two refunds from one request.
         v_refund := payments.add_external_refund(p_charge => p_charge, p_number => p_evidence.refund_trade_no, p_trade_no => NULL,
                                                  p_amount => coalesce(p_evidence.refund_amount, v_refund.amount));
@@ -67,8 +70,10 @@ BEGIN
     IF v_refund.movement_id IS NOT NULL THEN
         PERFORM payments.apply_evidence(p_merchant => v_refund.merchant, p_movement_id => v_refund.movement_id, p_evidence => v_evidence);
         v_name := NULL;
-    ELSIF v_evidence.result <> 'succeeded' THEN
-        -- The amount is unknown, so there is nothing to record but the case.
+    ELSIF v_evidence.result <> 'succeeded' AND EXISTS (
+        SELECT 1 FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id AND o.paid_charge_id = p_charge.movement_id)
+    THEN
+        -- The amount is unknown, so there is nothing to record but the case. An excess payment has its own.
         PERFORM payments.open_case(
             p_merchant => p_charge.merchant, p_kind => p_event, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
             p_event_key => v_name, p_detail => jsonb_strip_nulls(jsonb_build_object('refund_id', v_name, 'failure_code', p_evidence.code)));
