@@ -117,6 +117,9 @@ func (w *world) followAdvice(s *shop, c *reportedCase, r *rand.Rand) {
 			return
 		}
 		w.logf("support follows the advice of case %s", c.Kind)
+		if id := w.get(s, "orders", c.OrderID).PaidChargeID; id != "" && t.order.shop == s {
+			w.checkPayment(t.order, id) // after a loss, another payment may pay the order
+		}
 		if t.order.shop != s || t == t.order.view.payment && c.Kind != "paid_after_close" {
 			w.violatef("harmful_advice/"+c.Kind, "the case says to refund %s, which pays %s", t.name, t.order)
 		}

@@ -155,7 +155,9 @@ func (w *world) findDiscrepancies(o *order, recorded response) (found []discrepa
 
 // checkFinalState runs after the faults have stopped and all deadlines have passed.
 func (w *world) checkFinalState(in *installation) {
-	if w.readStatements || len(w.findUnexplained(in)) > 0 {
+	// An order's total is capped at its amount, so it can hide a failed refund that the shop has booked.
+	overbooked := slices.ContainsFunc(w.orders, func(o *order) bool { return sum(o.view.refunds) > price })
+	if w.readStatements || overbooked || len(w.findUnexplained(in)) > 0 {
 		for _, s := range in.shops {
 			w.importStatements(s)
 		}
@@ -167,6 +169,11 @@ func (w *world) checkFinalState(in *installation) {
 		w.deliverOutboxes()
 		for _, d := range w.findUnexplained(in) {
 			w.violatef(d.signature, "%s, and no open case says so", d.message)
+		}
+	}
+	for _, o := range w.orders {
+		if o.shop.installation == in && o.created {
+			w.checkShop(o, w.get(o.shop, "orders", o.id))
 		}
 	}
 	w.checkCases(in)
@@ -198,7 +205,6 @@ func (w *world) findUnexplained(in *installation) (unexplained []discrepancy) {
 		if o.view.payment == nil && recorded.PaidChargeID != "" {
 			w.checkPayment(o, recorded.PaidChargeID)
 		}
-		w.checkShop(o, recorded)
 		for _, d := range w.findDiscrepancies(o, recorded) {
 			if !slices.ContainsFunc(cases, func(c reportedCase) bool {
 				return c.ResolvedAt == nil && w.orderOfCase(in, c) == o && slices.Contains(d.cases, c.Kind)
