@@ -92,7 +92,7 @@ func newStatementEmpty() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "empty PROVIDER DAY|MONTH",
 		Short: "Declare that days without a file had no transactions",
-		Long: `Marks a period as complete although the provider delivered no file for it. Payments
+		Long: `Marks the days of a period that have no statement lines as complete. Payments
 that payonce has on those days become cases. It is listed and undone like an import.`,
 		Args: cobra.ExactArgs(2),
 	}
@@ -107,7 +107,7 @@ that payonce has on those days become cases. It is listed and undone like an imp
 			if err := accounts[0].DeclareEmpty(cmd.Context(), args[0], period, *actor); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s counts as complete for %s.\n", period, args[0])
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "The days of %s without lines count as complete for %s.\n", period, args[0])
 			return err
 		})
 	}

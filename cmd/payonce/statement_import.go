@@ -81,12 +81,16 @@ func importStatement(cmd *cobra.Command, books *reconciliation.Books, name strin
 	if endProgress(); err != nil {
 		return err
 	}
-	record := fmt.Sprintf("This is import %d.", imported.ID)
-	if imported.Duplicate {
-		record = fmt.Sprintf("Import %d already has this file.", imported.ID)
+	result := fmt.Sprintf("%d lines compared. This is import %d.", imported.Entries, imported.ID)
+	switch {
+	case imported.Replaced:
+		result = fmt.Sprintf("skipped. This file is import %d, which was replaced: undo the replacement to restore it.", imported.ID)
+	case imported.Duplicate:
+		result = fmt.Sprintf("%d lines compared. Import %d already has this file.", imported.Entries, imported.ID)
+	case imported.Changed > 0:
+		result += fmt.Sprintf(" Lines that override earlier amounts: %d.", imported.Changed)
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s %s, %d lines compared. %s\n",
-		shown(name), imported.Format.Provider, imported.Format.Name, imported.Entries, record)
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s %s, %s\n", shown(name), imported.Format.Provider, imported.Format.Name, result)
 	return err
 }
 

@@ -98,7 +98,7 @@ func printStatementReport(report reconciliation.Report, out io.Writer) error {
 			}
 			balances = append(balances, row)
 		}
-		for _, finding := range a.Findings(i18n.English) {
+		for _, finding := range append(a.Findings(i18n.English), a.Caveats(i18n.English)...) {
 			verdict += "\n  " + shown(name) + ": " + finding
 		}
 	}

@@ -71,7 +71,10 @@ func TestStatementHistory(t *testing.T) {
 	require.Contains(t, run(exitFound, "show", "2025-11-18", "--check"), "wechat: Open differences: 1.")
 
 	run(0, "import", write("corrected.csv", strings.Replace(wechatBill, "ch_01a", "other", 1)), "--replace", "2")
-	require.Contains(t, run(0, "show", "2025-11-18", "--check"), "The statements agree")
+	require.Regexp(t, `(?s)nothing matched.*No line is payonce's.*Balances were not checked`, run(0, "show", "2025-11-18", "--check"))
+	require.Contains(t, run(0, "import", filepath.Join(dir, "first.csv")), "skipped. This file is import 2, which was replaced")
+	require.Contains(t, run(exitFailed, "import", write("17.csv", strings.ReplaceAll(wechatBill, "11-18", "11-17")), "--replace", "3"), "and period")
+	require.Contains(t, run(exitFailed, "empty", "wechat", "2025-11-18"), "has transactions")
 	require.Regexp(t, `(?m)^2 +wechat +trade bill +2025-11-18 +2 +replaced +ann +\S+ +[0-9a-f]{12} +first.csv$`, run(0, "imports", "2025-11"))
 	require.Contains(t, run(exitFound, "show", "2025-11", "--check"), "No complete statement: 2025-11-19..2025-11-30.")
 	run(0, "empty", "wechat", "2025-11")
@@ -79,6 +82,8 @@ func TestStatementHistory(t *testing.T) {
 
 	run(0, "undo", "3")
 	run(exitFound, "show", "2025-11", "--check")
+	run(0, "undo", "2")
+	require.Contains(t, run(0, "show", "2025-11"), "No complete statement: 2025-11-18.", "the declaration omitted it")
 	require.Contains(t, run(exitFailed, "undo", "3"), "no active import 3")
 	require.Contains(t, run(exitFailed, "import", "x", "--merchant", "nobody"), "--merchants")
 	require.Contains(t, run(0, "show", "2025-11", "--merchant", "nobody"), "No statement of 2025-11")

@@ -146,6 +146,8 @@ func (c *Console) uploadStatement(v *visit) error {
 	notice, back := "statement_imported", url.Values{"merchant": {books.Account}}
 	if imported.Duplicate {
 		notice = "statement_duplicate"
+	} else if imported.Changed > 0 {
+		notice = "statement_changed"
 	}
 	if !imported.LastDay.IsZero() {
 		back.Set("month", statements.MonthOf(imported.LastDay).String())

@@ -32,7 +32,7 @@ func TestMonthInABrowser(t *testing.T) {
 	document.querySelector("#file").files = chosen.files;
 }`, month.Corrected))
 	b.submit("#upload button")
-	require.Equal(t, "The statement was imported.", b.text(".notice"))
+	require.Equal(t, "The statement was imported. It overrides earlier amounts.", b.text(".notice"))
 	require.Equal(t, len(month.Cases), eval[int](b, differences))
 	require.Equal(t, len(month.Cases), eval[int](b, `document.querySelectorAll("svg .differs").length`))
 	require.Equal(t, []string{"0.00", "0.00"}, eval[[]string](b, `[...document.querySelectorAll(".unexplained dd")].map((e) => e.textContent)`))

@@ -103,6 +103,7 @@ func (r Report) WriteJSON(out io.Writer) (err error) {
 		}
 		write("status", a.Provider, a.Account, object{
 			"reconciled": a.Reconciled(), "missing_days": missing, "open_differences": a.Open, "findings": append([]string{}, a.Findings(i18n.English)...),
+			"caveats": append([]string{}, a.Caveats(i18n.English)...),
 		})
 	}
 	for _, d := range r.Differences {
@@ -150,8 +151,9 @@ func (r Report) WriteCSV(out io.Writer) error {
 				figure(r.Period.String(), "", Day{Provider: a.Provider, Account: a.Account, Currency: b.Currency}, f)
 			}
 		}
+		notes := strings.Join(append(a.Findings(i18n.English), a.Caveats(i18n.English)...), " ")
 		status := map[bool]string{true: "reconciled", false: "not reconciled"}[a.Reconciled()]
-		write(a.Account, []string{r.Period.String(), a.Provider, "", "", status, "", "", "", strings.Join(a.Findings(i18n.English), " ")}, "", "", "")
+		write(a.Account, []string{r.Period.String(), a.Provider, "", "", status, "", "", "", notes}, "", "", "")
 	}
 	for _, d := range r.Differences {
 		write(d.Account, []string{d.Day.Format(time.DateOnly), d.Provider, "", d.Currency, d.Kind, d.OrderID, d.Number, d.TradeNo, d.ToDo(i18n.Locale{})},

@@ -45,6 +45,10 @@ type Imported struct {
 	ID int64
 	// Duplicate means that import ID already has this file, so nothing was stored.
 	Duplicate bool
+	// Replaced goes with Duplicate: that import no longer counts.
+	Replaced bool
+	// Changed counts the lines whose amounts override those of an earlier import.
+	Changed int64
 	// LastDay is the last day of its lines or its period.
 	LastDay time.Time
 }
@@ -101,9 +105,11 @@ func (b *Books) ImportFile(ctx context.Context, file File) (result Imported, err
 		return result, err
 	}
 	err = b.write(ctx, func(tx pgx.Tx) error {
-		if result.Duplicate, err = record.begin(ctx, tx); err != nil {
+		outcome, err := record.begin(ctx, tx)
+		if err != nil {
 			return err
 		}
+		result.Duplicate, result.Replaced = outcome != "new", outcome == "replaced"
 		if result.ID = record.ImportID; result.Duplicate {
 			result.Statement, err = opened.Read(func(e statements.Entry) error {
 				result.LastDay = statements.DayOf(e.At)
@@ -122,7 +128,10 @@ func (b *Books) ImportFile(ctx context.Context, file File) (result Imported, err
 			return err
 		}
 		record.Lines, result.LastDay = int64(result.Entries), record.LastDay
-		return record.finish(ctx, tx)
+		if err := record.finish(ctx, tx); err != nil {
+			return err
+		}
+		return tx.QueryRow(ctx, "SELECT payments.statement_count_changes(p_import_id => $1::bigint)", result.ID).Scan(&result.Changed)
 	})
 	return result, err
 }
@@ -214,19 +223,19 @@ func (r *importRecord) setAccount(configured []psp.Provider, number string) erro
 	return nil
 }
 
-func (r *importRecord) begin(ctx context.Context, tx pgx.Tx) (duplicate bool, err error) {
+func (r *importRecord) begin(ctx context.Context, tx pgx.Tx) (outcome string, err error) {
 	hash := r.SHA256
 	if r.Replaces != 0 {
 		hash = "" // a known file can be the replacement too
 	}
 	err = tx.QueryRow(ctx, `
-SELECT b.outcome = 'duplicate', b.import_id
+SELECT b.outcome, b.import_id
   FROM payments.statement_begin(p_account => $1::text, p_sha256 => $2::text, p_complete_days => $3::date[], p_download => $4::boolean) AS b`,
-		r.Account, hash, r.CompleteDays, r.Source == "download").Scan(&duplicate, &r.ImportID)
+		r.Account, hash, r.CompleteDays, r.Source == "download").Scan(&outcome, &r.ImportID)
 	if err != nil {
-		return false, fmt.Errorf("begin the import: %w", err)
+		return "", fmt.Errorf("begin the import: %w", err)
 	}
-	return duplicate, nil
+	return outcome, nil
 }
 
 func (r *importRecord) finish(ctx context.Context, tx pgx.Tx) error {
@@ -236,7 +245,9 @@ func (r *importRecord) finish(ctx context.Context, tx pgx.Tx) error {
 	}
 	switch outcome {
 	case "not_replaceable":
-		return refusef("import %d is not an active import of the same account and kind of report", r.Replaces)
+		return refusef("import %d is not an active import of the same account, kind of report and period", r.Replaces)
+	case "not_empty":
+		return refusef("every day of this period has transactions: import their file with its period instead")
 	case "other_account":
 		return refusef("the file belongs to merchant account %.40q, unlike earlier imports: if the account has changed, configure the provider first",
 			r.AccountNumber)
@@ -244,8 +255,8 @@ func (r *importRecord) finish(ctx context.Context, tx pgx.Tx) error {
 	return nil
 }
 
-// DeclareEmpty records that a provider had nothing more to report for a period, because
-// it delivered no file.
+// DeclareEmpty records that a provider had no transactions on those days of a period that
+// have no lines.
 func (b *Books) DeclareEmpty(ctx context.Context, provider string, period statements.Period, actor string) error {
 	if !slices.Contains(providers.Names(), provider) {
 		return refusef("unknown provider %q: use one of %s", provider, strings.Join(providers.Names(), ", "))
@@ -254,16 +265,19 @@ func (b *Books) DeclareEmpty(ctx context.Context, provider string, period statem
 		return refusef("%s has not ended yet", period)
 	}
 	file := File{Period: period, Actor: actor}
-	if slices.ContainsFunc(providers.Describe(provider).StatementFormats, func(f *statements.Format) bool { return f.Funds }) {
-		if err := b.importEmpty(ctx, provider, true, file); err != nil {
-			return err
-		}
+	err := b.importEmpty(ctx, provider, false, file)
+	if err == nil && slices.ContainsFunc(providers.Describe(provider).StatementFormats, func(f *statements.Format) bool { return f.Funds }) {
+		err = b.importEmpty(ctx, provider, true, file)
 	}
-	return b.importEmpty(ctx, provider, false, file)
+	return err
 }
 
 func (b *Books) importEmpty(ctx context.Context, provider string, funds bool, file File) error {
-	record, err := b.newRecord(file, &statements.Format{Provider: provider, Name: "no transactions", Funds: funds, Zone: providers.Describe(provider).Zone})
+	name := "no transactions"
+	if funds {
+		name = "no balance changes"
+	}
+	record, err := b.newRecord(file, &statements.Format{Provider: provider, Name: name, Funds: funds, Zone: providers.Describe(provider).Zone})
 	if err != nil {
 		return err
 	}

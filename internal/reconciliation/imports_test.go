@@ -84,6 +84,8 @@ func TestCorrectionWinsAndUndoRestores(t *testing.T) {
 		before, recorded := stateOf(s), s.Query(history)
 
 		overlay := s.Import(corrected, noDay)
+		require.Zero(t, first.Changed)
+		require.GreaterOrEqual(t, overlay.Changed, int64(2), "the amount, the fee and perhaps a payout")
 		require.Len(t, s.OpenCases(), 1, "only a replacement removes a line")
 		require.NoError(t, s.Owner.Undo(t.Context(), overlay.ID, "ann"))
 		require.Equal(t, before, stateOf(s))

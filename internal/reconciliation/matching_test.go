@@ -82,6 +82,7 @@ func TestWhatALineMeans(t *testing.T) {
 			"refunds known only by their total", "idempotency_key = '', direct = false, trade_no = NULL WHERE kind = 'refund'",
 			[]string{"-10.00,refund,pi_1,re_7", "-20.00,refund,pi_1,re_8", "-5.00,refund,pi_1,re_9"}, "ok ok unknown_refund", "unknown_refund",
 		},
+		{"such a refund failed", "", []string{refunded, returned}, "ok awaited", "refund_failed"},
 	} {
 		s.Exec("UPDATE payments.movements SET status = 'succeeded', debiting = false, failure_kind = NULL, due_at = NULL")
 		if test.state != "" {

@@ -1,6 +1,7 @@
 package reconciliation
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,8 @@ func (r Report) Verdict(language i18n.Language) string {
 		text = i18n.Text{"No statement of %s was read.", "尚未读取%s的账单。"}
 	case !r.Reconciled():
 		text = i18n.Text{"%s is not reconciled.", "%s尚未对平。"}
+	case slices.ContainsFunc(r.Accounts, (*AccountReport).hasOnlyForeignLines):
+		text = i18n.Text{"%s has no open differences, but in one or more accounts nothing matched.", "%s没有未处理的差异，但有账户未匹配到任何记录。"}
 	case r.DifferenceCount > 0:
 		text = i18n.Text{"%s is reconciled. Every difference was resolved by a person.", "%s已对平，所有差异均已人工处理。"}
 	}
@@ -51,6 +54,30 @@ func (a *AccountReport) Findings(language i18n.Language) []string {
 		}
 	}
 	return findings
+}
+
+func (a *AccountReport) hasOnlyForeignLines() bool {
+	var ours, others int64
+	for _, total := range a.Totals {
+		ours += total.Payments.Count + total.Refunds.Count + total.Disputes.Count
+		others += total.Others.Count
+	}
+	return ours == 0 && others > 0
+}
+
+// Caveats says what was not proven, even if the account is reconciled.
+func (a *AccountReport) Caveats(language i18n.Language) []string {
+	var caveats []string
+	if a.hasOnlyForeignLines() {
+		caveats = append(caveats, i18n.Text{
+			"No line is payonce's. If some should be, check the database, the merchant and the number prefix.",
+			"没有任何记录属于本系统。如与预期不符，请检查数据库、商户和单号前缀。",
+		}[language])
+	}
+	if len(a.Totals) > 0 && len(a.Balances) == 0 {
+		caveats = append(caveats, i18n.Text{"Balances were not checked: these statements have none.", "这些账单不含余额，未核对余额。"}[language])
+	}
+	return caveats
 }
 
 // formatDays writes sorted days, and consecutive ones as a range.

@@ -27,10 +27,10 @@ const monthLayout = "2006-01"
 
 // ParsePeriod reads a day such as 2026-12-19 or a month such as 2026-12.
 func ParsePeriod(text string) (Period, error) {
-	if day, err := time.Parse(time.DateOnly, text); err == nil {
+	if day, err := time.Parse(time.DateOnly, text); err == nil && day.Year() > 1 {
 		return OneDay(day), nil
 	}
-	if month, err := time.Parse(monthLayout, text); err == nil {
+	if month, err := time.Parse(monthLayout, text); err == nil && month.Year() > 1 {
 		return MonthOf(month), nil
 	}
 	return Period{}, fmt.Errorf("%.40q is neither a day nor a month: write it as 2026-12-19 or 2026-12", text)

@@ -166,6 +166,9 @@ func scanText(text *bufio.Reader, limits *budget) (encoding.Encoding, error) {
 	for {
 		chunk, err := text.Peek(maxLine)
 		atEnd := errors.Is(err, io.EOF)
+		if errors.Is(err, io.ErrUnexpectedEOF) {
+			return nil, errors.New("the archive is truncated: download it again")
+		}
 		if err != nil && !atEnd {
 			return nil, fmt.Errorf("read the file: %w", err)
 		}

@@ -14,10 +14,11 @@ SET jit = off
 AS $function$
 BEGIN
     RETURN QUERY
-    SELECT 'duplicate', i.import_id
+    SELECT CASE WHEN i.status = 'active' THEN 'duplicate' ELSE 'replaced' END, i.import_id
       FROM payments.statement_imports AS i
      WHERE i.account = p_account AND i.sha256 = p_sha256 AND i.complete_days @> p_complete_days
        AND (NOT i.batch OR p_complete_days = '{}') AND (i.status = 'active' OR i.status = 'replaced' AND NOT p_download)
+     ORDER BY i.status
      LIMIT 1;
     IF NOT FOUND THEN
         RETURN QUERY SELECT 'new', nextval('payments.statement_imports_import_id_seq');
@@ -26,5 +27,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.statement_begin IS
-'Returns duplicate and the earlier import of this file, or new and the number for statement_store and statement_finish. All
+'Returns duplicate or replaced and the earlier import of this file, or new and the number for statement_store and statement_finish. All
 three run in one transaction that holds the import lock.';

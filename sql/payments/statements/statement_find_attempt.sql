@@ -62,11 +62,14 @@ BEGIN
         FOR v_refund IN
             SELECT * FROM payments.movements AS m
              WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND m.of_id = v_charge.movement_id
-               AND m.kind = 'refund' AND m.status = 'succeeded' AND p_line.amount < 0
+               AND m.kind = 'refund' AND m.status = 'succeeded' AND m.amount >= abs(p_line.amount)
                AND (m.amount = -p_line.amount OR m.idempotency_key = '' AND NOT m.direct AND m.trade_no IS NULL)
                AND (m.idempotency_key = '' OR p_line.refund_no = '')
              ORDER BY m.amount, m.created_at
         LOOP
+            CONTINUE WHEN p_line.amount > 0 AND NOT EXISTS ( -- a reversal follows its refund's line
+                SELECT 1 FROM payments.statement_lines AS l
+                 WHERE l.movement_id = v_refund.movement_id AND l.account = p_line.account AND l.in_force AND l.refund_no = p_line.refund_no);
             IF v_refund.amount + p_line.amount >= (
                 SELECT coalesce(-sum(l.amount), 0) FROM payments.statement_lines AS l
                  WHERE l.movement_id = v_refund.movement_id AND l.account = p_line.account AND l.in_force AND l.line_id <> p_line.line_id)

@@ -34,11 +34,24 @@ DECLARE
     v_replaced payments.statement_imports;
     v_sources  text[];
     v_days     date[];
+    v_complete date[] := p_complete_days;
 BEGIN
+    IF p_source = 'declaration' THEN
+        v_complete := ARRAY(
+            SELECT unnest(p_complete_days)
+            EXCEPT
+            SELECT s.day FROM payments.statement_sums AS s
+             WHERE s.day = ANY (p_complete_days) AND s.provider = p_provider AND s.account = p_account AND s.entries > 0
+               AND (p_funds OR s.kind NOT IN ('fee', 'payout', 'other')));
+        IF v_complete = '{}' AND NOT p_funds THEN
+            RETURN 'not_empty';
+        END IF;
+    END IF;
     UPDATE payments.statement_imports AS i
        SET status = 'replaced', replaced_by = p_import_id
      WHERE i.provider = p_provider AND i.account = p_account AND i.funds = p_funds AND i.status = 'active'
-       AND (i.import_id = p_replaces OR p_source = 'download' AND i.source = 'download' AND i.file_name = p_file_name AND p_lines > 0);
+       AND (i.import_id = p_replaces AND i.first_day <= p_last_day AND i.last_day >= p_first_day
+            OR p_source = 'download' AND i.source = 'download' AND i.file_name = p_file_name AND p_lines > 0);
     IF NOT FOUND AND p_replaces IS NOT NULL THEN
         RETURN 'not_replaceable';
     END IF;
@@ -54,7 +67,7 @@ BEGIN
         import_id, provider, account, account_number, report, funds, batch, zone, prefix, source, file_name, sha256, first_day,
         last_day, complete_days, lines, imported_by, imported_at)
     VALUES (p_import_id, p_provider, p_account, p_account_number, p_report, p_funds, p_batch, p_zone, p_prefix, p_source,
-            p_file_name, p_sha256, p_first_day, p_last_day, p_complete_days, p_lines, p_imported_by, clock_timestamp())
+            p_file_name, p_sha256, p_first_day, p_last_day, v_complete, p_lines, p_imported_by, clock_timestamp())
     RETURNING * INTO v_import;
 
     IF p_funds THEN
@@ -78,5 +91,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.statement_finish IS
-'Returns imported; not_replaceable if p_replaces is no active import of this account and kind; or other_account if the account
+'Returns imported; not_empty if every day of a declaration has lines;
+not_replaceable if p_replaces is no active import of this account, kind and period; or other_account if the account
 number differs from that of the previous import and the caller has not checked it. Roll back unless it is imported.';
