@@ -41,7 +41,7 @@ func (s *Service) ApplyNotification(ctx context.Context, account, provider strin
 	}
 	e := evidence{
 		Provider: provider, Account: account, Number: text(n.Number), TradeNo: text(n.TradeNo),
-		Mark: text(n.Mark.ChargeID), OrderID: text(n.Mark.OrderID), PaidAt: n.PaidAt, Code: text(n.Code),
+		Mark: text(n.Mark.ChargeID), OrderID: text(n.Mark.OrderID), PaidAt: n.PaidAt, Code: text(n.Code), Debiting: n.Debiting,
 		Currency: text(n.Money.Currency), OtherAmount: n.OtherMoney.Amount, OtherCurrency: text(n.OtherMoney.Currency),
 		RefundNumber: text(n.RefundID), RefundTradeNo: text(n.RefundTradeNo), RefundAmount: n.Refunded.Amount, RefundedTotal: n.RefundedTotal.Amount,
 		DisputeID: text(n.DisputeID), DisputeAmount: n.Disputed.Amount, RespondBy: n.RespondBy, ReportedAt: n.ReportedAt,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -64,14 +65,16 @@ func (s *Service) awaitList(ctx context.Context, window recoveryWindow, list eve
 		if clock.Now().Before(retry.at) {
 			return false, nil
 		}
-		err := s.applyList(s.halted, window, list)
+		var asked atomic.Int64
+		err := s.applyList(psp.WithRetryAfter(s.halted, func(wait time.Duration) { asked.Store(int64(wait)) }), window, list)
 		if err != nil {
 			s.log.WarnContext(ctx, "could not list a provider's events for recovery, will retry", "provider", list.provider, "account", list.account, "error", err)
 			longest := time.Hour
 			if list.required { // card payments wait for it
 				longest = 15 * time.Second
 			}
-			s.lists.retries.Store(key, listRetry{clock.Now().Add(retry.wait), min(2*retry.wait+time.Second, longest)})
+			wait := max(retry.wait, min(time.Duration(asked.Load()), maxPause))
+			s.lists.retries.Store(key, listRetry{clock.Now().Add(wait), min(2*retry.wait+time.Second, longest)})
 		}
 		return err == nil, nil
 	})

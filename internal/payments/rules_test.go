@@ -136,6 +136,9 @@ func TestOnlyWhatCanMoveMoneyBlocks(t *testing.T) {
 			{`test.event('closed')`, "applied"},
 			{`test.start('o', 'k2', 'stripe', true, 'ch_k')`, "claimed"},
 		},
+		"a debit that only a webhook has reported": then(codeShown,
+			step{`test.event('waiting', '{"debiting": true}')`, "applied"},
+			step{`test.start('o', 'k2', 'wechat', false, 'ch_k')`, "charge_in_progress"}),
 		"a code that nobody received": {
 			{`test.start('o', 'k', 'alipay', false)`, "claimed"},
 			{`test.finish('k', '{"result": "unknown", "in_flight": true}')`, "left_in_doubt in_doubt"},

@@ -59,6 +59,7 @@ func (m unsentMarker) RoundTrip(request *http.Request) (*http.Response, error) {
 	})
 	response, err := m.next.RoundTrip(request.WithContext(ctx))
 	readClock(ctx, response)
+	reportRetryAfter(ctx, response)
 	var operation *net.OpError
 	if errors.As(err, &operation) && operation.Op == "dial" && !connected.Load() {
 		err = fmt.Errorf("%w: %w", ErrUnsent, err)

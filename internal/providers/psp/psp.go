@@ -229,6 +229,8 @@ type Notification struct {
 	// RefundID is set for refund events: the merchant's refund number, or the
 	// provider's for a refund that was made past us.
 	RefundID string
+	// Debiting goes with EventWaiting: a debit has begun, as in Result.
+	Debiting bool
 	// RefundTradeNo is the provider's id of the refund, as in the TradeNo of its Result.
 	RefundTradeNo string
 	// ReportedAt is when the reported state of a dispute held. Older reports are ignored.

@@ -2,6 +2,7 @@ package psp
 
 import (
 	"context"
+	"net/http"
 	"time"
 )
 
@@ -17,4 +18,18 @@ type EventLister interface {
 type RefundLister interface {
 	// ListRefunds returns the refunds that have ended, in the form of their webhooks.
 	ListRefunds(ctx context.Context, trade Trade) ([]Notification, error)
+}
+
+type retryAfterKey struct{}
+
+// WithRetryAfter has adapters' HTTP clients report the Retry-After of each response under the
+// returned context. It is for calls that return an error and no Result.
+func WithRetryAfter(ctx context.Context, report func(time.Duration)) context.Context {
+	return context.WithValue(ctx, retryAfterKey{}, report)
+}
+
+func reportRetryAfter(ctx context.Context, response *http.Response) {
+	if report, ok := ctx.Value(retryAfterKey{}).(func(time.Duration)); ok && response != nil {
+		report(RetryAfter(response.Header))
+	}
 }

@@ -162,6 +162,7 @@ func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notifica
 		return n, nil
 	}
 	n.Event, n.Number, n.Mark = psp.EventWaiting, number, mark
+	n.Debiting = intent.Status == sdk.PaymentIntentStatusProcessing
 	if intent.Status == sdk.PaymentIntentStatusCanceled && !older(number) {
 		n.Event, n.TradeNo = psp.EventClosed, intent.ID
 	}
