@@ -138,7 +138,7 @@ func (s *target) expect(t *testing.T, r request, summaries ...string) (got respo
 // sendPaused returns when the handler waits for the provider. finish lets it continue.
 func (s *target) sendPaused(ctx context.Context, t *testing.T, r request) (finish func() response) {
 	t.Helper()
-	resume, result := s.psp.pause(t, r.id), make(chan response, 1)
+	resume, result := s.psp.pause(t, r.id), make(chan response, 1) //nolint:contextcheck // the pause must outlive a cancelled request
 	go func() { result <- s.send(ctx, r) }()
 	await(t, "the provider is called", func() bool {
 		if len(result) > 0 {

@@ -47,7 +47,7 @@ func newRecords(text io.Reader, separator string, width int) *records {
 }
 
 // splitLines ends a line at LF, CR LF or, as old spreadsheets for the Mac save it, CR.
-func splitLines(text []byte, atEnd bool) (int, []byte, error) {
+func splitLines(text []byte, atEnd bool) (int, []byte, error) { //nolint:unparam // a bufio.SplitFunc
 	end := bytes.IndexAny(text, "\r\n")
 	switch {
 	case end < 0 && atEnd && len(text) > 0:

@@ -23,7 +23,7 @@ func File(t testing.TB, path, content string) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))     //nolint:gosec // a source folder
 		require.NoError(t, os.WriteFile(file, []byte(content), 0o644)) //nolint:gosec // a source file
 	}
-	committed, err := os.ReadFile(file)
+	committed, err := os.ReadFile(file) //nolint:gosec // a path that the test names
 	require.NoError(t, err, "run `make generate`")
 	require.Equal(t, content, string(committed), "%s is out of date: run `make generate`", path)
 }

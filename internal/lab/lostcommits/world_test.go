@@ -157,7 +157,7 @@ type backup func(w *world, primary *pgtest.Instance) (lose func())
 func makeReplica(w *world, primary *pgtest.Instance) func() {
 	t := w.t
 	dir := t.TempDir()
-	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755)) //nolint:gosec // PostgreSQL's account passes through
+	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
 	replica, err := primary.Replicate(t.Context(), "replica", "", cluster.Options{DataDir: dir, Settings: map[string]string{"fsync": "off", "max_connections": "500"}})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = replica.Stop(context.WithoutCancel(t.Context())) })

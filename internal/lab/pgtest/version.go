@@ -21,7 +21,7 @@ func Programs(t testing.TB, major int) string {
 	}
 	root, err := moduleRoot()
 	require.NoError(t, err)
-	prefix, err := exec.CommandContext(t.Context(), filepath.Join(root, "scripts/conda-packages.sh"), //nolint:gosec // our own script
+	prefix, err := exec.CommandContext(t.Context(), filepath.Join(root, "scripts/conda-packages.sh"),
 		filepath.Join(root, "internal/lab/pgtest/versions", strconv.Itoa(major)), "path").Output()
 	require.NoError(t, err)
 	dir := filepath.Join(strings.TrimSpace(string(prefix)), "bin")
