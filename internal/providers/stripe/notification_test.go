@@ -72,7 +72,10 @@ func TestNotifications(t *testing.T) {
 			"payment_intent.succeeded", strings.Replace(intentJSON("pi_1", "succeeded"), metadata, "{}", 1), other("payment_intent.succeeded"),
 		},
 		"a total": {"charge.refunded", `{"id":"ch_1","object":"charge","amount_refunded":300}`, other("charge.refunded")},
-		"waiting": {"payment_intent.processing", intentJSON("pi_1", "processing"), made("payment_intent.processing", queryNow)},
+		"waiting": {"payment_intent.processing", intentJSON("pi_1", "processing"), made("payment_intent.processing", func(n *psp.Notification) {
+			queryNow(n)
+			n.Debiting = true
+		})},
 		"refused": {"payment_intent.payment_failed", intentJSON("pi_1", "requires_payment_method"), made("payment_intent.payment_failed", queryNow)},
 		"cancelled": {"payment_intent.canceled", intentJSON("pi_1", "canceled"), made("payment_intent.canceled", func(n *psp.Notification) {
 			n.Event, n.Money = psp.EventClosed, usd(1000)
