@@ -63,9 +63,9 @@ BEGIN
      WHERE order_id = p_order_id;
     UPDATE floor.movements SET status = 'succeeded', trade_no = 'trade', due_at = NULL, sent_at = '-infinity', updated_at = v_now
      WHERE movement_id = p_charge_id;
-    INSERT INTO floor.journal (order_id, charge_id, event, detail, at)
-    VALUES (p_order_id, p_charge_id, 'charge_succeeded', '{"trade_no": "trade"}', v_now);
-    INSERT INTO floor.outbox (order_id, kind, created_at, due_at)
-    VALUES (p_order_id, 'order_confirmation', v_now, v_now);
+    INSERT INTO floor.journal (merchant, order_id, charge_id, event, detail, at)
+    VALUES ('bench', p_order_id, p_charge_id, 'charge_succeeded', '{"trade_no": "trade"}', v_now);
+    INSERT INTO floor.outbox (merchant, order_id, kind, created_at, due_at)
+    VALUES ('bench', p_order_id, 'order_confirmation', v_now, v_now);
 END;
 $function$;
