@@ -89,6 +89,8 @@ func (e event) String() string {
 // view is an order as its shop knows it from webhooks alone.
 type view struct {
 	confirmed, closed bool
+	// repeated is what cases report as refunded a second time, possibly under the same refund_id.
+	repeated int64
 	// status is that of the event with the highest sequence.
 	status            string
 	sequence          int64
@@ -167,6 +169,9 @@ func (w *world) applyEvent(s *shop, e event) {
 	case "dispute_won":
 		o.view.disputes[p.DisputeID] = 0
 	case "case_opened":
+		if p.Kind == "refunded_twice" {
+			o.view.repeated += p.Detail.Amount
+		}
 		p.name = w.newName("case")
 		s.inbox = append(s.inbox, &p.reportedCase)
 	}
@@ -201,7 +206,7 @@ func (w *world) checkShop(o *order, recorded response) {
 	if !o.view.confirmed || len(o.payments()) != 1 {
 		return // the order's totals leave out extra payments
 	}
-	if booked := sum(o.view.refunds); booked != recorded.Refunded {
+	if booked := sum(o.view.refunds); booked != recorded.Refunded && booked+o.view.repeated != recorded.Refunded {
 		w.violatef("shop_state/refund", "%s has refunded %d; the shop has booked %d", o, recorded.Refunded, booked)
 	}
 	if booked := sum(o.view.disputes); booked != recorded.Disputed {
