@@ -72,6 +72,18 @@ func TestHistories(t *testing.T) {
 	}
 }
 
+// These seeds once found a fault. A change to the generator gives them other histories.
+func TestRegressionSeeds(t *testing.T) {
+	l := newLab(t)
+	for _, seed := range []uint64{692, 980, 1295, 1394, 1528, 101074, 101179, 101556, 102446, 102739} {
+		h := newHistory(seed)
+		got := l.run(h)
+		for signature := range got.violations {
+			report(t, l, h, got, signature)
+		}
+	}
+}
+
 func report(t *testing.T, l *lab, h history, got result, signature string) {
 	t.Helper()
 	if *shrinks > 0 {
