@@ -234,6 +234,7 @@ type Notification struct {
 	// RefundTradeNo is the provider's id of the refund, as in the TradeNo of its Result.
 	RefundTradeNo string
 	// ReportedAt is when the reported state of a dispute held. Older reports are ignored.
+	// For a dashboard refund it is when the refund was made: a later total includes it.
 	ReportedAt time.Time
 	// More are further events that the same delivery revealed, each with its own Key.
 	More []Notification

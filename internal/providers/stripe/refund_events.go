@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	sdk "github.com/stripe/stripe-go/v85"
 
@@ -91,6 +92,9 @@ func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, err
 	n.RefundID, n.RefundTradeNo = refund.ID, refund.ID
 	if refund.Metadata[metaOrder] == n.Mark.OrderID {
 		n.RefundID = cmp.Or(refund.Metadata[metaRefund], refund.ID)
+	}
+	if n.RefundID == refund.ID && refund.Created > 0 {
+		n.ReportedAt = time.Unix(refund.Created, 0)
 	}
 	var err error
 	n.Refunded, err = minor(refund.Amount, string(refund.Currency))

@@ -42,11 +42,12 @@ BEGIN
                       AND (NOT r.direct AND r.trade_no IS NULL OR starts_with(coalesce(r.trade_no, r.number), 'webhook:')))
         RETURNING m.* INTO v_refund;
         IF NOT FOUND AND v_evidence.result = 'succeeded' THEN
-            -- Or together with others: a total that covers the whole payment includes every refund.
+            -- Or together with others: a total includes every earlier refund, and all if it covers the whole payment.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
                 AND m.kind = 'refund' AND m.status = 'succeeded'
-             HAVING sum(m.amount) >= p_charge.amount AND bool_or(NOT m.direct AND m.trade_no IS NULL);
+             HAVING sum(m.amount) >= p_charge.amount AND bool_or(NOT m.direct AND m.trade_no IS NULL)
+                 OR bool_or(NOT m.direct AND m.trade_no IS NULL AND m.amount > p_evidence.refund_amount AND m.created_at > p_evidence.reported_at);
             IF FOUND THEN
                 RETURN true;
             END IF;
