@@ -119,7 +119,9 @@ func (s *target) send(ctx context.Context, r request) response {
 
 func (s *target) sendWhile(ctx context.Context, r request, codes ...string) response {
 	codes = append(codes, "database_unavailable", "server_busy")
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+	pause := 50 * time.Millisecond
+	for deadline := time.Now().Add(patience); ; time.Sleep(pause) {
+		pause = min(pause*3/2, 3*time.Second) // fifty clients that never back off keep a busy server overloaded
 		if got := s.sendOnce(ctx, r); !slices.Contains(codes, got.problem.Code) || time.Now().After(deadline) {
 			return got
 		}
