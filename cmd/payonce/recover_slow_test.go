@@ -89,10 +89,13 @@ func runRunbookLine(t *testing.T, line string) string {
 
 func openPrefixedService(t *testing.T, url string) *payments.Service {
 	t.Helper()
-	s := settings{databaseURL: url, limits: payments.Limits{NumberPrefix: "t"}}
-	service, done, err := s.service(t.Context())
+	s := settings{databaseURL: url}
+	merchants, err := s.loadMerchants(url)
 	require.NoError(t, err)
-	t.Cleanup(done)
+	limits := payments.DefaultLimits()
+	limits.NumberPrefix = "t"
+	service, err := payments.New((&pgtest.DB{URL: url}).Pool(t), merchants[""].Providers, limits, warnings())
+	require.NoError(t, err)
 	return service
 }
 

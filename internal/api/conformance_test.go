@@ -104,7 +104,7 @@ func (d described) check(r *http.Request, answer *recorded) error {
 		StatusCode: answer.status, Header: answer.Header().Clone(), Body: io.NopCloser(bytes.NewReader(answer.body.Bytes())), Request: r,
 	}
 	if answer.status == http.StatusNotFound || answer.status == http.StatusMethodNotAllowed {
-		if _, known := d.operation(r); !known {
+		if _, known := d.operation(r); !known || strings.Contains(r.URL.Path, "/../") { // the validator refuses such a path
 			// Of a path or method that is not there the document can say nothing
 			// but in words.
 			return d.unlisted(answer)
