@@ -102,6 +102,12 @@ func charge(t *testing.T, url, apiKey, key, body string) int {
 
 func (r *running) charge(provider, key, orderID string) int {
 	r.t.Helper()
+	// A journey queries the provider by hand, so the server must not get there first.
+	_, err := r.conn.Exec(r.t.Context(), `DO $do$ BEGIN
+		CREATE FUNCTION public.defer_query() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.due_at := now() + '1 hour'; RETURN NEW; END $$;
+		CREATE TRIGGER defer_query BEFORE INSERT ON payments.movements FOR EACH ROW WHEN (NEW.kind = 'charge') EXECUTE FUNCTION public.defer_query();
+		EXCEPTION WHEN duplicate_function THEN NULL; END $do$`)
+	require.NoError(r.t, err)
 	method := map[string]string{"wechat": `"method":"native",`}[provider]
 	return charge(r.t, r.URL(), apiKey, key,
 		fmt.Sprintf(`{"order_id":%q,"provider":%q,%s"amount":1050,"currency":"CNY","subject":"Tea"}`, orderID, provider, method))
