@@ -33,6 +33,14 @@ BEGIN
         PERFORM payments.open_case(p_merchant => CASE WHEN FOUND THEN p_merchant ELSE v_evidence.account END,
                                    p_kind => 'unverified_payment', p_order_id => v_evidence.order_id, p_charge_id => NULL,
                                    p_event_key => v_evidence.trade_no, p_detail => payments.describe_evidence(p_evidence => v_evidence));
+    ELSIF v_evidence.mark IS NULL AND v_evidence.number IS NOT NULL AND coalesce(v_evidence.prefix, '') = ''
+        AND EXISTS (SELECT 1 FROM payments.recoveries AS r WHERE r.detected_at >= v_evidence.paid_at AND r.since - interval '1 minute' <= v_evidence.paid_at)
+    THEN
+        -- Without mark and prefix, the statement counts it as another program's. From the lost period, it may be ours.
+        PERFORM 1 FROM payments.cases AS c WHERE c.order_id = v_evidence.number AND c.event_key = v_evidence.trade_no;
+        IF NOT FOUND THEN
+            PERFORM payments.record_unknown_payment(p_event_key => v_evidence.number, p_event => 'paid', p_evidence => v_evidence, p_prefix => '');
+        END IF;
     END IF;
     RETURN payments.build_result(p_outcome => NULL);
 END;
