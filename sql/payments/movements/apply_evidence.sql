@@ -62,6 +62,10 @@ BEGIN
     -- An attempt that a webhook decided stays due until its key has a response.
     IF v_moved AND (v_holder OR v_old.status NOT IN ('processing', 'in_doubt') OR v_old.idempotency_key = '') OR v_row.debiting > v_old.debiting THEN
         v_row.due_at := payments.schedule_query(p_attempt => v_row, p_in_flight_window => v_evidence.in_flight_window);
+        IF v_row.due_at IS NULL AND v_old.status = 'succeeded' THEN
+            -- Its key may still wait for a response. If not, the reconciler only clears this.
+            v_row.due_at := v_old.due_at;
+        END IF;
     END IF;
     IF v_row.due_at IS NOT NULL THEN
         v_row.due_at := greatest(v_row.due_at, clock_timestamp() + v_evidence.retry_after);
