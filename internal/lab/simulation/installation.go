@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/outbox"
 	"github.com/payonce/payonce/internal/payments"
@@ -140,7 +141,8 @@ UNION ALL
 SELECT ARRAY['order', merchant || '/' || order_id, '', status, '']::text[]
   FROM (SELECT * FROM payments.orders ORDER BY created_at) AS o`
 
-// recordTransitions feeds the timeline and the coverage report. No invariant uses it.
+// recordTransitions feeds the timeline and the coverage report. A success, which any
+// client may have read, must never become pending again.
 func (w *world) recordTransitions(in *installation) {
 	for _, row := range queryAll[[]string](in.db, statesSQL) {
 		kind, key, status := row[0], row[1]+row[2], row[3]
@@ -149,6 +151,9 @@ func (w *world) recordTransitions(in *installation) {
 			w.count("state", kind, status)
 			w.count("transition", kind, before, "->", status)
 			w.notef("payonce: %s %s: %s -> %s", row[1], strings.TrimSpace(kind+" "+row[4]), before, status)
+			if before == "succeeded" && status == "pending" {
+				w.violatef("shop_state/success_undone", "a successful %s of %s is pending again", kind, row[1])
+			}
 		}
 	}
 }
@@ -163,7 +168,7 @@ func (w *world) importStatements(s *shop) {
 		year, month, first := entry.At.In(statementZones[entry.Provider]).Date()
 		for offset := range 2 {
 			date := time.Date(year, month, first+offset, 0, 0, 0, 0, time.UTC)
-			if key := entry.Provider + date.String(); !read[key] {
+			if key := entry.Provider + date.String(); !read[key] && clock.Now().Sub(date) > 4*day {
 				read[key] = true
 				if err := w.importStatement(s, entry.Provider, date); err != nil {
 					w.violatef("server_error/statement", "%s, %s: %v", entry.Provider, date.Format(time.DateOnly), err)

@@ -5,6 +5,7 @@ package simulation
 import (
 	"math/rand/v2"
 	"regexp"
+	"time"
 
 	"github.com/payonce/payonce/internal/clock"
 )
@@ -40,4 +41,22 @@ func (w *world) addLossActions(a actions) {
 		lost := i.order.shop.installation == in && i.sentAt.After(w.backedUpAt) && i.sentAt.Before(w.lostAt)
 		a.addIf(lost && clock.Now().Sub(i.keySince) < keyTTL, "retry", i.name, func(*rand.Rand) { w.send(i) })
 	}
+}
+
+// importAfterLoss interrupts a wait to read the statements 34 days after a loss, since
+// payonce looks for lost payments in them for 35 days. It returns the time that has passed.
+func (w *world) importAfterLoss(wait time.Duration) time.Duration {
+	due := w.lostAt.Add(34 * day).Sub(clock.Now())
+	if due <= 0 || due > wait {
+		return 0
+	}
+	w.advance(due)
+	w.disarmFaults()
+	in := w.installations[0]
+	w.reconcile(in)
+	for _, s := range in.shops {
+		w.importStatements(s)
+	}
+	w.readStatements = true // the later days must follow
+	return due
 }

@@ -56,8 +56,8 @@ const callsPerAttempt = 10
 func (w *world) callLimit(in *installation) int {
 	units := len(in.states) + 1
 	if !w.lostAt.IsZero() {
-		// Recovery also lists each day since the backup, and queries the trades that it finds.
-		units += len(in.shops) * (len(w.trades) + int(clock.Now().Sub(w.backedUpAt)/day))
+		// Recovery also lists each day since the backup, and queries the trades and events that it finds.
+		units += len(in.shops) * (len(w.trades) + len(w.webhooks) + int(clock.Now().Sub(w.backedUpAt)/day))
 	}
 	return callsPerAttempt * units
 }

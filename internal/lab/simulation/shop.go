@@ -161,6 +161,10 @@ func (w *world) applyEvent(s *shop, e event) {
 	case "order_closed":
 		o.view.closed = true
 	case "refund_notice":
+		booked, known := o.view.refunds[p.RefundID]
+		if i := w.findRefund(o, p.Amount); known && booked == 0 && i != nil && i.bounced && i.moved+i.overdue == 0 && len(i.requests) == 1 {
+			w.violatef("shop_state/failure_undone", "%s has failed, and is now announced as successful", i.name)
+		}
 		o.view.refunds[p.RefundID] = p.Amount
 	case "refund_failed":
 		o.view.refunds[p.RefundID] = 0

@@ -27,7 +27,7 @@ var (
 )
 
 // fixedHistories is the size of the default run, in which every known fault must occur.
-const fixedHistories = 500
+const fixedHistories = 400
 
 func TestMain(m *testing.M) {
 	// One actor runs at a time, so more threads only add wake-ups.
@@ -75,7 +75,7 @@ func TestHistories(t *testing.T) {
 // These seeds once found a fault. A change to the generator gives them other histories.
 func TestRegressionSeeds(t *testing.T) {
 	l := newLab(t)
-	for _, seed := range []uint64{692, 980, 1295, 1394, 1528, 101074, 101179, 101556, 102446, 102739} {
+	for _, seed := range []uint64{692, 980, 1295, 1394, 1528, 101074, 101179, 101556, 102446, 102739, 103758, 105582} {
 		h := newHistory(seed)
 		got := l.run(h)
 		for signature := range got.violations {

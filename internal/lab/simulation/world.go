@@ -197,7 +197,7 @@ func (w *world) advance(d time.Duration) {
 
 // wait lets time pass and then runs all background work. It returns the number of provider calls.
 func (w *world) wait(d time.Duration) (calls int) {
-	w.advance(d)
+	w.advance(d - w.importAfterLoss(d))
 	w.flushWebhooks()
 	for _, in := range w.installations {
 		calls += w.reconcile(in)
