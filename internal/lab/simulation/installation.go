@@ -43,8 +43,10 @@ type installation struct {
 	merchants  merchants.Set
 
 	// calls counts the provider calls of the running reconciler round, which stop ends.
-	calls  int
-	stop   context.CancelFunc
+	calls int
+	stop  context.CancelFunc
+	// halt ends the work that outlives a round, which must not reach the next history.
+	halt   func()
 	paused map[string]pause
 	// states has the last seen status of each order and attempt.
 	states map[string]string
@@ -77,6 +79,7 @@ func (w *world) startServer(in *installation) {
 	log := slog.New(slog.NewTextHandler(serverLog{w}, &slog.HandlerOptions{Level: slog.LevelError}))
 	service, err := payments.New(pool, shared.Providers, limits, log)
 	require.NoError(w.t, err)
+	in.halt = service.Halt
 	service.SetMerchants(in.merchants.Accounts())
 	in.handler = api.New(service, payments.NewAPIKeys(pool), log)
 	in.reconciler = reconciler.New(service, api.Stored, log)

@@ -69,6 +69,7 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 		w.violatef("unbounded_calls/loop", "%d provider calls in one reconciler round", in.calls)
 		w.aborted = true
 		in.stop()
+		in.halt()
 	}
 	if w.strikes(unreachable) {
 		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
