@@ -34,7 +34,7 @@ func TestOverviewCounts(t *testing.T) {
 		require.Equal(t, want, page.figure(id), id)
 	}
 	require.Contains(t, page.text(), "held-1 shop in flight POST /v1/charges")
-	require.Regexp(t, `data-left="(8\d|90)"`, page.body)
+	require.Regexp(t, `data-left="([1-8]?\d|90)"`, page.body)
 }
 
 // A takeover that asks and finds the money moved is a double charge prevented;

@@ -70,7 +70,7 @@ func (c *Console) logIn(v *visit) error {
 		form.Problem = v.text("login_wrong")
 		return v.loginPage(http.StatusForbidden, form)
 	}
-	c.throttle.passed(from)
+	c.throttle.passed(from, now)
 	token, err := login.begin(name, now)
 	if err != nil {
 		return err

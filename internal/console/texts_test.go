@@ -62,7 +62,7 @@ func TestThrottle(t *testing.T) {
 	require.Zero(t, throttled.attempt(netip.MustParseAddr("192.0.2.2"), now), "another address")
 	require.Zero(t, throttled.attempt(eve, now.Add(everyGuess)), "one more after a while")
 	require.NotZero(t, throttled.attempt(eve, now.Add(everyGuess)))
-	throttled.passed(eve)
+	throttled.passed(eve, now)
 	require.Zero(t, throttled.attempt(eve, now.Add(everyGuess)))
 
 	for range burst {

@@ -31,7 +31,7 @@ func newThrottle() *throttle { return &throttle{byAddr: map[netip.Prefix]*rate.L
 func (t *throttle) attempt(from netip.Addr, now time.Time) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	name := t.named(from)
+	name := t.named(from, now)
 	limiter, ok := t.byAddr[name]
 	if !ok {
 		limiter = rate.NewLimiter(rate.Every(everyGuess), burst)
@@ -44,15 +44,15 @@ func (t *throttle) attempt(from netip.Addr, now time.Time) time.Duration {
 }
 
 // passed forgets the attempts of an address that knew the password.
-func (t *throttle) passed(from netip.Addr) {
+func (t *throttle) passed(from netip.Addr, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.byAddr, t.named(from))
+	delete(t.byAddr, t.named(from, now))
 }
 
 // named is what an address is remembered by: the network of an IPv6 customer,
 // or nothing once too many are remembered. The caller holds the lock.
-func (t *throttle) named(from netip.Addr) netip.Prefix {
+func (t *throttle) named(from netip.Addr, now time.Time) netip.Prefix {
 	bits := from.BitLen()
 	if from.Is6() {
 		bits = 64
@@ -65,7 +65,7 @@ func (t *throttle) named(from netip.Addr) netip.Prefix {
 		return prefix
 	}
 	for name, limiter := range t.byAddr {
-		if limiter.Tokens() >= burst {
+		if limiter.TokensAt(now) >= burst {
 			delete(t.byAddr, name)
 		}
 	}
