@@ -128,6 +128,11 @@ func (e *evidence) read(ctx context.Context, conn *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
+	err = each(ctx, conn, `SELECT to_char(detected_at AT TIME ZONE 'UTC', 'YYYYMMDD"T"HH24MISS.US"Z"') FROM payments.recoveries`,
+		[]any{&text}, func() { e.notices = append(e.notices, " recovery_started "+text) })
+	if err != nil {
+		return err
+	}
 	return each(ctx, conn, "SELECT kind, order_id, payments.case_message(kind, order_id, event_key), resolved_at IS NULL FROM payments.cases",
 		[]any{&kind, &id, &text, &inCase}, func() {
 			e.reported[id] = e.reported[id] || inCase

@@ -63,6 +63,9 @@ func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
 	require.Eventually(t, holds("SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"), time.Minute, time.Millisecond)
 	paused.Pause()
 	exec("COMMIT")
+	require.Eventually(t, holds("SELECT FROM payments.charges WHERE status = 'in_doubt'"), time.Minute, 100*time.Millisecond)
+	// The pause also outlasts the in-flight window.
+	exec("UPDATE payments.movements SET sent_at = sent_at - interval '1 hour', due_at = now()")
 	require.Eventually(t, holds("SELECT FROM payments.charges WHERE failure_kind = 'unsent'"), time.Minute, 100*time.Millisecond)
 	created("/v1/charges", `{"order_id":"order-1","provider":"alipay","amount":1000,"currency":"CNY"}`)
 	paused.Continue()
