@@ -48,6 +48,9 @@ func newLimiter(perSecond int) *rate.Limiter {
 // call makes a call, unless the provider has asked for a pause in this operation: then the
 // result is the rejection that the provider would send.
 func (t *throttle) call(operation string, call func() psp.Result) psp.Result {
+	if operation == "close" {
+		operation = "query" // a close may include a status query
+	}
 	t.mu.Lock()
 	paused := t.pauses[operation]
 	t.mu.Unlock()
