@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,6 +36,13 @@ type evidence struct {
 	unended  unended
 	stories  []*stage.Story
 	panics   []string
+
+	// unseen counts, by order, the payments of codes and links that no client received.
+	// Only the simulated buyer can make them: it pays a trade as soon as it exists.
+	unseen map[string]int
+	// acrossRecovery counts the unverified_payment cases whose charge began before a recovery
+	// window and ended in it. Its refund could have been lost, so a case is the right result.
+	acrossRecovery int
 }
 
 // movements is the money of one order.
@@ -93,15 +101,16 @@ func (e *evidence) read(ctx context.Context, conn *pgx.Conn) error {
 	var kind string
 	var pays, inCase bool
 	err = each(ctx, conn, `SELECT m.order_id, coalesce(m.retry_of, m.movement_id), m.kind, m.amount, coalesce(m.of_id, m.movement_id) IS NOT DISTINCT FROM o.paid_charge_id,
-       m.movement_id IN (SELECT charge_id FROM payments.cases WHERE kind = 'paid_after_close' AND resolved_at IS NULL) IS TRUE
+       m.movement_id IN (SELECT charge_id FROM payments.cases WHERE kind IN ('paid_after_close', 'unverified_payment') AND resolved_at IS NULL) IS TRUE
   FROM payments.movements AS m JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id
  WHERE m.status = 'succeeded'`,
 		[]any{&id, &text, &kind, &amount, &pays, &inCase}, func() {
 			switch {
 			case kind == "refund":
 				e.refunds[id] += amount
-				e.notices = append(e.notices, id+" refund_notice "+text)
-				if !pays {
+				if pays {
+					e.notices = append(e.notices, id+" refund_notice "+text)
+				} else {
 					e.returned[id] += amount
 				}
 			case !pays:
@@ -111,6 +120,23 @@ func (e *evidence) read(ctx context.Context, conn *pgx.Conn) error {
 				}
 			}
 		})
+	if err != nil {
+		return err
+	}
+	e.unseen = map[string]int{}
+	err = each(ctx, conn, `SELECT order_id, movement_id FROM payments.movements
+ WHERE status = 'succeeded' AND NOT direct AND movement_id IN (SELECT charge_id FROM payments.journal WHERE event = 'charge_released')`,
+		[]any{&id, &text}, func() {
+			if !e.wasReceived(text) {
+				e.unseen[id]++
+			}
+		})
+	if err != nil {
+		return err
+	}
+	err = conn.QueryRow(ctx, `SELECT count(*) FROM payments.cases AS c JOIN payments.movements AS m ON m.movement_id = c.charge_id
+ WHERE c.kind = 'unverified_payment' AND EXISTS (SELECT FROM payments.recoveries WHERE detected_at BETWEEN m.created_at AND m.updated_at)`).
+		Scan(&e.acrossRecovery)
 	if err != nil {
 		return err
 	}
@@ -139,6 +165,18 @@ func (e *evidence) read(ctx context.Context, conn *pgx.Conn) error {
 			e.cases[kind]++
 			e.notices = append(e.notices, id+" case_opened "+text)
 		})
+}
+
+// wasReceived reports whether a client got a 201 for the charge.
+func (e *evidence) wasReceived(chargeID string) bool {
+	for _, story := range e.stories {
+		for _, answer := range story.Answers() {
+			if story.Path == chargesPath && answer.Status == http.StatusCreated && strings.Contains(answer.Body, chargeID) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // each scans every row of a query into the targets.

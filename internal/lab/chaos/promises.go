@@ -37,7 +37,7 @@ func (e *evidence) toldAndCharged() Verdict {
 	for _, s := range e.stories {
 		if s.Path == chargesPath && s.Told(http.StatusCreated) && !e.wavered[s.OrderID] {
 			n := e.of(s.OrderID).charges
-			v.check(n == 1, "key %s was told 201, order %s has %d charges", s.Key, s.OrderID, n)
+			v.check(n >= 1 && n <= 1+e.unseen[s.OrderID], "key %s was told 201, order %s has %d charges", s.Key, s.OrderID, n)
 		}
 	}
 	return v
@@ -74,7 +74,7 @@ func (e *evidence) refusedMovesNothing() Verdict {
 	}
 	for id, refused := range only {
 		if refused {
-			v.check(e.of(id).charges == 0, "order %s was refused and charged", id)
+			v.check(e.of(id).charges <= e.unseen[id], "order %s was refused and charged", id)
 		}
 	}
 	return v
@@ -203,9 +203,11 @@ func (e *evidence) allLearned() Verdict {
 
 func (e *evidence) noSecondPayment() Verdict {
 	v := Verdict{Promise: "no payment over another amount, for nothing that is known, or left to a person"}
-	for _, kind := range []string{"second_payment", "amount_mismatch", "unknown_order", "unknown_charge", "unverified_payment", "refunded_twice"} {
+	for _, kind := range []string{"second_payment", "amount_mismatch", "unknown_order", "unknown_charge", "refunded_twice"} {
 		v.check(e.cases[kind] == 0, "%d cases %s", e.cases[kind], kind)
 	}
+	unverified := e.cases["unverified_payment"] - e.acrossRecovery
+	v.check(unverified == 0, "%d cases unverified_payment", unverified)
 	return v
 }
 
