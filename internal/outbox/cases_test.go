@@ -90,12 +90,14 @@ func TestCasesAreTold(t *testing.T) {
 	require.Eventually(t, func() bool { return count("delivered_at IS NOT NULL") == 1 && count("attempts >= 1") == 3 },
 		time.Minute, 5*time.Millisecond)
 
-	mu.Lock()
-	released = false
-	mu.Unlock()
 	_, err = owner.Exec(t.Context(), `SELECT payments.operator_resolve_case(c.case_id, 'ann', 'another shop''s')
 		FROM payments.cases AS c WHERE c.kind = 'unknown_order'`)
 	require.NoError(t, err)
+	// A delivery that was claimed before the case closed still carries the old advice.
+	require.Eventually(t, func() bool { return count("last_result IS NULL") == 0 }, time.Minute, 5*time.Millisecond)
+	mu.Lock()
+	released = false
+	mu.Unlock()
 	_, err = owner.Exec(t.Context(), "UPDATE payments.outbox SET due_at = now()")
 	require.NoError(t, err)
 	require.Eventually(t, func() bool { return count("delivered_at IS NOT NULL") == 3 }, time.Minute, 5*time.Millisecond)
