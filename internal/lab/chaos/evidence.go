@@ -124,10 +124,11 @@ func (e *evidence) read(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	e.unseen = map[string]int{}
-	err = each(ctx, conn, `SELECT order_id, movement_id FROM payments.movements
+	var spent bool // never resent, so a 201 can only have reported its payment
+	err = each(ctx, conn, `SELECT order_id, movement_id, spent FROM payments.movements
  WHERE status = 'succeeded' AND NOT direct AND movement_id IN (SELECT charge_id FROM payments.journal WHERE event = 'charge_released')`,
-		[]any{&id, &text}, func() {
-			if !e.wasReceived(text) {
+		[]any{&id, &text, &spent}, func() {
+			if spent || !e.wasReceived(text) {
 				e.unseen[id]++
 			}
 		})
