@@ -23,7 +23,7 @@ const (
 // leaves alone what a holder is at work on.
 var makeDueSQL = []string{
 	"UPDATE payments.movements SET due_at = now() WHERE due_at > now() AND status <> 'processing'",
-	"UPDATE payments.outbox SET due_at = now() WHERE due_at > now() AND delivered_at IS NULL AND withdrawn_at IS NULL AND withdrawn_at IS NULL",
+	"UPDATE payments.outbox SET due_at = now() WHERE due_at > now() AND delivered_at IS NULL AND withdrawn_at IS NULL",
 }
 
 // endWindowsSQL ends an in-flight window after 20 seconds instead of up to a day. That is
