@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -103,6 +104,24 @@ func TestCancelAppliedAfterAnErrorIsNoticed(t *testing.T) {
 	p.start()
 	p.hideTradeOnce()
 	p.payBeforeALateClose()
+	p.expectLedger("charge 1000", "refund 1000")
+	p.expectOrder("status", "refunded")
+	p.expectCases("refunded_at_provider")
+}
+
+func TestDebitAndCancelAppliedAfterTheirWindowAreNoticed(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayCode)
+	p.fields = strings.Replace(p.fields, `"28`, `"`+pspsim.AlipayCodeNoPassword, 1)
+	p.fail("charge", "error_then_apply", 1)
+	p.fail("close", "error_then_apply", 1)
+	p.expect(p.tap("k1"), http.StatusGatewayTimeout)
+	p.advance(65 * time.Second)
+	p.advance(11 * time.Minute)
+	p.expectOrder("status", "pending")
+	p.runLateWork()
+	p.deliver(p.takeWebhooks())
+	p.advance(time.Hour)
 	p.expectLedger("charge 1000", "refund 1000")
 	p.expectOrder("status", "refunded")
 	p.expectCases("refunded_at_provider")

@@ -50,7 +50,8 @@ BEGIN
             -- The buyer may still pay the page of a lost attempt.
             WHEN v_row.status = 'failed' AND v_evidence.in_use THEN c_rechecks
             -- A debit that took this long may have a cancel in flight, which would reverse it.
-            WHEN v_row.status = 'succeeded' AND v_old.direct AND payments.blocks_order(p_charge => v_old)
+            WHEN v_row.status = 'succeeded' AND v_old.direct AND v_row.kind = 'charge'
+                AND (v_old.status = 'failed' OR payments.blocks_order(p_charge => v_old))
                 AND v_old.created_at < clock_timestamp() - interval '1 minute' THEN c_rechecks
             ELSE 0 END;
         v_row.unmarked := v_row.kind = 'charge' AND v_row.status = 'succeeded' AND v_row.number = v_row.order_id IS TRUE;
