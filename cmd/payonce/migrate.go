@@ -27,7 +27,8 @@ servers. Connect as the role that is to own the schemas guard and payments, and
 directly, not through a pooler such as PgBouncer.
 
 --distribute then spreads the database over the workers of a Citus cluster, by
-merchant. Stop all servers before the first time (docs/scaling.md).`,
+merchant. Stop all servers before the first time. If it fails or is interrupted,
+the upgrade stays in place: fix the cause and run it again (docs/scaling.md).`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
