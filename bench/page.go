@@ -35,14 +35,14 @@ type page struct {
 }
 
 // way is one line of the overhead tables and plots.
-type way struct{ Label, Experiment, Operation, Color string }
+type way struct{ Label, Experiment, Operation, Baseline, Color string }
 
 func (page) Ways() []way {
 	return []way{
-		{"guard", "http", opGuarded, "#0072b2"},
-		{"API", "http", opNewKey, "#d55e00"},
-		{"proxy", "proxy", opProxyNewKey, "#009e73"},
-		{"baseline against itself", "http", opControl, "#777777"},
+		{"guard", "http", opGuarded, opUnguarded, "#0072b2"},
+		{"API", "http", opNewKey, opUnguarded, "#d55e00"},
+		{"proxy", "proxy", opProxyNewKey, opProxyOff, "#009e73"},
+		{"baseline against itself", "http", opControl, opUnguarded, "#777777"},
 	}
 }
 
@@ -64,16 +64,59 @@ func (p page) Value(experiment, name, column string) string {
 	return notMeasured
 }
 
+// statistic is one table of added latencies.
+type statistic struct {
+	Label      string
+	Percentile int
+	// PerRound selects report.EstimateTypicalTail.
+	PerRound bool
+}
+
+var (
+	addedMedian      = statistic{"p50", 50, false}
+	addedTypicalTail = statistic{"p99, median round", 99, true}
+	addedTail        = statistic{"p99, all calls", 99, false}
+)
+
+func (page) Statistics() []statistic { return []statistic{addedMedian, addedTypicalTail, addedTail} }
+
+func (p page) findAdded(w way, s statistic, rate int) (report.Figure, bool) {
+	if !s.PerRound {
+		return p.Figure(w.Experiment, report.AddedName(w.Operation, float64(s.Percentile)), formatRate(rate))
+	}
+	of, to := p.At(w.Experiment, w.Operation, manyClients, rate), p.At(w.Experiment, w.Baseline, manyClients, rate)
+	if of == nil || to == nil {
+		return report.Figure{}, false
+	}
+	return report.EstimateTypicalTail(of, to), true
+}
+
+// formatAdded gives no value if the interval cannot tell "nothing added" from "over the budget".
+func formatAdded(f report.Figure, measured bool) string {
+	switch {
+	case !measured:
+		return notMeasured
+	case f.Interval[0] < 0 && f.Interval[1] >= budget:
+		return fmt.Sprintf("inconclusive (%.1f to %.1f)", f.Interval[0], f.Interval[1])
+	}
+	return f.String()
+}
+
+// AddedAt formats the latency that a way adds at a rate.
+func (p page) AddedAt(w way, s statistic, rate int) string {
+	return formatAdded(p.findAdded(w, s, rate))
+}
+
 // Added formats the latency that an operation adds.
 func (p page) Added(experiment, operation string, percentile int, column string) string {
-	return p.Value(experiment, report.AddedName(operation, float64(percentile)), column)
+	return formatAdded(p.Figure(experiment, report.AddedName(operation, float64(percentile)), column))
 }
 
 // WithinBudget is the highest rate up to which every confidence interval lies below the budget.
-func (p page) WithinBudget(w way, percentile int) string {
+func (p page) WithinBudget(w way, s statistic) string {
 	verdict := "not shown at any load"
 	for _, rate := range overheadRates {
-		f, ok := p.Figure(w.Experiment, report.AddedName(w.Operation, float64(percentile)), formatRate(rate))
+		f, ok := p.findAdded(w, s, rate)
 		if !ok {
 			return notMeasured
 		}

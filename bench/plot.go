@@ -14,7 +14,7 @@ const (
 
 // panel plots one percentile of the added latency against load, in pixels.
 type panel struct {
-	Percentile         float64
+	Label              string
 	Left, Zero, Budget int
 	XTicks, YTicks     []tick
 	Lines              []line
@@ -33,13 +33,15 @@ type (
 )
 
 // Panels are the plots of p50 and p99.
-func (p page) Panels() []panel { return []panel{p.plot(50, 55), p.plot(99, 130+panelWidth)} }
+func (p page) Panels() []panel {
+	return []panel{p.plot(addedMedian, 55), p.plot(addedTypicalTail, 130+panelWidth)}
+}
 
-func (p page) plot(percentile float64, left int) panel {
+func (p page) plot(s statistic, left int) panel {
 	visit := func(do func(way, rate int, f report.Figure)) {
 		for i, w := range p.Ways() {
 			for j, rate := range overheadRates {
-				if f, ok := p.Figure(w.Experiment, report.AddedName(w.Operation, percentile), formatRate(rate)); ok {
+				if f, ok := p.findAdded(w, s, rate); ok {
 					do(i, j, f)
 				}
 			}
@@ -54,7 +56,7 @@ func (p page) plot(percentile float64, left int) panel {
 	}
 	x := func(rate int) int { return panelWidth * (2*rate + 1) / (2 * len(overheadRates)) }
 
-	plotted := panel{Percentile: percentile, Left: left, Zero: y(0), Budget: y(budget)}
+	plotted := panel{Label: s.Label, Left: left, Zero: y(0), Budget: y(budget)}
 	for i, rate := range overheadRates {
 		plotted.XTicks = append(plotted.XTicks, tick{x(i), float64(rate)})
 	}

@@ -3,29 +3,45 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/bench/internal/report"
 )
 
-// The READMEs say of a charge's cost what the newest stored run says of half load.
-func TestReadmeVerdict(t *testing.T) {
+func TestPagesQuoteTheStoredRun(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../" + documentFile)
+	folder, err := newest("results")
 	require.NoError(t, err)
-	rows := regexp.MustCompile(`, p50 / p99 \|.*`).FindAllString(string(page), -1)
-	require.Len(t, rows, 3, "handler, API and proxy")
-	figures := regexp.MustCompile(`-?\d+\.\d\d`)
-	for _, readme := range []string{"../README.md", "../README.zh-CN.md"} {
-		text, err := os.ReadFile(readme)
+	result, err := report.Read(folder)
+	require.NoError(t, err)
+	read := func(path string) string {
+		text, err := os.ReadFile("../" + path)
 		require.NoError(t, err)
-		var quoted []string
-		for _, figure := range regexp.MustCompile(`(-?\d+\.\d\d) ms`).FindAllStringSubmatch(string(text), -1) {
-			quoted = append(quoted, figure[1])
+		return string(text)
+	}
+	files, err := renderFiles(result, "bench/"+folder)
+	require.NoError(t, err)
+	for path, content := range files {
+		require.Equal(t, content, read(path), "run `go run ./bench render`")
+	}
+
+	var want []string
+	for _, row := range []struct{ experiment, operation, column string }{
+		{"http", opGuarded, "400/s"}, {"clients", "Go, new key", ""}, {"http", opNewKey, "400/s"}, {"proxy", opProxyNewKey, "400/s"},
+	} {
+		for _, percentile := range []float64{50, 99} {
+			f, ok := result.Figure(row.experiment, report.AddedName(row.operation, percentile), row.column)
+			require.True(t, ok, row.operation)
+			want = append(want, fmt.Sprintf("%.2f ms", f.Value))
 		}
-		require.Equal(t, figures.FindAllString(strings.Join(rows, " "), -1), quoted, readme)
+	}
+	for _, readme := range []string{"README.md", "README.zh-CN.md"} {
+		require.Equal(t, want, regexp.MustCompile(`-?\d+\.\d\d ms`).FindAllString(read(readme), -1), readme)
+		require.Contains(t, read(readme), result.Parts["http"].Commit)
 	}
 }

@@ -32,16 +32,27 @@ func EstimateAdded(of, to *Series, percentile float64) Figure {
 
 // EstimateRatio is Ratio with its confidence interval.
 func EstimateRatio(of, to *Series, value func(Repetition) float64) Figure {
-	ratios := paired(of, to, value, func(a, b float64) float64 { return a / b })
-	f := bootstrap(len(ratios), func(weights []int) float64 {
+	f := estimateMedian(paired(of, to, value, func(a, b float64) float64 { return a / b }))
+	f.Experiment, f.Name, f.Unit = of.Experiment, of.Operation+" / "+to.Operation, "×"
+	return f
+}
+
+// EstimateTypicalTail is the median of the rounds' differences in p99, in milliseconds.
+// Unlike EstimateAdded, it ignores stalls that hit only a few rounds.
+func EstimateTypicalTail(of, to *Series) Figure {
+	f := estimateMedian(paired(of, to, P99, func(a, b float64) float64 { return (a - b) / 1e3 }))
+	f.Unit = "ms"
+	return f
+}
+
+func estimateMedian(values []float64) Figure {
+	return bootstrap(len(values), func(weights []int) float64 {
 		var drawn []float64
 		for round, weight := range weights {
-			drawn = append(drawn, slices.Repeat(ratios[round:round+1], weight)...)
+			drawn = append(drawn, slices.Repeat(values[round:round+1], weight)...)
 		}
 		return Median(drawn)
 	})
-	f.Experiment, f.Name, f.Unit = of.Experiment, of.Operation+" / "+to.Operation, "×"
-	return f
 }
 
 // bootstrap resamples whole rounds, because one stall delays many neighboring calls.
