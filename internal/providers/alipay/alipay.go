@@ -41,8 +41,7 @@ type Config struct {
 	GatewayURL string
 	// SellerID, where set, must be the seller of each notification.
 	SellerID string
-	// NotifyURL is where Alipay sends its notifications, unless a request
-	// names another address.
+	// NotifyURL is where Alipay sends its webhooks.
 	NotifyURL string
 	// LinkLifetime limits how long a link or QR code can be paid. Zero: until the order expires.
 	LinkLifetime time.Duration

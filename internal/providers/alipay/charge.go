@@ -23,7 +23,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (resul
 	}
 	trade := sdk.Trade{
 		OutTradeNo: request.Number, PassbackParams: request.Mark.String(), TotalAmount: yuan, Subject: subjectOf(request), SellerId: p.config.SellerID,
-		NotifyURL: p.notifyURL(request.NotifyURL), ProductCode: request.Fields["product_code"],
+		NotifyURL: p.config.NotifyURL, ProductCode: request.Fields["product_code"],
 		StoreId: request.Fields["store_id"],
 	}
 	last := p.setExpiry(&trade, request)
@@ -77,13 +77,6 @@ func (p *Provider) examineTakenReference(ctx context.Context, request psp.Charge
 		return rejection
 	}
 	return status
-}
-
-func (p *Provider) notifyURL(requested string) string {
-	if requested != "" {
-		return requested
-	}
-	return p.config.NotifyURL
 }
 
 // subjectOf falls back to our number: Alipay wants a subject.

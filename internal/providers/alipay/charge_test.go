@@ -109,7 +109,7 @@ func TestRequestFields(t *testing.T) {
 		"alipay.trade.precreate": `{"code":"10000","qr_code":"https://qr.alipay.com/1"}`,
 	})
 	request := order("order_1", 1050)
-	request.Subject, request.NotifyURL = "", "https://shop.example/notify"
+	request.Subject = ""
 	request.Fields = map[string]string{"buyer_open_id": "074a1Cc", "op_app_id": "2021", "product_code": "JSAPI_PAY"}
 	require.NoError(t, g.provider.Validate(request))
 	require.Equal(t, psp.Pending, g.provider.Charge(t.Context(), request).Verdict)

@@ -109,6 +109,7 @@ func newForPlatform(t *testing.T, address, sellerID string) *alipay.Provider {
 	require.NoError(t, err)
 	provider, err := alipay.New(alipay.Config{
 		AppID: made.AlipayAppID, PrivateKey: made.AlipayMerchantPrivateKey, SellerID: sellerID, GatewayURL: address,
+		NotifyURL:       "https://shop.example/notify",
 		AlipayPublicKey: string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public})),
 	})
 	require.NoError(t, err)

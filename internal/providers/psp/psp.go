@@ -69,8 +69,6 @@ type ChargeRequest struct {
 	// Fields are the provider's own request fields (auth_code, openid, …) as
 	// they stood in the request.
 	Fields map[string]string
-	// NotifyURL overrides the adapter's notify_url setting. The server leaves it empty.
-	NotifyURL string
 	// ExpiresAt is when the buyer can pay no more, if the provider can see to that; zero:
 	// the order has no end.
 	ExpiresAt time.Time
@@ -173,8 +171,6 @@ type RefundRequest struct {
 	TradeNo string
 	Money   money.Money
 	Reason  string
-	// NotifyURL is as in ChargeRequest.
-	NotifyURL string
 }
 
 // Event is what a notification tells.

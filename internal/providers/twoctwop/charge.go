@@ -144,7 +144,7 @@ func (p *Provider) tokenRequest(request psp.ChargeRequest, amount string) jwt.Ma
 		"idempotencyID": request.Number, "userDefined2": request.Mark.String(),
 	}
 	for name, value := range map[string]string{
-		"backendReturnUrl":  p.notifyAddress(request.NotifyURL),
+		"backendReturnUrl":  p.notifyURL,
 		"frontendReturnUrl": cmp.Or(request.Fields["frontendReturnUrl"], request.Fields["return_url"]), "locale": request.Fields["locale"],
 	} {
 		if value != "" {
@@ -158,13 +158,6 @@ func (p *Provider) tokenRequest(request psp.ChargeRequest, amount string) jwt.Ma
 		claims["paymentChannel"] = []string{request.Method}
 	}
 	return claims
-}
-
-func (p *Provider) notifyAddress(requested string) string {
-	if requested != "" {
-		return requested
-	}
-	return p.notifyURL
 }
 
 // resolveUsedInvoice looks up an invoice that 2C2P says exists. If it has no payment, the

@@ -36,8 +36,8 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 		return *failure
 	}
 	asked.IdempotencyID, asked.UserDefined1 = request.RefundID, request.RefundID
-	if address := p.notifyAddress(request.NotifyURL); len(address) <= maxNotifyURL {
-		asked.NotifyURL = address // without it the refund is asked about
+	if len(p.notifyURL) <= maxNotifyURL {
+		asked.NotifyURL = p.notifyURL // without it the refund is asked about
 	}
 	result := p.moved(ctx, asked, request)
 	if result.Code == resultAllRefunded {

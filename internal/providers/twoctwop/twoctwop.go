@@ -58,8 +58,7 @@ type Config struct {
 	// TimeZone is the merchant's, by which 2C2P reads the end of a payment page, as an
 	// offset such as +07:00; empty: Singapore's.
 	TimeZone string
-	// NotifyURL is where 2C2P sends its notifications, unless a request names
-	// another address.
+	// NotifyURL is where 2C2P sends its webhooks.
 	NotifyURL string
 	// Client is http.DefaultClient when nil.
 	Client *http.Client

@@ -78,8 +78,6 @@ func (p *Provider) Validate(request psp.ChargeRequest) error {
 		return &psp.FieldError{Field: "amount", Problem: "must be above 0 for wechat"}
 	case len(request.Subject) > maxDescription:
 		return &psp.FieldError{Field: "subject", Problem: "must have at most 127 bytes in UTF-8 for wechat"}
-	case request.NotifyURL != "" && !isNotifyURL(request.NotifyURL):
-		return &psp.FieldError{Field: "notify_url", Problem: "must be an address without a query for wechat"}
 	}
 	for name, value := range request.Fields {
 		limit, known := knownFields[name]

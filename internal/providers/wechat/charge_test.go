@@ -54,10 +54,9 @@ func TestValidate(t *testing.T) {
 		"h5 with another scene": {func(r *psp.ChargeRequest) {
 			r.Method, r.Fields = "h5", fields("payer_client_ip", "::1", "h5_type", "wap")
 		}, "h5_type"},
-		"a scene too many":    {func(r *psp.ChargeRequest) { r.Fields = fields("h5_type", "Wap") }, "h5_type"},
-		"a time":              {func(r *psp.ChargeRequest) { r.Fields = fields("time_expire", "2026-01-02T15:04:05+08:00") }, ""},
-		"no time":             {func(r *psp.ChargeRequest) { r.Fields = fields("time_expire", "tomorrow") }, "time_expire"},
-		"notify with a query": {func(r *psp.ChargeRequest) { r.NotifyURL = "https://shop.example/?a=1" }, "notify_url"},
+		"a scene too many": {func(r *psp.ChargeRequest) { r.Fields = fields("h5_type", "Wap") }, "h5_type"},
+		"a time":           {func(r *psp.ChargeRequest) { r.Fields = fields("time_expire", "2026-01-02T15:04:05+08:00") }, ""},
+		"no time":          {func(r *psp.ChargeRequest) { r.Fields = fields("time_expire", "tomorrow") }, "time_expire"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -157,14 +156,11 @@ func TestRequestFields(t *testing.T) {
 		"attach": "7", "goods_tag": "WXG", "payer_client_ip": "10.0.0.1", "device_id": "d1", "time_expire": "2126-01-02T15:04:05+08:00",
 	}
 	require.Equal(t, "weixin://1", s.provider.Charge(t.Context(), request).Next["code_url"])
-	request.NotifyURL = "https://shop.example/other"
-	s.provider.Charge(t.Context(), request)
 	made := madeKeys(t)
 	require.JSONEq(t, fmt.Sprintf(`{"appid":%q,"mchid":%q,"description":"order_1","out_trade_no":"order_1","attach":"7",
 		"goods_tag":"WXG","time_expire":"2126-01-02T15:04:05+08:00","notify_url":%q,"amount":{"total":1050,"currency":"CNY"},
 		"scene_info":{"payer_client_ip":"10.0.0.1","device_id":"d1"}}`, made.WeChatAppID, made.WeChatMchID, notifyURL),
 		s.requests()[0].body)
-	require.Contains(t, s.requests()[1].body, `"notify_url":"https://shop.example/other"`)
 	require.Equal(t, platformKeyID, s.requests()[0].header.Get("Wechatpay-Serial"), "the key that the answer is to be signed with")
 }
 

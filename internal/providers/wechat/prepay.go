@@ -45,7 +45,7 @@ func (p *Provider) prepayNative(
 ) (map[string]string, *core.APIResult, error) {
 	order := native.PrepayRequest{
 		Appid: core.String(p.appID(request)), Mchid: &p.config.MchID, OutTradeNo: &request.Number, TimeExpire: expires,
-		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.notifyURL(request.NotifyURL)),
+		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.config.NotifyURL),
 		Attach: attachOf(request), GoodsTag: given(request, "goods_tag"),
 		Amount: &native.Amount{Total: &request.Money.Amount, Currency: &request.Money.Currency},
 	}
@@ -66,7 +66,7 @@ func (p *Provider) prepayH5(
 	service := h5.H5ApiService{Client: p.client}
 	told, answer, err := service.Prepay(ctx, h5.PrepayRequest{
 		Appid: core.String(p.appID(request)), Mchid: &p.config.MchID, OutTradeNo: &request.Number, TimeExpire: expires,
-		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.notifyURL(request.NotifyURL)),
+		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.config.NotifyURL),
 		Attach: attachOf(request), GoodsTag: given(request, "goods_tag"),
 		Amount: &h5.Amount{Total: &request.Money.Amount, Currency: &request.Money.Currency},
 		SceneInfo: &h5.SceneInfo{
@@ -85,7 +85,7 @@ func (p *Provider) prepayJSAPI(
 ) (map[string]string, *core.APIResult, error) {
 	order := jsapi.PrepayRequest{
 		Appid: core.String(p.appID(request)), Mchid: &p.config.MchID, OutTradeNo: &request.Number, TimeExpire: expires,
-		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.notifyURL(request.NotifyURL)),
+		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.config.NotifyURL),
 		Attach: attachOf(request), GoodsTag: given(request, "goods_tag"),
 		Amount: &jsapi.Amount{Total: &request.Money.Amount, Currency: &request.Money.Currency},
 		Payer:  &jsapi.Payer{Openid: given(request, fieldOpenID)},
@@ -113,7 +113,7 @@ func (p *Provider) prepayApp(
 ) (map[string]string, *core.APIResult, error) {
 	order := app.PrepayRequest{
 		Appid: core.String(p.appID(request)), Mchid: &p.config.MchID, OutTradeNo: &request.Number, TimeExpire: expires,
-		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.notifyURL(request.NotifyURL)),
+		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.config.NotifyURL),
 		Attach: attachOf(request), GoodsTag: given(request, "goods_tag"),
 		Amount: &app.Amount{Total: &request.Money.Amount, Currency: &request.Money.Currency},
 	}

@@ -38,7 +38,7 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	service := refunddomestic.RefundsApiService{Client: p.client}
 	told, answer, err := service.Create(ctx, refunddomestic.CreateRequest{
 		OutTradeNo: &request.Trade.Number, OutRefundNo: &request.RefundID, Reason: reasonOf(request), FundsAccount: p.fundsAccount(),
-		NotifyUrl: core.String(p.notifyURL(request.NotifyURL)),
+		NotifyUrl: core.String(p.config.NotifyURL),
 		Amount: &refunddomestic.AmountReq{
 			Refund: &request.Money.Amount, Total: &request.Trade.Money.Amount, Currency: &request.Money.Currency,
 		},

@@ -65,8 +65,7 @@ type Config struct {
 	BaseURL string
 	// BackupURL is used when BaseURL fails. WeChat Pay's own server has a default.
 	BackupURL string
-	// NotifyURL is where WeChat Pay sends its notifications, unless a request
-	// names another address.
+	// NotifyURL is where WeChat Pay sends its webhooks.
 	NotifyURL string
 	// Client is http.DefaultClient when nil.
 	Client *http.Client
@@ -211,10 +210,3 @@ func readPublicKey(text string) (*rsa.PublicKey, error) {
 
 // Name implements psp.Provider.
 func (p *Provider) Name() string { return Name }
-
-func (p *Provider) notifyURL(requested string) string {
-	if requested != "" {
-		return requested
-	}
-	return p.config.NotifyURL
-}
