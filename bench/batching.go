@@ -51,6 +51,13 @@ func measureBatching(ctx context.Context, s *suite.Suite) error {
 		}
 		defer sized.Close()
 		unguarded = append(unguarded, load.NewOp(fmt.Sprint("same rows unguarded, pool of ", size), writeChargeRows(guardops.Direct(sized))))
+		if size <= 16 && size != postgres.DefaultPoolSize() {
+			service, err := newService(sized, 0)
+			if err != nil {
+				return err
+			}
+			ops = append(ops, load.NewOp(fmt.Sprint(opBeginFinish, ", pool of ", size), chargeOrder(service)))
+		}
 	}
 	release, err := startDriver(ctx, s)
 	if err != nil {
