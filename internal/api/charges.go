@@ -51,9 +51,15 @@ func (api *API) postCharge(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	request, refused := api.readCharge(w, r, guarded)
+	raw, fields, refused := readObject(w, r)
 	if refused != nil {
 		httpserver.WriteProblem(w, *refused)
+		return
+	}
+	guarded.Hash = raw.hash
+	request, refused := api.readCharge(fields, guarded)
+	if refused != nil {
+		api.replayOrRefuse(w, r, guarded, *refused)
 		return
 	}
 	info := httpserver.InfoOf(r.Context())
@@ -72,16 +78,8 @@ func (api *API) postCharge(w http.ResponseWriter, r *http.Request) {
 	writeResult(w, result)
 }
 
-// readCharge reads and checks the body; whatever is wrong with it is told
-// before the key is claimed.
-func (api *API) readCharge(
-	w http.ResponseWriter, r *http.Request, guarded guard.Request,
-) (payments.ChargeRequest, *httpserver.Problem) {
-	raw, fields, refused := readObject(w, r)
-	if refused != nil {
-		return payments.ChargeRequest{}, refused
-	}
-	guarded.Hash = raw.hash
+// readCharge validates the body, before the key is claimed.
+func (api *API) readCharge(fields *fields, guarded guard.Request) (payments.ChargeRequest, *httpserver.Problem) {
 	request := payments.ChargeRequest{
 		Guard:    guarded,
 		OrderID:  fields.id("order_id", required),
@@ -143,6 +141,18 @@ func storedCharge(charge payments.Movement) (guard.Response, error) {
 		Headers: map[string]string{"Content-Type": contentType, "Location": "/v1/charges/" + charge.ID},
 		Body:    body,
 	}, nil
+}
+
+// replayOrRefuse responds to a request with an invalid field. Validity depends on the time, the settings and
+// the version, so a stored response goes first. A 400 says nothing of earlier tries, and stands if the lookup fails.
+func (api *API) replayOrRefuse(w http.ResponseWriter, r *http.Request, request guard.Request, refused httpserver.Problem) {
+	result, err := api.payments.FindResponse(r.Context(), request)
+	if err != nil || result.Outcome != guard.Replay {
+		httpserver.WriteProblem(w, refused)
+		return
+	}
+	api.counted(httpserver.InfoOf(r.Context()), result.Outcome)
+	writeResult(w, result)
 }
 
 // writeResult answers for a charge or a refund.

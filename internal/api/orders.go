@@ -78,7 +78,7 @@ func (api *API) postOrder(w http.ResponseWriter, r *http.Request) {
 	}
 	fields.refuseRest()
 	if refused := fields.refused(); refused != nil {
-		httpserver.WriteProblem(w, *refused)
+		api.replayOrRefuse(w, r, request, *refused)
 		return
 	}
 	result, err := api.createOrder(r.Context(), order)

@@ -49,7 +49,7 @@ func (api *API) postRefund(w http.ResponseWriter, r *http.Request) {
 	}
 	fields.refuseRest()
 	if refused := fields.refused(); refused != nil {
-		httpserver.WriteProblem(w, *refused)
+		api.replayOrRefuse(w, r, request, *refused)
 		return
 	}
 	info := httpserver.InfoOf(r.Context())
