@@ -5,11 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"os"
 	"os/signal"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -31,6 +35,7 @@ func main() {
 
 func newRoot() *cobra.Command {
 	var listen, keysDir, buyer string
+	var printEnv bool
 	var options pspsim.Options
 	cmd := &cobra.Command{
 		Use:   "pspsim",
@@ -40,7 +45,7 @@ for it, with keys that it makes on first start. It moves no money: GET /ledger s
 what would have moved. Codes and links lead to pages on which a person can pay;
 /pay/ lists what is open.
 
-docs/psp/simulator.md lists its controls and the settings for payonce serve.`,
+docs/psp/simulator.md lists its controls.`,
 		Version:       version.Get().String(),
 		Args:          cobra.NoArgs,
 		SilenceUsage:  true,
@@ -52,6 +57,9 @@ docs/psp/simulator.md lists its controls and the settings for payonce serve.`,
 			}
 			if options.Keys, err = pspsim.LoadOrCreateKeys(keysDir); err != nil {
 				return err
+			}
+			if printEnv {
+				return printExports(cmd.OutOrStdout(), options.Keys.Environment("http://"+listen, options.NotifyURL))
 			}
 			options.Logger = slog.New(slog.NewJSONHandler(os.Stderr, nil))
 			return serve(cmd.Context(), listen, pspsim.New(options))
@@ -65,7 +73,17 @@ docs/psp/simulator.md lists its controls and the settings for payonce serve.`,
 	flags.StringVar(&buyer, "buyer", string(pspsim.BuyerSoon), "how buyers behave: "+pspsim.BuyersHelp)
 	flags.StringVar(&options.PublicURL, "public-url", "", "address at which browsers reach the payment pages (default: the one of the first request)")
 	flags.StringVar(&options.StripeVersion, "stripe-version", "", "API version of Stripe's webhook endpoint (default: the account's)")
+	flags.BoolVar(&printEnv, "print-env", false, "print shell commands that point payonce serve at this simulator, and exit")
 	return cmd
+}
+
+func printExports(out io.Writer, variables map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		if _, err := fmt.Fprintf(out, "export %s='%s'\n", name, strings.ReplaceAll(variables[name], "'", `'\''`)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func fromEnvironment(name, otherwise string) string {
