@@ -44,6 +44,22 @@ func Distribute(ctx context.Context, conn *pgx.Conn, listed []string) error {
 	return Apply(ctx, conn)
 }
 
+// refuseWorker keeps the schema off a Citus worker, where it would block the distribution.
+func refuseWorker(ctx context.Context, conn *pgx.Conn) error {
+	var installed, worker bool
+	err := conn.QueryRow(ctx, hasCitus).Scan(&installed)
+	if installed {
+		err = conn.QueryRow(ctx, "SELECT groupid <> 0 FROM pg_catalog.pg_dist_local_group").Scan(&worker)
+	}
+	if err != nil {
+		return fmt.Errorf("check for a Citus worker: %w", err)
+	}
+	if worker {
+		return errors.New("this database is a Citus worker: run payonce migrate on the coordinator")
+	}
+	return nil
+}
+
 func checkCluster(ctx context.Context, conn *pgx.Conn, listed []string) error {
 	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
 		var installed bool

@@ -41,6 +41,9 @@ func count(files fs.FS) int32 {
 // notice is one transaction, so that an upgrade that ends early has changed nothing. It is safe
 // to call from several processes at once, and again.
 func Apply(ctx context.Context, conn *pgx.Conn) error {
+	if err := refuseWorker(ctx, conn); err != nil {
+		return err
+	}
 	if err := apply(ctx, conn, Files, sql.Files); err != nil {
 		return err
 	}

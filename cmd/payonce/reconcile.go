@@ -38,7 +38,7 @@ they are its simulated ones.`,
 			}
 			defer done()
 			found, err := reconciler.New(service, api.Stored, warnings()).Once(cmd.Context())
-			return errors.Join(printInquiries(cmd, found), err)
+			return errors.Join(printInquiries(cmd, found), err, service.CheckWorkers())
 		},
 	}
 	s.databaseFlags(cmd.Flags())

@@ -68,6 +68,9 @@ func (s *Service) ListDue(ctx context.Context, providers []string, limit int) ([
 	return s.listDue(ctx, listDueSQL, providers, "", limit, "")
 }
 
+// CheckWorkers fails while the lists of due work leave out a Citus worker.
+func (s *Service) CheckWorkers() error { return s.layout.CheckWorkers() }
+
 // Task makes the provider call for a claimed attempt and records the result.
 type Task func(context.Context, Respond) (Inquiry, error)
 

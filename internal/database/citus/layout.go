@@ -79,7 +79,15 @@ func (l *Layout) IsByMerchant(ctx context.Context) (bool, error) {
 	return !l.known.Load().isSingle(), nil
 }
 
-var errLeftOut = errors.New("a database worker has not recovered yet")
+var errLeftOut = errors.New("a database worker does not respond, so its merchants were left out")
+
+// CheckWorkers fails while Collect leaves a worker out.
+func (l *Layout) CheckWorkers() error {
+	for range l.failing.Range {
+		return errLeftOut
+	}
+	return nil
+}
 
 // Collect calls list for all nodes at once and interleaves their rows. It fails only if all do.
 // After a failure, a node is called in the background until it responds. Those rows are dropped,

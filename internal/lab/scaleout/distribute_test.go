@@ -36,7 +36,10 @@ func TestReleasedDumpIsUpgradedDistributedAndUsed(t *testing.T) {
 	_, err := restoring.Exec(t.Context(), "SET citus.enable_ddl_propagation = off")
 	require.NoError(t, err)
 	require.NoError(t, release.Restore(t.Context(), restoring))
-	output, err := p.try("migrate", "--distribute")
+	output, err := p.try("migrate", "--distribute", "--database-url", p.urlOf(1, owner))
+	require.Error(t, err)
+	require.Contains(t, output, "this database is a Citus worker")
+	output, err = p.try("migrate", "--distribute")
 	require.Error(t, err)
 	require.Contains(t, output, `merchant "shop" has an API key but is not in the --merchants file`)
 	s := p.addShop("shop")
@@ -104,8 +107,7 @@ func (s *shop) replayRecorded(to *stage.Server) (count int) {
 	}
 	require.NoError(s.t, json.Unmarshal(content, &calls))
 	for _, call := range calls {
-		// A charge is validated first, and the listed shop has only Stripe.
-		if call.Answer.Status == http.StatusCreated && (call.Path != "/v1/charges" || strings.Contains(call.Body, `"stripe"`)) {
+		if call.Answer.Status == http.StatusCreated {
 			_, body := s.send(to, call.request)
 			require.Equal(s.t, call.Answer.Body, body)
 			count++

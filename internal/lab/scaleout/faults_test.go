@@ -97,6 +97,9 @@ func TestCrashesAndMovesUnderTraffic(t *testing.T) {
 	healthy.requireBackgroundWork(first)
 	p.run("healthcheck", first.URL()+"/readyz")
 	require.Contains(t, p.runDoctor(), "citus_node")
+	output, err := p.try("reconcile")
+	require.Error(t, err)
+	require.Contains(t, output, "its merchants were left out")
 	require.NoError(t, p.Nodes[3].Restart(t.Context()))
 	hit.awaitProgress()
 
