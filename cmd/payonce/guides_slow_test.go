@@ -40,6 +40,7 @@ func readCommands(t *testing.T, page, text string) string {
 	for _, block := range shellBlocks.FindAllStringSubmatch(string(content), -1) {
 		if strings.Contains(block[1], text) {
 			return strings.NewReplacer(
+				"$(pspsim ", "$(pspsim ",
 				"payonce dev ", "start payonce dev ", "payonce proxy ", "start payonce proxy ", "payonce serve\n", "start payonce serve\n", "pspsim ", "start pspsim ",
 			).Replace(block[1])
 		}
