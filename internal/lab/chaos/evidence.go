@@ -23,7 +23,7 @@ type evidence struct {
 	refunds map[string]int64 // what the database says was given back, by order
 	// returned is how much of that were payments which the order could not take.
 	returned map[string]int64
-	// held are payments so close to a cancel that a case leaves them to a person.
+	// held are the excess payments that a case leaves to a person.
 	held map[string]int64
 	// reported has the orders with an open case.
 	reported map[string]bool
@@ -43,6 +43,8 @@ type evidence struct {
 	// acrossRecovery counts the unverified_payment cases whose charge began before a recovery
 	// window and ended in it. Its refund could have been lost, so a case is the right result.
 	acrossRecovery int
+	// refundDeclined counts the second_payment cases of a code or link whose automatic refund the provider declined.
+	refundDeclined int
 }
 
 // movements is the money of one order.
@@ -101,7 +103,7 @@ func (e *evidence) read(ctx context.Context, conn *pgx.Conn) error {
 	var kind string
 	var pays, inCase bool
 	err = each(ctx, conn, `SELECT m.order_id, coalesce(m.retry_of, m.movement_id), m.kind, m.amount, coalesce(m.of_id, m.movement_id) IS NOT DISTINCT FROM o.paid_charge_id,
-       m.movement_id IN (SELECT charge_id FROM payments.cases WHERE kind IN ('paid_after_close', 'unverified_payment') AND resolved_at IS NULL) IS TRUE
+       m.movement_id IN (SELECT charge_id FROM payments.cases WHERE kind IN ('paid_after_close', 'second_payment', 'unverified_payment') AND resolved_at IS NULL) IS TRUE
   FROM payments.movements AS m JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id
  WHERE m.status = 'succeeded'`,
 		[]any{&id, &text, &kind, &amount, &pays, &inCase}, func() {
@@ -138,6 +140,12 @@ func (e *evidence) read(ctx context.Context, conn *pgx.Conn) error {
 	err = conn.QueryRow(ctx, `SELECT count(*) FROM payments.cases AS c JOIN payments.movements AS m ON m.movement_id = c.charge_id
  WHERE c.kind = 'unverified_payment' AND EXISTS (SELECT FROM payments.recoveries WHERE detected_at BETWEEN m.created_at AND m.updated_at)`).
 		Scan(&e.acrossRecovery)
+	if err != nil {
+		return err
+	}
+	err = conn.QueryRow(ctx, `SELECT count(*) FROM payments.cases AS c
+  JOIN payments.movements AS m ON m.movement_id = c.charge_id JOIN payments.movements AS r ON r.movement_id = c.event_key
+ WHERE c.kind = 'second_payment' AND NOT m.direct AND r.kind = 'refund' AND r.failure_kind = 'refused'`).Scan(&e.refundDeclined)
 	if err != nil {
 		return err
 	}

@@ -203,11 +203,10 @@ func (e *evidence) allLearned() Verdict {
 
 func (e *evidence) noSecondPayment() Verdict {
 	v := Verdict{Promise: "no case for a second, mismatched or unknown payment, or a double refund"}
-	for _, kind := range []string{"second_payment", "amount_mismatch", "unknown_order", "unknown_charge", "refunded_twice"} {
-		v.check(e.cases[kind] == 0, "%d cases %s", e.cases[kind], kind)
+	explained := map[string]int{"second_payment": e.refundDeclined, "unverified_payment": e.acrossRecovery}
+	for _, kind := range []string{"second_payment", "unverified_payment", "amount_mismatch", "unknown_order", "unknown_charge", "refunded_twice"} {
+		v.check(e.cases[kind] == explained[kind], "%d cases %s", e.cases[kind]-explained[kind], kind)
 	}
-	unverified := e.cases["unverified_payment"] - e.acrossRecovery
-	v.check(unverified == 0, "%d cases unverified_payment", unverified)
 	return v
 }
 
