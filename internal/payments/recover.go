@@ -19,6 +19,8 @@ const (
 	minRecovery = 24 * time.Hour
 	// lookupTime is the most that a look-up adds to a request. The sweep does the rest.
 	lookupTime = 2 * time.Second
+	// minSweepTime is the least that the sweep allows a look-up, which is many calls in a row.
+	minSweepTime = 30 * time.Second
 	// sweepWorkers is how many orders one server looks up at a time in the background.
 	sweepWorkers = 4
 
@@ -120,7 +122,7 @@ func (s *Service) sweepOrders(ctx context.Context, node string) error {
 		if err != nil {
 			return fmt.Errorf("claim the look-up of an order: %w", err)
 		}
-		if _, err := s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: s.limits.Deadline}); err != nil {
+		if _, err := s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: max(s.limits.Deadline, minSweepTime)}); err != nil {
 			return err
 		}
 	}

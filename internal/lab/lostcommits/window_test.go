@@ -73,6 +73,31 @@ func TestPaymentCodeWaitsUntilQueriesCanShowALostDebit(t *testing.T) {
 	require.Len(t, w.simulator.Ledger(), 1)
 }
 
+func TestWaitingOrderIsSweptFirstAndGetsEnoughTime(t *testing.T) {
+	t.Parallel()
+	w, code := newWorld(t, pgtest.New(t)), method{"payment code", "alipay", `,"auth_code":"290000000000000001"`}
+	conn := w.db.Conn(t)
+	_, err := conn.Exec(t.Context(), "SELECT guard.mark_loss(now() - interval '1 minute'); SELECT payments.needs_lookup('other', 'earlier')")
+	require.NoError(t, err)
+	// Three such queries fit neither a request nor the provider deadline below.
+	require.NoError(t, w.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "delay", Times: 10_000, DelayMS: 800}))
+	require.Equal(t, "recovery_in_progress", w.send(http.MethodPost, "/v1/charges", "k", code.body("order1")).Code)
+
+	peek, err := conn.Begin(t.Context())
+	require.NoError(t, err)
+	var next string
+	require.NoError(t, peek.QueryRow(t.Context(), "SELECT order_id FROM payments.claim_order_lookup()").Scan(&next))
+	require.NoError(t, peek.Rollback(t.Context()))
+	require.Equal(t, "order1", next)
+
+	limits := payments.DefaultLimits()
+	limits.Deadline = 2 * time.Second
+	service, err := payments.New(w.pool, w.providers, limits, slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	require.NoError(t, service.Recover(t.Context()))
+	require.Equal(t, http.StatusCreated, w.send(http.MethodPost, "/v1/charges", "k", code.body("order1")).HTTPStatus)
+}
+
 // slowProvider allows few calls, so that a sweep reaches the limit on any machine.
 type slowProvider struct{ psp.Provider }
 

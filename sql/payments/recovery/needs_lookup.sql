@@ -24,8 +24,13 @@ BEGIN
         INSERT INTO payments.order_lookups AS l (order_id, merchant, detected_at, due_at) VALUES (p_order_id, p_merchant, v_detected_at, v_now)
         ON CONFLICT (order_id, merchant) DO UPDATE SET detected_at = excluded.detected_at, unchecked = NULL, tries = 0, due_at = excluded.due_at
          WHERE l.detected_at <> excluded.detected_at;
+    ELSIF p_provider = ANY (v_unchecked) OR p_provider = '*' AND v_unchecked <> '{}' THEN
+        -- A request is waiting, and its own look-up may never fit its time limit. The order goes first, but keeps its backoff.
+        UPDATE payments.order_lookups AS l SET due_at = 'epoch'
+         WHERE l.merchant = p_merchant AND l.order_id = p_order_id AND l.due_at > 'epoch' AND l.due_at <= v_now;
+        RETURN true;
     END IF;
-    RETURN v_unchecked IS NULL OR (p_provider = ANY (v_unchecked) OR p_provider = '*' AND v_unchecked <> '{}') IS TRUE;
+    RETURN v_unchecked IS NULL;
 END;
 $function$;
 
