@@ -28,7 +28,7 @@ func TestRetryIsReplayedAfterItsBodyBecameInvalid(t *testing.T) {
 		require.Equal(t, first.body, retry.body)
 		require.Equal(t, http.StatusBadRequest, h.post(path, "new", body).status)
 
-		h.exec("UPDATE guard.idempotency_keys SET expires_at = completed_at + '1 microsecond' WHERE key = $1", path)
+		h.exec("UPDATE guard.idempotency_keys SET expires_at = now() WHERE key = $1", path)
 		require.Equal(t, http.StatusBadRequest, h.post(path, path, body).status, "an expired key")
 	}
 }
