@@ -144,10 +144,14 @@ func storedCharge(charge payments.Movement) (guard.Response, error) {
 }
 
 // replayOrRefuse responds to a request with an invalid field. Validity depends on the time, the settings and
-// the version, so a stored response goes first. A 400 says nothing of earlier tries, and stands if the lookup fails.
+// the version, so a stored response goes first.
 func (api *API) replayOrRefuse(w http.ResponseWriter, r *http.Request, request guard.Request, refused httpserver.Problem) {
 	result, err := api.payments.FindResponse(r.Context(), request)
-	if err != nil || result.Outcome != guard.Replay {
+	if err != nil {
+		api.failDatabase(w, r, err)
+		return
+	}
+	if result.Outcome != guard.Replay {
 		httpserver.WriteProblem(w, refused)
 		return
 	}

@@ -86,9 +86,13 @@ func TestReleasedDumpIsUpgradedDistributedAndUsed(t *testing.T) {
 	t.Log("continue old orders on the shared account")
 	s.insist(to, refund("parted", "after-the-move"))
 	require.Regexp(t, "^rf_", p.query(0, "SELECT number FROM payments.movements WHERE movement_id = 'after-the-move'"))
-	require.NoError(t, p.shared.Notify(t.Context(), "wechat", "in-doubt", "paid", 1))
+	const webhookKeys = "SELECT key FROM guard.idempotency_keys WHERE scope = '%s' AND request_path = 'POST /webhooks/wechat' AND response_headers ->> 'order_id' = 'in-doubt'"
+	p.await("the webhook's key on the merchant's worker", func() bool {
+		require.NoError(t, p.shared.Notify(t.Context(), "wechat", "in-doubt", "paid", 1))
+		return p.query(0, webhookKeys, "shop") != ""
+	})
+	require.Empty(t, p.query(0, webhookKeys, "webhook"))
 	require.Equal(t, "paid", p.query(0, "SELECT status FROM payments.orders WHERE order_id = 'in-doubt'"))
-	require.NotEmpty(t, p.query(0, "SELECT key FROM guard.idempotency_keys WHERE scope = 'shop' AND request_path = 'POST /webhooks/wechat'"))
 	require.Contains(t, p.run("orders", "show", "parted"), "after-the-move")
 	require.Contains(t, p.run("orders", "find", "PARTED"), "parted")
 }
@@ -108,7 +112,12 @@ func (s *shop) replayRecorded(to *stage.Server) (count int) {
 	require.NoError(s.t, json.Unmarshal(content, &calls))
 	for _, call := range calls {
 		if call.Answer.Status == http.StatusCreated {
-			_, body := s.send(to, call.request)
+			var body string
+			s.await("a response other than 503", func() bool {
+				var status int
+				status, body = s.send(to, call.request)
+				return status != http.StatusServiceUnavailable
+			})
 			require.Equal(s.t, call.Answer.Body, body)
 			count++
 		}
