@@ -1,6 +1,7 @@
 package pspsim
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"regexp"
@@ -254,7 +255,7 @@ func (a *wechatAPI) state(t *trade) (state, description string) {
 func (a *wechatAPI) transaction(t *trade) map[string]any {
 	state, description := a.state(t)
 	told := map[string]any{
-		"appid": t.app, "mchid": a.options.Keys.WeChatMchID, "out_trade_no": t.outTradeNo,
+		"appid": cmp.Or(t.app, a.options.Keys.WeChatAppID), "mchid": a.options.Keys.WeChatMchID, "out_trade_no": t.outTradeNo,
 		"trade_state": state, "trade_state_desc": description,
 		"amount": map[string]any{"total": t.amount, "currency": "CNY"},
 	}
