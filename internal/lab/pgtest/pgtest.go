@@ -294,10 +294,14 @@ func (s *server) database(t testing.TB, migrated bool) *DB {
 			_, _ = runAt(ctx, s.admin, seal...), s.runOnWorkers(ctx, "", seal...)
 		}
 		drop := "DROP DATABASE IF EXISTS " + name + " WITH (FORCE)"
-		_, err = conn.Exec(ctx, drop)
-		if err := errors.Join(err, s.runOnWorkers(ctx, "", drop)); err != nil {
-			t.Errorf("drop the test database: %v", err)
+		// FORCE waits only five seconds for sessions to end, and misses one that is just starting.
+		for range 3 {
+			_, err = conn.Exec(ctx, drop)
+			if err = errors.Join(err, s.runOnWorkers(ctx, "", drop)); err == nil {
+				return
+			}
 		}
+		t.Errorf("drop the test database: %v", err)
 	})
 	return &DB{URL: s.urlOf(name, nil), AppURL: s.urlOf(name, url.UserPassword(appRole, appPassword))}
 }
