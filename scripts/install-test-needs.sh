@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs what the slow tests, the linters and the benchmark need. A folder
-# declares its needs in debian-packages.txt, conda-packages.txt or package-lock.json.
+# declares its needs in debian-packages.txt, conda-packages.txt or package-lock.json,
+# or installs them with its own install-needs.sh.
 # Only Debian packages change the system; the rest goes into a cache folder.
 set -eu
 cd "$(dirname "$0")/.."
@@ -20,3 +21,4 @@ scripts/debian-packages.sh $packages
 
 for folder in $(scripts/find-folders.sh package-lock.json); do scripts/npm-packages.sh "$folder" >/dev/null; done
 scripts/stripe-mock.sh >/dev/null
+for folder in $(scripts/find-folders.sh install-needs.sh); do "$folder/install-needs.sh"; done
