@@ -74,10 +74,16 @@ import org.postgresql.util.PSQLWarning;
 public class IdempotencyGuard implements Filter {
     // Generated from clients/contract.json by `make generate`.
     private static final String BEGIN = "SELECT outcome, coalesce(response_status, 0) AS status, ARRAY(SELECT unnest(ARRAY[h.key, h.value]) FROM jsonb_each_text(response_headers) AS h) AS headers, response_body AS body, coalesce(fence, 0)::text AS fence, recovered, coalesce(downstream_key, '') AS downstream_key, check_first FROM guard.begin_request(p_scope => ?::text, p_key => ?::text, p_target => ?::text, p_request_hash => ?::bytea, p_previous_hash => ?::bytea, p_recovers => ?::boolean, p_lease => make_interval(secs => ?::float8), p_ttl => make_interval(secs => ?::float8)), LATERAL (SELECT CASE WHEN ?::boolean AND outcome = 'claimed' AND NOT recovered THEN guard.is_recovering(make_interval(secs => ?::float8)) ELSE recovered END AS check_first) AS recovery";
+    private static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
+    private static final String CLOSE = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
     private static final String EXTEND = "SELECT guard.extend(p_scope => ?::text, p_key => ?::text, p_fence => ?::text::bigint, p_lease => make_interval(secs => ?::float8)) AS ok";
+    private static final String EXTEND_REQUEST = "SELECT * FROM guard.extend_request(?, ?, ?, ?)";
     private static final String FINISH = "SELECT outcome, coalesce(response_status, 0) AS status, ARRAY(SELECT unnest(ARRAY[h.key, h.value]) FROM jsonb_each_text(response_headers) AS h) AS headers, response_body AS body FROM guard.finish_request(p_scope => ?::text, p_key => ?::text, p_fence => ?::text::bigint, p_recovered => ?::boolean, p_target => ?::text, p_request_hash => ?::bytea, p_status => ?::int, p_headers => jsonb_object(?::text[]), p_body => ?::bytea, p_no_effect => ?::boolean, p_transaction => ?::text, p_recovers => ?::boolean, p_store_408 => ?::boolean, p_ttl => make_interval(secs => ?::float8))";
     private static final String HOLD = "SELECT guard.hold(p_scope => ?::text, p_key => ?::text, p_fence => ?::text::bigint) AS ok";
+    private static final String HOLD_REQUEST = "SELECT * FROM guard.hold_request(?, ?, ?)";
     private static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
+    private static final String OPEN = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+    private static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
     private static final String SEAL = "DECLARE payonce_transaction CURSOR WITH HOLD FOR SELECT current_setting('only payonce may commit this transaction')";
     private static final String UNCLAIM = "SELECT guard.unclaim(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
     private static final String UNSEAL = "CLOSE payonce_transaction";
@@ -88,6 +94,7 @@ public class IdempotencyGuard implements Filter {
     private static final Map<String, Problem> PROBLEMS = Map.ofEntries(
         Map.entry("body_malformed", new Problem(400, 0, "body_malformed", "changed_request", "The body is not what this call takes", "The body did not arrive completely.")),
         Map.entry("body_too_large", new Problem(413, 0, "body_too_large", "changed_request", "The body is larger than this call takes", "Send a smaller body.")),
+        Map.entry("busy", new Problem(503, 1, "server_busy", "same_key", "Every database connection is in use, so nothing was begun", "Retry the same request with the same key.")),
         Map.entry("conflict", new Problem(409, 1, "key_in_progress", "same_key", "A request with this key is being worked on", "Retry the same request with the same key.")),
         Map.entry("failed", new Problem(500, 0, "internal_error", "same_key", "Something failed on our side", "The server's log has the reason.")),
         Map.entry("in_doubt", new Problem(409, 60, "outcome_unknown", "same_key", "Whether the work was done is not known", "An earlier attempt did not finish. Retry later with the same key.")),

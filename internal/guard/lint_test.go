@@ -128,7 +128,11 @@ func TestHotFunctionsKeepTheRules(t *testing.T) {
 	hot := rows(t, conn, `SELECT p.proname::text FROM pg_proc AS p WHERE true`+isHot)
 	require.Subset(t, hot, []string{"claim", "complete", "release", "extend", "abandon", "hold"})
 	for function, body := range bodies(t, conn, isHot) {
-		require.Empty(t, hotFaults(body, hot), function)
+		callable := hot
+		if strings.HasPrefix(function, "guard.open_request(") { // distribute leaves it on the coordinator
+			callable = append(slices.Clone(hot), "is_recovering")
+		}
+		require.Empty(t, hotFaults(body, callable), function)
 	}
 	require.Empty(t, rows(t, conn, `
 		SELECT c.relname::text FROM pg_class AS c WHERE c.relnamespace = 'guard'::regnamespace AND c.relkind = 'S'`), "no sequence")

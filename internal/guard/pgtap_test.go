@@ -54,13 +54,19 @@ func TestPgTAP(t *testing.T) {
 	}
 }
 
-// testedElsewhere are the functions without a file of their own, since they
-// need an extension or a stand-in for one.
+// testedElsewhere are the functions without a file of their own: they need an
+// extension, or are the internal part of another function.
 var testedElsewhere = map[string]string{
 	"cron_place":       "TestFF30_PgCronHere",
 	"schedule_purge":   "TestFF30_PgCronHere",
 	"unschedule_purge": "TestFF30_PgCronHere",
 	"purge_job":        "TestFF30_PgCronHere",
+	"claim_request":    "pgtap/open_request.sql",
+	"downstream_key":   "pgtap/open_request.sql",
+	"end_request":      "pgtap/close_request.sql",
+	"undo_claim":       "pgtap/cancel_request.sql",
+	"extend_request":   "pgtap/record_commit.sql",
+	"hold_request":     "pgtap/record_commit.sql",
 	"distribute":       "TestDistribute",
 }
 

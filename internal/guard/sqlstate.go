@@ -19,6 +19,8 @@ const (
 	InvalidOperation    = "IK014"
 	ScopeShared         = "IK015"
 	InvalidTransaction  = "IK016"
+	InvalidToken        = "IK017"
+	InvalidResult       = "IK018"
 	InvalidCharge       = "IK101"
 	JournalIsAppendOnly = "IK102"
 	OrderHasCharges     = "IK103"
@@ -44,6 +46,8 @@ func SQLStates() map[string]string {
 		InvalidOperation:    "invalid_operation",
 		ScopeShared:         "scope_shared",
 		InvalidTransaction:  "invalid_transaction",
+		InvalidToken:        "invalid_token",
+		InvalidResult:       "invalid_result",
 		InvalidCharge:       "invalid_charge",
 		JournalIsAppendOnly: "journal_is_append_only",
 		OrderHasCharges:     "order_has_charges",

@@ -95,6 +95,8 @@ BEGIN
                        locked_at = v_now,
                        lease_until = v_now + p_lease,
                        completed_at = NULL,
+                       claim_token = NULL,
+                       has_effects = CASE WHEN k.completed_at IS NULL THEN k.has_effects END,
                        created_at = CASE WHEN v_expired THEN v_now ELSE k.created_at END,
                        expires_at = v_now + p_ttl
                  WHERE k.scope = p_scope AND k.key = p_key

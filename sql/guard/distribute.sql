@@ -49,6 +49,8 @@ BEGIN
            AND ('p_key' = ANY (p.proargnames) OR p.provolatile = 'i')
            -- A person's calls can run on the coordinator, where their log is.
            AND p.proname NOT LIKE 'operator\_%'
+           -- This one reads the continuity row, which is on the coordinator too.
+           AND p.proname <> 'open_request'
          ORDER BY p.proname <> 'claim', p.proname -- its result type must reach the workers first
     LOOP
         IF v_function.by_key THEN

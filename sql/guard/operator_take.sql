@@ -61,6 +61,7 @@ BEGIN
     -- The response that is to come lives as long as the claim wanted.
     UPDATE guard.idempotency_keys AS k
        SET fence = k.fence + 1,
+           claim_token = NULL,
            locked_at = v_now,
            lease_until = v_now + p_lease,
            expires_at = v_now + greatest(v_row.expires_at - v_row.locked_at, p_lease)

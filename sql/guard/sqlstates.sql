@@ -25,6 +25,8 @@ BEGIN
         ('IK014', 'invalid_operation', 'a parameter of an operator''s function is out of range'),
         ('IK015', 'scope_shared', 'the key given to once belongs to a request'),
         ('IK016', 'invalid_transaction', 'the transaction state is not none, open or ended'),
+        ('IK017', 'invalid_token', 'the claim token is not 16 bytes'),
+        ('IK018', 'invalid_result', 'the result is not by_status, success, failure, no_effect or unknown'),
         ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
         ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
         ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),

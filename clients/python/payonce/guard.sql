@@ -1,4 +1,4 @@
--- payonce: the guard alone, version 12.
+-- payonce: the guard alone, version 13.
 --
 -- Idempotency keys in PostgreSQL 15 or newer: claim a key before the work,
 -- store the response with it, replay that response to every retry. Nothing
@@ -89,8 +89,8 @@ BEGIN
     END IF;
     IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
         EXECUTE 'SELECT guard.version()' INTO v_installed;
-        IF v_installed > 12 THEN
-            RAISE EXCEPTION 'guard version % is installed, this file has the older version 12', v_installed
+        IF v_installed > 13 THEN
+            RAISE EXCEPTION 'guard version % is installed, this file has the older version 13', v_installed
                 USING ERRCODE = 'object_not_in_prerequisite_state';
         END IF;
     END IF;
@@ -287,6 +287,23 @@ COMMENT ON TABLE guard.continuity IS 'One row. If it is missing or its stamp is 
 COMMENT ON COLUMN guard.continuity.only_row IS 'Always true.';
 COMMENT ON COLUMN guard.continuity.stamp IS 'The row''s own xmin.';
 COMMENT ON COLUMN guard.continuity.loss_detected_at IS 'When the latest possible loss was detected; null if there is none to recover from.';
+
+-- Nullable columns without a default, so PostgreSQL does not rewrite the table.
+-- This file runs again with every guard-only install. ADD COLUMN IF NOT EXISTS would
+-- lock the table each time, and Citus needs the ALTER TABLE as a statement of its own.
+DO $do$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_attribute AS a
+                    WHERE a.attrelid = 'guard.idempotency_keys'::pg_catalog.regclass AND a.attname = 'claim_token') THEN
+        EXECUTE 'ALTER TABLE guard.idempotency_keys ADD COLUMN claim_token bytea, ADD COLUMN has_effects boolean';
+    END IF;
+END;
+$do$;
+
+COMMENT ON COLUMN guard.idempotency_keys.claim_token IS
+    'The 16 random bytes that the newest claim passed to open_request, by which cancel_request finds it; otherwise null.';
+COMMENT ON COLUMN guard.idempotency_keys.has_effects IS
+    'True if an attempt committed rows, or may have done work that no rollback undoes; otherwise null. A takeover keeps it.';
 SET LOCAL check_function_bodies = off;
 -- Leaves the work in doubt: the lease ends, the key stays.
 -- Locks: the key's row. A stale fence changes nothing.
@@ -325,9 +342,8 @@ COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
 recovered = true. Returns false, and changes nothing, when the fence is stale or the key is completed or gone.
 Raises IK001, IK002, IK007 for arguments out of range.';
 
--- Claims the key of an HTTP request, with the decisions that all middlewares share.
--- Locks: as claim. The short lock_timeout keeps a blocked call from claiming the
--- key long after its caller gave up.
+-- Earlier releases of the packages call this.
+-- Locks: as open_request.
 CREATE OR REPLACE FUNCTION guard.begin_request(
     p_scope              text,
     p_key                text,
@@ -353,35 +369,21 @@ SET enable_seqscan = off
 SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    v_path   text := guard.request_path(p_target);
-    v_claim  guard.result;
-    v_digest text;
+    v_path  text := guard.request_path(p_target);
+    v_claim guard.result;
 BEGIN
-    v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
-                           p_request_hash => p_request_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
-    IF v_claim.outcome = 'mismatch' AND p_previous_hash <> p_request_hash THEN
-        v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
-                               p_request_hash => p_previous_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
-    END IF;
+    v_claim := guard.claim_request(
+        p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
+        p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => p_recovers, p_transactional => false,
+        p_lease => p_lease, p_ttl => p_ttl);
     outcome := v_claim.outcome;
+    fence := v_claim.fence;
     recovered := v_claim.recovered;
     response_status := v_claim.response_status;
     response_headers := v_claim.response_headers;
     response_body := v_claim.response_body;
-
-    IF recovered AND p_recovers IS NOT TRUE THEN
-        -- Nobody will use the new fence, so a holder that only stalled keeps its own.
-        -- Not so past the TTL, when the row may describe a different request.
-        UPDATE guard.idempotency_keys AS k
-           SET lease_until = k.locked_at,
-               fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
-         WHERE k.scope = p_scope AND k.key = p_key;
-        outcome := 'in_doubt';
-    ELSIF outcome = 'claimed' THEN
-        fence := v_claim.fence;
-        -- Providers remember this value: the formula must never change. UUID version 8.
-        v_digest := encode(sha256(convert_to(ARRAY[p_scope, p_key, v_path]::text, 'UTF8') || p_request_hash), 'hex');
-        downstream_key := (left(v_digest, 12) || '8' || substr(v_digest, 14, 3) || '8' || substr(v_digest, 18, 15))::uuid::text;
+    IF outcome = 'claimed' THEN
+        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
     END IF;
 END;
 $function$;
@@ -391,6 +393,27 @@ COMMENT ON FUNCTION guard.begin_request(text, text, text, bytea, bytea, boolean,
 p_previous_hash also matches a stored key, for callers whose fingerprint has changed. The outcomes of claim, and:
   in_doubt  an earlier attempt may have done the work, and p_recovers is false: respond with 409.
 downstream_key is a UUID that is the same for every attempt of this request. Raises 55P03 after 250 ms behind a lock.';
+
+-- Locks: the key's row. Waits for a claim that is still being committed.
+CREATE OR REPLACE FUNCTION guard.cancel_request(p_scope text, p_key text, p_token bytea, OUT ok boolean)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    IF (octet_length(p_token) = 16) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_token must be the 16 bytes that were passed to open_request' USING ERRCODE = 'IK017';
+    END IF;
+    ok := guard.undo_claim(p_scope => p_scope, p_key => p_key, p_token => p_token, p_ttl => NULL);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.cancel_request(text, text, bytea) IS
+'Undoes the claim that open_request made with p_token, so that a retry can start at once. Call it if the result of
+open_request was lost and the handler did not run. A key that was in doubt before the claim stays in doubt.
+Returns false, and changes nothing, if there is no such claim. Raises IK001, IK002 and IK017.';
 
 -- Says which argument of a claim is out of range. Called when one may be, so that
 -- the usual arguments cost one expression.
@@ -558,6 +581,8 @@ BEGIN
                        locked_at = v_now,
                        lease_until = v_now + p_lease,
                        completed_at = NULL,
+                       claim_token = NULL,
+                       has_effects = CASE WHEN k.completed_at IS NULL THEN k.has_effects END,
                        created_at = CASE WHEN v_expired THEN v_now ELSE k.created_at END,
                        expires_at = v_now + p_ttl
                  WHERE k.scope = p_scope AND k.key = p_key
@@ -622,6 +647,169 @@ COMMENT ON FUNCTION guard.claim(text, text, text, bytea, interval, interval) IS
   mismatch  the key was used with another path or body: answer 422.
 p_lease (60 seconds; above 0, at most 1 day): how long the claim is held. p_ttl (24 hours; at least p_lease, at most 3650
 days): life of the key. Raises IK001 to IK006 for arguments out of range, IK010 under impossible contention.';
+
+-- Decides whether a request may run. open_request and begin_request both call this.
+-- Locks: as claim.
+CREATE OR REPLACE FUNCTION guard.claim_request(
+    p_scope         text,
+    p_key           text,
+    p_request_path  text,
+    p_request_hash  bytea,
+    p_previous_hash bytea,
+    p_token         bytea,
+    p_recovers      boolean,
+    p_transactional boolean,
+    p_lease         interval,
+    p_ttl           interval
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_claim guard.result;
+    v_row   guard.idempotency_keys;
+BEGIN
+    IF octet_length(p_token) <> 16 THEN
+        RAISE EXCEPTION 'p_token must be 16 random bytes, or null' USING ERRCODE = 'IK017';
+    END IF;
+    v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                           p_request_hash => p_request_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
+    IF v_claim.outcome = 'mismatch' AND p_previous_hash <> p_request_hash THEN
+        v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                               p_request_hash => p_previous_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
+    END IF;
+    IF v_claim.outcome <> 'claimed' THEN
+        RETURN v_claim;
+    END IF;
+
+    IF v_claim.recovered THEN
+        -- The takeover has locked the row, so this sees every record_commit of the earlier holder.
+        SELECT * INTO v_row
+          FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key;
+        IF (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
+            -- Nobody will use the new fencing token, so a holder that only stalled gets its own back.
+            -- That is not safe after the TTL, when the row may describe a different request.
+            UPDATE guard.idempotency_keys AS k
+               SET lease_until = k.locked_at,
+                   fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
+             WHERE k.scope = p_scope AND k.key = p_key;
+            v_claim.outcome := 'in_doubt';
+            v_claim.fence := NULL;
+            RETURN v_claim;
+        END IF;
+        -- After the TTL the row looks like a first claim, and cancel_request would delete the doubt with it.
+        IF v_row.created_at = v_row.locked_at THEN
+            RETURN v_claim;
+        END IF;
+    END IF;
+    IF p_token IS NOT NULL THEN
+        UPDATE guard.idempotency_keys AS k
+           SET claim_token = p_token
+         WHERE k.scope = p_scope AND k.key = p_key;
+    END IF;
+    RETURN v_claim;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval) IS
+'Internal: the rules of open_request.';
+
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.close_request(
+    p_scope        text,
+    p_key          text,
+    p_fence        text,
+    p_recovered    boolean,
+    p_target       text,
+    p_request_hash bytea,
+    p_status       int,
+    p_headers      text,
+    p_body         bytea,
+    p_result       text DEFAULT 'by_status',
+    p_transaction  text DEFAULT 'none',
+    p_recovers     boolean DEFAULT false,
+    p_store_408    boolean DEFAULT false,
+    p_ttl_seconds  double precision DEFAULT 86400,
+    OUT outcome    text,
+    OUT status     int,
+    OUT headers    text,
+    OUT body       bytea
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_fence   bigint := p_fence::bigint;
+    v_headers jsonb := p_headers::jsonb;
+    v_result  guard.result;
+BEGIN
+    -- A shortcut for the lease holder's success. It writes the row that end_request would write.
+    IF p_status BETWEEN 200 AND 299 AND p_result IN ('by_status', 'success') AND p_transaction IN ('none', 'open')
+        AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND current_setting('transaction_isolation') = 'read committed'
+    THEN
+        UPDATE guard.idempotency_keys AS k
+           SET response_status = p_status,
+               response_headers = v_headers,
+               response_body = p_body,
+               completed_at = v_now,
+               expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = v_fence
+           AND k.completed_at IS NULL;
+        IF FOUND THEN
+            outcome := 'completed';
+            status := 0;
+            headers := '{}';
+            RETURN;
+        END IF;
+    END IF;
+
+    v_result := guard.end_request(
+        p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_recovered => p_recovered, p_target => p_target,
+        p_request_hash => p_request_hash, p_status => p_status, p_headers => v_headers, p_body => p_body,
+        p_result => coalesce(p_result, 'by_status'), p_transaction => p_transaction, p_recovers => p_recovers,
+        p_store_408 => p_store_408, p_ttl => make_interval(secs => p_ttl_seconds));
+    outcome := v_result.outcome;
+    IF outcome <> 'replay' THEN
+        v_result := NULL;
+    END IF;
+    status := coalesce(v_result.response_status, 0);
+    headers := coalesce(v_result.response_headers::text, '{}');
+    body := v_result.response_body;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision) IS
+'Ends a request that open_request claimed. It is safe to repeat. p_headers is a JSON object, and a null p_body means that
+the response was too large to store. p_result is one of:
+  success    Store the response. The handler''s rows commit with it.
+  failure    Store the response, such as a decline. The handler''s rows roll back.
+  no_effect  Release the key, unless it has recorded effects or an earlier attempt may have done the work.
+  unknown    Leave the key in doubt and record that it may have effects.
+  by_status  307, 308, 401, 425 and 429 mean no_effect. 5xx, and 408 unless p_store_408 is set, are errors.
+             Any other status means success below 400 and failure from 400.
+p_transaction is one of:
+  open   This call is inside the handler''s transaction. Commit only if the outcome is completed. Otherwise, or if the
+         commit fails, roll back and call again with ended.
+  ended  The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
+         p_recovers is set.
+  none   The handler used no transaction of the guard. An error is treated as unknown. With p_recovers, a 408, 503 or
+         504 keeps the lease until it expires, because the handler may still be running.
+The outcome is one of:
+  completed, released, abandoned  Send the handler''s response.
+  replay                          Send the status, headers and body of this result.
+  conflict                        Another attempt took the key over. Respond with 409.
+  failed                          The handler''s transaction did not commit. Respond with 500.
+Raises IK016 for another p_transaction, IK018 for another p_result, and the errors of complete.';
 
 -- Stores the response of the work; only the newest holder can.
 --
@@ -860,6 +1048,8 @@ BEGIN
            AND ('p_key' = ANY (p.proargnames) OR p.provolatile = 'i')
            -- A person's calls can run on the coordinator, where their log is.
            AND p.proname NOT LIKE 'operator\_%'
+           -- This one reads the continuity row, which is on the coordinator too.
+           AND p.proname <> 'open_request'
          ORDER BY p.proname <> 'claim', p.proname -- its result type must reach the workers first
     LOOP
         IF v_function.by_key THEN
@@ -878,6 +1068,148 @@ COMMENT ON FUNCTION guard.distribute(text) IS
 key) and the functions likewise, so that claim and complete run on the worker that holds the key. Safe to call again. For the guard
 alone: payonce migrate --distribute distributes the payment service. Raises IK013 where Citus (11 or newer) is not installed in this database, IK014 for
 another p_by than key, scope or what it is distributed by.';
+
+-- Providers remember this value, so the formula must never change.
+CREATE OR REPLACE FUNCTION guard.downstream_key(p_scope text, p_key text, p_request_path text, p_request_hash bytea)
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_digest text := encode(sha256(convert_to(ARRAY[p_scope, p_key, p_request_path]::text, 'UTF8') || p_request_hash), 'hex');
+BEGIN
+    RETURN overlay(overlay(left(v_digest, 32) PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.downstream_key(text, text, text, bytea) IS
+'Internal: a version 8 UUID that is the same for every attempt at one request.';
+
+-- Decides whether a handler's result stores the response, releases the key or leaves it in doubt.
+-- close_request and finish_request both call this.
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.end_request(
+    p_scope        text,
+    p_key          text,
+    p_fence        bigint,
+    p_recovered    boolean,
+    p_target       text,
+    p_request_hash bytea,
+    p_status       int,
+    p_headers      jsonb,
+    p_body         bytea,
+    p_result       text,
+    p_transaction  text,
+    p_recovers     boolean,
+    p_store_408    boolean,
+    p_ttl          interval
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_meaning text := CASE
+        WHEN p_result <> 'by_status' THEN p_result
+        WHEN p_status IN (307, 308, 401, 425, 429) THEN 'no_effect'
+        WHEN p_status < 400 THEN 'success'
+        WHEN p_status < 500 AND (p_status <> 408 OR p_store_408) THEN 'failure'
+        ELSE 'error' END;
+    v_final   boolean := v_meaning IN ('success', 'failure');
+    v_held    boolean := false;
+    v_row     guard.idempotency_keys;
+    v_result  guard.result;
+BEGIN
+    IF (p_transaction IN ('none', 'open', 'ended')) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_transaction must be none, open or ended' USING ERRCODE = 'IK016';
+    END IF;
+    IF (p_result IN ('by_status', 'success', 'failure', 'no_effect', 'unknown')) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_result must be by_status, success, failure, no_effect or unknown' USING ERRCODE = 'IK018';
+    END IF;
+    IF p_transaction = 'open' AND v_meaning <> 'success' THEN
+        v_result.outcome := 'failed';
+        RETURN v_result;
+    END IF;
+
+    -- A success is never stored apart from the rows that it reports.
+    IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
+        IF p_body IS NULL THEN
+            p_status := 409;
+            p_headers := jsonb_build_object('Content-Type', 'application/problem+json');
+            p_body := convert_to(jsonb_build_object(
+                'type', 'https://github.com/payonce/payonce/blob/main/docs/problems.md#answer_not_stored',
+                'title', 'The work was done; its answer was too large to be stored',
+                'detail', 'Only the first caller received the response. Look up the result instead of retrying.',
+                'status', p_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
+        END IF;
+        v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
+                                   p_status => p_status, p_headers => p_headers, p_body => p_body);
+        -- A late result is still the result: keep it unless another attempt is running.
+        IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
+            v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
+                                    p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
+            IF v_result.outcome = 'claimed' THEN
+                v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,
+                                           p_status => p_status, p_headers => p_headers, p_body => p_body);
+            END IF;
+        END IF;
+        IF v_result.outcome = 'completed' THEN
+            v_result.response_body := NULL; -- the caller has it
+            RETURN v_result;
+        END IF;
+        v_result := NULL;
+    ELSE
+        -- Lock before reading has_effects: the handler's own commit may still be in progress.
+        v_held := guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        IF v_held AND (v_meaning = 'unknown' OR v_meaning = 'error' AND p_transaction = 'none') THEN
+            PERFORM guard.record_commit(p_scope => p_scope, p_key => p_key, p_fence => p_fence::text);
+        END IF;
+        SELECT * INTO v_row
+          FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key AND k.fence = p_fence;
+
+        v_result.outcome := 'abandoned';
+        IF v_row.has_effects IS NOT TRUE AND v_meaning <> 'unknown'
+            AND (v_meaning = 'no_effect' AND NOT p_recovered OR p_transaction = 'ended' AND NOT p_recovers)
+        THEN
+            PERFORM guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+            v_result.outcome := 'released';
+        -- A timeout middleware may have responded while the handler still runs. Keep its lease, or a retry would run beside it.
+        ELSIF (p_recovers AND p_transaction = 'none' AND v_meaning = 'error' AND p_status IN (408, 503, 504)) IS NOT TRUE THEN
+            PERFORM guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        END IF;
+    END IF;
+    IF v_final THEN
+        v_result.outcome := CASE WHEN v_held THEN 'failed' ELSE 'conflict' END;
+    END IF;
+
+    -- Another attempt may have won, or a commit that seemed lost went through.
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+    IF v_row.completed_at IS NOT NULL
+        AND (v_row.fence = p_fence OR v_row.request_hash = p_request_hash AND v_row.request_path = guard.request_path(p_target))
+    THEN
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+            PERFORM pg_logical_emit_message(true, 'payonce', '');
+        END IF;
+        v_result.outcome := CASE WHEN v_row.fence = p_fence THEN 'completed' ELSE 'replay' END;
+        v_result.response_status := v_row.response_status;
+        v_result.response_headers := v_row.response_headers;
+        v_result.response_body := v_row.response_body;
+    END IF;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, text, text, boolean, boolean, interval) IS
+'Internal: the rules of close_request.';
 
 -- Holds a claim longer.
 -- Locks: the key's row. A stale fence changes nothing.
@@ -923,7 +1255,23 @@ COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
 took the key over. Returns false, and changes nothing, when the fence is stale or the key is completed or gone: stop
 working then. Raises IK001, IK002, IK005, IK007 for arguments out of range.';
 
--- Decides what a handler's response means for its key: store, release or leave in doubt.
+-- Locks: as extend.
+CREATE OR REPLACE FUNCTION guard.extend_request(p_scope text, p_key text, p_fence text, p_lease_seconds double precision, OUT ok boolean)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    ok := guard.extend(p_scope => p_scope, p_key => p_key, p_fence => p_fence::bigint, p_lease => make_interval(secs => p_lease_seconds));
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.extend_request(text, text, text, double precision) IS
+'The same as extend, for a claim that open_request made.';
+
+-- Earlier releases of the packages call this.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.finish_request(
     p_scope        text,
@@ -948,77 +1296,15 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
-DECLARE
-    v_no_effect boolean := p_no_effect OR p_status IN (307, 308, 401, 425, 429);
-    v_final     boolean := NOT v_no_effect AND p_status < 500 AND (p_status <> 408 OR p_store_408);
-    v_success   boolean := v_final AND p_status < 400;
-    v_held      boolean;
-    v_row       guard.idempotency_keys;
-    v_result    guard.result;
 BEGIN
-    IF (p_transaction IN ('none', 'open', 'ended')) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_transaction must be none, open or ended' USING ERRCODE = 'IK016';
-    END IF;
-    IF p_transaction = 'open' AND v_success IS NOT TRUE THEN
-        v_result.outcome := 'failed';
-        RETURN v_result;
-    END IF;
-
-    -- A success is never stored apart from the rows that it reports.
-    IF v_final AND NOT (v_success AND p_transaction = 'ended') THEN
-        IF p_body IS NULL THEN
-            p_status := 409;
-            p_headers := jsonb_build_object('Content-Type', 'application/problem+json');
-            p_body := convert_to(jsonb_build_object(
-                'type', 'https://github.com/payonce/payonce/blob/main/docs/problems.md#answer_not_stored',
-                'title', 'The work was done; its answer was too large to be stored',
-                'detail', 'Only the first caller received the response. Look up the result instead of retrying.',
-                'status', p_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
-        END IF;
-        v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
-                                   p_status => p_status, p_headers => p_headers, p_body => p_body);
-        -- A late result is still the result: keep it unless another attempt is running.
-        IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
-            v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
-                                    p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
-            IF v_result.outcome = 'claimed' THEN
-                v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,
-                                           p_status => p_status, p_headers => p_headers, p_body => p_body);
-            END IF;
-        END IF;
-        IF v_result.outcome = 'completed' THEN
-            v_result.response_body := NULL; -- the caller has it
-            RETURN v_result;
-        END IF;
-        v_result := NULL;
-        v_held := false;
-    ELSIF v_no_effect AND NOT p_recovered OR p_transaction = 'ended' AND NOT p_recovers THEN
-        v_held := guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        v_result.outcome := 'released';
-    ELSE
-        v_held := guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        v_result.outcome := 'abandoned';
-    END IF;
-    IF v_final THEN
-        v_result.outcome := CASE WHEN v_held THEN 'failed' ELSE 'conflict' END;
-    END IF;
-
-    -- Another attempt may have won, or a commit that seemed lost went through.
-    SELECT * INTO v_row
-      FROM guard.idempotency_keys AS k
-     WHERE k.scope = p_scope AND k.key = p_key;
-    IF v_row.completed_at IS NOT NULL
-        AND (v_row.fence = p_fence OR v_row.request_hash = p_request_hash AND v_row.request_path = guard.request_path(p_target))
-    THEN
-        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
-            PERFORM pg_logical_emit_message(true, 'payonce', '');
-        END IF;
-        v_result.outcome := CASE WHEN v_row.fence = p_fence THEN 'completed' ELSE 'replay' END;
-        v_result.response_status := v_row.response_status;
-        v_result.response_headers := v_row.response_headers;
-        v_result.response_body := v_row.response_body;
-    END IF;
-    RETURN v_result;
+    -- This function never keeps the lease after a timeout status, so it reports those as unknown.
+    RETURN guard.end_request(
+        p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
+        p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
+        p_result => CASE WHEN p_no_effect THEN 'no_effect'
+                         WHEN p_transaction = 'none' AND (p_status IN (503, 504) OR p_status = 408 AND p_store_408 IS NOT TRUE) THEN 'unknown'
+                         ELSE 'by_status' END,
+        p_transaction => p_transaction, p_recovers => p_recovers, p_store_408 => p_store_408, p_ttl => p_ttl);
 END;
 $function$;
 
@@ -1067,6 +1353,22 @@ COMMENT ON FUNCTION guard.hold(text, text, bigint) IS
 'True when the fence is the newest and the key is not completed; nobody can take the key over until the calling
 transaction ends. Call it before writing own results in the transaction that will complete, release or abandon.
 Returns false when the fence is stale or the key is completed or gone. Raises IK001, IK002, IK007.';
+
+-- Locks: as hold.
+CREATE OR REPLACE FUNCTION guard.hold_request(p_scope text, p_key text, p_fence text, OUT ok boolean)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    ok := guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence::bigint);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.hold_request(text, text, text) IS
+'The same as hold, for a claim that open_request made.';
 
 -- Locks a holder's row and tells its address, for transactions above READ
 -- COMMITTED; complete, release, extend, abandon and hold use it only there.
@@ -1308,6 +1610,111 @@ COMMENT ON FUNCTION guard.once(text, text, interval) IS
 'True the first time a key is seen, false for a duplicate within p_ttl (1 second to 3650 days). Call it in the transaction
 that does the work: a rollback forgets the key. Raises IK001, IK002, IK006, and IK015 if a request uses the key.';
 
+-- Locks: as claim. The short lock_timeout keeps a blocked call from claiming the
+-- key long after its caller gave up.
+CREATE OR REPLACE FUNCTION guard.open_request(
+    p_scope            text,
+    p_key              text,
+    p_target           text,
+    p_request_hash     bytea,
+    p_previous_hash    bytea DEFAULT NULL,
+    p_token            bytea DEFAULT NULL,
+    p_recovers         boolean DEFAULT false,
+    p_transactional    boolean DEFAULT false,
+    p_lease_seconds    double precision DEFAULT 60,
+    p_ttl_seconds      double precision DEFAULT 86400,
+    OUT outcome        text,
+    OUT status         int,
+    OUT headers        text,
+    OUT body           bytea,
+    OUT fence          text,
+    OUT recovered      boolean,
+    OUT downstream_key text,
+    OUT check_first    boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_path  text := p_target;
+    v_now   timestamptz := clock_timestamp();
+    v_fence bigint;
+    v_claim guard.result;
+BEGIN
+    -- A shortcut for a new key with ordinary arguments. It writes the row that claim_request would write.
+    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
+        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
+    THEN
+        -- An insert would wait for a transaction that is changing an existing key, so look first.
+        -- Under SERIALIZABLE that lookup would make unrelated keys collide; see claim.
+        IF current_setting('transaction_isolation') <> 'serializable' THEN
+            PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+        END IF;
+        IF NOT FOUND THEN
+            INSERT INTO guard.idempotency_keys AS k (
+                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
+            VALUES (
+                p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
+                v_now, v_now + make_interval(secs => p_lease_seconds), v_now, v_now + make_interval(secs => p_ttl_seconds), p_token)
+            ON CONFLICT (scope, key) DO NOTHING
+            RETURNING k.fence INTO v_fence;
+        END IF;
+    END IF;
+
+    IF v_fence IS NOT NULL THEN
+        fence := v_fence::text;
+        IF clock_timestamp() > v_now + make_interval(secs => p_lease_seconds / 10) THEN -- see claim
+            PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
+        END IF;
+        outcome := 'claimed';
+        recovered := false;
+        status := 0;
+        headers := '{}';
+    ELSE
+        v_path := guard.request_path(p_target);
+        v_claim := guard.claim_request(
+            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
+            p_previous_hash => p_previous_hash, p_token => p_token, p_recovers => p_recovers, p_transactional => p_transactional,
+            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds));
+        outcome := v_claim.outcome;
+        recovered := v_claim.recovered;
+        fence := coalesce(v_claim.fence, 0)::text;
+        status := coalesce(v_claim.response_status, 0);
+        headers := coalesce(v_claim.response_headers::text, '{}');
+        body := v_claim.response_body;
+    END IF;
+
+    check_first := recovered;
+    IF outcome <> 'claimed' THEN
+        downstream_key := '';
+        RETURN;
+    END IF;
+    downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+    IF p_recovers AND NOT recovered THEN
+        check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision) IS
+'Claims the key of an HTTP request. End the request with close_request. The outcome is one of:
+  claimed   Run the handler. Pass fence and recovered to the later calls.
+  replay    Send the stored status, headers (a JSON object) and body.
+  conflict  Another attempt is running. Respond with 409.
+  mismatch  The key was used for a different request. Respond with 422.
+  in_doubt  An earlier attempt may have done the work. Respond with 409.
+p_target is the method, path and query, of any length. p_previous_hash also matches a stored key, for callers whose
+fingerprint has changed. p_token is 16 random bytes for cancel_request. A key whose earlier attempt did not finish is claimed
+again, with recovered = true, if p_recovers is set, or if p_transactional is set and the key has no recorded effects.
+check_first means that the work may already be done: the key is recovered, or p_recovers is set and is_recovering is true.
+downstream_key is a UUID that is the same for every attempt at this request.
+Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';
+
 -- What people did to a key, oldest first.
 CREATE OR REPLACE FUNCTION guard.operator_history(p_scope text, p_key text)
 RETURNS TABLE (
@@ -1497,6 +1904,7 @@ BEGIN
     -- The response that is to come lives as long as the claim wanted.
     UPDATE guard.idempotency_keys AS k
        SET fence = k.fence + 1,
+           claim_token = NULL,
            locked_at = v_now,
            lease_until = v_now + p_lease,
            expires_at = v_now + greatest(v_row.expires_at - v_row.locked_at, p_lease)
@@ -1751,6 +2159,41 @@ is null when there is no such job; active tells whether pg_cron runs it. last_st
 and last_run_at are of the newest finished run; before 1.6.3 pg_cron notes no time when it cannot connect. log_rows counts
 the rows that the two jobs have in pg_cron''s run log.';
 
+-- Locks: the key's row until the transaction ends, so a takeover either comes first or sees the mark.
+CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_fence   bigint := p_fence::bigint;
+    v_address tid;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => v_fence);
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => v_fence);
+        UPDATE guard.idempotency_keys AS k
+           SET has_effects = true
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+    ELSE
+        UPDATE guard.idempotency_keys AS k
+           SET has_effects = true
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = v_fence
+           AND k.completed_at IS NULL;
+    END IF;
+    ok := FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.record_commit(text, text, text) IS
+'Records that the key has effects. Call it in the handler''s transaction, just before a commit that does not store the
+response. After that commit, a failure or crash leaves the key in doubt instead of running the handler again.
+Returns false if the key was taken over, completed or deleted: roll back in that case. Raises IK001, IK002 and IK007.';
+
 -- Gives an uncompleted key back: the work surely had no effect.
 -- Locks: the key's row. A stale fence changes nothing.
 CREATE OR REPLACE FUNCTION guard.release(p_scope text, p_key text, p_fence bigint)
@@ -1946,6 +2389,8 @@ BEGIN
         ('IK014', 'invalid_operation', 'a parameter of an operator''s function is out of range'),
         ('IK015', 'scope_shared', 'the key given to once belongs to a request'),
         ('IK016', 'invalid_transaction', 'the transaction state is not none, open or ended'),
+        ('IK017', 'invalid_token', 'the claim token is not 16 bytes'),
+        ('IK018', 'invalid_result', 'the result is not by_status, success, failure, no_effect or unknown'),
         ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
         ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
         ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),
@@ -2072,12 +2517,33 @@ $function$;
 COMMENT ON FUNCTION guard.table_pages() IS
 'Internal: the size of the key table in pages, for the procedure purge.';
 
--- Takes a claim back whose answer was lost, for a caller that did nothing on it.
---
--- The caller does not know the fence. It knows the claim by its life, which it
--- made unlike any other claim's.
+-- Earlier releases of the packages and the proxy call this.
 -- Locks: the key's row. Waits for a claim that is still being committed.
 CREATE OR REPLACE FUNCTION guard.unclaim(p_scope text, p_key text, p_ttl interval)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
+    IF (extract(microseconds FROM p_ttl) % 1000000 <> 0) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_ttl must have microseconds by which the claim is known' USING ERRCODE = 'IK006';
+    END IF;
+    RETURN guard.undo_claim(p_scope => p_scope, p_key => p_key, p_token => NULL, p_ttl => p_ttl);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
+'For a caller that got no answer from claim and did nothing: takes that claim back, so that a retry starts at once. p_ttl is
+that of the call, which needs random microseconds, since by it alone the claim is told from somebody else''s. Returns false,
+and changes nothing, when there is no such claim. Raises IK001, IK002, and IK006 for a life of whole seconds.';
+
+-- The caller never saw the fencing token. cancel_request identifies the claim by its token, and unclaim by its TTL.
+-- Locks: the key's row. Waits for a claim that is still being committed.
+CREATE OR REPLACE FUNCTION guard.undo_claim(p_scope text, p_key text, p_token bytea, p_ttl interval)
 RETURNS boolean
 LANGUAGE plpgsql
 VOLATILE
@@ -2089,31 +2555,25 @@ DECLARE
     v_row guard.idempotency_keys;
 BEGIN
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
-    IF (extract(microseconds FROM p_ttl) % 1000000 <> 0) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_ttl must have microseconds by which the claim is known' USING ERRCODE = 'IK006';
-    END IF;
-
-    -- No fence is negative: this only waits for whoever is inserting the key.
+    -- No fencing token is negative, so this only waits for a transaction that is inserting the key.
     PERFORM guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => -1);
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
      WHERE k.scope = p_scope AND k.key = p_key
        FOR UPDATE;
-    IF (v_row.expires_at = v_row.locked_at + p_ttl) IS NOT TRUE THEN
+    IF (v_row.claim_token = p_token OR v_row.expires_at = v_row.locked_at + p_ttl) IS NOT TRUE THEN
         RETURN false;
     END IF;
-    -- A claim that took over an earlier one leaves that one's work in doubt.
-    IF v_row.created_at < v_row.locked_at THEN
+    -- After a takeover, the earlier attempt's work is still in doubt.
+    IF v_row.created_at < v_row.locked_at OR v_row.has_effects THEN
         RETURN guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
     END IF;
     RETURN guard.release(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
-'For a caller that got no answer from claim and did nothing: takes that claim back, so that a retry starts at once. p_ttl is
-that of the call, which needs random microseconds, since by it alone the claim is told from somebody else''s. Returns false,
-and changes nothing, when there is no such claim. Raises IK001, IK002, and IK006 for a life of whole seconds.';
+COMMENT ON FUNCTION guard.undo_claim(text, text, bytea, interval) IS
+'Internal: the rules of cancel_request and unclaim.';
 
 -- Takes back what schedule_purge did.
 CREATE OR REPLACE FUNCTION guard.unschedule_purge()
@@ -2168,7 +2628,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN 12;
+    RETURN 13;
 END;
 $function$;
 
@@ -2180,7 +2640,7 @@ COMMENT ON FUNCTION guard.version() IS
 DO $do$
 DECLARE
     c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
-    c_gone   CONSTANT text := 'Gone since version 12.';
+    c_gone   CONSTANT text := 'Gone since version 13.';
     v_schema text;
     v_old    record;
     v_type   pg_catalog.regtype;
@@ -2315,7 +2775,8 @@ BEGIN
            AND p.proname IN (
                'claim', 'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'stats', 'sqlstates',
                'version', 'purge_job', 'purge_batch', 'table_pages', 'purge', 'begin_request', 'finish_request', 'once',
-               'detect_loss', 'is_recovering', 'is_distributed')
+               'detect_loss', 'is_recovering', 'is_distributed', 'open_request', 'close_request', 'record_commit',
+               'extend_request', 'hold_request', 'cancel_request')
     LOOP
         EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO payonce_app', v_function);
     END LOOP;

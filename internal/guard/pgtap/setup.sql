@@ -44,3 +44,16 @@ $$;
 CREATE FUNCTION everything() RETURNS text LANGUAGE sql AS $$
     SELECT string_agg(k.ctid || ' ' || k, E'\n' ORDER BY k.key) FROM guard.idempotency_keys AS k;
 $$;
+
+-- open_request for the request of claim(). p_options may contain the words recovers and transactional.
+CREATE FUNCTION open_key(p_key text DEFAULT 'key', p_options text DEFAULT '', p_token text DEFAULT 'token') RETURNS text LANGUAGE sql AS $$
+    SELECT concat_ws(' ', o.outcome, CASE WHEN o.recovered THEN 'recovered' END)
+      FROM guard.open_request('scope', p_key, 'POST /v1/charges', sha256('body'), NULL, decode(md5(p_token), 'hex'),
+                              p_options ~ 'recovers', p_options ~ 'transactional') AS o;
+$$;
+
+-- The state of a key, and whether it has recorded effects.
+CREATE FUNCTION key_state(p_key text DEFAULT 'key') RETURNS text LANGUAGE sql AS $$
+    SELECT coalesce((SELECT concat_ws(' ', i.state, CASE WHEN k.has_effects THEN 'effects' END)
+                       FROM guard.inspect('scope', p_key) AS i JOIN guard.idempotency_keys AS k USING (scope, key)), 'absent');
+$$;

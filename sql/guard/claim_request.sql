@@ -1,0 +1,70 @@
+-- Decides whether a request may run. open_request and begin_request both call this.
+-- Locks: as claim.
+CREATE OR REPLACE FUNCTION guard.claim_request(
+    p_scope         text,
+    p_key           text,
+    p_request_path  text,
+    p_request_hash  bytea,
+    p_previous_hash bytea,
+    p_token         bytea,
+    p_recovers      boolean,
+    p_transactional boolean,
+    p_lease         interval,
+    p_ttl           interval
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_claim guard.result;
+    v_row   guard.idempotency_keys;
+BEGIN
+    IF octet_length(p_token) <> 16 THEN
+        RAISE EXCEPTION 'p_token must be 16 random bytes, or null' USING ERRCODE = 'IK017';
+    END IF;
+    v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                           p_request_hash => p_request_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
+    IF v_claim.outcome = 'mismatch' AND p_previous_hash <> p_request_hash THEN
+        v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                               p_request_hash => p_previous_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
+    END IF;
+    IF v_claim.outcome <> 'claimed' THEN
+        RETURN v_claim;
+    END IF;
+
+    IF v_claim.recovered THEN
+        -- The takeover has locked the row, so this sees every record_commit of the earlier holder.
+        SELECT * INTO v_row
+          FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key;
+        IF (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
+            -- Nobody will use the new fencing token, so a holder that only stalled gets its own back.
+            -- That is not safe after the TTL, when the row may describe a different request.
+            UPDATE guard.idempotency_keys AS k
+               SET lease_until = k.locked_at,
+                   fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
+             WHERE k.scope = p_scope AND k.key = p_key;
+            v_claim.outcome := 'in_doubt';
+            v_claim.fence := NULL;
+            RETURN v_claim;
+        END IF;
+        -- After the TTL the row looks like a first claim, and cancel_request would delete the doubt with it.
+        IF v_row.created_at = v_row.locked_at THEN
+            RETURN v_claim;
+        END IF;
+    END IF;
+    IF p_token IS NOT NULL THEN
+        UPDATE guard.idempotency_keys AS k
+           SET claim_token = p_token
+         WHERE k.scope = p_scope AND k.key = p_key;
+    END IF;
+    RETURN v_claim;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval) IS
+'Internal: the rules of open_request.';

@@ -1,0 +1,91 @@
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.close_request(
+    p_scope        text,
+    p_key          text,
+    p_fence        text,
+    p_recovered    boolean,
+    p_target       text,
+    p_request_hash bytea,
+    p_status       int,
+    p_headers      text,
+    p_body         bytea,
+    p_result       text DEFAULT 'by_status',
+    p_transaction  text DEFAULT 'none',
+    p_recovers     boolean DEFAULT false,
+    p_store_408    boolean DEFAULT false,
+    p_ttl_seconds  double precision DEFAULT 86400,
+    OUT outcome    text,
+    OUT status     int,
+    OUT headers    text,
+    OUT body       bytea
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_fence   bigint := p_fence::bigint;
+    v_headers jsonb := p_headers::jsonb;
+    v_result  guard.result;
+BEGIN
+    -- A shortcut for the lease holder's success. It writes the row that end_request would write.
+    IF p_status BETWEEN 200 AND 299 AND p_result IN ('by_status', 'success') AND p_transaction IN ('none', 'open')
+        AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND current_setting('transaction_isolation') = 'read committed'
+    THEN
+        UPDATE guard.idempotency_keys AS k
+           SET response_status = p_status,
+               response_headers = v_headers,
+               response_body = p_body,
+               completed_at = v_now,
+               expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = v_fence
+           AND k.completed_at IS NULL;
+        IF FOUND THEN
+            outcome := 'completed';
+            status := 0;
+            headers := '{}';
+            RETURN;
+        END IF;
+    END IF;
+
+    v_result := guard.end_request(
+        p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_recovered => p_recovered, p_target => p_target,
+        p_request_hash => p_request_hash, p_status => p_status, p_headers => v_headers, p_body => p_body,
+        p_result => coalesce(p_result, 'by_status'), p_transaction => p_transaction, p_recovers => p_recovers,
+        p_store_408 => p_store_408, p_ttl => make_interval(secs => p_ttl_seconds));
+    outcome := v_result.outcome;
+    IF outcome <> 'replay' THEN
+        v_result := NULL;
+    END IF;
+    status := coalesce(v_result.response_status, 0);
+    headers := coalesce(v_result.response_headers::text, '{}');
+    body := v_result.response_body;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision) IS
+'Ends a request that open_request claimed. It is safe to repeat. p_headers is a JSON object, and a null p_body means that
+the response was too large to store. p_result is one of:
+  success    Store the response. The handler''s rows commit with it.
+  failure    Store the response, such as a decline. The handler''s rows roll back.
+  no_effect  Release the key, unless it has recorded effects or an earlier attempt may have done the work.
+  unknown    Leave the key in doubt and record that it may have effects.
+  by_status  307, 308, 401, 425 and 429 mean no_effect. 5xx, and 408 unless p_store_408 is set, are errors.
+             Any other status means success below 400 and failure from 400.
+p_transaction is one of:
+  open   This call is inside the handler''s transaction. Commit only if the outcome is completed. Otherwise, or if the
+         commit fails, roll back and call again with ended.
+  ended  The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
+         p_recovers is set.
+  none   The handler used no transaction of the guard. An error is treated as unknown. With p_recovers, a 408, 503 or
+         504 keeps the lease until it expires, because the handler may still be running.
+The outcome is one of:
+  completed, released, abandoned  Send the handler''s response.
+  replay                          Send the status, headers and body of this result.
+  conflict                        Another attempt took the key over. Respond with 409.
+  failed                          The handler''s transaction did not commit. Respond with 500.
+Raises IK016 for another p_transaction, IK018 for another p_result, and the errors of complete.';

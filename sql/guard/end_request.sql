@@ -1,0 +1,122 @@
+-- Decides whether a handler's result stores the response, releases the key or leaves it in doubt.
+-- close_request and finish_request both call this.
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.end_request(
+    p_scope        text,
+    p_key          text,
+    p_fence        bigint,
+    p_recovered    boolean,
+    p_target       text,
+    p_request_hash bytea,
+    p_status       int,
+    p_headers      jsonb,
+    p_body         bytea,
+    p_result       text,
+    p_transaction  text,
+    p_recovers     boolean,
+    p_store_408    boolean,
+    p_ttl          interval
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_meaning text := CASE
+        WHEN p_result <> 'by_status' THEN p_result
+        WHEN p_status IN (307, 308, 401, 425, 429) THEN 'no_effect'
+        WHEN p_status < 400 THEN 'success'
+        WHEN p_status < 500 AND (p_status <> 408 OR p_store_408) THEN 'failure'
+        ELSE 'error' END;
+    v_final   boolean := v_meaning IN ('success', 'failure');
+    v_held    boolean := false;
+    v_row     guard.idempotency_keys;
+    v_result  guard.result;
+BEGIN
+    IF (p_transaction IN ('none', 'open', 'ended')) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_transaction must be none, open or ended' USING ERRCODE = 'IK016';
+    END IF;
+    IF (p_result IN ('by_status', 'success', 'failure', 'no_effect', 'unknown')) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_result must be by_status, success, failure, no_effect or unknown' USING ERRCODE = 'IK018';
+    END IF;
+    IF p_transaction = 'open' AND v_meaning <> 'success' THEN
+        v_result.outcome := 'failed';
+        RETURN v_result;
+    END IF;
+
+    -- A success is never stored apart from the rows that it reports.
+    IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
+        IF p_body IS NULL THEN
+            p_status := 409;
+            p_headers := jsonb_build_object('Content-Type', 'application/problem+json');
+            p_body := convert_to(jsonb_build_object(
+                'type', 'https://github.com/payonce/payonce/blob/main/docs/problems.md#answer_not_stored',
+                'title', 'The work was done; its answer was too large to be stored',
+                'detail', 'Only the first caller received the response. Look up the result instead of retrying.',
+                'status', p_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
+        END IF;
+        v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
+                                   p_status => p_status, p_headers => p_headers, p_body => p_body);
+        -- A late result is still the result: keep it unless another attempt is running.
+        IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
+            v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
+                                    p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
+            IF v_result.outcome = 'claimed' THEN
+                v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,
+                                           p_status => p_status, p_headers => p_headers, p_body => p_body);
+            END IF;
+        END IF;
+        IF v_result.outcome = 'completed' THEN
+            v_result.response_body := NULL; -- the caller has it
+            RETURN v_result;
+        END IF;
+        v_result := NULL;
+    ELSE
+        -- Lock before reading has_effects: the handler's own commit may still be in progress.
+        v_held := guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        IF v_held AND (v_meaning = 'unknown' OR v_meaning = 'error' AND p_transaction = 'none') THEN
+            PERFORM guard.record_commit(p_scope => p_scope, p_key => p_key, p_fence => p_fence::text);
+        END IF;
+        SELECT * INTO v_row
+          FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key AND k.fence = p_fence;
+
+        v_result.outcome := 'abandoned';
+        IF v_row.has_effects IS NOT TRUE AND v_meaning <> 'unknown'
+            AND (v_meaning = 'no_effect' AND NOT p_recovered OR p_transaction = 'ended' AND NOT p_recovers)
+        THEN
+            PERFORM guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+            v_result.outcome := 'released';
+        -- A timeout middleware may have responded while the handler still runs. Keep its lease, or a retry would run beside it.
+        ELSIF (p_recovers AND p_transaction = 'none' AND v_meaning = 'error' AND p_status IN (408, 503, 504)) IS NOT TRUE THEN
+            PERFORM guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        END IF;
+    END IF;
+    IF v_final THEN
+        v_result.outcome := CASE WHEN v_held THEN 'failed' ELSE 'conflict' END;
+    END IF;
+
+    -- Another attempt may have won, or a commit that seemed lost went through.
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+    IF v_row.completed_at IS NOT NULL
+        AND (v_row.fence = p_fence OR v_row.request_hash = p_request_hash AND v_row.request_path = guard.request_path(p_target))
+    THEN
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+            PERFORM pg_logical_emit_message(true, 'payonce', '');
+        END IF;
+        v_result.outcome := CASE WHEN v_row.fence = p_fence THEN 'completed' ELSE 'replay' END;
+        v_result.response_status := v_row.response_status;
+        v_result.response_headers := v_row.response_headers;
+        v_result.response_body := v_row.response_body;
+    END IF;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, text, text, boolean, boolean, interval) IS
+'Internal: the rules of close_request.';

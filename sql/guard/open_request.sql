@@ -1,0 +1,104 @@
+-- Locks: as claim. The short lock_timeout keeps a blocked call from claiming the
+-- key long after its caller gave up.
+CREATE OR REPLACE FUNCTION guard.open_request(
+    p_scope            text,
+    p_key              text,
+    p_target           text,
+    p_request_hash     bytea,
+    p_previous_hash    bytea DEFAULT NULL,
+    p_token            bytea DEFAULT NULL,
+    p_recovers         boolean DEFAULT false,
+    p_transactional    boolean DEFAULT false,
+    p_lease_seconds    double precision DEFAULT 60,
+    p_ttl_seconds      double precision DEFAULT 86400,
+    OUT outcome        text,
+    OUT status         int,
+    OUT headers        text,
+    OUT body           bytea,
+    OUT fence          text,
+    OUT recovered      boolean,
+    OUT downstream_key text,
+    OUT check_first    boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_path  text := p_target;
+    v_now   timestamptz := clock_timestamp();
+    v_fence bigint;
+    v_claim guard.result;
+BEGIN
+    -- A shortcut for a new key with ordinary arguments. It writes the row that claim_request would write.
+    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
+        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
+    THEN
+        -- An insert would wait for a transaction that is changing an existing key, so look first.
+        -- Under SERIALIZABLE that lookup would make unrelated keys collide; see claim.
+        IF current_setting('transaction_isolation') <> 'serializable' THEN
+            PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+        END IF;
+        IF NOT FOUND THEN
+            INSERT INTO guard.idempotency_keys AS k (
+                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
+            VALUES (
+                p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
+                v_now, v_now + make_interval(secs => p_lease_seconds), v_now, v_now + make_interval(secs => p_ttl_seconds), p_token)
+            ON CONFLICT (scope, key) DO NOTHING
+            RETURNING k.fence INTO v_fence;
+        END IF;
+    END IF;
+
+    IF v_fence IS NOT NULL THEN
+        fence := v_fence::text;
+        IF clock_timestamp() > v_now + make_interval(secs => p_lease_seconds / 10) THEN -- see claim
+            PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
+        END IF;
+        outcome := 'claimed';
+        recovered := false;
+        status := 0;
+        headers := '{}';
+    ELSE
+        v_path := guard.request_path(p_target);
+        v_claim := guard.claim_request(
+            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
+            p_previous_hash => p_previous_hash, p_token => p_token, p_recovers => p_recovers, p_transactional => p_transactional,
+            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds));
+        outcome := v_claim.outcome;
+        recovered := v_claim.recovered;
+        fence := coalesce(v_claim.fence, 0)::text;
+        status := coalesce(v_claim.response_status, 0);
+        headers := coalesce(v_claim.response_headers::text, '{}');
+        body := v_claim.response_body;
+    END IF;
+
+    check_first := recovered;
+    IF outcome <> 'claimed' THEN
+        downstream_key := '';
+        RETURN;
+    END IF;
+    downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+    IF p_recovers AND NOT recovered THEN
+        check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision) IS
+'Claims the key of an HTTP request. End the request with close_request. The outcome is one of:
+  claimed   Run the handler. Pass fence and recovered to the later calls.
+  replay    Send the stored status, headers (a JSON object) and body.
+  conflict  Another attempt is running. Respond with 409.
+  mismatch  The key was used for a different request. Respond with 422.
+  in_doubt  An earlier attempt may have done the work. Respond with 409.
+p_target is the method, path and query, of any length. p_previous_hash also matches a stored key, for callers whose
+fingerprint has changed. p_token is 16 random bytes for cancel_request. A key whose earlier attempt did not finish is claimed
+again, with recovered = true, if p_recovers is set, or if p_transactional is set and the key has no recorded effects.
+check_first means that the work may already be done: the key is recovered, or p_recovers is set and is_recovering is true.
+downstream_key is a UUID that is the same for every attempt at this request.
+Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';

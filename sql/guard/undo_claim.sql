@@ -1,0 +1,33 @@
+-- The caller never saw the fencing token. cancel_request identifies the claim by its token, and unclaim by its TTL.
+-- Locks: the key's row. Waits for a claim that is still being committed.
+CREATE OR REPLACE FUNCTION guard.undo_claim(p_scope text, p_key text, p_token bytea, p_ttl interval)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
+    -- No fencing token is negative, so this only waits for a transaction that is inserting the key.
+    PERFORM guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => -1);
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key
+       FOR UPDATE;
+    IF (v_row.claim_token = p_token OR v_row.expires_at = v_row.locked_at + p_ttl) IS NOT TRUE THEN
+        RETURN false;
+    END IF;
+    -- After a takeover, the earlier attempt's work is still in doubt.
+    IF v_row.created_at < v_row.locked_at OR v_row.has_effects THEN
+        RETURN guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
+    END IF;
+    RETURN guard.release(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.undo_claim(text, text, bytea, interval) IS
+'Internal: the rules of cancel_request and unclaim.';
