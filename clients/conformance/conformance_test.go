@@ -3,7 +3,7 @@
 package conformance_test
 
 import (
-	"strings"
+	"slices"
 	"sync"
 	"testing"
 
@@ -14,24 +14,15 @@ import (
 	"github.com/payonce/payonce/internal/lab/stage"
 )
 
+type scenario struct {
+	name    string
+	applies bool
+	run     func(*testing.T, *target)
+}
+
 func listTargets() []*target {
-	asyncpg := "DRIVER=asyncpg"
-	return []*target{
-		{name: "proxy", runtime: "proxy"},
-		{name: "go", runtime: "go", pooled: true},
-		{name: "go-legacy", runtime: "go", legacy: true},
-		{name: "express5", runtime: "node"},
-		{name: "express4", runtime: "node", pooled: true, env: []string{"EXPRESS=express4"}},
-		{name: "express5-legacy", runtime: "node", legacy: true},
-		{name: "java", runtime: "java", pooled: true},
-		{name: "java-legacy", runtime: "java", legacy: true},
-		{name: "python-asyncpg", runtime: "python", pooled: true, env: []string{asyncpg}},
-		{name: "python-psycopg-sqlalchemy", runtime: "python", env: []string{"SQLALCHEMY=sync"}},
-		{name: "python-asyncpg-legacy", runtime: "python", legacy: true, env: []string{asyncpg, "SQLALCHEMY=async"}},
-		{name: "debian-psycopg", runtime: "debian-python", pooled: true},
-		{name: "debian-asyncpg-sqlalchemy", runtime: "debian-python", env: []string{asyncpg, "SQLALCHEMY=async"}},
-		{name: "debian-psycopg-legacy", runtime: "debian-python", legacy: true},
-	}
+	proxy := []*target{{name: "proxy", runtime: "proxy"}}
+	return slices.Concat(proxy, listGoTargets(), listNodeTargets(), listJavaTargets(), listPythonTargets())
 }
 
 func TestConformance(t *testing.T) {
@@ -74,12 +65,20 @@ func TestConformance(t *testing.T) {
 }
 
 func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
-	isPackage, isPython := !s.isProxy(), strings.HasSuffix(s.runtime, "python")
-	for _, scenario := range []struct {
-		name    string
-		applies bool
-		run     func(*testing.T, *target)
-	}{
+	shared := listPlainScenarios(s, server)
+	if s.tutorial {
+		shared = listTutorialScenarios()
+	}
+	for _, scenario := range slices.Concat([]scenario{{"round trips", s.trips != nil, checkRoundTrips}}, s.own, shared) {
+		if scenario.applies && !slices.Contains(s.without, scenario.name) {
+			t.Run(scenario.name, func(t *testing.T) { scenario.run(t, s) })
+		}
+	}
+}
+
+func listPlainScenarios(s *target, server *pgtest.Instance) []scenario {
+	isPackage := !s.isProxy()
+	return []scenario{
 		{"replay", true, checkReplay},
 		{"exact bytes", true, checkBytes},
 		{"scopes", true, checkScopes},
@@ -90,7 +89,7 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 		{"compression", true, checkCompression},
 		{"limits", true, checkLimits},
 		{"error after the response", true, checkLateError},
-		{"broken response", !isPython, checkBrokenResponse},
+		{"broken response", true, checkBrokenResponse},
 		{"parallel requests", true, checkParallel},
 		{"disconnect", true, checkDisconnect},
 		{"lease extension", true, checkExtension},
@@ -98,9 +97,6 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 		{"U+0000 in a header", isPackage, checkZeroInHeader},
 		{"transaction", s.hasTransactions(), checkTransaction},
 		{"once", isPackage, checkOnce},
-		{"FastAPI", isPython, checkFastAPI},
-		{"Express", s.runtime == "node", checkExpress},
-		{"Go", s.runtime == "go", checkGo},
 		{"claim in an open transaction", isPackage, checkOpenClaim},
 		{"locked table", true, checkLockedTable},
 		{"late claim", isPackage && !s.legacy, checkLateClaim},
@@ -109,10 +105,6 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 		{"lost commits", true, checkLostCommits},
 		{"stall and kill", true, checkStallAndKill},
 		{"database restart", true, func(t *testing.T, s *target) { checkRestart(t, s, server) }},
-	} {
-		if scenario.applies {
-			t.Run(scenario.name, func(t *testing.T) { scenario.run(t, s) })
-		}
 	}
 }
 

@@ -45,7 +45,7 @@ func checkTransaction(t *testing.T, s *target) {
 	}
 
 	statuses := []int{500, 307}
-	if s.runtime != "go" && s.runtime != "java" {
+	if s.masksErrors {
 		statuses = append(statuses, 202) // from the app's error handler
 	}
 	for _, status := range statuses {
@@ -137,8 +137,15 @@ func checkLateClaim(t *testing.T, s *target) {
 }
 
 func checkPermanentError(t *testing.T, s *target) {
-	s.exec(t, "REVOKE EXECUTE ON FUNCTION guard.claim, guard.begin_request FROM payonce_app")
-	defer s.exec(t, "GRANT EXECUTE ON FUNCTION guard.claim, guard.begin_request TO payonce_app")
+	var functions string
+	require.NoError(t, s.admin.QueryRow(t.Context(), `SELECT string_agg(oid::regprocedure::text, ', ') FROM pg_proc
+		WHERE proname IN ('claim', 'begin_request', 'open_request')`).Scan(&functions))
+	_, err := s.admin.Exec(t.Context(), "REVOKE EXECUTE ON FUNCTION "+functions+" FROM payonce_app")
+	require.NoError(t, err)
+	defer func() {
+		_, err := s.admin.Exec(t.Context(), "GRANT EXECUTE ON FUNCTION "+functions+" TO payonce_app")
+		require.NoError(t, err)
+	}()
 	checkProblem(t, s, s.expect(t, newRequest("/charges"), "500 internal_error"))
 }
 

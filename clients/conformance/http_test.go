@@ -218,39 +218,3 @@ func checkZeroInHeader(t *testing.T, s *target) {
 	s.send(t.Context(), r) // the server or this client may reject the header
 	require.Equal(t, "ab", s.expect(t, r, "200 replay").header.Get("ETag"))
 }
-
-func checkFastAPI(t *testing.T, s *target) {
-	r := newRequest("/charges", `"then":"mail"`)
-	s.expect(t, r.withPath("/charges/"), "307")
-	defer s.psp.pause(t, "mail-"+r.id)()
-	s.expect(t, r, "201", "201 replay") // while the background task is still running
-	s.psp.awaitCharge(t, "mail-"+r.id)
-	require.Len(t, s.psp.charges("mail-"+r.id), 1)
-	s.expect(t, newRequest("/session"), "500", "409 outcome_unknown")
-}
-
-func checkExpress(t *testing.T, s *target) {
-	s.expect(t, newRequest("/undefined"), "400 scope_missing")
-	for _, then := range []string{`"then":"next"`, `"then":"head"`} {
-		r := newRequest("/charges", then)
-		for _, summary := range []string{"201", "201 replay"} {
-			got := s.expect(t, r, summary)
-			require.Contains(t, got.body, r.id)
-			require.Empty(t, got.header.Get("0"))
-		}
-	}
-	require.Equal(t, readFile(t, "apps/app.js"), disconnectAndRetry(t, s, newRequest("/charges", `"then":"file"`)).body)
-}
-
-func checkGo(t *testing.T, s *target) {
-	s.expect(t, newRequest("/twice"), "500", "500")
-	form, upload := newRequest("/parsed").with("Content-Type", "application/x-www-form-urlencoded"), newRequest("/parsed")
-	s.expect(t, form.withBody("a=1"), "204", "204 replay")
-	s.expect(t, form.withBody("a=2"), "422 key_reused")
-	s.expect(t, upload.withFile("b", "1"), "204", "204 replay")
-	s.expect(t, upload.withFile("b", "2"), "422 key_reused")
-	if !s.legacy {
-		s.expect(t, newRequest("/parsed"), "500 internal_error")
-	}
-	s.expect(t, newRequest("/deadline"), "504", "409 outcome_unknown")
-}

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// provider is a payment provider that charges on every POST /ORDER?DOWNSTREAM_KEY.
+// provider is a payment provider that charges on every POST /ORDER?DOWNSTREAM_KEY and POST /step?order_id=ORDER.
 type provider struct {
 	mu    sync.Mutex
 	calls map[string][]string
@@ -19,6 +19,9 @@ type provider struct {
 
 func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	order := r.URL.Path[1:]
+	if order == "step" {
+		order = r.URL.Query().Get("order_id")
+	}
 	if r.Method == http.MethodGet {
 		if len(p.charges(order)) == 0 {
 			w.WriteHeader(http.StatusNotFound)

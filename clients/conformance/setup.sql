@@ -2,7 +2,18 @@
 CREATE TABLE orders (order_id text);
 -- A row makes the commit of a key's INSERT or UPDATE wait for the absent standby.
 CREATE TABLE standby_waits (key text, operation text);
-GRANT SELECT, INSERT ON orders TO payonce_test_app;
+CREATE TABLE floor_keys (key text PRIMARY KEY, body bytea);
+
+-- The tables of the tutorial apps.
+CREATE TABLE users (id bigint PRIMARY KEY, token text UNIQUE, active boolean, balance bigint, last_seen timestamptz);
+CREATE TABLE purchases (id bigserial PRIMARY KEY, user_id bigint, order_id text);
+CREATE TABLE deliveries (id bigserial PRIMARY KEY, event_id text);
+-- A row makes the commit of that order's purchase fail.
+CREATE TABLE failing_commits (order_id text);
+
+GRANT SELECT, INSERT, UPDATE ON orders, floor_keys, users, purchases, deliveries TO payonce_test_app;
+GRANT SELECT ON failing_commits TO payonce_test_app;
+GRANT USAGE, SELECT ON purchases_id_seq, deliveries_id_seq TO payonce_test_app;
 
 -- A test pauses a step of an order by holding the advisory lock 'STEP ORDER'.
 CREATE FUNCTION pause() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0 AS $$
@@ -14,6 +25,16 @@ CREATE TRIGGER claim BEFORE INSERT ON guard.idempotency_keys FOR EACH ROW EXECUT
 CREATE TRIGGER write BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION pause('order_id');
 CREATE TRIGGER store AFTER UPDATE OF completed_at ON guard.idempotency_keys FOR EACH ROW EXECUTE FUNCTION pause('key');
 CREATE CONSTRAINT TRIGGER commit AFTER INSERT ON orders INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION pause('order_id');
+CREATE CONSTRAINT TRIGGER commit AFTER INSERT ON purchases INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION pause('order_id');
+
+CREATE FUNCTION fail_commit() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    IF EXISTS (SELECT FROM public.failing_commits WHERE order_id = NEW.order_id) THEN
+        RAISE serialization_failure;
+    END IF;
+    RETURN NEW;
+END $$;
+CREATE CONSTRAINT TRIGGER fail_commit AFTER INSERT ON purchases INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION fail_commit();
 
 CREATE FUNCTION reject() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE check_violation; END $$;
 CREATE CONSTRAINT TRIGGER reject AFTER INSERT ON orders INITIALLY DEFERRED

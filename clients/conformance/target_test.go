@@ -3,17 +3,13 @@
 package conformance_test
 
 import (
-	"io"
-	"net"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
@@ -44,9 +40,19 @@ type target struct {
 	legacy        bool
 	// pooled adds PgBouncer and REPEATABLE READ, and renames the schema.
 	pooled bool
+	// tutorial marks an app of frameworks/, which has other routes and scenarios than those of apps/.
+	tutorial bool
+	// masksErrors means that the app's error handler responds 202 when the provider does.
+	masksErrors bool
+	// trips switches on the scenario that counts the app's messages to the database.
+	trips *tripBudget
+	// own are further scenarios, which run first. without names shared scenarios that do not apply.
+	own     []scenario
+	without []string
 
 	*clientapps.App
 	psp     *provider
+	relay   *relay
 	db      *pgtest.DB
 	admin   *pgxpool.Pool
 	schema  string
@@ -98,7 +104,9 @@ func (s *target) setUp(t *testing.T, server *pgtest.Instance, build func(runtime
 	if s.pooled {
 		s.schema = "payonce_guard"
 		s.exec(t, "ALTER ROLE payonce_test_app IN DATABASE "+s.admin.Config().ConnConfig.Database+" SET default_transaction_isolation = 'repeatable read'")
-		databaseURL = startPgBouncer(t, databaseURL)
+	}
+	if s.pooled || s.trips != nil {
+		s.relay, databaseURL = startRelay(t, databaseURL, s.pooled)
 	}
 	var script strings.Builder
 	require.NoError(t, guardsql.Print(&script, guardsql.Options{Schema: s.schema}))
@@ -174,37 +182,4 @@ func (s *target) pauseStep(t *testing.T, step, order string, send func()) (resum
 		return s.count(t, "pg_locks WHERE NOT granted AND objid::bigint = hashtext($1)::bigint & 4294967295", step+" "+order) > 0
 	})
 	return resume
-}
-
-// startPgBouncer returns a URL with a TCP port, which the JDBC driver needs.
-func startPgBouncer(t *testing.T, databaseURL string) string {
-	config, err := pgx.ParseConfig(databaseURL)
-	require.NoError(t, err)
-	pgtest.PgBouncer(t, config, "server_round_robin = 1\nserver_login_retry = 0.2\nignore_startup_parameters = extra_float_digits\n")
-	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = listener.Close() })
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			server, err := (&net.Dialer{}).DialContext(t.Context(), "unix", filepath.Join(config.Host, ".s.PGSQL.6432"))
-			if err != nil {
-				_ = client.Close()
-				continue
-			}
-			for _, pair := range [][2]net.Conn{{client, server}, {server, client}} {
-				go func() {
-					_, _ = io.Copy(pair[0], pair[1])
-					_, _ = pair[0].Close(), pair[1].Close()
-				}()
-			}
-		}
-	}()
-	pooled, err := url.Parse(databaseURL)
-	require.NoError(t, err)
-	pooled.Host, pooled.RawQuery = listener.Addr().String(), "sslmode=disable"
-	return pooled.String()
 }

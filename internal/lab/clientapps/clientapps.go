@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -45,34 +44,18 @@ func FindPackages(ctx context.Context, root, manager string) (string, error) {
 }
 
 // Build prepares the app of a runtime in the empty folder dir and returns its command.
-// root is the absolute path of the repository.
+// root is the absolute path of the repository. A runtime is a language, such as "go",
+// or a language and one of its apps, such as "go/gin".
 func Build(ctx context.Context, root, dir, runtime string) (command []string, err error) {
-	apps := root + "/clients/conformance/apps"
-	switch runtime {
+	switch language, _, _ := strings.Cut(runtime, "/"); language {
 	case "python", "debian-python":
-		prefix := "/usr"
-		if runtime == "python" {
-			prefix, err = FindPackages(ctx, root, "conda")
-		}
-		return []string{
-			"env", "PYTHONPATH=" + apps + ":" + root + "/clients/python:" + root + "/examples/middleware/fastapi",
-			prefix + "/bin/python3", "-B", "-m", "uvicorn", "--log-level", "warning", "app:app",
-		}, err
+		return buildPython(ctx, root, dir, runtime)
 	case "node":
-		modules, err := FindPackages(ctx, root, "npm")
-		if err != nil {
-			return nil, err
-		}
-		return []string{"env", "NODE_PATH=" + dir + ":" + modules, "node", apps + "/app.js"}, os.Symlink(root+"/clients/node", dir+"/payonce")
+		return buildNode(ctx, root, dir, runtime)
 	case "go":
-		_, err = Run(ctx, apps+"/go", "go", "build", "-buildvcs=false", "-o", dir+"/app", ".")
-		return []string{dir + "/app"}, err
+		return buildGo(ctx, root, dir, runtime)
 	case "java":
-		jars, _ := filepath.Glob("/usr/share/java/tomcat10-*[a-z].jar") // the pattern is valid
-		path := strings.Join(append(jars, "/usr/share/java/postgresql.jar", dir), ":")
-		_, err = Run(ctx, root, "javac", "-J-XX:TieredStopAtLevel=1", "-Xlint:all,-classfile,-path,-processing,-serial", "-Werror",
-			"-cp", path, "-d", dir, "examples/middleware/servlet/IdempotencyGuard.java", apps+"/App.java")
-		return []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djava.io.tmpdir=" + dir, "-cp", path, "App"}, err
+		return buildJava(ctx, root, dir, runtime)
 	}
 	return nil, fmt.Errorf("unknown runtime %q", runtime)
 }
