@@ -102,7 +102,7 @@ func apply(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS) error {
 	if err := migrator.LoadMigrations(tables); err != nil {
 		return fmt.Errorf("load migrations: %w", err)
 	}
-	install, err := sql.Install(functions, count(tables), "guard", "payments")
+	install, err := sql.Install(functions, count(tables), sql.GuardVersion, "guard", "payments")
 	if err != nil {
 		return err
 	}
@@ -147,7 +147,7 @@ $do$;`
 func upgrade(ctx context.Context, conn *pgx.Conn, steps []*migrate.Migration, install string) error {
 	options := pgx.TxOptions{IsoLevel: pgx.ReadCommitted, AccessMode: pgx.ReadWrite}
 	err := pgx.BeginTxFunc(ctx, conn, options, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, begin+sql.Before("guard", "payments")); err != nil {
+		if _, err := tx.Exec(ctx, begin+sql.Before(sql.GuardVersion, "guard", "payments")); err != nil {
 			return err
 		}
 		var have int32

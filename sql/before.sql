@@ -2,7 +2,8 @@
 -- somebody else's, and notes what there is already for install.sql.
 DO $do$
 DECLARE
-    v_schema record;
+    v_schema    record;
+    v_installed int;
 BEGIN
     -- One install at a time: the lock that tern takes.
     PERFORM pg_catalog.pg_advisory_xact_lock(9628173550095224);
@@ -30,6 +31,13 @@ BEGIN
                   HINT = 'Give payonce a database of its own, or install the guard alone under another name: '
                          'payonce sql --schema payonce_guard';
     END LOOP;
+    IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
+        EXECUTE 'SELECT guard.version()' INTO v_installed;
+        IF v_installed > {{guard_version}} THEN
+            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version {{guard_version}}', v_installed
+                USING ERRCODE = 'object_not_in_prerequisite_state';
+        END IF;
+    END IF;
     PERFORM pg_catalog.set_config('payonce.had', coalesce((
         SELECT pg_catalog.string_agg(o.oid::text, ' ')
           FROM (SELECT n.oid, n.oid FROM pg_catalog.pg_namespace AS n

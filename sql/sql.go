@@ -11,6 +11,10 @@ import (
 	"strings"
 )
 
+// GuardVersion is what guard.version() returns. Raise it with the first change to the guard's
+// SQL after a release. Up to 13 it was the schema version; it now counts on its own.
+const GuardVersion = 13
+
 // Files are the functions, in a folder for each schema.
 //
 //go:embed before.sql install.sql guard payments
@@ -18,17 +22,17 @@ var Files embed.FS
 
 // Before renders what runs before the tables of the given schemas are made, in the
 // same transaction as they and Install.
-func Before(schemas ...string) string {
+func Before(guardVersion int, schemas ...string) string {
 	body, err := Files.ReadFile("before.sql")
 	if err != nil {
 		panic(err) // it is in the program
 	}
-	return strings.ReplaceAll(string(body), "{{schemas}}", "'"+strings.Join(schemas, "', '")+"'")
+	return strings.NewReplacer("{{schemas}}", "'"+strings.Join(schemas, "', '")+"'", "{{guard_version}}", strconv.Itoa(guardVersion)).Replace(string(body))
 }
 
 // Install renders what installs all functions of the given schemas, to run in
-// one transaction. version is that of the newest migration.
-func Install(files fs.FS, version int32, schemas ...string) (string, error) {
+// one transaction. A function that version retires is dropped by the next version.
+func Install(files fs.FS, version int32, guardVersion int, schemas ...string) (string, error) {
 	// Functions may call each other, so that their order means nothing.
 	parts := []string{"SET LOCAL check_function_bodies = off;"}
 	var last []string
@@ -54,5 +58,6 @@ func Install(files fs.FS, version int32, schemas ...string) (string, error) {
 		return "", fmt.Errorf("read the end of the install: %w", err)
 	}
 	parts = append(append(parts, string(end)), last...)
-	return strings.ReplaceAll(strings.Join(parts, "\n"), "{{version}}", strconv.Itoa(int(version))), nil
+	versions := strings.NewReplacer("{{version}}", strconv.Itoa(int(version)), "{{guard_version}}", strconv.Itoa(guardVersion))
+	return versions.Replace(strings.Join(parts, "\n")), nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/guard/guardsql"
 	"github.com/payonce/payonce/migrations"
 )
 
@@ -56,10 +57,10 @@ func guardVersion(ctx context.Context, p *patient) ([]Finding, error) {
 		return nil, fmt.Errorf("query the guard's version: %w", err)
 	}
 	switch {
-	case have < int(migrations.Newest):
-		return []Finding{GuardOld.found("guard version %d is installed, this program has %d", have, int(migrations.Newest))}, nil
-	case have > int(migrations.Newest):
-		return []Finding{GuardNew.found("guard version %d is installed, this program has %d", have, int(migrations.Newest))}, nil
+	case have < guardsql.Version:
+		return []Finding{GuardOld.found("guard version %d is installed, this program has %d", have, guardsql.Version)}, nil
+	case have > guardsql.Version:
+		return []Finding{GuardNew.found("guard version %d is installed, this program has %d", have, guardsql.Version)}, nil
 	}
 	return nil, nil
 }

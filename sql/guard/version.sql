@@ -1,4 +1,4 @@
--- The number of the newest migration; internal/guard has the same.
+-- The number is GuardVersion in sql/sql.go.
 CREATE OR REPLACE FUNCTION guard.version()
 RETURNS int
 LANGUAGE plpgsql
@@ -7,7 +7,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN {{version}};
+    RETURN {{guard_version}};
 END;
 $function$;
 

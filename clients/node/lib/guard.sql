@@ -37,7 +37,8 @@ BEGIN
 -- somebody else's, and notes what there is already for install.sql.
 DO $do$
 DECLARE
-    v_schema record;
+    v_schema    record;
+    v_installed int;
 BEGIN
     -- One install at a time: the lock that tern takes.
     PERFORM pg_catalog.pg_advisory_xact_lock(9628173550095224);
@@ -65,6 +66,13 @@ BEGIN
                   HINT = 'Give payonce a database of its own, or install the guard alone under another name: '
                          'payonce sql --schema payonce_guard';
     END LOOP;
+    IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
+        EXECUTE 'SELECT guard.version()' INTO v_installed;
+        IF v_installed > 13 THEN
+            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version 13', v_installed
+                USING ERRCODE = 'object_not_in_prerequisite_state';
+        END IF;
+    END IF;
     PERFORM pg_catalog.set_config('payonce.had', coalesce((
         SELECT pg_catalog.string_agg(o.oid::text, ' ')
           FROM (SELECT n.oid, n.oid FROM pg_catalog.pg_namespace AS n
@@ -78,21 +86,13 @@ END;
 $do$;
 DO $do$
 DECLARE
-    v_owner     text;
-    v_installed int;
+    v_owner text;
 BEGIN
     -- Citus changes a distributed table only so.
     PERFORM pg_catalog.set_config('citus.multi_shard_modify_mode', 'sequential', true);
     IF pg_catalog.current_setting('server_version_num')::int < 150000 THEN
         RAISE EXCEPTION 'the guard needs PostgreSQL 15 or newer, this is %',
             pg_catalog.current_setting('server_version');
-    END IF;
-    IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
-        EXECUTE 'SELECT guard.version()' INTO v_installed;
-        IF v_installed > 13 THEN
-            RAISE EXCEPTION 'guard version % is installed, this file has the older version 13', v_installed
-                USING ERRCODE = 'object_not_in_prerequisite_state';
-        END IF;
     END IF;
     -- The functions run as their owner: a superuser who upgrades must not leave
     -- some of them running as a superuser.
@@ -2619,7 +2619,7 @@ COMMENT ON FUNCTION guard.unschedule_purge() IS
 'Removes the jobs of schedule_purge and the log of their runs. Returns false when there were none. Raises IK012 where
 pg_cron is in another database: the hint then holds the exact statement to run, and where.';
 
--- The number of the newest migration; internal/guard has the same.
+-- The number is GuardVersion in sql/sql.go.
 CREATE OR REPLACE FUNCTION guard.version()
 RETURNS int
 LANGUAGE plpgsql

@@ -1,20 +1,12 @@
 DO $do$
 DECLARE
-    v_owner     text;
-    v_installed int;
+    v_owner text;
 BEGIN
     -- Citus changes a distributed table only so.
     PERFORM pg_catalog.set_config('citus.multi_shard_modify_mode', 'sequential', true);
     IF pg_catalog.current_setting('server_version_num')::int < 150000 THEN
         RAISE EXCEPTION 'the guard needs PostgreSQL 15 or newer, this is %',
             pg_catalog.current_setting('server_version');
-    END IF;
-    IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
-        EXECUTE 'SELECT guard.version()' INTO v_installed;
-        IF v_installed > {{version}} THEN
-            RAISE EXCEPTION 'guard version % is installed, this file has the older version {{version}}', v_installed
-                USING ERRCODE = 'object_not_in_prerequisite_state';
-        END IF;
     END IF;
     -- The functions run as their owner: a superuser who upgrades must not leave
     -- some of them running as a superuser.

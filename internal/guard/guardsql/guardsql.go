@@ -15,6 +15,9 @@ import (
 	"github.com/payonce/payonce/sql"
 )
 
+// Version is the version of the guard that Print writes.
+const Version = sql.GuardVersion
+
 //go:embed head.sql
 var head string
 
@@ -42,7 +45,7 @@ type Options struct {
 // Print writes the SQL that installs the guard of this program, or brings an
 // older guard up to it, in one transaction.
 func Print(w io.Writer, options Options) error {
-	return write(w, migrations.Files, sql.Files, int(migrations.Newest), options)
+	return write(w, migrations.Files, sql.Files, Version, options)
 }
 
 const (
@@ -84,7 +87,7 @@ func write(w io.Writer, migrations, functions fs.FS, version int, options Option
 	if err != nil {
 		return err
 	}
-	install, err := sql.Install(functions, int32(version), "guard") //nolint:gosec // a handful of migrations
+	install, err := sql.Install(functions, int32(version), version, "guard") //nolint:gosec // a small number
 	if err != nil {
 		return err
 	}
@@ -92,7 +95,7 @@ func write(w io.Writer, migrations, functions fs.FS, version int, options Option
 	if options.NoTransaction {
 		frame = statement
 	}
-	before := sql.Before("guard")
+	before := sql.Before(version, "guard")
 	if options.Role != "" {
 		before += findRole
 	}

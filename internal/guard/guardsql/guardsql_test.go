@@ -58,7 +58,7 @@ func TestVersionIsMirrored(t *testing.T) {
 	var version int
 	conn := pgtest.New(t).AppConn(t)
 	require.NoError(t, conn.QueryRow(t.Context(), "SELECT guard.version()").Scan(&version))
-	require.Equal(t, int(migrations.Newest), version)
+	require.Equal(t, sql.GuardVersion, version)
 }
 
 func TestInstallByARoleThatMayCreateASchema(t *testing.T) {
@@ -183,7 +183,7 @@ func TestInstallAndTrafficDoNotWaitForEachOther(t *testing.T) {
 
 func TestUpgradeInPlace(t *testing.T) {
 	t.Parallel()
-	newer, newest := next(t, int(migrations.Newest)+1), next(t, int(migrations.Newest)+2)
+	newer, newest := next(t, sql.GuardVersion+1), next(t, sql.GuardVersion+2)
 	db := pgtest.Empty(t)
 	install(t, db.URL, current(t))
 	requireWorks(t, db)
@@ -193,7 +193,7 @@ func TestUpgradeInPlace(t *testing.T) {
 	var completed, version int
 	require.NoError(t, conn.QueryRow(t.Context(), "SELECT completed, version FROM guard.stats()").Scan(&completed, &version))
 	require.Equal(t, 1, completed, "the key is kept")
-	require.Equal(t, int(migrations.Newest)+1, version, "a function's result may change")
+	require.Equal(t, sql.GuardVersion+1, version, "a function's result may change")
 	for range 2 { // the install may come again
 		_, err := conn.Exec(t.Context(), "SELECT guard.is_held('s', 'k')")
 		require.ErrorContains(t, err, "57P03", "a caller of what is gone is told to try again")
@@ -203,7 +203,7 @@ func TestUpgradeInPlace(t *testing.T) {
 	before := dump(t, db)
 	output, err := psql(t, db.URL, current(t))
 	require.Error(t, err, "an older file")
-	require.Contains(t, output, fmt.Sprintf("guard version %d is installed", int(migrations.Newest)+1))
+	require.Contains(t, output, fmt.Sprintf("guard version %d is installed", sql.GuardVersion+1))
 	require.Equal(t, before, dump(t, db))
 
 	fresh := pgtest.Empty(t)
