@@ -1,9 +1,17 @@
-"""Idempotency keys in PostgreSQL, for FastAPI, Starlette, webhooks and jobs."""
+"""Idempotency keys in PostgreSQL, for FastAPI, Starlette, Django, webhooks and jobs."""
 
-from ._attempt import Claim, LeaseLostError
+from importlib.util import find_spec
+from typing import TYPE_CHECKING
+
+from ._claim import Claim, LeaseLostError
 from ._contract import sql
-from ._guard import Guard
-from ._legacy import IdempotencyGuard
+from ._http import Response, Result
 from ._transaction import once, once_sync
 
-__all__ = ["Claim", "Guard", "IdempotencyGuard", "LeaseLostError", "once", "once_sync", "sql"]
+__all__ = ["Claim", "LeaseLostError", "Response", "Result", "once", "once_sync", "sql"]
+
+if TYPE_CHECKING or find_spec("starlette"):
+    from ._guard import Guard, join
+    from ._legacy import IdempotencyGuard
+
+    __all__ += ["Guard", "IdempotencyGuard", "join"]

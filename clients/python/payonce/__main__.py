@@ -6,7 +6,7 @@ import os
 import sys
 
 from ._contract import sql
-from ._database import install
+from ._drivers import install
 
 
 def main() -> None:

@@ -2,27 +2,24 @@
 
 import asyncio
 import json
-import random
+import os
+import uuid
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
-from contextlib import AsyncExitStack
 from dataclasses import dataclass
-from typing import Any
+from enum import Enum, auto
+from functools import cached_property
+from typing import Any, get_args
 
-from starlette.requests import Request
-from starlette.responses import Response
-
+from ._claim import Claim
 from ._contract import CONTRACT
-from ._database import CLAIM_TIMEOUT, FINISH_TIMEOUT, UNCLAIM_TIMEOUT, Database, is_key_locked, is_transient, log, spawn
-from ._http import build_problem, build_response, hash_body, read_target
-from ._transaction import Row, check, check_sync, enter, fetch
+from ._database import CANCEL_TIMEOUT, CLAIM_TIMEOUT, FINISH_TIMEOUT, Database, spawn
+from ._errors import BusyError, is_key_locked, is_transient, log, report_failure
+from ._http import Request, Response, Result, build_problem, build_response
+from ._transaction import Call, Row
 
-
-class LeaseLostError(Exception):
-    """Another attempt has taken the key over. Roll back."""
-
-
-class _RollbackError(Exception):
-    """Makes the transaction's context manager roll back."""
+_ERROR = Response(500, {}, b"")
+_MAX_EXTENSIONS = 30  # so that a hung handler cannot keep its key forever
 
 
 @dataclass(frozen=True)
@@ -33,180 +30,233 @@ class Options:
     ttl: float
     limit: int
     store: Sequence[str]
-    transaction: Callable[[], Any] | None = None
+    key: Any = None
+    optional: bool = False
+    classify: Callable[[Response], Result | None] | None = None
     store_408: bool = False
 
     def __post_init__(self) -> None:
         if not (0 < self.lease <= 86400 and self.lease <= self.ttl <= 3650 * 86400):
             raise ValueError("lease must be above 0 and at most a day; ttl at least the lease and at most 3650 days")
+        if not (self.key is None or callable(self.key) or hasattr(self.key, "dependency")):
+            raise TypeError("key must be a function of the request")
+        if not (self.classify is None or callable(self.classify)):
+            raise TypeError("classify must be a function of the response")
+
+    @cached_property
+    def stored_names(self) -> dict[str, str]:
+        return {name.lower(): name for name in (*self.store, *CONTRACT["stored_headers"])}
 
 
-class Claim:
-    """A handler's view of its idempotency key."""
+class Commit(Enum):
+    CONFIRMED = auto()
+    REPORTED = auto()
+    """The data layer reported success, but it may hide a rollback or a cancelled wait for a standby."""
+    NEEDLESS = auto()
+    """No work was open. The handler has committed it, or did none."""
+    FAILED = auto()
 
-    key: str
-    downstream_key: str
-    """A UUID for a provider's idempotency key: the same for every attempt at this request."""
-    tx: Any = None
-    """The connection or session of a route with transaction=. The guard commits it."""
-    _hold: tuple[str, Row]
 
-    def __init__(self, recovered: bool) -> None:
-        self.recovered = recovered
-        """An earlier attempt may have done the work: check before repeating it."""
-        self.released = False
-        self._lost = False
+class Transaction(ABC):
+    """The transaction that the handler writes in. There is one subclass for each kind of data layer."""
 
-    def release(self) -> None:
-        """Declares that this attempt had no effect, so a retry runs the handler again."""
-        self.released = True
+    used = False
+    """The handler worked in it. Otherwise its work went elsewhere, and a rollback proves nothing."""
 
-    async def hold(self, tx: Any) -> None:
-        """Fences a transaction of your own: raises LeaseLostError, or blocks takeovers until tx ends."""
-        self._require(await check(tx, *self._hold))
+    @abstractmethod
+    async def start(self, claim: Claim) -> None:
+        """Begins or joins the transaction, and sets claim.tx."""
 
-    def hold_sync(self, tx: Any) -> None:
-        """Like hold, for synchronous handlers."""
-        self._require(check_sync(tx, *self._hold))
+    def leave(self, raised: bool) -> None:  # noqa: B027
+        """Notes that the handler has returned or raised. The response is not complete yet."""
 
-    def _require(self, held: bool) -> None:
-        if not held:
-            self._lost = True
-            raise LeaseLostError("another attempt has taken over this idempotency key")
+    @abstractmethod
+    async def commit(self, close: Call | None) -> Commit:
+        """Runs close, and commits if it returns completed. The transaction has ended afterwards, also on an exception."""
 
-    @staticmethod
-    async def of(request: Request) -> "Claim":
-        """Returns the claim of a guarded request."""
-        claim = request.scope.get("idempotency_claim")
-        if not isinstance(claim, Claim):
-            raise RuntimeError("this request has no claim yet: under @guard.route, declare the parameter `claim: Claim`")
-        return claim
+    @abstractmethod
+    async def rollback(self) -> None: ...
 
 
 class Attempt:
-    def __init__(self, options: Options, request: Request, scope: str, key: str, body: bytes) -> None:
+    """Without a key, it only commits or rolls back the transaction."""
+
+    def __init__(self, options: Options, transaction: Transaction | None) -> None:
         self.claim = Claim(recovered=False)
-        self._options, self._request, self._scope, self._key = options, request, scope, key
-        self._target = read_target(request)
-        self._hash, self._raw_hash = hash_body(request, body)
+        self.transaction = transaction
+        self.raised = False
+        self._options, self._database = options, options.database
+        self._is_open = False
         self._holder: Row = ()
-        self._took_over = False
-        self._transaction = AsyncExitStack()
+        self._identity: Row = ()
+        self._accept_encoding = ""
         self._timer: asyncio.TimerHandle | None = None
         self._extending: asyncio.Task[Any] | None = None
 
-    async def begin(self) -> Response | None:
+    async def begin(self, scope: str, key: str, request: Request) -> Response | None:
         """Claims the key, or returns what to send instead of running the handler."""
-        options = self._options
+        claim, statements = self.claim, self._database.statements
+        self._accept_encoding = request.accept_encoding
+        hashes = request.hash_body()
         try:
-            row = await self._claim_key()
+            row = await self._database.run(self._claim_key(scope, key, request.target, hashes))
         except Exception as error:
-            return _report_failure(error)
+            return build_problem(report_failure(error))
         if row[0] != "claimed":
-            return build_response(self._request, row)
-        fence, self._took_over, self.claim.downstream_key, self.claim.recovered = row[4:]
-        self._holder = (self._scope, self._key, fence)
-        self.claim.key, self.claim._hold = self._key, (options.database.statements["hold"], self._holder)
-        self._request.scope["idempotency_claim"] = self.claim
-        if not options.transaction:
-            self._schedule_extension(30)
+            return build_response(row, self._accept_encoding)
+        fence, took_over, claim.downstream_key, claim.recovered = row[4:]
+        self._holder, self._identity = (scope, key, fence), (took_over, request.target, hashes[0])
+        claim.key = key
+        claim._hold, claim._record_commit = (statements["hold_request"], self._holder), (statements["record_commit"], self._holder)
+        return await self._start_transaction()
+
+    async def begin_unguarded(self) -> Response | None:
+        self.claim.key, self.claim.downstream_key = "", str(uuid.uuid4())
+        return await self._start_transaction()
+
+    async def _start_transaction(self) -> Response | None:
+        if not self.transaction:
             return None
-        # No extensions here: above READ COMMITTED they would make the commit fail.
         try:
-            self.claim.tx = await self._transaction.enter_async_context(enter(options.transaction()))
-            await fetch(self.claim.tx, options.database.statements["seal"], ())
+            await self.transaction.start(self.claim)
         except Exception as error:
-            self.claim.release()
-            return await self.finish(_report_failure(error))
+            problem = build_problem(report_failure(error))
+            return (await self._record(problem, "no_effect", "ended") if self._holder else None) or problem
+        self._is_open = True
         return None
 
-    async def _claim_key(self) -> Row:
-        options = self._options
+    async def _claim_key(self, scope: str, key: str, target: str, hashes: tuple[bytes, bytes]) -> Row:
+        options, token = self._options, os.urandom(16)
         unanswered: list[Any] = []  # the tasks that sent a claim
-        # guard.unclaim recognizes a claim by its unique TTL.
-        ttl = options.ttl - random.SystemRandom().random() * min(options.ttl, 3600) / 60
-        reruns = bool(options.recovers or options.transaction)
 
-        async def unclaim() -> None:
+        async def cancel() -> None:
             await asyncio.wait(unanswered, timeout=FINISH_TIMEOUT)
             await asyncio.sleep(0.5)  # until a blocked claim has reached its lock timeout
-            await options.database.try_call("unclaim", (self._scope, self._key, ttl), UNCLAIM_TIMEOUT)
+            await self._database.try_call("cancel", (scope, key, token), CANCEL_TIMEOUT)
 
+        args = (scope, key, target, *hashes, token, options.recovers, bool(self.transaction), options.lease, options.ttl)
         try:
-            args = (self._scope, self._key, self._target, self._hash, self._raw_hash, reruns, options.lease, ttl, options.recovers, ttl)
-            row = await options.database.call("begin", args, CLAIM_TIMEOUT, lambda: unanswered.append(asyncio.current_task()))
+            row = await self._database.call("open", args, CLAIM_TIMEOUT, lambda: unanswered.append(asyncio.current_task()))
             unanswered = unanswered[:-1] if row[0] == "conflict" else []
-            return row
         except Exception as error:
-            if is_key_locked(error) or not is_transient(error):
+            if is_key_locked(error) or not (is_transient(error) or isinstance(error, BusyError)):
                 del unanswered[-1:]
             raise
         finally:
             if unanswered:
-                spawn(unclaim())
+                spawn(cancel())
+        # Above READ COMMITTED, an extension would make the handler's transaction fail.
+        if row[0] == "claimed" and not self.transaction:
+            self._schedule_extension((scope, key, row[4], options.lease), _MAX_EXTENSIONS)
+        return row
 
-    def _schedule_extension(self, left: int) -> None:
-        """Extends the lease a limited number of times, so a hung handler cannot keep its key forever."""
-
+    def _schedule_extension(self, args: Row, left: int) -> None:
         def extend() -> None:
             if not self._extending or self._extending.done():
-                self._extending = spawn(self._options.database.try_call("extend", (*self._holder, self._options.lease), CLAIM_TIMEOUT))
-            self._schedule_extension(left - 1)
+                self._extending = spawn(self._database.try_call("extend_request", args, CLAIM_TIMEOUT))
+            self._schedule_extension(args, left - 1)
 
         if left:
             self._timer = asyncio.get_running_loop().call_later(self._options.lease / 3, extend)
 
-    async def finish(self, response: Response, raised: bool = False) -> Response:
-        """Records the handler's response and returns the one to send."""
+    def leave_handler(self, raised: bool) -> None:
+        self.raised |= raised
+        if self.transaction and self._is_open:
+            self.transaction.leave(raised)
+
+    async def abort(self) -> None:
+        """Rolls back after an exception, before error handlers run. Call finish with their response."""
+        self.leave_handler(raised=True)
+        await self._roll_back()
+
+    async def _roll_back(self) -> None:
+        if self.transaction and self._is_open:
+            self._is_open = False
+            try:
+                await self.transaction.rollback()
+            except Exception as error:
+                log.warning("could not roll back the handler's transaction: %s", error)
+
+    async def finish(self, response: Response | None) -> Response | None:
+        """Records the response that the framework made, if any. Returns another if that must be sent instead."""
+        result = self._classify(response)
+        response = response or _ERROR
+        if self.raised and self._looks_successful(response, result):
+            response, result = _ERROR, "by_status"
+        is_success = result == "success" or (result == "by_status" and response.status < 400 and response.status not in (307, 308))
+        if self.transaction and self._is_open and is_success and not self.claim._lost:
+            return await self._commit(self.transaction, response, result)
+        await self._roll_back()
+        if not self._holder:
+            return None
+        is_used = self.transaction and self.transaction.used
+        if self.transaction and not is_used and result == "by_status" and response.status >= 500:
+            log.warning("a handler failed without using the guard's transaction, so its idempotency key stays in doubt")
+        return await self._record(response, result, "ended" if is_used or self.claim._lost else "none")
+
+    def _classify(self, response: Response | None) -> str:
+        if self.claim.abandoned:
+            return "unknown"
+        if self.claim.released:
+            return "no_effect"
+        try:
+            result = self._options.classify(response) if response and self._options.classify else None
+            if result is not None and result not in get_args(Result):
+                raise ValueError(f"classify must return None or one of {get_args(Result)}")
+        except Exception:
+            log.exception("could not classify a response, so its idempotency key stays in doubt")
+            return "unknown"
+        return result or "by_status"
+
+    def _looks_successful(self, response: Response, result: str) -> bool:
+        """Raising a redirect is a usual way to end a handler, but it rolls a transaction back."""
+        return result == "success" or (result == "by_status" and response.status < (400 if self.transaction else 300))
+
+    async def _commit(self, transaction: Transaction, response: Response, result: str) -> Response | None:
+        self._is_open = False
+        close = (self._database.statements["close"], self._describe(response, result, "open")) if self._holder else None
+        try:
+            commit = await transaction.commit(close)
+        except Exception as error:
+            # SQLAlchemy's errors quote the parameters, and so the response.
+            log.error("could not commit the handler's transaction: %r", getattr(error, "orig", None) or error)
+            commit = Commit.FAILED
+        if commit is Commit.CONFIRMED or not self._holder:
+            return build_problem("failed") if commit is Commit.FAILED else None
+        if commit is Commit.NEEDLESS:
+            return await self._record(response, result, "none")
+        # Both calls return completed if the commit went through. Only a used transaction frees the key if it did not.
+        if transaction.used:
+            return await self._record(response, result, "ended")
+        return await self._record(_ERROR, "unknown", "none", ("completed",))
+
+    async def _record(
+        self, response: Response, result: str, transaction: str, accepted: Sequence[str] = ("completed", "released", "abandoned"),
+    ) -> Response | None:
+        try:
+            row = await self._database.run(self._close_key(self._describe(response, result, transaction)))
+        except Exception:
+            log.exception("could not record a response; its idempotency key may be in doubt")
+            return build_problem("unconfirmed")
+        if row[0] in accepted:
+            return None
+        if row[0] in ("replay", "conflict"):
+            return build_response(row, self._accept_encoding)
+        log.error(
+            "the handler's transaction did not commit. A function given as transaction= must commit on exit, and above"
+            " READ COMMITTED a joined transaction must not have read anything before the claim"
+        )
+        return build_problem("failed")
+
+    async def _close_key(self, args: Row) -> Row:
         if self._timer:
             self._timer.cancel()
         if self._extending:
             await self._extending
-        recorded = response
-        if self._options.transaction:
-            if raised and response.status_code < 400:  # an exception handler's page or redirect
-                recorded = Response(status_code=500)
-            # The call below confirms the commit: the application's context manager may
-            # have rolled back silently, and it does not report standby warnings.
-            await self._end_transaction(recorded)
-        state = "ended" if self._options.transaction or self.claim._lost else "none"
-        try:
-            row = await self._options.database.call("finish", self._describe(recorded, state), FINISH_TIMEOUT)
-        except Exception:
-            log.exception("could not record a response; its idempotency key may be in doubt")
-            return build_problem("unconfirmed")
-        if row[0] == "failed":
-            log.error("the handler's transaction did not commit; transaction= must commit on exit, as Session.begin does")
-        return response if row[0] in ("completed", "released", "abandoned") else build_response(self._request, row)
+        return await self._database.call("close", args, FINISH_TIMEOUT)
 
-    async def _end_transaction(self, response: Response) -> None:
-        try:
-            async with self._transaction:
-                if response.status_code >= 400:
-                    raise _RollbackError
-                await fetch(self.claim.tx, self._options.database.statements["unseal"], ())
-                row = await fetch(self.claim.tx, self._options.database.statements["finish"], self._describe(response, "open"))
-                if row[0] != "completed":
-                    raise _RollbackError
-        except _RollbackError:
-            pass
-        except Exception:
-            log.exception("could not commit the handler's transaction")
-
-    def _describe(self, response: Response, transaction: str) -> Row:
-        options, claim = self._options, self.claim
-        names = (name for name in (*CONTRACT["stored_headers"], *options.store) if name in response.headers)
-        headers = json.dumps({name: ", ".join(response.headers.getlist(name)).replace("\0", "") for name in names})
-        request = (*self._holder, self._took_over, self._target, self._hash)
-        stored = (int(response.status_code), headers, response.body if len(response.body) <= options.limit else None)
-        return (*request, *stored, claim.released, transaction, options.recovers, options.store_408, options.ttl)
-
-
-def _report_failure(error: Exception) -> Response:
-    if is_key_locked(error):
-        return build_problem("conflict")
-    if is_transient(error):
-        log.error("the database is unavailable, so the handler did not run: %s", error)
-        return build_problem("unavailable")
-    log.error("the handler did not run; check the guard's options and that `python -m payonce install` has run", exc_info=error)
-    return build_problem("failed")
+    def _describe(self, response: Response, result: str, transaction: str) -> Row:
+        options, names = self._options, self._options.stored_names
+        headers = json.dumps({names[name]: value.replace("\0", "") for name, value in response.headers.items() if name in names})
+        stored = (response.status, headers, response.body if len(response.body) <= options.limit else None)
+        return (*self._holder, *self._identity, *stored, result, transaction, options.recovers, options.store_408, options.ttl)

@@ -1,130 +1,61 @@
-"""The guard's own connections: deadlines, retries and standby confirmation."""
+"""The guard's own statements: deadlines, retries and standby confirmation."""
 
 import asyncio
 import inspect
-import logging
-import re
-import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
 from contextlib import asynccontextmanager
-from importlib import import_module
-from importlib.util import find_spec
+from time import monotonic
 from typing import Any
 
-from ._contract import CONTRACT, get_statements, sql
-from ._transaction import Row, fetch
+from ._contract import CONTRACT, get_statements
+from ._drivers import choose_driver
+from ._errors import UnconfirmedError, is_key_locked, is_transient, log
+from ._pool import POOL_TIMEOUT, Pool
+from ._transaction import Row, T, fetch
 
 CLAIM_TIMEOUT = 2.0
 FINISH_TIMEOUT = 10.0
-UNCLAIM_TIMEOUT = 60.0
-log = logging.getLogger("payonce")
+CANCEL_TIMEOUT = 60.0
 _tasks: set[asyncio.Task[Any]] = set()
 
 
-class UnconfirmedError(Exception):
-    """The wait for a synchronous standby was cancelled, so a failover may lose the commit."""
-
-
-def is_transient(error: BaseException) -> bool:
-    if state := getattr(error, "sqlstate", None):
-        return bool(re.match(CONTRACT["transient_sqlstates"], state))
-    # By name, because each driver is optional.
-    names = {kind.__name__ for kind in type(error).__mro__}
-    return bool(names & {"OSError", "TimeoutError", "OperationalError", "InterfaceError", "InternalClientError", "UnconfirmedError"})
-
-
-def is_key_locked(error: Any) -> bool:
-    """Tells a lock timeout on a row, whose context has a tuple ID, from one on the table."""
-    if getattr(error, "sqlstate", None) != "55P03":
-        return False
-    return bool(re.search(r"\(\d+, ?\d+\)", getattr(error, "diag", error).context or ""))
-
-
-def spawn(work: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
+def spawn(work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
     """Starts a task that may outlive its caller."""
-
-    def forget(task: asyncio.Task[Any]) -> None:
-        _tasks.discard(task)
-        if not task.cancelled():
-            task.exception()
-
     task = asyncio.create_task(work)
     _tasks.add(task)
-    task.add_done_callback(forget)
+    task.add_done_callback(_forget)
     return task
 
 
-def _choose_driver(url: str) -> tuple[str, str]:
-    """Returns the driver, and the URL without SQLAlchemy's +driver suffix."""
-    plain = re.sub(r"^(\w+)\+\w+://", r"\1://", url)
-    if find_spec("psycopg_pool") and not re.match(r"\w+\+asyncpg:", url):
-        return "psycopg", plain
-    if find_spec("asyncpg"):
-        return "asyncpg", plain
-    raise ImportError("no database driver: install psycopg and psycopg-pool, or asyncpg")
+def _forget(task: asyncio.Task[Any]) -> None:
+    _tasks.discard(task)
+    if not task.cancelled():
+        task.exception()
 
 
-async def install(url: str, schema: str) -> None:
-    driver, url = _choose_driver(url)
-    module = import_module(driver)
-    conn = await (module.connect(url) if driver == "asyncpg" else module.AsyncConnection.connect(url, autocommit=True))
-    try:
-        await conn.execute(sql(schema))
-    finally:
-        await conn.close()
+class SuppliedPool:
+    """A psycopg or asyncpg pool that the application made. The guard prepares nothing on it."""
 
-
-class Database:
-    """A pool that opens on first use, in the event loop that serves requests."""
-
-    def __init__(self, source: Any, schema: str, size: int = 10) -> None:
-        self.statements = get_statements(schema)
-        self._size = size
+    def __init__(self, pool: Any) -> None:
+        self._is_asyncpg = hasattr(pool, "acquire")
+        if not self._is_asyncpg and not inspect.iscoroutinefunction(getattr(pool, "getconn", None)):
+            raise TypeError(
+                f"the guard needs a pool (psycopg_pool.AsyncConnectionPool or asyncpg) or a database URL, not {type(pool).__name__}"
+            )
+        self._pool = pool
         self._loop: asyncio.AbstractEventLoop | None = None
         self._opening = asyncio.Lock()
-        self._pool: Any = None
-        self._url = ""
-        if isinstance(source, str) and source:
-            self._driver, self._url = _choose_driver(source)
-        elif hasattr(source, "acquire"):
-            self._driver, self._pool = "asyncpg", source
-        elif inspect.iscoroutinefunction(getattr(source, "getconn", None)):
-            self._driver, self._pool = "psycopg", source
-        else:
-            raise TypeError(
-                f"the guard needs a pool (psycopg_pool.AsyncConnectionPool or asyncpg) or a database URL, not {type(source).__name__}"
-            )
-
-    async def close(self) -> None:
-        if self._url and self._loop is asyncio.get_running_loop():
-            self._loop = None
-            await self._pool.close()
-
-    async def _open(self) -> Any:
-        loop = asyncio.get_running_loop()
-        if self._loop is not loop:
-            self._loop, self._opening = loop, asyncio.Lock()
-            if self._url:
-                self._pool = self._create_pool()
-            elif getattr(self._pool, "_initialized", None) is False:
-                self._pool._loop = loop  # asyncpg binds a pool made at import time to a loop that never runs
-        async with self._opening:
-            await (self._pool if self._driver == "asyncpg" else self._pool.open())
-        return self._pool
-
-    def _create_pool(self) -> Any:
-        if self._driver == "asyncpg":
-            return import_module("asyncpg").create_pool(self._url, min_size=0, max_size=self._size, statement_cache_size=0)
-        from psycopg_pool import AsyncConnectionPool
-
-        # A short reconnect_timeout, or the pool's backoff would outlast an outage by minutes.
-        settings = {"autocommit": True, "prepare_threshold": None}
-        return AsyncConnectionPool(self._url, open=False, min_size=0, max_size=self._size, reconnect_timeout=2, kwargs=settings)
 
     @asynccontextmanager
     async def _connect(self) -> AsyncIterator[Any]:
-        pool = await self._open()
-        async with (pool.acquire if self._driver == "asyncpg" else pool.connection)(timeout=FINISH_TIMEOUT) as conn:
+        pool, loop = self._pool, asyncio.get_running_loop()
+        if self._loop is not loop:
+            self._loop, self._opening = loop, asyncio.Lock()
+            if getattr(pool, "_initialized", None) is False:
+                pool._loop = loop  # asyncpg binds a pool made at import time to a loop that never runs
+        async with self._opening:
+            await (pool if self._is_asyncpg else pool.open())
+        async with (pool.acquire if self._is_asyncpg else pool.connection)(timeout=POOL_TIMEOUT) as conn:
             yield conn
 
     @asynccontextmanager
@@ -132,58 +63,114 @@ class Database:
         async with self._connect() as conn, conn.transaction():
             yield conn
 
-    async def call(self, name: str, args: Sequence[object], timeout: float, on_send: Callable[[], None] = lambda: None) -> Row:
-        """Runs and commits one statement, retrying transient errors until the timeout."""
-        deadline, pause = time.monotonic() + timeout, 0.002
+    async def commit(self, statement: str, args: Sequence[object], may_send: Callable[[], bool]) -> tuple[Row | None, bool]:
+        routines: list[str] = []
 
-        async def run() -> Row:
-            async with self._connect() as conn:
-                if time.monotonic() >= deadline:
-                    raise TimeoutError("no connection was free in time")
+        def listen(*event: Any) -> None:
+            routines.append(event[1].server_source_function if self._is_asyncpg else event[0].source_function)
+
+        async with self._connect() as conn:
+            if not may_send():
+                return None, False
+            if self._is_asyncpg:
+                conn.add_log_listener(listen)
+                try:
+                    async with conn.transaction():  # keeps prepare and execute on one PgBouncer connection
+                        row = await fetch(conn, statement, args)
+                finally:
+                    conn.remove_log_listener(listen)
+            else:
+                conn.add_notice_handler(listen)
+                try:
+                    row = await fetch(conn, statement, args)
+                    await conn.commit()
+                finally:
+                    conn.remove_notice_handler(listen)
+        return row, any(routine in CONTRACT["standby_warnings"] for routine in routines)
+
+
+async def _commit(pool: Pool, statement: str, args: Sequence[object], may_send: Callable[[], bool]) -> tuple[Row | None, bool]:
+    """Returns the row, and whether the wait for a synchronous standby was cancelled."""
+    connection = await pool.take()
+    try:
+        row = await connection.fetch(statement, args) if may_send() else None
+    except BaseException as error:
+        pool.put(connection, error)
+        raise
+    pool.put(connection)
+    return row, connection.unconfirmed
+
+
+class Database:
+    """Connections that open on first use, in the event loop that serves requests."""
+
+    def __init__(self, source: Any, schema: str, size: int = 10) -> None:
+        if size < 1:
+            raise ValueError("pool_size must be at least 1")
+        self.statements = get_statements(schema)
+        self.supplied: SuppliedPool | None = None
+        self._size = size
+        self._pools: dict[asyncio.AbstractEventLoop, Pool] = {}
+        if hasattr(source, "render_as_string"):  # SQLAlchemy's URL
+            source = source.render_as_string(hide_password=False)
+        if isinstance(source, str) and source:
+            choose_driver(source)  # a missing driver fails at startup
+            self.find_url: Callable[[], str] = lambda: source
+        else:
+            self.supplied = SuppliedPool(source)
+
+    async def run(self, work: Coroutine[Any, Any, T]) -> T:
+        """Runs work in the event loop that has the connections. For ASGI that is the caller's."""
+        return await work
+
+    def get_pool(self) -> Pool:
+        loop = asyncio.get_running_loop()
+        if loop not in self._pools:  # test clients start a loop for each request
+            self._pools = {other: pool for other, pool in self._pools.items() if not other.is_closed()}
+            self._pools[loop] = Pool(*choose_driver(self.find_url()), self._size)
+        return self._pools[loop]
+
+    async def close(self) -> None:
+        if pool := self._pools.pop(asyncio.get_running_loop(), None):
+            pool.close()
+
+    async def call(self, name: str, args: Sequence[object], timeout: float, on_send: Callable[[], None] = lambda: None) -> Row:
+        """Runs and commits one statement, retrying transient errors until the timeout. A wait for a busy pool is extra."""
+        deadline, pause = monotonic() + timeout, 0.002
+
+        def may_send() -> bool:
+            if in_time := monotonic() < deadline:
                 on_send()
-                return await self._commit(conn, self.statements[name], args)
+            return in_time
 
         while True:
-            task = spawn(run())
-            await asyncio.wait([task], timeout=deadline - time.monotonic())
-            if not task.done():
-                # Not at once: cancelling costs a connection, which makes an overload worse.
-                asyncio.get_running_loop().call_later(FINISH_TIMEOUT, task.cancel)
+            if self.supplied:
+                task = spawn(self.supplied.commit(self.statements[name], args, may_send))
+            else:
+                pool, remaining = self.get_pool(), deadline - monotonic()
+                await pool.reserve(timeout)
+                deadline = monotonic() + remaining
+                task = spawn(_commit(pool, self.statements[name], args, may_send))
+            try:
+                await asyncio.wait([task], timeout=deadline - monotonic())
+            finally:
+                if not task.done():  # not at once: cancelling costs a connection, which makes an overload worse
+                    asyncio.get_running_loop().call_later(FINISH_TIMEOUT, task.cancel)
+            if error := task.done() and task.exception():
+                if not is_transient(error) or is_key_locked(error) or monotonic() + pause >= deadline:
+                    raise error
+                await asyncio.sleep(pause)
+                pause = min(pause * 2, 0.25)
+                continue
+            row, unconfirmed = task.result() if task.done() else (None, False)
+            if row is None:
                 raise TimeoutError(f"the database did not respond within {timeout:g} s")
-            error = task.exception()
-            if not error or not is_transient(error) or is_key_locked(error) or isinstance(error, UnconfirmedError):
-                return tuple(task.result())
-            if time.monotonic() + pause >= deadline:
-                raise error
-            await asyncio.sleep(pause)
-            pause = min(pause * 2, 0.25)
+            if unconfirmed:
+                raise UnconfirmedError("the wait for a synchronous standby was cancelled")
+            return row
 
     async def try_call(self, name: str, args: Sequence[object], timeout: float) -> None:
         try:
             await self.call(name, args, timeout)
         except Exception as error:
-            log.warning("could not %s an idempotency key: %s", name, error)
-
-    async def _commit(self, conn: Any, statement: str, args: Sequence[object]) -> Row:
-        routines: list[str] = []
-
-        def listen(*event: Any) -> None:
-            routines.append(event[1].server_source_function if self._driver == "asyncpg" else event[0].source_function)
-
-        if self._driver == "asyncpg":
-            conn.add_log_listener(listen)
-            try:
-                async with conn.transaction():  # keeps prepare and execute on one PgBouncer connection
-                    row = await fetch(conn, statement, args)
-            finally:
-                conn.remove_log_listener(listen)
-        else:
-            conn.add_notice_handler(listen)
-            try:
-                row = await fetch(conn, statement, args)
-                await conn.commit()
-            finally:
-                conn.remove_notice_handler(listen)
-        if set(routines) & set(CONTRACT["standby_warnings"]):
-            raise UnconfirmedError("the wait for a synchronous standby was cancelled")
-        return row
+            log.warning("the statement %r failed for an idempotency key: %s", name, error)

@@ -1,18 +1,20 @@
 """The ASGI side: records the request body and holds back the response of a claimed request."""
 
 import asyncio
+import inspect
 from collections import deque
 from collections.abc import Awaitable, Callable
-from uuid import UUID
+from typing import Any
+from urllib.parse import quote
 
 import anyio
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from ._attempt import Attempt, Options
-from ._database import log
-from ._http import build_problem, read_key
+from . import _http
+from ._attempt import Attempt, Options, Transaction
+from ._http import BODY_ERRORS, RefusedError, check_key, check_scope, join_headers, parse_key_header
 
 
 class Exchange:
@@ -20,65 +22,120 @@ class Exchange:
 
     def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int) -> None:
         self.background: list[Callable[[], Awaitable[None]]] = []
-        self.raised = False
+        self.attempt: Attempt | None = None
+        self.responds_early = False
+        """The response must be stored before dependencies with yield close, because one of them has the transaction."""
         self._scope, self._receive, self._send, self._limit = scope, receive, send, limit
         self._body = bytearray()
         self._has_body = self._disconnected = False
         self._unread: deque[Message] = deque()
         self._held: list[Message] = []
-        self._attempt: Attempt | None = None
 
-    async def begin(self, options: Options, request: Request, owner: object) -> Response | None:
-        """Claims the request's key, or returns what to send instead of running the handler."""
+    async def begin(
+        self, options: Options, request: Request, owner: object, key: object = None, transaction: Transaction | None = None,
+    ) -> Response | None:
+        """Claims the request's key, or returns what to send instead of running the handler. key is the value of a key dependency."""
         if "idempotency_claim" in request.scope:
             raise RuntimeError("this request is guarded twice")
-        if not isinstance(owner, str | int | UUID) or isinstance(owner, bool) or owner == "":
-            is_empty = owner is None or owner == ""
-            log.error("scope must be a str, int or UUID that identifies the caller; got %r", owner if is_empty else type(owner))
-            return build_problem("scope_missing" if is_empty else "failed")
-        key = read_key(request)
-        if isinstance(key, Response):
-            return key
-        if int(request.headers.get("content-length", 0)) > options.limit:
-            return build_problem("body_too_large")
-        while not (self._has_body or self._disconnected) and len(self._body) <= options.limit:
-            self._unread.append(await self._record())
-        if len(self._body) > options.limit:
-            return build_problem("body_too_large")
-        if not self._has_body:
-            return build_problem("body_malformed")
-        if not self._body and int(request.headers.get("content-length", 0)):
-            raise RuntimeError("earlier middleware has consumed the body, so retries cannot be compared")
-        attempt = Attempt(options, request, str(owner), key, bytes(self._body))
+        headers = join_headers((name.decode("latin-1"), value.decode("latin-1")) for name, value in request.scope["headers"])
+        attempt, length = Attempt(options, transaction), int(request.headers.get("content-length", 0))
+        try:
+            if not options.optional:
+                check_scope(owner)
+            if options.key is None:
+                key = parse_key_header(request.headers.getlist("idempotency-key"))
+            elif callable(options.key):
+                await self._read_body(length, options.limit)
+                key = await _call_key_function(options.key, request)
+            if key is None and options.optional:
+                start = attempt.begin_unguarded()
+            else:
+                scope, key, body = check_scope(owner), check_key(key), await self._read_body(length, options.limit)
+                compared = _http.Request(_read_target(request), headers.get("content-type", ""), headers.get("accept-encoding", ""), body)
+                start = attempt.begin(scope, key, compared)
+        except RefusedError as error:
+            return _to_starlette(error.to_response())
         with anyio.CancelScope(shield=True):
-            refusal = await attempt.begin()
-        if not refusal:
-            self._attempt = attempt
+            if refusal := await start:
+                return _to_starlette(refusal)
+        request.scope["idempotency_claim"] = attempt.claim
+        if key is not None or transaction:
+            self.attempt = attempt
             # Extensions such as pathsend would bypass the stored body.
             extensions = request.scope.get("extensions") or {}
             request.scope["extensions"] = {name: value for name, value in extensions.items() if not name.startswith("http.response.")}
-        return refusal
+        return None
 
-    async def run(self, app: ASGIApp, can_finish_early: Callable[[], bool] = lambda: False) -> None:
+    async def _read_body(self, length: int, limit: int) -> bytes:
+        if length > limit:
+            raise RefusedError("body_too_large")
+        await self.receive_body(limit)
+        if len(self._body) > limit:
+            raise RefusedError("body_too_large")
+        if not self._has_body:
+            raise RefusedError("body_malformed")
+        if length and not self._body:
+            raise RuntimeError("earlier middleware has consumed the body, so retries cannot be compared")
+        return bytes(self._body)
+
+    async def receive_body(self, limit: int) -> None:
+        """Waits for the body, or for more than limit bytes of it. The app can still read it."""
+        while not (self._has_body or self._disconnected) and len(self._body) <= limit:
+            self._unread.append(await self._record())
+
+    async def run(self, app: ASGIApp, can_respond_early: Callable[[], bool] = lambda: False) -> None:
         """Runs the app. The response normally leaves when it returns, after its sessions have committed."""
 
         async def send(message: Message) -> None:
-            if not self._attempt:
-                await self._send(message)
-                return
-            self._held.append(message)
-            if self._has_response() and can_finish_early():
-                await self._respond()
+            await self.hold(message, self._send, bool(self.attempt) and (self.responds_early or can_respond_early()))
 
+        is_watched = False
         try:
             await app(self._scope, self._deliver, send)
             if self._has_response():
-                await self._respond()
+                await self._respond(self._send)
+        except Exception:
+            is_watched = await self._pass_error_on()
+            raise
         finally:
-            if self._attempt:
-                await self._finish(Response(status_code=500))
+            if not is_watched:
+                await self.give_up()
         for task in self.background:
             await task()
+
+    async def _pass_error_on(self) -> bool:
+        """Rolls back, and leaves the key to the ErrorWatch if there is one."""
+        if not (attempt := self.attempt):
+            return False
+        if attempt.raised and self._has_response():  # from the error handler of a mounted app
+            await self._respond(self._send)
+            return False
+        await self.abort()
+        watch = self._scope.get("payonce.errors")
+        if not (watch and watch.is_watching):
+            return False
+        watch.exchanges.append(self)
+        return True
+
+    async def abort(self) -> None:
+        if self.attempt:
+            self._held = []
+            with anyio.CancelScope(shield=True):
+                await self.attempt.abort()
+
+    async def hold(self, message: Message, send: Send, respond_at_once: bool) -> None:
+        if not self.attempt:
+            await send(message)
+            return
+        self._held.append(message)
+        if respond_at_once and self._has_response():
+            await self._respond(send)
+
+    async def give_up(self) -> None:
+        """Ends an attempt that made no complete response."""
+        if self.attempt:
+            self.attempt.leave_handler(raised=True)
+            await self._finish(None)
 
     async def _record(self) -> Message:
         message = await self._receive()
@@ -92,24 +149,49 @@ class Exchange:
     async def _deliver(self) -> Message:
         if self._unread:
             return self._unread.popleft()
-        if self._attempt:
+        if self.attempt and self._has_body:
             await asyncio.Event().wait()  # a disconnect must not stop the work
         return await self._record()
 
     def _has_response(self) -> bool:
         return bool(self._held) and self._held[-1]["type"] == "http.response.body" and not self._held[-1].get("more_body")
 
-    async def _finish(self, response: Response) -> Response:
-        attempt, self._attempt, self._held = self._attempt, None, []
+    async def _finish(self, response: _http.Response | None) -> _http.Response | None:
+        attempt, self.attempt, self._held = self.attempt, None, []
         if attempt:
             with anyio.CancelScope(shield=True):
-                response = await attempt.finish(response, self.raised)
-        return response
+                return await attempt.finish(response)
+        return None
 
-    async def _respond(self) -> None:
-        own = Response(b"".join(part.get("body", b"") for part in self._held), self._held[0]["status"])
-        own.raw_headers = list(self._held[0].get("headers", ()))
-        response = await self._finish(own)
-        if response is not own:
+    async def _respond(self, send: Send) -> None:
+        start, body = self._held[0], b"".join(part.get("body", b"") for part in self._held)
+        start["headers"] = list(start.get("headers", ()))
+        headers = join_headers((name.decode("latin-1"), value.decode("latin-1")) for name, value in start["headers"])
+        if other := await self._finish(_http.Response(int(start["status"]), headers, body)):
             self.background.clear()
-        await response(self._scope, self._receive, self._send)
+            await _to_starlette(other)(self._scope, self._receive, send)
+        else:
+            await send({"type": "http.response.start", "status": start["status"], "headers": start["headers"]})
+            await send({"type": "http.response.body", "body": body})
+
+
+async def call_with_request(function: Any, request: Request) -> Any:
+    """Resolves a constant, or a synchronous or asynchronous function of the request."""
+    value = function(request) if callable(function) else function
+    return await value if inspect.isawaitable(value) else value
+
+
+async def _call_key_function(function: Any, request: Request) -> object:
+    try:
+        return await call_with_request(function, request)
+    except BODY_ERRORS as error:
+        raise _http.refuse_key(error) from error
+
+
+def _to_starlette(response: _http.Response) -> Response:
+    return Response(response.body, response.status, response.headers)
+
+
+def _read_target(request: Request) -> str:
+    path = request.scope.get("raw_path") or quote(request.scope["path"]).encode()
+    return f"{request.method} " + b"?".join(filter(None, (path, request.scope["query_string"]))).decode("latin-1")

@@ -1,70 +1,134 @@
-"""Keys, fingerprints, replays and problem responses."""
+"""Keys, fingerprints, replays and problem responses, in no framework's types."""
 
 import hashlib
 import json
 import re
 import zlib
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from urllib.parse import quote
-
-from starlette.requests import Request
-from starlette.responses import Response
+from dataclasses import dataclass
+from typing import Any, Literal
+from uuid import UUID
 
 from ._contract import CONTRACT
+from ._errors import log
 from ._transaction import Row
 
 SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
+# What a key function raises when the body lacks the expected shape. Other exceptions are the framework's to handle.
+BODY_ERRORS = (ValueError, LookupError, TypeError, AttributeError)
+Result = Literal["success", "failure", "no_effect", "unknown"]
+
+
+@dataclass
+class Response:
+    """A complete response, as a route's classify function sees it."""
+
+    status: int
+    headers: dict[str, str]
+    """For classify, names are in lowercase, and the values of a repeated header are joined with commas."""
+    body: bytes
+
+    def json(self) -> Any:
+        is_compressed = self.headers.get("content-encoding") in ("gzip", "deflate")
+        return json.loads(_decompress(self.body) if is_compressed else self.body)
+
+
+@dataclass
+class Request:
+    """What the guard compares between a request and its retries."""
+
+    target: str
+    content_type: str
+    accept_encoding: str
+    body: bytes
+
+    def hash_body(self) -> tuple[bytes, bytes]:
+        """Returns the hash without the multipart boundary, which changes on a retry, and with it."""
+        raw = hashlib.sha256(self.body).digest()
+        found = re.match(r'multipart/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))', self.content_type, re.IGNORECASE)
+        if not found:
+            return raw, raw
+        return hashlib.sha256(self.body.replace(b"--" + (found[1] or found[2]).encode("latin-1"), b"--")).digest(), raw
+
+
+class RefusedError(Exception):
+    """The handler must not run. The argument names the problem to send."""
+
+    def to_response(self) -> Response:
+        return build_problem(self.args[0])
 
 
 def build_problem(name: str) -> Response:
     problem = dict(CONTRACT["problems"][name])
-    headers = {"Cache-Control": "no-store"}
+    headers = {"Cache-Control": "no-store", "Content-Type": "application/problem+json"}
     if seconds := problem.pop("retry_after"):
         headers["Retry-After"] = str(seconds)
-    body = json.dumps({"type": CONTRACT["problem_base"] + problem["code"], **problem})
-    return Response(body, problem["status"], headers, "application/problem+json")
+    return Response(problem["status"], headers, json.dumps({"type": CONTRACT["problem_base"] + problem["code"], **problem}).encode())
 
 
-def build_response(request: Request, row: Row) -> Response:
+def build_response(row: Row, accept_encoding: str) -> Response:
     """Maps an outcome to its replay or problem."""
     outcome, status, headers, body = row[:4]
     if outcome != "replay":
         return build_problem(outcome)
-    headers = json.loads(headers)
+    headers, body = json.loads(headers), body or b""
     coding = headers.get("Content-Encoding")
-    if coding in ("gzip", "deflate") and not _accepts(request, coding):
+    if coding in ("gzip", "deflate") and not _accepts(accept_encoding, coding):
         with suppress(zlib.error):
-            body = zlib.decompress(body, 32 + zlib.MAX_WBITS)
+            body = _decompress(body)
             del headers["Content-Encoding"]
-    return Response(body, status, {**headers, "Idempotency-Replayed": "true"})
+    return Response(status, {**headers, "Idempotency-Replayed": "true"}, body)
 
 
-def _accepts(request: Request, coding: str) -> bool:
-    offers = request.headers.get("accept-encoding", "").lower().replace(" ", "").split(",")
+def _decompress(body: bytes) -> bytes:
+    return zlib.decompress(body, 32 + zlib.MAX_WBITS)
+
+
+def _accepts(accept_encoding: str, coding: str) -> bool:
+    offers = accept_encoding.lower().replace(" ", "").split(",")
     return any(offer.split(";")[0] == coding and not re.search(r";q=[0.]+$", offer) for offer in offers)
 
 
-def read_key(request: Request) -> str | Response:
-    """Returns the key or a problem. A quoted key (RFC 8941) equals the bare one."""
-    values = request.headers.getlist("idempotency-key")
-    if len(values) != 1:
-        return build_problem("key_repeated" if values else "key_missing")
-    key = values[0]
-    if key.startswith('"'):
-        quoted = re.fullmatch(r'"((?:[^"\\]|\\["\\])*)"', key)
-        key = re.sub(r"\\(.)", r"\1", quoted[1]) if quoted else ""
-    return key if re.fullmatch(r"[ -~]{1,255}", key) else build_problem("key_invalid")
+def join_headers(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
+    headers: dict[str, str] = {}
+    for name, value in pairs:
+        name = name.lower()
+        headers[name] = f"{headers[name]}, {value}" if name in headers else value
+    return headers
 
 
-def read_target(request: Request) -> str:
-    path = request.scope.get("raw_path") or quote(request.scope["path"]).encode()
-    return f"{request.method} " + b"?".join(filter(None, (path, request.scope["query_string"]))).decode("latin-1")
+def parse_key_header(values: Sequence[str]) -> str | None:
+    """A quoted key (RFC 8941) equals the bare one."""
+    if len(values) > 1:
+        raise RefusedError("key_repeated")
+    if values and values[0].startswith('"'):
+        quoted = re.fullmatch(r'"((?:[^"\\]|\\["\\])*)"', values[0])
+        return re.sub(r"\\(.)", r"\1", quoted[1]) if quoted else ""
+    return values[0] if values else None
 
 
-def hash_body(request: Request, body: bytes) -> tuple[bytes, bytes]:
-    """Returns the hash without the multipart boundary, which changes on a retry, and with it."""
-    raw = hashlib.sha256(body).digest()
-    found = re.match(r'multipart/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))', request.headers.get("content-type", ""), re.IGNORECASE)
-    if not found:
-        return raw, raw
-    return hashlib.sha256(body.replace(b"--" + (found[1] or found[2]).encode("latin-1"), b"--")).digest(), raw
+def check_key(key: object) -> str:
+    if key is None:
+        raise RefusedError("key_missing")
+    if not _is_identifier(key) or not re.fullmatch(r"[ -~]{1,255}", str(key)):
+        raise RefusedError("key_invalid")
+    return str(key)
+
+
+def refuse_key(error: Exception) -> RefusedError:
+    """Turns one of BODY_ERRORS into a problem. Its message is not logged, because it may quote the body."""
+    log.warning("the key function raised %s, so the request is refused", type(error).__name__)
+    return RefusedError("key_invalid")
+
+
+def check_scope(owner: object) -> str:
+    is_empty = owner is None or owner == ""
+    if is_empty or not _is_identifier(owner):
+        log.error("scope must be a str, int or UUID that identifies the caller; got %r", owner if is_empty else type(owner))
+        raise RefusedError("scope_missing" if is_empty else "failed")
+    return str(owner)
+
+
+def _is_identifier(value: object) -> bool:
+    return isinstance(value, str | int | UUID) and not isinstance(value, bool)

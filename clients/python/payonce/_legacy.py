@@ -8,9 +8,10 @@ from starlette.requests import Request
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from ._attempt import Options
-from ._database import Database, log
-from ._exchange import Exchange
-from ._guard import close_on_shutdown, resolve_scope
+from ._database import Database
+from ._errors import log
+from ._exchange import Exchange, call_with_request
+from ._guard import close_on_shutdown
 from ._http import SAFE_METHODS
 
 
@@ -34,7 +35,7 @@ class IdempotencyGuard:
         if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
             return await self.app(scope, receive, send)
         request = Request(scope)
-        owner = await resolve_scope(self.scope, request)
+        owner = await call_with_request(self.scope, request)
         if owner is None:
             if not self._warned:
                 self._warned = True

@@ -5,16 +5,20 @@ import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Sequence
 from contextlib import asynccontextmanager
 from datetime import timedelta
-from typing import Any
+from functools import lru_cache
+from typing import Any, TypeVar
 
 import anyio
 import anyio.to_thread
 
 from ._contract import get_statements
 
+T = TypeVar("T")
 Row = tuple[Any, ...]
+Call = tuple[str, Row]
 # PostgreSQL rejects these outside a transaction, where a key would commit without its work.
 _REQUIRE_TRANSACTION = ("SAVEPOINT payonce", "RELEASE payonce")
+_TRANSACTION_END = re.compile(r"\s*(COMMIT|END|ABORT|ROLLBACK(?!(\s+\w+)?\s+TO\b))\b", re.IGNORECASE)
 
 
 class _PendingCheck:
@@ -47,18 +51,43 @@ def to_seconds(duration: float | timedelta) -> float:
     return duration.total_seconds() if isinstance(duration, timedelta) else float(duration)
 
 
+@lru_cache(maxsize=256)
+def to_placeholders(statement: str) -> str:
+    return re.sub(r"\$\d+", "%s", statement)
+
+
+@lru_cache(maxsize=256)
+def _to_clause(statement: str) -> Any:
+    from sqlalchemy import text
+
+    return text(re.sub(r"\$(\d+)", r"(:p\1)", statement))
+
+
+def refuse_transaction_end(statement: object) -> None:
+    """The data layer would not notice such a statement, so the guard could not fence it."""
+    if isinstance(statement, str) and _TRANSACTION_END.match(statement):
+        raise RuntimeError("a guarded handler must end its transaction through its data layer, not with an SQL statement")
+
+
+def unwrap_session(tx: Any) -> Any:
+    """Returns the current session of SQLAlchemy's scoped_session or async_scoped_session."""
+    return tx() if hasattr(tx, "session_factory") and callable(tx) else tx
+
+
 async def check(tx: Any, statement: str, args: Sequence[object]) -> bool:
+    tx = unwrap_session(tx)
     for probe in _REQUIRE_TRANSACTION:
         await fetch(tx, probe, ())
     return bool((await fetch(tx, statement, args))[0])
 
 
 def check_sync(tx: Any, statement: str, args: Sequence[object]) -> bool:
+    tx = unwrap_session(tx)
     if _is_async(tx):
         raise TypeError("this connection is asynchronous: await the function without _sync")
     for probe in _REQUIRE_TRANSACTION:
-        _fetch_sync(tx, probe, ())
-    return bool(_fetch_sync(tx, statement, args)[0])
+        fetch_sync(tx, probe, ())
+    return bool(fetch_sync(tx, statement, args)[0])
 
 
 async def fetch(tx: Any, statement: str, args: Sequence[object]) -> Row:
@@ -66,27 +95,25 @@ async def fetch(tx: Any, statement: str, args: Sequence[object]) -> Row:
     if hasattr(tx, "fetchrow"):
         return _to_row(await tx.fetchrow(statement, *args))
     if hasattr(tx, "run_sync"):
-        return _to_row(await tx.run_sync(_fetch_sync, statement, args))
+        return _to_row(await tx.run_sync(fetch_sync, statement, args))
     if not _is_async(tx):
-        return _to_row(await _run_in_thread(_fetch_sync, tx, statement, args))
+        return _to_row(await run_in_thread(fetch_sync, tx, statement, args))
     from psycopg.rows import tuple_row
 
     async with tx.cursor(row_factory=tuple_row) as cursor:
         # Unnamed statements are safe behind any PgBouncer.
-        await cursor.execute(re.sub(r"\$\d+", "%s", statement), args, prepare=False)
+        await cursor.execute(to_placeholders(statement), args, prepare=False)
         return _to_row(args and await cursor.fetchone())
 
 
-def _fetch_sync(tx: Any, statement: str, args: Sequence[object]) -> Row:
+def fetch_sync(tx: Any, statement: str, args: Sequence[object]) -> Row:
     if hasattr(tx, "cursor"):
         with tx.cursor() as cursor:
-            cursor.execute(re.sub(r"\$\d+", "%s", statement), args)
+            cursor.execute(to_placeholders(statement), args)
             return _to_row(args and cursor.fetchone())
     if not hasattr(tx, "scalar"):
         raise TypeError(f"expected a connection or session in a transaction, not {type(tx).__name__}")
-    from sqlalchemy import text
-
-    result = tx.execute(text(re.sub(r"\$(\d+)", r"(:p\1)", statement)), {f"p{n}": arg for n, arg in enumerate(args, 1)})
+    result = tx.execute(_to_clause(statement), {f"p{n}": arg for n, arg in enumerate(args, 1)})
     return _to_row(args and result.one())
 
 
@@ -98,7 +125,7 @@ def _to_row(row: Any) -> Row:
     return tuple(row.values() if isinstance(row, dict) else row or ())
 
 
-async def _run_in_thread(function: Callable[..., Any], *args: object) -> Any:
+async def run_in_thread(function: Callable[..., T], *args: object) -> T:
     # Not the shared limiter: threads that wait for a connection must not block the one that returns it.
     return await anyio.to_thread.run_sync(function, *args, limiter=anyio.CapacityLimiter(1))
 
@@ -110,10 +137,10 @@ async def enter(manager: Any) -> AsyncIterator[Any]:
         async with manager as tx:
             yield tx
         return
-    tx = await _run_in_thread(manager.__enter__)
+    tx = await run_in_thread(manager.__enter__)
     try:
         yield tx
     except BaseException as error:
-        await _run_in_thread(manager.__exit__, type(error), error, error.__traceback__)
+        await run_in_thread(manager.__exit__, type(error), error, error.__traceback__)
         raise
-    await _run_in_thread(manager.__exit__, None, None, None)
+    await run_in_thread(manager.__exit__, None, None, None)

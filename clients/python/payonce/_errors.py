@@ -1,0 +1,51 @@
+"""Tells failures apart, whichever driver reports them."""
+
+import logging
+import re
+from typing import Any
+
+from ._contract import CONTRACT
+
+log = logging.getLogger("payonce")
+
+
+class UnconfirmedError(Exception):
+    """The wait for a synchronous standby was cancelled, so a failover may lose the commit."""
+
+
+class BusyError(Exception):
+    """The database works, but every connection of a pool stayed in use."""
+
+
+def is_named(error: BaseException, *names: str) -> bool:
+    """Matches classes by name, because each driver is optional."""
+    return any(kind.__name__ in names for kind in type(error).__mro__)
+
+
+def is_transient(error: BaseException) -> bool:
+    if getattr(error, "connection_invalidated", False):  # SQLAlchemy
+        return True
+    if state := getattr(error, "sqlstate", None):
+        return bool(re.match(CONTRACT["transient_sqlstates"], state))
+    return is_named(error, "OSError", "TimeoutError", "OperationalError", "InterfaceError", "InternalClientError", "UnconfirmedError")
+
+
+def is_key_locked(error: Any) -> bool:
+    """Tells a lock timeout on a row, whose context has a tuple ID, from one on the table."""
+    if getattr(error, "sqlstate", None) != "55P03":
+        return False
+    return bool(re.search(r"\(\d+, ?\d+\)", getattr(error, "diag", error).context or ""))
+
+
+def report_failure(error: Exception) -> str:
+    """Logs why the handler cannot run, and returns the name of the problem to send."""
+    if is_key_locked(error):
+        return "conflict"
+    if isinstance(error, BusyError):
+        log.error("the handler did not run: %s", error)
+        return "busy"
+    if is_transient(error):
+        log.error("the database is unavailable, so the handler did not run: %s", error)
+        return "unavailable"
+    log.error("the handler did not run; check the guard's options and that `python -m payonce install` has run", exc_info=error)
+    return "failed"

@@ -1,0 +1,44 @@
+"""What the guard learns from an ASGI app's routes at startup."""
+
+import re
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager
+from importlib import import_module
+from importlib.util import find_spec
+from typing import Any
+
+import anyio
+import anyio.to_thread
+from anyio.lowlevel import RunVar
+
+_thread_gate: RunVar[anyio.Semaphore] = RunVar("payonce_thread_gate")
+
+
+def list_routes(router: Any) -> Iterator[Any]:
+    """Yields the routes of a router, its included routers and its mounted apps."""
+    # Since 0.137, FastAPI does not copy the routes of an included router.
+    expand = getattr(import_module("fastapi.routing"), "iter_route_contexts", iter) if find_spec("fastapi") else iter
+    for route in expand(getattr(router, "routes", None) or ()):
+        yield route
+        yield from list_routes(route)
+
+
+def match_path_end(route: Any) -> re.Pattern[str]:
+    """Matches a route's path after any mount point or root path."""
+    return re.compile(route.path_regex.pattern.removeprefix("^"))
+
+
+@asynccontextmanager
+async def spare_threads() -> AsyncIterator[None]:
+    """Admits fewer requests than there are worker threads.
+
+    Each synchronous dependency waits for a thread of its own. In a burst, every thread would wait for a database
+    connection, while the requests that have the connections would wait for a thread.
+    """
+    try:
+        gate = _thread_gate.get()
+    except LookupError:
+        threads = min(anyio.to_thread.current_default_thread_limiter().total_tokens, 10_000)
+        _thread_gate.set(gate := anyio.Semaphore(max(1, int(threads * 3 / 4))))
+    async with gate:
+        yield
