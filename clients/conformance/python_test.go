@@ -3,25 +3,36 @@
 package conformance_test
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/clientapps"
+	"github.com/payonce/payonce/internal/lab/pgtest"
 )
 
 func listPythonTargets() []*target {
 	asyncpg := "DRIVER=asyncpg"
 	targets := []*target{
-		{name: "python-asyncpg", runtime: "python", pooled: true, env: []string{asyncpg}},
-		{name: "python-psycopg-sqlalchemy", runtime: "python", env: []string{"SQLALCHEMY=sync"}},
+		{name: "python-asyncpg", runtime: "python", pooled: true, trips: promisedTrips, env: []string{asyncpg}},
+		{name: "python-psycopg-sqlalchemy", runtime: "python", trips: promisedTrips, env: []string{"SQLALCHEMY=sync"}},
 		{name: "python-asyncpg-legacy", runtime: "python", legacy: true, env: []string{asyncpg, "SQLALCHEMY=async"}},
-		{name: "debian-psycopg", runtime: "debian-python", pooled: true},
-		{name: "debian-asyncpg-sqlalchemy", runtime: "debian-python", env: []string{asyncpg, "SQLALCHEMY=async"}},
+		{name: "debian-psycopg", runtime: "debian-python", pooled: true, trips: promisedTrips},
+		{name: "debian-asyncpg-sqlalchemy", runtime: "debian-python", trips: promisedTrips, env: []string{asyncpg, "SQLALCHEMY=async"}},
 		{name: "debian-psycopg-legacy", runtime: "debian-python", legacy: true},
 	}
 	for _, s := range targets {
 		s.masksErrors, s.without, s.own = true, []string{"broken response"}, []scenario{{"FastAPI", true, checkFastAPI}}
 	}
-	return targets
+	return append(targets,
+		&target{name: "fastapi-async", runtime: "python/fastapi-async", tutorial: true},
+		&target{name: "fastapi-sync", runtime: "python/fastapi-sync", tutorial: true},
+		&target{name: "fastapi0.115-async", runtime: "python/fastapi-async@fastapi-0.115", tutorial: true},
+		&target{name: "fastapi0.92-sync", runtime: "debian-python/fastapi-sync", tutorial: true},
+		&target{name: "django", runtime: "python/django", tutorial: true},
+		&target{name: "drf", runtime: "python/drf", tutorial: true, env: []string{"API=drf"}},
+	)
 }
 
 func checkFastAPI(t *testing.T, s *target) {
@@ -34,38 +45,53 @@ func checkFastAPI(t *testing.T, s *target) {
 	s.expect(t, newRequest("/session"), "500", "409 outcome_unknown")
 }
 
-func TestInstallPython(t *testing.T) {
+// The conformance targets count round trips with SQLAlchemy and through PgBouncer. These are the remaining cases.
+func TestPythonRoundTrips(t *testing.T) {
 	t.Parallel()
-	p := newProject(t)
-	p.run(`"$CONDA/bin/python" -m venv --system-site-packages --without-pip venv
-		printf '#!/bin/sh\nexec python -m pip "$@"\n' >venv/bin/pip; chmod +x venv/bin/pip`)
-	p.followReadme("python", "main.py", p.readBlock("docs/middleware.md", "transaction=True"), "exec python -m uvicorn main:app")
-	p.run(`"$CONDA/bin/uv" pip install --python venv --target uv --no-cache --no-index --no-deps --no-build-isolation \
-		"payonce @ git+file://$ORIGIN#subdirectory=clients/python"`)
-	p.checkScript("PYTHONPATH=uv /usr/bin/python3 -m payonce")
-	p.run(`pip wheel --no-deps "$ROOT/clients/python"; pip install --no-deps --force-reinstall payonce-*.whl
-		test -f venv/lib/*/site-packages/payonce/py.typed
-		python -B -m unittest discover "$ROOT/clients/python/tests"
-		PYTHONPATH=uv /usr/bin/python3 -B -m unittest discover "$ROOT/clients/python/tests"`)
+	server := pgtest.Server(t)
+	for _, driver := range []string{"psycopg", "asyncpg"} {
+		t.Run(driver, func(t *testing.T) {
+			s := &target{runtime: "python", trips: promisedTrips, env: []string{"DRIVER=" + driver}}
+			s.setUp(t, server, func(runtime string) []string {
+				command, err := clientapps.Build(t.Context(), findRoot(t), t.TempDir(), runtime)
+				require.NoError(t, err)
+				return command
+			})
+			checkRoundTrips(t, s)
+		})
+	}
+}
 
-	p.write("alembic.ini", "[alembic]\nscript_location = changes\n")
-	p.write("changes/versions/1.py", p.readBlock("docs/sql.md", "# Alembic")+"revision, down_revision = '1', None\n")
-	p.write("changes/env.py", `import os, sqlalchemy
-from alembic import context
-with sqlalchemy.create_engine("postgresql+psycopg:" + os.environ["DATABASE_URL"].split(":", 1)[1]).begin() as conn:
-    context.configure(connection=conn)
-    context.run_migrations()`)
-	p.checkRecipe("python -m alembic upgrade head")
+func TestPythonPackage(t *testing.T) {
+	t.Parallel()
+	p := newPythonProject(t)
+	p.env = append(p.env, "PYTHONPATH="+findRoot(t)+"/clients/python", "PYTHONDONTWRITEBYTECODE=1")
+	p.run(`python -m payonce install; cd "$ROOT/clients/python/tests"
+		python -m unittest test_*.py django_cases.py
+		PYTHONPATH=$PYTHONPATH:$VENV/fastapi-0.115 python -m unittest test_api.py test_sessions.py
+		/usr/bin/python3 -m unittest test_*.py`)
+}
 
-	p.write("store/migrations/__init__.py", "")
-	p.write("store/migrations/0001_guard.py", p.readBlock("docs/sql.md", "# Django"))
-	p.write("settings.py", `import os, psycopg
-options = psycopg.conninfo.conninfo_to_dict(os.environ["DATABASE_URL"])
-DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}}
-INSTALLED_APPS = ["store"]`)
-	p.checkRecipe(`export DJANGO_SETTINGS_MODULE=settings; python -m django migrate; python -c '
-import payonce
-from django.db import connection, transaction
-with transaction.atomic():
-    assert [payonce.once_sync(connection, "jobs", "1") for _ in "ab"] == [True, False]'`)
+// A program for the released package runs on that package and then on today's, with today's SQL and the same keys.
+func TestReleasedPython(t *testing.T) {
+	t.Parallel()
+	p := newPythonProject(t)
+	p.run(`PYTHONPATH=$ROOT/clients/python python -B -m payonce install
+		psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"
+		git -C "$ROOT" archive --prefix=released/ 4e63e1b:clients/python | tar -x`)
+	var earlier []request
+	for _, source := range []string{"released", "$ROOT/clients/python"} {
+		s := p.serve(`PYTHONPATH=` + source + `:$ROOT/clients/conformance/released/python exec python -B -m uvicorn main:app`)
+		for _, r := range earlier {
+			require.Equal(t, r.id, s.expect(t, r, "201 replay").header.Get("X-Receipt"))
+		}
+		for _, path := range []string{"/options", "/transaction", "/pool", "/session", "/earlier/hold"} {
+			r := newRequest(path)
+			require.Equal(t, s.expect(t, r, "201").body, s.expect(t, r, "201 replay").body)
+			earlier = append(earlier, r)
+		}
+		s.expect(t, newRequest("/release"), "503", "503")
+		s.Kill()
+		require.Equal(t, strconv.Itoa(len(earlier)), p.countOrders())
+	}
 }

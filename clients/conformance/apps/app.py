@@ -6,6 +6,7 @@ import asyncio
 import gzip
 import os
 from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 from http.client import HTTPConnection
 from typing import Any
 
@@ -15,7 +16,6 @@ from fastapi.middleware.gzip import GZipMiddleware
 from fastapi.responses import JSONResponse
 from idempotency_guard import Claim, IdempotencyGuard
 from payonce import Guard, once
-from payonce._database import Database
 from payonce._transaction import enter, fetch
 from pydantic import BaseModel
 
@@ -25,7 +25,57 @@ URL = f"postgresql+{DRIVER}:" + PLAIN_URL.split(":", 1)[1]
 CLAIM: Any = Depends(Claim.of) if LEGACY else None
 app = FastAPI()
 guard = Guard(URL, schema=SCHEMA)
-begin: Any = Database(URL, SCHEMA).begin
+pools: dict[str, Any] = {}
+
+
+async def open_pool() -> Any:
+    """Returns the application's own pool. It prepares statements as the guard does: unless a pooler is in the way."""
+    is_direct = SCHEMA == "guard"  # the harness renames the schema when it adds PgBouncer
+    if DRIVER == "asyncpg":
+        import asyncpg
+
+        async def keep_session(conn: Any) -> None:
+            """Replaces the reset query, which would add a round trip to the baselines."""
+
+        options = {"reset": keep_session} if hasattr(asyncpg.Connection, "get_reset_query") else {}
+        return await asyncpg.create_pool(PLAIN_URL, min_size=0, statement_cache_size=100 if is_direct else 0, **options)
+    from psycopg_pool import AsyncConnectionPool
+
+    settings = {"autocommit": True, "prepare_threshold": 0 if is_direct else None}
+    own = AsyncConnectionPool(PLAIN_URL, open=False, min_size=1, max_size=10, kwargs=settings)
+    await own.open()
+    return own
+
+
+async def connect() -> Any:
+    if not pools:
+        pools["own"] = asyncio.create_task(open_pool())
+    own = await pools["own"]
+    return own.acquire() if DRIVER == "asyncpg" else own.connection()
+
+
+@asynccontextmanager
+async def begin_with_driver() -> AsyncIterator[Any]:
+    async with await connect() as conn, conn.transaction():
+        yield conn
+
+
+async def execute(conn: Any, statement: str, *args: object) -> None:
+    """Runs a statement with %s parameters in the usual way of the connection's driver or ORM."""
+    if ORM and not hasattr(conn, "transaction"):
+        await fetch(conn, statement % tuple(f"${n + 1}" for n in range(len(args))) + " RETURNING 1", args)
+    elif DRIVER == "asyncpg":
+        await conn.execute(statement % tuple(f"${n + 1}" for n in range(len(args))), *args)
+    else:
+        await conn.execute(statement, args)
+
+
+async def get_db() -> AsyncIterator[Any]:
+    async with enter(begin()) as session:
+        yield session
+
+
+begin: Any = begin_with_driver
 if ORM := os.environ.get("SQLALCHEMY"):
     from sqlalchemy import create_engine
     from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
@@ -163,6 +213,28 @@ async def capture() -> Response:
 
 @app.post("/unguarded", dependencies=[Depends(authenticate)])
 async def capture_unguarded() -> Response:
+    return Response(status_code=204)
+
+
+@app.post("/floor", dependencies=[Depends(authenticate)])
+async def capture_with_two_commits(request: Request) -> Response:
+    key = request.headers["idempotency-key"]
+    async with await connect() as conn:
+        await execute(conn, "INSERT INTO floor_keys (key) VALUES (%s)", key)
+        await execute(conn, "UPDATE floor_keys SET body = %s WHERE key = %s", await request.body(), key)
+    return Response(status_code=204)
+
+
+@app.post("/own-transaction", dependencies=[Depends(authenticate)])
+async def insert_unguarded(request: Request) -> Response:
+    async with enter(begin()) as tx:
+        await execute(tx, "INSERT INTO orders (order_id) VALUES (%s)", request.headers["idempotency-key"])
+    return Response(status_code=204)
+
+
+@post("/one-transaction", transaction=Depends(get_db) if ORM else True)
+async def insert_guarded(claim: Claim = CLAIM) -> Response:
+    await execute(claim.tx, "INSERT INTO orders (order_id) VALUES (%s)", claim.key)
     return Response(status_code=204)
 
 

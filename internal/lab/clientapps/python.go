@@ -1,14 +1,46 @@
 package clientapps
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+)
 
-func buildPython(ctx context.Context, root, _, runtime string) (command []string, err error) {
-	prefix := "/usr"
-	if runtime == "python" {
-		prefix, err = FindPackages(ctx, root, "conda")
+// FindPython returns the virtual environment with the Python libraries from PyPI.
+func FindPython(ctx context.Context, root string) (string, error) {
+	path, err := Run(ctx, root, "clients/python/install-needs.sh", "path")
+	if err == nil {
+		_, err = os.Stat(path + "/complete")
 	}
-	return []string{
-		"env", "PYTHONPATH=" + root + "/clients/conformance/apps:" + root + "/clients/python:" + root + "/examples/middleware/fastapi",
-		prefix + "/bin/python3", "-B", "-m", "uvicorn", "--log-level", "warning", "app:app",
-	}, err
+	if err != nil {
+		return "", fmt.Errorf("run scripts/install-test-needs.sh first: %w", err)
+	}
+	return path, nil
+}
+
+// buildPython takes "python" or "debian-python", optionally followed by "/" and a tutorial app.
+// After "@" comes a folder of the virtual environment with older libraries.
+func buildPython(ctx context.Context, root, _, runtime string) ([]string, error) {
+	venv, err := FindPython(ctx, root)
+	runtime, older, _ := strings.Cut(runtime, "@")
+	language, app, _ := strings.Cut(runtime, "/")
+	python := venv + "/bin/python3"
+	if language == "debian-python" {
+		python = "/usr/bin/python3"
+	}
+	folder, server := "frameworks/"+app, []string{"-m", "uvicorn", "--log-level", "warning", "main:app"}
+	switch app {
+	case "":
+		folder, server[len(server)-1] = "apps", "app:app"
+	case "drf":
+		folder = "frameworks/django"
+	case "django":
+		server = []string{"-c", "import main, os, waitress; waitress.serve(main.app, host='127.0.0.1', port=os.environ['PORT'], threads=16)"}
+	}
+	path := []string{root + "/clients/conformance/" + folder, root + "/clients/python", root + "/examples/middleware/fastapi"}
+	if older != "" {
+		path = append(path, venv+"/"+older)
+	}
+	return append([]string{"env", "PYTHONPATH=" + strings.Join(path, ":"), python, "-B"}, server...), err
 }

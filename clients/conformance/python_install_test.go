@@ -1,0 +1,148 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/clientapps"
+)
+
+const pythonReadme = "clients/python/README.md"
+
+// newPythonProject has an empty virtual environment that can import the libraries from PyPI.
+func newPythonProject(t *testing.T) *project {
+	venv, err := clientapps.FindPython(t.Context(), findRoot(t))
+	require.NoError(t, err)
+	p := newProject(t)
+	p.env = append(p.env, "VENV="+venv)
+	p.run(`"$CONDA/bin/python" -m venv --without-pip venv
+		echo "$VENV"/lib/*/site-packages >"$(echo venv/lib/*/site-packages)/libraries.pth"
+		printf '#!/bin/sh\nexec python -m pip "$@"\n' >venv/bin/pip; chmod +x venv/bin/pip`)
+	return p
+}
+
+func (p *project) serve(script string) *target {
+	app, err := clientapps.Start(p.t.Context(), p.shell(script), createLog(p.t))
+	require.NoError(p.t, err)
+	p.t.Cleanup(app.Kill)
+	return &target{App: app}
+}
+
+func (p *project) countOrders() string {
+	return p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`)
+}
+
+func TestInstallPython(t *testing.T) {
+	t.Parallel()
+	p := newPythonProject(t)
+	p.followReadme("python", "main.py", p.readBlock(pythonReadme, "def create_order(claim"), "exec python -m uvicorn main:app")
+	p.run(`"$VENV/bin/uv" pip install --python venv --target uv --no-cache --no-index --no-deps --no-build-isolation \
+		"payonce @ git+file://$ORIGIN#subdirectory=clients/python"`)
+	p.checkScript("PYTHONPATH=uv /usr/bin/python3 -m payonce")
+	p.run(`pip wheel --no-deps "$ROOT/clients/python"; pip install --no-deps --force-reinstall payonce-*.whl
+		test -f venv/lib/*/site-packages/payonce/py.typed
+		cmp "$ROOT/LICENSE" venv/lib/*/site-packages/payonce-*.dist-info/licenses/LICENSE`)
+	checkFastAPIExamples(t, p)
+	checkDjangoExamples(t, p)
+	checkPythonMigrations(p)
+}
+
+func checkFastAPIExamples(t *testing.T, p *project) {
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		status, _ := strconv.Atoi(strings.Trim(string(body), `{"status: }`))
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, "{}")
+	}))
+	defer provider.Close()
+	p.write("main.py", readFile(t, p.dir+"/main.py")+p.readBlock(pythonReadme, "def pay(")+p.readBlock(pythonReadme, "def transfer("))
+	s := p.serve("WEBHOOK_SECRET=secret PROVIDER_URL=" + provider.URL + " exec python -m uvicorn main:app")
+	defer s.Kill()
+	post := func(path, body string) request { return newRequest(path).with("X-User", "alice").withBody(body) }
+	s.expect(t, post("/payments", `{"status":200}`), "201", "201 replay")
+	s.expect(t, post("/payments", `{"status":402}`), "402", "402 replay")
+	s.expect(t, post("/payments", `{"status":500}`), "500", "409 outcome_unknown")
+	provider.Close()
+	s.expect(t, post("/payments", `{}`), "503", "503")
+
+	s.expect(t, post("/transfers", `{"request_no":"7"}`).with("Idempotency-Key"), "200", "200 replay")
+	s.expect(t, post("/transfers", `{}`), "200", "200")
+
+	event, signature := post("/webhooks", `{"id":"1","order":"2"}`), hmac.New(sha256.New, []byte("secret"))
+	signature.Write([]byte(event.body))
+	s.expect(t, event.with("X-Signature", "forged"), "401")
+	s.expect(t, event.with("X-Signature", hex.EncodeToString(signature.Sum(nil))), "204", "204")
+	require.Equal(t, "2", p.countOrders(), "one from /orders and one from the webhook")
+}
+
+// checkDjangoExamples runs the README's views in a new project, under Django's test runner.
+func checkDjangoExamples(t *testing.T, p *project) {
+	views := p.readBlock(pythonReadme, "class OrderView")
+	require.LessOrEqual(t, strings.Count(views, " added\n")+1, 5, "with the line in MIDDLEWARE")
+	p.run(`mkdir web; python -m django startproject config web; cd web; python manage.py startapp shop
+		cat >>config/settings.py <<-'END'
+		import os, psycopg
+		options = psycopg.conninfo.conninfo_to_dict(os.environ["DATABASE_URL"])
+		DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}}
+		INSTALLED_APPS += ["shop"]
+		MIDDLEWARE += ["payonce.django.Middleware"]
+		END`)
+	p.write("web/shop/views.py", views)
+	p.write("web/shop/models.py", "from django.db import models\nclass Order(models.Model):\n    reference = models.TextField()\n")
+	p.write("web/shop/migrations/0001_guard.py", p.readBlock("docs/sql.md", "# Django"))
+	p.write("web/config/urls.py", `from django.urls import path
+from shop import views
+urlpatterns = [path("plain", views.create_order), path("rest", views.OrderView.as_view())]`)
+	p.write("web/shop/tests.py", `from django.contrib.auth.models import User
+from django.test import TransactionTestCase
+from shop.models import Order
+
+class OrderTest(TransactionTestCase):
+    def post(self, path):
+        while (response := self.client.post(path, headers={"Idempotency-Key": path})).status_code in (409, 503):
+            pass
+        return response.status_code, "Idempotency-Replayed" in response
+
+    def test_retries(self):
+        for path, refusal in ("/plain", 302), ("/rest", 403):
+            self.client.force_login(User.objects.create(username=path))
+            assert [self.post(path), self.post(path)] == [(201, False), (201, True)]
+            self.client.logout()
+            assert self.post(path) == (refusal, False)
+        assert Order.objects.count() == 2`)
+	require.Contains(t, p.run("cd web; python manage.py makemigrations; python manage.py test --no-input 2>&1"), "Ran 1 test")
+}
+
+func checkPythonMigrations(p *project) {
+	p.write("alembic.ini", "[alembic]\nscript_location = changes\n")
+	p.write("changes/versions/1.py", p.readBlock("docs/sql.md", "# Alembic")+"revision, down_revision = '1', None\n")
+	p.write("changes/env.py", `import os, sqlalchemy
+from alembic import context
+with sqlalchemy.create_engine("postgresql+psycopg:" + os.environ["DATABASE_URL"].split(":", 1)[1]).begin() as conn:
+    context.configure(connection=conn)
+    context.run_migrations()`)
+	p.checkRecipe("python -m alembic upgrade head")
+
+	p.write("store/migrations/__init__.py", "")
+	p.write("store/migrations/0001_guard.py", p.readBlock("docs/sql.md", "# Django"))
+	p.write("settings.py", `import os, psycopg
+options = psycopg.conninfo.conninfo_to_dict(os.environ["DATABASE_URL"])
+DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}}
+INSTALLED_APPS = ["store"]`)
+	p.checkRecipe(`export DJANGO_SETTINGS_MODULE=settings; python -m django migrate; python -c '
+import payonce
+from django.db import connection, transaction
+with transaction.atomic():
+    assert [payonce.once_sync(connection, "jobs", "1") for _ in "ab"] == [True, False]'`)
+}
