@@ -1,90 +1,172 @@
-"""What HTTP scenarios cannot show. clients/conformance runs this with a DATABASE_URL."""
+"""Options, startup checks and error handling of the FastAPI and Starlette guard."""
 
-import os
-import unittest
-import uuid
 from typing import Any
 from unittest.mock import AsyncMock
 
 import asyncpg
 import payonce
 import psycopg
-from fastapi import Depends, FastAPI
+from fastapi import APIRouter, Depends, FastAPI, HTTPException
+from fastapi.responses import JSONResponse
 from psycopg.rows import dict_row
 from psycopg_pool import ConnectionPool
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 from starlette.applications import Starlette
+from starlette.authentication import requires
 from starlette.background import BackgroundTask
+from starlette.middleware.errors import ServerErrorMiddleware
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
+from support import URL, AppTest
 
-URL = os.environ["DATABASE_URL"]
+
+async def read_request_no(request: Request) -> Any:
+    return (await request.json())["no"]
 
 
-class APITest(unittest.IsolatedAsyncioTestCase):
-    def setUp(self) -> None:
-        self.key, self.app, self.guard = str(uuid.uuid4()), FastAPI(), payonce.Guard(URL)
-        self.addAsyncCleanup(self.guard.close)
+def fail() -> None:
+    raise RuntimeError("unexpected")
 
-    async def post(self, app: Any) -> tuple[int, bytes]:
-        sent = []
 
-        async def receive() -> Any:
-            return {"type": "http.request", "body": b"{}"}
-
-        async def send(message: Any) -> None:
-            sent.append(message)
-
-        headers = [(b"idempotency-key", self.key.encode())]
-        await app({"type": "http", "method": "POST", "path": "/", "query_string": b"", "headers": headers}, receive, send)
-        is_busy = b"database_unavailable" in sent[1]["body"] or b"key_in_progress" in sent[1]["body"]
-        return await self.post(app) if is_busy else (sent[0]["status"], sent[1]["body"])
-
+class APITest(AppTest):
     async def test_starlette(self) -> None:
         mails = []
 
-        @self.guard.route(scope=lambda request: 17)
+        @self.guard.route(scope=lambda request: 17, key=read_request_no)
         async def charge(request: Request, claim: payonce.Claim) -> Response:
             return Response(await request.body(), 201, background=BackgroundTask(mails.append, claim.key))
 
-        app = Starlette(routes=[Route("/", charge, methods=["POST"])])
-        self.guard.attach(app)
-        self.assertEqual([await self.post(app), await self.post(app)], [(201, b"{}")] * 2)
-        self.assertEqual(mails, [self.key])
-
-    def test_openapi_requires_the_header_on_guarded_routes(self) -> None:
+        self.app, body = Starlette(routes=[Route("/", charge, methods=["POST"])]), f'{{"no": "{self.key}"}}'.encode()
         self.guard.attach(self.app)
-        self.app.post("/")(self.guard.route(scope="shop")(lambda: None))
+        await self.expect("201", "201 replay", key="", body=body)
+        self.assertEqual((self.body, mails), (body, [self.key]))
+
+    async def test_bad_keys_in_the_body_never_run_unguarded(self) -> None:
+        self.route(key=read_request_no, optional=True, limit=400)(fail)
+        for body in (b"{", b"{}", b"[]", b'{"no": ""}', b'{"no": true}', b'{"no": [1]}', b'{"no": "%s"}' % (b"k" * 256)):
+            await self.expect("400 idempotency_key_invalid", key="", body=body)
+        await self.expect("413 body_too_large", key="", body=b" " * 401)
+
+    async def test_optional_key(self) -> None:
+        claims = []
+
+        @self.route(optional=True)
+        def charge(claim: payonce.Claim) -> None:
+            claims.append((claim.key, claim.downstream_key))
+
+        await self.expect("201", "201", key="")
+        await self.expect("201", "201 replay")
+        self.assertEqual([key for key, _ in claims], ["", "", self.key])
+        self.assertEqual(len({downstream for _, downstream in claims}), 3)
+
+    async def test_classify(self) -> None:
+        doubt = "409 outcome_unknown"
+        retries = {"success": "201 replay", "failure": "201 replay", None: "201 replay", "no_effect": "201", "unknown": doubt, "ok": doubt}
+        for result, retry in retries.items():
+            self.start()
+            self.route(classify=lambda response: response.json()["result"])(lambda result=result: {"result": result})
+            await self.expect("201", retry)
+        self.start()
+        self.route(classify=lambda response: response.json()["missing"])(lambda: {})
+        await self.expect("201", doubt)
+
+    async def test_abandon_overrides_release_and_the_status(self) -> None:
+        @self.route()
+        def charge(claim: payonce.Claim) -> None:
+            claim.abandon()
+            claim.release()
+
+        await self.expect("201", "409 outcome_unknown")
+
+    async def test_error_handler_cannot_make_a_success(self) -> None:
+        for kind in (Exception, RuntimeError):
+            for classify in (None, lambda response: "success"):
+                self.start()
+                self.app.exception_handler(kind)(lambda request, error: JSONResponse({"code": 500}))
+                self.route(classify=classify)(fail)
+                await self.expect("200", "409 outcome_unknown")
+
+    async def test_response_of_error_middleware_is_stored(self) -> None:
+        @self.app.middleware("http")
+        async def render_errors(request: Request, call_next: Any) -> Any:
+            try:
+                return await call_next(request)
+            except RuntimeError:
+                return Response("declined", 402)
+
+        self.route()(fail)
+        await self.expect("402", "402 replay")
+        self.assertEqual(self.body, b"declined")
+
+    async def test_instrumentation_gets_the_plain_stack(self) -> None:
+        build, stacks = self.app.build_middleware_stack, []
+        self.app.build_middleware_stack = lambda: stacks.append(build()) or stacks[0]
+        self.app.exception_handler(Exception)(lambda request, error: Response(status_code=402))
+        self.route()(fail)
+        await self.app({"type": "lifespan"}, AsyncMock(return_value={}), AsyncMock())
+        await self.expect("402", "402 replay")
+        self.assertIsInstance(stacks[0], ServerErrorMiddleware)
+
+    async def test_dependencies_precede_a_replay_and_the_handler_does_not(self) -> None:
+        state = {"allowed": True, "paid": False}
+
+        def authorize() -> str:
+            if not state["allowed"]:
+                raise HTTPException(403)
+            return "alice"
+
+        @self.route(scope=Depends(authorize))
+        def pay() -> None:
+            if state["paid"]:
+                raise HTTPException(409)
+            state["paid"] = True
+
+        await self.expect("201", "201 replay")
+        state["allowed"] = False
+        await self.expect("403")
+
+    def test_openapi(self) -> None:
+        for path, options in {"/": {}, "/optional": {"optional": True}, "/body": {"key": read_request_no}}.items():
+            self.app.post(path)(self.guard.route(scope="shop", **options)(lambda: None))
         self.app.post("/login")(lambda: None)
-        paths = self.app.openapi()["paths"]
-        [header] = paths["/"]["post"]["parameters"]
-        self.assertEqual((header["in"], header["name"], header["required"]), ("header", "Idempotency-Key", True))
-        self.assertNotIn("parameters", paths["/login"]["post"])
+        paths = self.app.openapi()["paths"].items()
+        found = {path: [(p["in"], p["name"], p["required"]) for p in item["post"].get("parameters", ())] for path, item in paths}
+        header = ("header", "Idempotency-Key")
+        self.assertEqual(found, {"/": [(*header, True)], "/optional": [(*header, False)], "/body": [], "/login": []})
 
     async def test_object_is_no_scope(self) -> None:
-        self.guard.attach(self.app)
-        self.app.post("/")(self.guard.route(scope=Depends(lambda: object()))(lambda: self.fail()))
-        self.assertIn(b"internal_error", (await self.post(self.app))[1])
+        self.route(scope=Depends(lambda: object()))(fail)
+        await self.expect("500 internal_error")
 
     async def test_missing_attach(self) -> None:
-        self.app.post("/")(self.guard.route(scope="shop")(lambda: self.fail()))
-        with self.assertRaisesRegex(RuntimeError, "attach"):
-            await self.post(self.app)
+        self.app = FastAPI()
+        self.route()(fail)
+        await self.expect("500")
+        self.assertIn("attach", str(self.error))
 
     async def test_decorators_in_the_wrong_order(self) -> None:
-        self.guard.attach(self.app)
-        self.guard.route(scope="shop")(self.app.post("/")(lambda: self.fail()))
-        with self.assertRaisesRegex(RuntimeError, "below"):
-            await self.app({"type": "lifespan"}, AsyncMock(), send := AsyncMock())
-        self.assertEqual(send.call_args.args[0]["type"], "lifespan.startup.failed")
+        for place in ("app", "router", "mounted"):
+            self.start()
+            inner, outer, mounted = APIRouter(), APIRouter(), FastAPI()
+            self.guard.route(scope="shop")((self.app if place == "app" else inner).post("/pay")(lambda: None))
+            outer.include_router(inner, prefix="/v1")
+            (mounted if place == "mounted" else self.app).include_router(outer)
+            self.app.mount("/shop", mounted)
+            with self.assertRaisesRegex(RuntimeError, "/pay is not guarded"):
+                await self.app({"type": "lifespan"}, AsyncMock(), send := AsyncMock())
+            self.assertEqual(send.call_args.args[0]["type"], "lifespan.startup.failed")
+        self.assertRaisesRegex(TypeError, "skip the authorization", self.route(), requires("admin")(read_request_no))
 
     def test_invalid_options(self) -> None:
         for kind in (ConnectionPool, psycopg.AsyncConnection, AsyncSession, AsyncEngine):
             self.assertRaisesRegex(TypeError, "needs a pool", payonce.IdempotencyGuard, None, pool=object.__new__(kind), scope="shop")
         self.assertRaises(TypeError, payonce.IdempotencyGuard, None, pool=URL)
         self.assertRaises(TypeError, self.guard.route, scope=None)
+        for option in ("key", "classify", "transaction"):
+            self.assertRaisesRegex(TypeError, option, self.guard.route, scope="shop", **{option: "text"})
         self.assertRaises(ValueError, self.guard.route, scope="shop", lease=0)
+        self.assertRaises(ValueError, payonce.Guard, URL, pool_size=0)
         self.assertRaisesRegex(TypeError, "async def", self.guard.route(scope="shop", transaction=True), lambda: None)
         self.assertRaises(ValueError, payonce.sql, "a; b")
 

@@ -1,0 +1,83 @@
+"""What the tests share. clients/conformance runs them with the DATABASE_URL of a database that has the guard."""
+
+import asyncio
+import logging
+import os
+import unittest
+import uuid
+from typing import Any
+
+import payonce
+import psycopg
+from fastapi import FastAPI
+
+URL = os.environ["DATABASE_URL"]
+RETRYABLE = (b"database_unavailable", b"key_in_progress", b"server_busy")
+logging.getLogger("payonce").addHandler(logging.NullHandler())
+admin = psycopg.connect(URL, autocommit=True)
+admin.execute("CREATE TABLE IF NOT EXISTS writes (id serial PRIMARY KEY, key text)")
+
+
+def with_driver(driver: str) -> str:
+    return f"postgresql+{driver}:" + URL.split(":", 1)[1]
+
+
+def count_writes(key: str) -> int:
+    return admin.execute("SELECT count(*) FROM writes WHERE key = %s", [key]).fetchone()[0]
+
+
+def summarize(status: int, is_replay: bool, body: bytes) -> str:
+    """Returns the status, the code of a problem, and whether it is a replay: "201 replay"."""
+    code = body.partition(b"problems.md#")[2].partition(b'"')[0].decode()
+    return " ".join(filter(None, (str(status), code, "replay" if is_replay else "")))
+
+
+class AppTest(unittest.IsolatedAsyncioTestCase):
+    """Each test has its own app, guard and key."""
+
+    async def asyncSetUp(self) -> None:
+        asyncio.get_running_loop().set_debug(False)
+        self.start()
+
+    def start(self, url: Any = URL, **options: Any) -> None:
+        self.key, self.app, self.guard = str(uuid.uuid4()), FastAPI(), payonce.Guard(url, **options)
+        self.guard.attach(self.app)
+        self.addAsyncCleanup(self.guard.close)
+
+    def route(self, **options: Any) -> Any:
+        return lambda handler: self.app.post("/", status_code=201)(self.guard.route(**{"scope": "shop", **options})(handler))
+
+    async def post_once(self, key: str | None = None, body: bytes = b"{}") -> str:
+        sent, unread = [], [{"type": "http.request", "body": body}]
+
+        async def receive() -> Any:
+            return unread.pop() if unread else await asyncio.Event().wait()
+
+        async def send(message: Any) -> None:
+            sent.append(message)
+
+        headers = [] if key == "" else [(b"idempotency-key", (key or self.key).encode())]
+        self.error = None
+        try:
+            await self.app({"type": "http", "method": "POST", "path": "/", "query_string": b"", "headers": headers}, receive, send)
+        except Exception as error:  # Starlette raises it again after its response
+            self.error = error
+        self.body = b"".join(message["body"] for message in sent[1:])
+        return summarize(sent[0]["status"], (b"idempotency-replayed", b"true") in sent[0]["headers"], self.body)
+
+    async def post(self, key: str | None = None, body: bytes = b"{}") -> str:
+        """Retries as a client should: on a busy machine any claim may time out."""
+        for _ in range(600):
+            summary = await self.post_once(key, body)
+            if not any(code.decode() in summary for code in RETRYABLE):
+                break
+            await asyncio.sleep(0.1)
+        return summary
+
+    async def expect(self, *summaries: str, writes: int | None = None, **request: Any) -> None:
+        self.assertEqual([await self.post(**request) for _ in summaries], list(summaries), repr(self.error))
+        if writes is not None:
+            self.assertEqual(count_writes(self.key), writes)
+
+    def expire_lease(self) -> None:
+        admin.execute("UPDATE guard.idempotency_keys SET lease_until = locked_at WHERE key = %s", [self.key])

@@ -1,0 +1,142 @@
+"""The guard's own pools and transactions, with each driver."""
+
+import asyncio
+from typing import Any
+from unittest.mock import patch
+
+import asyncpg
+import payonce
+import psycopg
+from psycopg_pool import AsyncConnectionPool
+from support import URL, AppTest, admin, count_writes, with_driver
+
+
+class PsycopgTest(AppTest):
+    driver, connection_class = "psycopg", psycopg.AsyncConnection
+
+    async def asyncSetUp(self) -> None:
+        await super().asyncSetUp()
+        self.start(with_driver(self.driver))
+
+    def build_insert(self) -> str:
+        return f"INSERT INTO writes (key) VALUES ('{self.key}')"
+
+    async def test_savepoints_work(self) -> None:
+        @self.route(transaction=True)
+        async def charge(claim: payonce.Claim) -> None:
+            self.assertIsInstance(claim.tx, self.connection_class)
+            async with claim.tx.transaction():
+                await claim.tx.execute(self.build_insert())
+            with self.assertRaises(ZeroDivisionError):
+                async with claim.tx.transaction():
+                    await claim.tx.execute(self.build_insert())
+                    raise ZeroDivisionError
+
+        await self.expect("201", "201 replay", writes=1)
+
+    async def test_late_writes_fail(self, transaction: Any = True) -> None:
+        late = []
+
+        @self.route(transaction=transaction)
+        async def charge(claim: payonce.Claim) -> None:
+            late.extend([claim.tx.execute, lambda statement: claim.tx.execute(statement)])
+            if self.driver == "psycopg":
+                late.append(claim.tx.cursor().execute)
+
+        await self.expect("201")
+        for execute in late:
+            with self.assertRaisesRegex(RuntimeError, "has ended"):
+                await execute(self.build_insert())
+        self.assertEqual(count_writes(self.key), 0)
+
+    async def test_success_is_not_stored_after_the_handler_ends_the_transaction(self) -> None:
+        @self.route(transaction=True)
+        async def charge(claim: payonce.Claim) -> None:
+            await claim.tx.execute(self.build_insert())
+            await claim.tx.execute(statement)
+
+        for statement in ("ROLLBACK", "ROLLBACK; BEGIN"):  # noqa: B007
+            await self.expect("500 internal_error", writes=0)
+        statement = "SELECT"
+        await self.expect("201", writes=1)
+
+    async def test_failure_without_using_the_transaction_is_in_doubt(self) -> None:
+        @self.route(transaction=True)
+        async def charge() -> None:
+            admin.execute(self.build_insert())
+            raise RuntimeError("unexpected")
+
+        with self.assertLogs("payonce", "WARNING") as logs:
+            await self.expect("500", "409 outcome_unknown", writes=1)
+        self.assertIn("without using the guard's transaction", "".join(logs.output))
+
+    async def test_stale_connections_are_replaced(self, transaction: Any = True) -> None:
+        pids, full = set(), asyncio.Event()
+
+        @self.route(transaction=transaction)
+        async def charge(claim: payonce.Claim) -> None:
+            pids.add(claim.tx.info.backend_pid if self.driver == "psycopg" else claim.tx.get_server_pid())
+            if len(pids) == 5:
+                full.set()
+            await full.wait()
+
+        await asyncio.gather(*(self.post(f"{self.key}-{n}") for n in range(5)))
+        admin.execute("SELECT pg_terminate_backend(pid, 60000) FROM unnest(%s::int[]) AS pid", [list(pids)])
+        with patch("payonce._attempt.CLAIM_TIMEOUT", 120), patch("payonce._opened.CLAIM_TIMEOUT", 120):
+            self.assertEqual(await self.post_once(), "201")
+
+    async def test_full_pool_is_busy(self) -> None:
+        self.start(with_driver(self.driver), pool_size=1)
+        entered, resume = asyncio.Event(), asyncio.Event()
+
+        @self.route(transaction=True)
+        async def charge() -> None:
+            entered.set()
+            await resume.wait()
+
+        first = asyncio.create_task(self.post("first-" + self.key))
+        await entered.wait()
+        with patch("payonce._pool.POOL_TIMEOUT", 0.1), patch("payonce._attempt.CLAIM_TIMEOUT", 120):
+            self.assertEqual(await self.post_once(), "503 server_busy")
+        resume.set()
+        self.assertEqual(await first, "201")
+        await self.expect("201")
+
+    async def test_sqlalchemy_url_parameters(self) -> None:
+        for parameters in ("ssl=prefer", "ssl=false", "prepared_statement_cache_size=0&timeout=60&connect_timeout=60"):
+            self.start(with_driver(self.driver).replace("sslmode=disable", "") + ("&" if "?" in URL else "?") + parameters)
+            self.route()(lambda: None)
+            await self.expect("201", "201 replay")
+
+
+class AsyncpgTest(PsycopgTest):
+    driver, connection_class = "asyncpg", asyncpg.Connection
+
+    async def test_settings_do_not_reach_the_next_request(self) -> None:
+        @self.route(transaction=True)
+        async def charge(claim: payonce.Claim) -> str:
+            found = await claim.tx.fetchval("SHOW application_name")
+            await claim.tx.execute("SET application_name = leaked")
+            return found
+
+        await self.expect("201", key="first-" + self.key)
+        await self.expect("201")
+        self.assertNotIn(b"leaked", self.body)
+
+
+class ApplicationPoolTest(AppTest):
+    """transaction= is the connection method of the application's psycopg pool."""
+
+    driver, build_insert = "psycopg", PsycopgTest.build_insert
+
+    async def open_pool(self) -> Any:
+        pool = AsyncConnectionPool(URL, open=False, min_size=5)
+        await pool.open()
+        self.addAsyncCleanup(pool.close)
+        return pool
+
+    async def test_late_writes_fail(self) -> None:
+        await PsycopgTest.test_late_writes_fail(self, (await self.open_pool()).connection)
+
+    async def test_stale_connections_are_replaced(self) -> None:
+        await PsycopgTest.test_stale_connections_are_replaced(self, (await self.open_pool()).connection)

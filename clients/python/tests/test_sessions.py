@@ -1,0 +1,182 @@
+"""Joining the application's SQLAlchemy session. Each case runs with every usual kind of dependency."""
+
+import asyncio
+import inspect
+from collections.abc import AsyncIterator, Callable, Iterator
+from typing import Any
+
+import payonce
+from fastapi import Depends, HTTPException, Request, Response, exceptions
+from fastapi.responses import JSONResponse
+from pydantic import BaseModel
+from sqlalchemy import Column, Integer, String, create_engine, text
+from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session, create_async_engine
+from sqlalchemy.orm import Session, declarative_base, scoped_session, sessionmaker
+from starlette.applications import Starlette
+from starlette.routing import Route
+from support import AppTest, admin, with_driver
+
+
+class Write(declarative_base()):
+    __tablename__ = "writes"
+    id = Column(Integer, primary_key=True)
+    key = Column(String)
+
+
+class Receipt(BaseModel):
+    id: int
+
+
+class SessionTest(AppTest):
+    async def asyncSetUp(self) -> None:
+        await super().asyncSetUp()
+        self.engine, self.async_engine = create_engine(with_driver("psycopg2")), create_async_engine(with_driver("asyncpg"))
+        self.addCleanup(self.engine.dispose)
+        self.addAsyncCleanup(self.async_engine.dispose)
+        self.sessions, self.async_sessions = sessionmaker(self.engine), sessionmaker(self.async_engine, class_=AsyncSession)
+
+    def list_dependencies(self) -> list[Any]:
+        def closes() -> Iterator[Session]:
+            with self.sessions() as session:
+                yield session
+
+        def commits_whatever_happens() -> Iterator[Session]:
+            with self.sessions() as session:
+                try:
+                    yield session
+                finally:
+                    session.commit()
+
+        async def commits() -> AsyncIterator[AsyncSession]:
+            async with self.async_sessions() as session:
+                await session.execute(text("SELECT 1"))  # as a login does
+                yield session
+                await session.commit()
+
+        async def begins() -> AsyncIterator[AsyncSession]:
+            async with self.async_sessions.begin() as session:
+                yield session
+
+        scopes = [{}, {"scope": "function"}] if "scope" in inspect.signature(Depends).parameters else [{}]
+        return [Depends(function, **scope) for function in (closes, commits_whatever_happens, commits, begins) for scope in scopes]
+
+    async def check(self, work: Callable[[Session], Any], *summaries: str, writes: int, **route: Any) -> None:
+        """Runs a handler that adds a row and then does work."""
+
+        def handle(session: Session) -> Any:
+            session.add(Write(key=self.key))
+            return work(session)
+
+        for dependency in self.list_dependencies():
+            self.start()
+            self.app.exception_handler(ValueError)(lambda request, error: JSONResponse({"code": 500}))
+
+            async def handle_async(session: Any = dependency) -> Any:
+                return await session.run_sync(handle)
+
+            def handle_sync(session: Any = dependency) -> Any:
+                return handle(session)
+
+            handler = handle_async if inspect.isasyncgenfunction(dependency.dependency) else handle_sync
+            self.app.post("/", status_code=201, **route)(self.guard.route(scope="shop", transaction=dependency)(handler))
+            with self.subTest(dependency.dependency.__name__, scope=getattr(dependency, "scope", None)):
+                await self.expect(*summaries, writes=writes)
+                self.assertEqual(self.engine.pool.checkedout() + self.async_engine.pool.checkedout(), 0)
+
+    async def test_guard_commits(self) -> None:
+        await self.check(lambda session: None, "201", "201 replay", writes=1)
+
+    async def test_handler_commits(self) -> None:
+        await self.check(lambda session: session.commit(), "201", "201 replay", writes=1)
+
+    async def test_returned_decline_rolls_back(self) -> None:
+        await self.check(lambda session: Response(status_code=402), "402", "402 replay", writes=0)
+
+    async def test_exception_frees_the_key(self) -> None:
+        await self.check(lambda session: 1 / 0, "500", "500", writes=0)
+
+    async def test_exception_shown_as_200_frees_the_key(self) -> None:
+        await self.check(lambda session: int("x"), "200", "200", writes=0)
+
+    async def test_failing_response_model_rolls_back(self) -> None:
+        """Older FastAPI raises a ValueError here, which the app's error handler shows as 200."""
+        status = "500" if hasattr(exceptions, "ResponseValidationError") else "200"
+        await self.check(lambda session: {}, status, status, writes=0, response_model=Receipt)
+
+    async def test_exception_after_a_commit_is_in_doubt(self) -> None:
+        await self.check(lambda session: session.commit() or 1 / 0, "500", "409 outcome_unknown", writes=1)
+
+    async def test_savepoint_is_no_commit(self) -> None:
+        await self.check(lambda session: session.begin_nested().commit() or 1 / 0, "500", "500", writes=0)
+
+    async def test_commits_that_bypass_the_session_fail(self) -> None:
+        await self.check(lambda session: session.flush() or session.execute(text("COMMIT")), "500", "500", writes=0)
+        await self.check(lambda session: session.flush() or session.connection().get_transaction().commit(), "500", "500", writes=0)
+
+    async def test_commit_is_fenced(self) -> None:
+        def commit_after_takeover(session: Session) -> None:
+            admin.execute("UPDATE guard.idempotency_keys SET fence = fence + 1 WHERE key = %s", [self.key])
+            with self.assertRaises(payonce.LeaseLostError):
+                session.commit()
+            raise HTTPException(504)
+
+        await self.check(commit_after_takeover, "504", writes=0)
+
+    async def test_work_in_another_session_is_not_repeated(self) -> None:
+        @self.route(transaction=self.list_dependencies()[-1])
+        async def charge() -> None:
+            with self.sessions.begin() as other:
+                other.add(Write(key=self.key))
+            raise RuntimeError("unexpected")
+
+        await self.expect("500", "409 outcome_unknown", writes=1)
+
+    async def test_login_and_handler_update_one_row(self) -> None:
+        [row] = admin.execute("INSERT INTO writes DEFAULT VALUES RETURNING id").fetchone()
+        dependency = self.list_dependencies()[-1]
+
+        async def log_in(session: Any = dependency) -> str:
+            (await session.get(Write, row)).key = "seen"
+            await session.flush()
+            return "alice"
+
+        @self.route(scope=Depends(log_in), transaction=dependency)
+        async def charge(claim: payonce.Claim) -> None:
+            (await claim.tx.get(Write, row)).key = self.key
+
+        await self.expect("201", writes=1)
+
+    async def test_unsuitable_sessions_store_no_success(self) -> None:
+        for level in ("AUTOCOMMIT", "REPEATABLE READ"):  # the snapshot is older than the claim
+            self.start()
+            self.async_sessions.configure(bind=self.async_engine.execution_options(isolation_level=level))
+            [dependency, *_] = (found for found in self.list_dependencies() if found.dependency.__name__ == "commits")
+
+            @self.route(transaction=dependency)
+            async def charge(claim: payonce.Claim) -> None:
+                claim.tx.add(Write(key=self.key))
+
+            await self.expect("500 internal_error", writes=0)
+
+    async def test_starlette_with_a_session_from_middleware(self) -> None:
+        @self.guard.route(scope="shop", transaction=payonce.join(lambda request: request.state.db))
+        async def charge(request: Request) -> Response:
+            request.state.db.add(Write(key=self.key))
+            return Response(status_code=int(await request.body()))
+
+        async def with_session(scope: Any, receive: Any, send: Any) -> None:
+            async with self.async_sessions.begin() as session:
+                await app({**scope, "state": {"db": session}}, receive, send)
+
+        app, self.app = Starlette(routes=[Route("/", charge, methods=["POST"])]), with_session
+        self.guard.attach(app)
+        await self.expect("500", "500", writes=0, body=b"500")
+        await self.expect("201", "201 replay", writes=1, body=b"201")
+
+    async def test_once_takes_scoped_sessions(self) -> None:
+        scoped, async_scoped = scoped_session(self.sessions), async_scoped_session(self.async_sessions, asyncio.current_task)
+        self.assertTrue(await payonce.once(async_scoped, "queue", self.key))
+        await async_scoped.commit()
+        await async_scoped.remove()
+        self.assertFalse(payonce.once_sync(scoped, "queue", self.key))
+        scoped.remove()
