@@ -10,7 +10,9 @@ _REQUIRED = "A unique value for this operation, such as a UUID. Send the same va
 _OPTIONAL = _REQUIRED + " Without it, a retry repeats the operation."
 
 
-def build_signature(signature: Signature, claims: list[str], dependencies: dict[str, Any], header: str | None) -> Signature:
+def build_signature(
+    signature: Signature, claims: list[str], dependencies: dict[str, Any], header: str | None, is_transactional: bool,
+) -> Signature:
     """Replaces the handler's Claim parameters with a dependency on what the guard needs.
 
     header is "required", "optional", or None if the key comes from elsewhere.
@@ -21,7 +23,7 @@ def build_signature(signature: Signature, claims: list[str], dependencies: dict[
 
     needs = [_declare("request", Request), _declare("tasks", BackgroundTasks)]
     needs += [_declare(name, Any, dependency) for name, dependency in dependencies.items()]
-    if "session" in dependencies:
+    if is_transactional:
         needs.append(_declare("watch", Any, Depends(_watch_errors)))
     if header:
         description = _REQUIRED if header == "required" else _OPTIONAL
@@ -36,7 +38,7 @@ def _declare(name: str, annotation: Any, default: Any = Parameter.empty) -> Para
 
 
 async def _watch_errors(request: Request) -> AsyncIterator[None]:
-    """Rolls back before the session's own dependency sees an exception, also one from the response model."""
+    """Rolls back before other dependencies and error handlers see an exception, also one from the response model."""
     try:
         yield
     except Exception:

@@ -198,7 +198,7 @@ class Guard:
             given = {"scope": scope, "key": options.key, "session": transaction}
             dependencies = {name: option for name, option in given.items() if _is_dependency(option)}
             header = None if options.key else "optional" if options.optional else "required"
-            vars(endpoint)["__signature__"] = build_signature(signature, claims, dependencies, header)
+            vars(endpoint)["__signature__"] = build_signature(signature, claims, dependencies, header, bool(transaction))
         return endpoint
 
 

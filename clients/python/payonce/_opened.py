@@ -5,6 +5,8 @@ import inspect
 from abc import abstractmethod
 from collections.abc import Callable
 from contextlib import AsyncExitStack, suppress
+from functools import cache
+from importlib import import_module
 from time import monotonic
 from types import MethodType
 from typing import Any
@@ -12,7 +14,7 @@ from typing import Any
 from ._attempt import Commit, Transaction
 from ._claim import Claim
 from ._database import CLAIM_TIMEOUT, Database
-from ._drivers import Connection
+from ._drivers import Asyncpg, Connection
 from ._errors import BusyError, is_named, is_transient
 from ._transaction import Call, enter, fetch
 
@@ -42,6 +44,12 @@ class _Loan:
         setattr(self._get_connection(), name, value)
 
 
+@cache
+def _define_asyncpg_loan() -> type[_Loan]:
+    """isinstance(x, asyncpg.Connection) ignores __class__, but accepts this base."""
+    return type("_Loan", (_Loan, import_module("asyncpg.connection")._ConnectionProxy), {})
+
+
 class _OpenedTransaction(Transaction):
     _claim: Claim
 
@@ -68,7 +76,7 @@ class _OpenedTransaction(Transaction):
 
     def _recall(self) -> None:
         self.used = self._claim._took_tx
-        if type(self._claim._tx) is _Loan:
+        if isinstance(self._claim._tx, _Loan):
             vars(self._claim._tx)["_payonce_connection"] = None
 
 
@@ -86,7 +94,7 @@ class PooledTransaction(_OpenedTransaction):
         except BaseException as error:
             self._pool.put(self._connection, error)
             raise
-        return _Loan(self._connection.raw)
+        return (_define_asyncpg_loan() if isinstance(self._connection, Asyncpg) else _Loan)(self._connection.raw)
 
     async def commit(self, close: Call | None) -> Commit:
         self._recall()
