@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,9 +16,16 @@ import (
 	"github.com/payonce/payonce/internal/lab/generated"
 )
 
-// The Java filter is a single file, so it has the contract as constants.
-func TestGeneratedJavaConstants(t *testing.T) {
+const javaCore = "java/guard/src/main/java/io/github/payonce/guard/"
+
+func TestGeneratedJavaFiles(t *testing.T) {
 	t.Parallel()
+	generated.File(t, "clients/"+javaCore+"Contract.java", formatJavaContract(t))
+	generated.File(t, "clients/java/IdempotencyGuard.java", joinJavaSources(t))
+}
+
+// formatJavaContract declares contract.json as constants, because the JDK has no JSON parser.
+func formatJavaContract(t *testing.T) string {
 	var contract struct {
 		Transient  string   `json:"transient_sqlstates"`
 		Warnings   []string `json:"standby_warnings"`
@@ -30,15 +38,14 @@ func TestGeneratedJavaConstants(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &contract))
 
-	var constants string
+	var constants strings.Builder
 	declare := func(format string, args ...any) {
-		constants += "    private static final " + fmt.Sprintf(format, args...) + ";\n"
+		constants.WriteString("    static final " + fmt.Sprintf(format, args...) + ";\n")
 	}
-	// The JDK has no JSON parser: headers travel as an array of names and values.
-	arrays := strings.NewReplacer("?::text::jsonb", "jsonb_object(?::text[])", "coalesce(response_headers::text, '{}')",
-		"ARRAY(SELECT unnest(ARRAY[h.key, h.value]) FROM jsonb_each_text(response_headers) AS h)")
-	for _, name := range slices.Sorted(maps.Keys(contract.Statements)) {
-		declare("String %s = %q", strings.ToUpper(name), arrays.Replace(regexp.MustCompile(`\$\d+`).ReplaceAllString(contract.Statements[name], "?")))
+	placeholder := regexp.MustCompile(`\$\d+`)
+	for _, name := range []string{"open", "close", "record_commit", "extend_request", "hold_request", "cancel", "once", "seal", "unseal"} {
+		require.Contains(t, contract.Statements, name)
+		declare("String %s = %q", strings.ToUpper(name), placeholder.ReplaceAllString(contract.Statements[name], "?"))
 	}
 	declare("Pattern TRANSIENT = Pattern.compile(%q)", contract.Transient)
 	declare(`List<String> STANDBY_WARNINGS = List.of("%s")`, strings.Join(contract.Warnings, `", "`))
@@ -51,10 +58,49 @@ func TestGeneratedJavaConstants(t *testing.T) {
 			name, p["status"], p["retry_after"], p["code"], p["retry"], p["title"], p["detail"]))
 	}
 	declare("Map<String, Problem> PROBLEMS = Map.ofEntries(%s)", strings.Join(entries, ","))
+	return `package io.github.payonce.guard;
 
-	source, err := os.ReadFile("java/IdempotencyGuard.java")
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/** Generated from clients/contract.json by "make generate". Do not edit. */
+final class Contract {
+` + constants.String() + `
+    private Contract() {
+    }
+
+    record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
+}
+`
+}
+
+// joinJavaSources nests the core's classes in the filter, for projects that copy it as a single file.
+func joinJavaSources(t *testing.T) string {
+	paths, err := filepath.Glob(javaCore + "*.java")
 	require.NoError(t, err)
-	parts := regexp.MustCompile(`(?s)^(.*// Generated from [^\n]*\n).*(    // End of the generated part.*)$`).FindStringSubmatch(string(source))
-	require.NotNil(t, parts)
-	generated.File(t, "clients/java/IdempotencyGuard.java", parts[1]+constants+parts[2])
+	var (
+		header   = regexp.MustCompile(`(?m)^(package|import) .*\n`)
+		public   = regexp.MustCompile(`(?m)^public ((final )?class )`)
+		internal = regexp.MustCompile(`(?m)^(final class|record) `)
+		line     = regexp.MustCompile(`(?m)^.`)
+		imports  []string
+		filter   string
+		nested   strings.Builder
+	)
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		imports = append(imports, header.FindAllString(string(text), -1)[1:]...)
+		source := strings.TrimSpace(header.ReplaceAllString(string(text), ""))
+		if filepath.Base(path) == "IdempotencyGuard.java" {
+			filter = strings.TrimSuffix(source, "}")
+			continue
+		}
+		source = internal.ReplaceAllString(public.ReplaceAllString(source, "public static $1"), "private static $0")
+		nested.WriteString("\n" + line.ReplaceAllString(source, "    $0") + "\n")
+	}
+	slices.Sort(imports)
+	return "// Generated from clients/java/guard by `make generate`. Licensed under the Apache License, Version 2.0.\n" +
+		strings.Join(slices.Compact(imports), "") + "\n" + filter + nested.String() + "}\n"
 }

@@ -2,9 +2,191 @@
 
 package conformance_test
 
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/clientapps"
+)
+
 func listJavaTargets() []*target {
+	pooled := []string{"POOLED=1"}
+	spring := []scenario{
+		{"transactions", true, checkSpringTransactions},
+		{"error page", true, checkSpringErrorPage},
+		{"interceptor", true, checkSpringInterceptor},
+	}
 	return []*target{
-		{name: "java", runtime: "java", pooled: true},
-		{name: "java-legacy", runtime: "java", legacy: true},
+		{name: "java", runtime: "java", pooled: true, env: pooled, trips: promisedTrips, own: []scenario{
+			{"options", true, checkServletOptions},
+			{"full pool", true, checkServletFullPool},
+		}},
+		{name: "java-legacy", runtime: "java", legacy: true, own: []scenario{{"released program", true, checkReleasedJava}}},
+		{name: "spring-boot4-jpa", runtime: "java/boot4-jpa", tutorial: true, trips: promisedTrips, own: append(slices.Clip(spring),
+			scenario{"flush", true, checkSpringFlush}, scenario{"standby", true, checkSpringStandby})},
+		{name: "spring-boot3-mybatis", runtime: "java/boot3-mybatis", tutorial: true, pooled: true, env: pooled, trips: promisedTrips, own: spring},
+		{name: "spring-boot3.0-jdbc", runtime: "java/boot3.0-jdbc", tutorial: true, trips: promisedTrips, own: append(slices.Clip(spring),
+			scenario{"standby", true, checkSpringStandby}, scenario{"servlet filter", true, checkFilterInSpring},
+			scenario{"wrong routes", true, checkSpringStartup})},
+	}
+}
+
+func checkServletOptions(t *testing.T, s *target) {
+	for _, c := range []struct {
+		code, retry     string
+		rows, unguarded int
+	}{
+		{"SUCCESS", "200 replay", 1, 2},
+		{"FAILURE", "200 replay", 0, 0},
+		{"NO_EFFECT", "200", 0, 0},
+		{"UNKNOWN", "409 outcome_unknown", 0, 0},
+		{"makes the classifier throw", "409 outcome_unknown", 0, 0},
+	} {
+		code := `"code":"` + c.code + `"`
+		r := newRequest("/enveloped", code, `"request_no":"`+c.code+`"`).with("Idempotency-Key")
+		s.expect(t, r, "200", c.retry)
+		require.Equal(t, c.rows, s.countOrders(t, r.id), c.code)
+		r = newRequest("/enveloped", code)
+		s.expect(t, r, "200", "200")
+		require.Equal(t, c.unguarded, s.countOrders(t, r.id), c.code)
+	}
+	s.expect(t, newRequest("/enveloped", `"request_no":"`+strings.Repeat("k", 256)+`"`), "400 idempotency_key_invalid")
+}
+
+func checkServletFullPool(t *testing.T, s *target) {
+	finish, r := s.sendPaused(t.Context(), t, newRequest("/one-connection")), newRequest("/one-connection")
+	await(t, "the pool is reported as full", func() bool {
+		return s.sendOnce(t.Context(), r).expect(t, "503 server_busy", "503 database_unavailable", "409 key_in_progress").problem.Code == "server_busy"
+	})
+	finish().expect(t, "201")
+	s.expect(t, r, "201")
+}
+
+// checkReleasedJava runs one program on the released file and on today's, as during a rolling deployment.
+func checkReleasedJava(t *testing.T, s *target) {
+	root, old := findRoot(t), t.TempDir()
+	const file = "clients/java/IdempotencyGuard.java"
+	_, err := clientapps.Run(t.Context(), root, "sh", "-c", `git archive 4e63e1b "$1" | tar -x -C "$0"`, old, file)
+	require.NoError(t, err)
+	var versions []*target
+	for _, folder := range []string{old, root} {
+		version := *s
+		version.command, err = clientapps.BuildServletApp(t.Context(), root, t.TempDir(), filepath.Join(folder, file), "clients/conformance/released/java/App.java")
+		require.NoError(t, err)
+		versions = append(versions, version.start(t))
+	}
+	for i, first := range versions {
+		second := versions[1-i]
+		form := newRequest("/orders").with("Content-Type", "application/x-www-form-urlencoded").withBody("b=2&a=1")
+		for _, r := range []request{newRequest("/orders"), newRequest("/held"), form} {
+			released := second.expect(t, r.with("Release", "yes"), "503")
+			stored, replay := first.expect(t, r, "200"), second.expect(t, r, "200 replay")
+			require.Equal(t, released.body, stored.body, "both versions derive the same downstream key")
+			require.Equal(t, stored.body, replay.body)
+			require.Equal(t, r.path == "/orders", replay.header.Get("Receipt") == `"a\b"`)
+			require.Equal(t, 1, s.countOrders(t, r.id))
+		}
+		first.expect(t, newRequest("/orders").withBody(strings.Repeat("x", 1001)), "413 body_too_large")
+	}
+}
+
+func checkSpringTransactions(t *testing.T, s *target) {
+	const doubt = "409 outcome_unknown"
+	separate := []string{"201", "201 replay"}
+	if s.pooled { // Under REPEATABLE READ, the key has changed since the request's snapshot.
+		separate = []string{"500 internal_error", doubt}
+	}
+	for _, c := range []struct {
+		path, then      string
+		responses       []string
+		runs, purchases int
+	}{
+		{"plain", "unused", []string{"500", doubt}, 1, 0},
+		{"plain", "requires_new", separate, 1, 1},
+		{"plain", "requires_new_throw", []string{"500", doubt}, 1, 1},
+		{"plain", "rollback_only", []string{"500 internal_error", "500 internal_error"}, 2, 0},
+		{"plain", "raw_commit", []string{"500"}, 1, 0},
+		{"plain", "unflushed", []string{"201", "201 replay"}, 1, 1},
+		{"plain", "after_commit", []string{"201", "201 replay"}, 1, 1},
+		{"plain", "denied", []string{"403", "403 replay"}, 1, 0},
+		{"enveloped", "throw", []string{"200", "200"}, 2, 0}, // An exception is no success, even without classify.
+	} {
+		t.Run(c.then, func(t *testing.T) {
+			p := s.newPurchase(t, "/cases/"+c.path, c.then)
+			s.expect(t, p.request, c.responses...)
+			require.Equal(t, c.purchases, s.countPurchases(t, p))
+			require.Len(t, s.psp.charges(p.id), c.runs)
+			require.Equal(t, c.then == "after_commit", s.count(t, "deliveries WHERE event_id = $1", p.id) == 1)
+		})
+	}
+	require.Contains(t, readFile(t, s.log.Name()), "never used the guard's transaction")
+}
+
+// The write that JPA defers must fail while the application's exception handler can still respond.
+func checkSpringFlush(t *testing.T, s *target) {
+	p := s.newPurchase(t, "/cases/plain", "unflushed")
+	s.exec(t, "ALTER TABLE users ADD CONSTRAINT unspent CHECK (balance = 1000) NOT VALID")
+	got := s.send(t.Context(), p.request)
+	s.exec(t, "ALTER TABLE users DROP CONSTRAINT unspent")
+	require.JSONEq(t, `{"error":"internal"}`, got.expect(t, "500").body)
+	s.expect(t, p.request, "201")
+	require.Equal(t, 1, s.countPurchases(t, p))
+}
+
+func checkSpringErrorPage(t *testing.T, s *target) {
+	p := s.newPurchase(t, "/cases/plain", "error_page")
+	for _, summary := range []string{"410", "410 replay"} {
+		got := s.expect(t, p.request, summary)
+		require.Contains(t, got.body, `"message":"sold out"`)
+		require.Empty(t, got.header.Get("Payonce-Error-Page"))
+	}
+	require.Zero(t, s.countPurchases(t, p))
+
+	p = s.newPurchase(t, "/purchases", "")
+	s.expect(t, p.withBody("{"), "500")
+	s.expect(t, p.withBody(strings.Repeat(" ", 1<<20+1)), "413 body_too_large")
+	s.expect(t, p.request, "201") // A request that is rejected before the method does not use up its key.
+}
+
+func checkSpringInterceptor(t *testing.T, s *target) {
+	p := s.newPurchase(t, "/purchases", "")
+	s.expect(t, p.request, "201")
+	s.exec(t, "UPDATE users SET balance = -1 WHERE id = $1", p.user)
+	s.expect(t, p.request, "403")
+}
+
+// After a cancelled wait, the guard must not trust the commit. It confirms the key with a second call.
+func checkSpringStandby(t *testing.T, s *target) {
+	p := s.newPurchase(t, "/purchases", "")
+	cancelStandbyWait(t, s, p.id, "UPDATE", s.sendPaused(t.Context(), t, p.request)).expect(t, "201")
+	require.Regexp(t, `could not commit the handler's transaction\s+\S+ canceling wait for synchronous replication`, readFile(t, s.log.Name()))
+	require.Equal(t, 1, s.countPurchases(t, p))
+}
+
+// A @Transactional service does not join the filter's transaction, so its failure must not free the key.
+func checkFilterInSpring(t *testing.T, s *target) {
+	p := s.newPurchase(t, "/filtered", "")
+	s.expect(t, p.request, "500", "409 outcome_unknown")
+	require.Equal(t, 1, s.countPurchases(t, p))
+
+	p = s.newPurchase(t, "/filtered", "")
+	s.exec(t, "UPDATE users SET active = false WHERE id = $1", p.user)
+	s.expect(t, p.request, "403", "403 replay")
+}
+
+func checkSpringStartup(t *testing.T, s *target) {
+	command := slices.Concat([]string{"env"}, s.env, s.command[:len(s.command)-1], []string{"wrong.WrongRoutes"})
+	output, err := clientapps.Run(t.Context(), t.TempDir(), command...)
+	require.NoError(t, err)
+	for controller, reason := range map[string]string{
+		"Valid": "started", "Safe": "only to POST", "Final": "final", "Asynchronous": "Callable is written too late", "View": "a view cannot be stored",
+		"OwnTransaction": "its @Transactional", "LateAuthorization": "skip @PostAuthorize", "MisspelledKey": "#numbr is not a parameter",
+		"NoHandler": "not a request mapping",
+	} {
+		require.Regexp(t, "(?m)^"+controller+"\t.*"+reason, output)
 	}
 }

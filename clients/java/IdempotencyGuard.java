@@ -1,3 +1,4 @@
+// Generated from clients/java/guard by `make generate`. Licensed under the Apache License, Version 2.0.
 import jakarta.servlet.AsyncContext;
 import jakarta.servlet.Filter;
 import jakarta.servlet.FilterChain;
@@ -21,38 +22,47 @@ import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
+import java.lang.reflect.Method;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.security.SecureRandom;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
+import java.sql.ResultSetMetaData;
 import java.sql.SQLException;
+import java.sql.SQLTransientConnectionException;
 import java.sql.SQLWarning;
 import java.sql.Statement;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.TreeMap;
+import java.util.UUID;
+import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.regex.Matcher;
@@ -60,79 +70,40 @@ import java.util.regex.Pattern;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.InflaterInputStream;
 import javax.sql.DataSource;
-import org.postgresql.PGStatement;
-import org.postgresql.util.PSQLException;
-import org.postgresql.util.PSQLWarning;
 
 /**
- * Runs a servlet once per Idempotency-Key: a filter for jakarta.servlet 6 and Java 17. Add it after authentication.
+ * Runs a servlet once per idempotency key: a filter for jakarta.servlet 6 and Java 17. Add it after authentication and authorization.
  *
  * <pre>context.addFilter("idempotency", IdempotencyGuard.scoped(pool, HttpServletRequest::getRemoteUser))</pre>
  *
- * Reserve the pool for the guard. Manual: https://github.com/payonce/payonce/blob/main/docs/middleware.md
+ * Reserve the pool for the guard. Manual: https://github.com/payonce/payonce/blob/main/clients/java/README.md
  */
 public class IdempotencyGuard implements Filter {
-    // Generated from clients/contract.json by `make generate`.
-    private static final String BEGIN = "SELECT outcome, coalesce(response_status, 0) AS status, ARRAY(SELECT unnest(ARRAY[h.key, h.value]) FROM jsonb_each_text(response_headers) AS h) AS headers, response_body AS body, coalesce(fence, 0)::text AS fence, recovered, coalesce(downstream_key, '') AS downstream_key, check_first FROM guard.begin_request(p_scope => ?::text, p_key => ?::text, p_target => ?::text, p_request_hash => ?::bytea, p_previous_hash => ?::bytea, p_recovers => ?::boolean, p_lease => make_interval(secs => ?::float8), p_ttl => make_interval(secs => ?::float8)), LATERAL (SELECT CASE WHEN ?::boolean AND outcome = 'claimed' AND NOT recovered THEN guard.is_recovering(make_interval(secs => ?::float8)) ELSE recovered END AS check_first) AS recovery";
-    private static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
-    private static final String CLOSE = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-    private static final String EXTEND = "SELECT guard.extend(p_scope => ?::text, p_key => ?::text, p_fence => ?::text::bigint, p_lease => make_interval(secs => ?::float8)) AS ok";
-    private static final String EXTEND_REQUEST = "SELECT * FROM guard.extend_request(?, ?, ?, ?)";
-    private static final String FINISH = "SELECT outcome, coalesce(response_status, 0) AS status, ARRAY(SELECT unnest(ARRAY[h.key, h.value]) FROM jsonb_each_text(response_headers) AS h) AS headers, response_body AS body FROM guard.finish_request(p_scope => ?::text, p_key => ?::text, p_fence => ?::text::bigint, p_recovered => ?::boolean, p_target => ?::text, p_request_hash => ?::bytea, p_status => ?::int, p_headers => jsonb_object(?::text[]), p_body => ?::bytea, p_no_effect => ?::boolean, p_transaction => ?::text, p_recovers => ?::boolean, p_store_408 => ?::boolean, p_ttl => make_interval(secs => ?::float8))";
-    private static final String HOLD = "SELECT guard.hold(p_scope => ?::text, p_key => ?::text, p_fence => ?::text::bigint) AS ok";
-    private static final String HOLD_REQUEST = "SELECT * FROM guard.hold_request(?, ?, ?)";
-    private static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
-    private static final String OPEN = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-    private static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
-    private static final String SEAL = "DECLARE payonce_transaction CURSOR WITH HOLD FOR SELECT current_setting('only payonce may commit this transaction')";
-    private static final String UNCLAIM = "SELECT guard.unclaim(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
-    private static final String UNSEAL = "CLOSE payonce_transaction";
-    private static final Pattern TRANSIENT = Pattern.compile("^(08|25006|40|53|55|57|IK010)");
-    private static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");
-    private static final List<String> STORED_HEADERS = List.of("Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range", "Last-Modified", "Location", "ETag", "Link", "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials", "Access-Control-Expose-Headers");
-    private static final String PROBLEM_BASE = "https://github.com/payonce/payonce/blob/main/docs/problems.md#";
-    private static final Map<String, Problem> PROBLEMS = Map.ofEntries(
-        Map.entry("body_malformed", new Problem(400, 0, "body_malformed", "changed_request", "The body is not what this call takes", "The body did not arrive completely.")),
-        Map.entry("body_too_large", new Problem(413, 0, "body_too_large", "changed_request", "The body is larger than this call takes", "Send a smaller body.")),
-        Map.entry("busy", new Problem(503, 1, "server_busy", "same_key", "Every database connection is in use, so nothing was begun", "Retry the same request with the same key.")),
-        Map.entry("conflict", new Problem(409, 1, "key_in_progress", "same_key", "A request with this key is being worked on", "Retry the same request with the same key.")),
-        Map.entry("failed", new Problem(500, 0, "internal_error", "same_key", "Something failed on our side", "The server's log has the reason.")),
-        Map.entry("in_doubt", new Problem(409, 60, "outcome_unknown", "same_key", "Whether the work was done is not known", "An earlier attempt did not finish. Retry later with the same key.")),
-        Map.entry("key_invalid", new Problem(400, 0, "idempotency_key_invalid", "changed_request", "The Idempotency-Key is not 1 to 255 printable ASCII characters", "Use a UUID, for example.")),
-        Map.entry("key_missing", new Problem(400, 0, "idempotency_key_missing", "changed_request", "The Idempotency-Key header is missing", "Send a random key, such as a UUID, and reuse it for retries.")),
-        Map.entry("key_repeated", new Problem(400, 0, "idempotency_key_repeated", "changed_request", "There is more than one Idempotency-Key header", "Send exactly one.")),
-        Map.entry("mismatch", new Problem(422, 0, "key_reused", "new_key", "This key was used with another request", "Use a new key for each new request.")),
-        Map.entry("scope_missing", new Problem(400, 0, "scope_missing", "changed_request", "The request does not tell whose key it has", "The caller was not identified. Authenticate and retry.")),
-        Map.entry("unavailable", new Problem(503, 1, "database_unavailable", "same_key", "The database does not answer, so nothing was begun", "Retry the same request with the same key.")),
-        Map.entry("unconfirmed", new Problem(500, 1, "outcome_unknown", "same_key", "Whether the work was done is not known", "Retry the same request with the same key.")));
-    // End of the generated part.
-
-    private static final long CLAIM_TIMEOUT_MS = 2000, FINISH_TIMEOUT_MS = 10_000, UNCLAIM_TIMEOUT_MS = 60_000;
-    private static final Pattern QUOTED = Pattern.compile("\"((?:[^\"\\\\]|\\\\[\"\\\\]){0,255})\"");
-    private static final Logger LOG = Logger.getLogger(IdempotencyGuard.class.getName());
-    private static final ExecutorService WORKERS = Executors.newCachedThreadPool(IdempotencyGuard::newDaemon);
-    private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, IdempotencyGuard::newDaemon);
-
-    static {
-        TIMERS.setRemoveOnCancelPolicy(true);
-    }
-
-    private final DataSource pool;
-    private final Function<HttpServletRequest, String> scope;
-    private final AtomicBoolean warned = new AtomicBoolean();
-    private boolean legacy = true;
     /** The servlet checks Claim.recovered, so it may run again for a key in doubt. */
     public boolean recovers;
     /** If set, Claim.tx() comes from this pool and commits together with the response. After a failure the servlet runs again. */
     public DataSource transaction;
-    /** How long a claim outlives its process, and how long a response is replayed. */
-    public Duration lease = Duration.ofMinutes(1), ttl = Duration.ofDays(1);
+    /** How long a claim outlives its process. */
+    public Duration lease = Duration.ofMinutes(1);
+    /** How long a response is replayed. */
+    public Duration ttl = Duration.ofDays(1);
     /** Bytes of the largest request body and stored response. */
     public int limit = 1 << 20;
     /** More response headers to replay. */
     public List<String> store = List.of();
     /** Where the guard's SQL is installed. */
     public String schema = "guard";
+    /** If set, returns the key, or null for none, instead of the Idempotency-Key header. It may read the body. */
+    public Function<HttpServletRequest, String> key;
+    /** A request without a key runs unguarded instead of being rejected. */
+    public boolean optional;
+    /** If set, decides what a response means for its key. */
+    public Classifier classify;
+
+    private final DataSource pool;
+    private final Function<HttpServletRequest, String> scope;
+    private final AtomicBoolean warned = new AtomicBoolean();
+    private boolean legacy = true;
 
     /** Like scoped, but a null scope leaves a request unguarded and a 408 is stored. */
     public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, String> scope) {
@@ -148,441 +119,253 @@ public class IdempotencyGuard implements Filter {
     }
 
     /** Returns true the first time a key is seen within keep. Do the work in the same transaction. */
-    public boolean once(Connection tx, String owner, String key, Duration keep) throws SQLException {
-        return check(tx, ONCE, owner, key, seconds(keep));
+    public boolean once(Connection tx, String owner, String id, Duration keep) throws SQLException {
+        return new Guard(pool, schema).once(tx, owner, id, keep);
     }
-
-    /** A servlet's view of its idempotency key. */
-    public static class Claim {
-        public final String key;
-        /** A UUID for a provider's idempotency key: the same for every attempt at this request. */
-        public final String downstreamKey;
-        /** An earlier attempt may have done the work: check before repeating it. */
-        public final boolean recovered;
-        private final IdempotencyGuard guard;
-        private final Identity identity;
-        private final Object fence, tookOver;
-        private Connection tx;
-        private boolean released, lost, ended;
-
-        private Claim(IdempotencyGuard guard, Identity identity, Object[] row) {
-            this.guard = guard;
-            this.identity = identity;
-            key = identity.key;
-            fence = row[4];
-            tookOver = row[5];
-            recovered = (Boolean) row[7];
-            downstreamKey = (String) row[6];
-        }
-
-        /** Declares that this attempt had no effect, so a retry runs the servlet again. */
-        public void release() {
-            released = true;
-        }
-
-        /** The request's transaction. The guard commits and closes it. */
-        public Connection tx() {
-            return Objects.requireNonNull(tx, "tx() needs IdempotencyGuard.transaction");
-        }
-
-        /** Fences a transaction of your own: throws, or blocks takeovers until it ends. */
-        public void hold(Connection own) throws SQLException {
-            lost |= !guard.check(own, HOLD, identity.scope, key, fence);
-            if (lost) {
-                throw new SQLException("another attempt has taken over this idempotency key");
-            }
-        }
-
-        /** Returns the claim of a guarded request. */
-        public static Claim of(ServletRequest request) {
-            if (request.getAttribute(Claim.class.getName()) instanceof Claim claim) {
-                return claim;
-            }
-            throw new IllegalStateException("this request is not guarded: add the filter IdempotencyGuard for its path");
-        }
-    }
-
-    private record Identity(String scope, String key, String target, byte[] hash) { }
-
-    private record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
 
     @Override
     public void doFilter(ServletRequest in, ServletResponse out, FilterChain chain) throws IOException, ServletException {
         HttpServletRequest request = (HttpServletRequest) in;
-        HttpServletResponse response = (HttpServletResponse) out;
-        if (Set.of("GET", "HEAD", "OPTIONS", "TRACE").contains(request.getMethod())) {
-            chain.doFilter(request, response);
+        if (Exchange.isSafe(request)) {
+            chain.doFilter(in, out);
             return;
         }
         String owner = scope.apply(request);
         if (owner == null && legacy) {
             if (!warned.getAndSet(true)) {
-                LOG.warning("a request without a scope is not guarded; IdempotencyGuard.scoped rejects such requests");
+                Guard.LOG.warning("a request without a scope is not guarded; IdempotencyGuard.scoped rejects such requests");
             }
-            chain.doFilter(request, response);
+            chain.doFilter(in, out);
             return;
         }
-        Object[] row = guard(request, response, chain, owner);
-        if (row != null && row[0].equals("replay")) {
-            sendReplay(request, response, row);
-        } else if (row != null) {
-            sendProblem(response, PROBLEMS.get(row[0]));
-        }
-    }
-
-    /** Runs the servlet and responds, or returns the outcome to send instead. */
-    private Object[] guard(HttpServletRequest request, HttpServletResponse response, FilterChain chain, String owner)
-            throws IOException, ServletException {
-        if (owner == null || owner.isEmpty()) {
-            LOG.severe("the scope is empty; does the guard run after authentication?");
-            return outcome("scope_missing");
-        }
-        List<String> keys = Collections.list(request.getHeaders("Idempotency-Key"));
-        if (keys.size() != 1) {
-            return outcome(keys.isEmpty() ? "key_missing" : "key_repeated");
-        }
-        String key = readKey(keys.get(0));
-        if (key.isEmpty()) {
-            return outcome("key_invalid");
-        }
-        ByteArrayOutputStream content = new ByteArrayOutputStream();
-        if (request.getContentLengthLong() > limit || !readForm(request, content)) {
-            return outcome("body_too_large");
-        }
-        byte[] body = request.getInputStream().readNBytes(limit + 1);
-        if (body.length > limit) {
-            return outcome("body_too_large");
-        }
-        content.writeBytes(body);
-        if (!legacy && content.size() == 0 && request.getContentLengthLong() > 0 && !String.valueOf(request.getContentType()).contains("form")) {
-            throw new ServletException("an earlier filter has consumed the body, so retries cannot be compared");
-        }
-        if (request.getAttribute(Claim.class.getName()) instanceof Claim outer && outer.identity.scope.equals(owner)) {
-            throw new ServletException("this request is guarded twice");
-        }
-        String query = request.getQueryString();
-        String target = request.getMethod() + " " + request.getRequestURI() + (query == null || query.isEmpty() ? "" : "?" + query);
-        Identity identity = new Identity(owner, key, target, sha256(content.toByteArray()));
-        Object[] row = claimKey(identity);
-        if (!row[0].equals("claimed")) {
-            return row;
-        }
-        Claim claim = new Claim(this, identity, row);
+        Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy);
+        Exchange exchange = new Exchange(new Guard(pool, schema), route, request, (HttpServletResponse) out);
         try {
-            if (transaction != null) {
-                claim.tx = transaction.getConnection();
-                claim.tx.setAutoCommit(false);
-                execute(claim.tx, SEAL); // makes the servlet's own commit fail
+            if (exchange.readBody() && open(exchange, owner)) {
+                runServlet(exchange, chain);
             }
-        } catch (SQLException e) {
-            claim.release();
-            finish(claim, 503, new BufferedResponse(response));
-            return reportFailure(e);
+            exchange.respond();
+        } catch (Throwable e) {
+            exchange.abort(e);
+            throw e;
         }
-        request.setAttribute(Claim.class.getName(), claim);
-        return run(new BufferedRequest(request, body), response, chain, claim);
     }
 
-    /** Lets the container parse a form, so that getParameter and getPart work, and hashes its fields. False if it is too large. */
-    private boolean readForm(HttpServletRequest request, ByteArrayOutputStream content) throws IOException, ServletException {
-        String type = String.valueOf(request.getContentType()).toLowerCase(Locale.ROOT);
-        long size = 0;
-        if (type.startsWith("multipart/form-data")) {
-            for (Part part : request.getParts()) {
-                size += part.getSize();
-                if (size > limit) {
-                    return false;
-                }
-                try (InputStream bytes = part.getInputStream()) {
-                    content.writeBytes(sha256((part.getHeader("Content-Disposition") + "\n" + part.getContentType()).getBytes(StandardCharsets.UTF_8)));
-                    content.writeBytes(sha256(bytes.readAllBytes()));
-                }
-            }
-        } else if (type.startsWith("application/x-www-form-urlencoded")) {
-            for (Map.Entry<String, String[]> field : new TreeMap<>(request.getParameterMap()).entrySet()) {
-                for (String value : field.getValue()) {
-                    size += field.getKey().length() + value.length();
-                    content.writeBytes(sha256((field.getKey().length() + " " + field.getKey() + value).getBytes(StandardCharsets.UTF_8)));
-                }
-            }
-            if (request.getAttribute("org.apache.catalina.parameter_parse_failed") != null) {
-                throw new IOException("the form is incomplete or malformed"); // Tomcat 10 only drops its fields
-            }
+    private boolean open(Exchange exchange, String owner) {
+        if (!legacy) {
+            exchange.requireBody();
         }
-        return size <= limit;
+        return exchange.open(owner, key == null ? null : () -> key.apply(exchange.request()),
+            transaction == null ? null : new JdbcTransaction(transaction));
     }
 
-    private Object[] claimKey(Identity identity) {
-        // guard.unclaim recognizes a claim by its unique TTL.
-        double uniqueTtl = seconds(ttl) - ThreadLocalRandom.current().nextDouble() * Math.min(seconds(ttl), 3600) / 60;
-        AtomicInteger sent = new AtomicInteger();
-        Object[] row;
+    private void runServlet(Exchange exchange, FilterChain chain) throws IOException, ServletException {
         try {
-            row = call(CLAIM_TIMEOUT_MS, sent, BEGIN, identity.scope, identity.key, identity.target, identity.hash, null,
-                recovers || transaction != null, seconds(lease), uniqueTtl, recovers, uniqueTtl);
-        } catch (SQLException e) {
-            row = reportFailure(e);
-        }
-        if (!row[0].equals("claimed") && sent.get() > (row[0].equals("unavailable") ? 0 : 1)) {
-            for (int delay : List.of(500, 5000)) { // twice, because the claim may still be running
-                CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS, WORKERS)
-                    .execute(() -> tryCall(UNCLAIM_TIMEOUT_MS, UNCLAIM, identity.scope, identity.key, uniqueTtl));
-            }
-        }
-        return row;
-    }
-
-    private Object[] run(BufferedRequest request, HttpServletResponse response, FilterChain chain, Claim claim)
-            throws IOException, ServletException {
-        Map<String, List<String>> outerHeaders = new HashMap<>();
-        response.getHeaderNames().forEach(name -> outerHeaders.put(name, List.copyOf(response.getHeaders(name))));
-        BufferedResponse buffered = new BufferedResponse(response);
-        AtomicInteger left = new AtomicInteger(claim.tx == null ? 30 : 0); // above READ COMMITTED an extension would fail the commit
-        Future<?> extending = TIMERS.scheduleWithFixedDelay(() -> {
-            synchronized (claim) {
-                if (!claim.ended && left.getAndDecrement() > 0) { // a hung servlet must not keep its key forever
-                    tryCall(CLAIM_TIMEOUT_MS, EXTEND, claim.identity.scope, claim.key, claim.fence, seconds(lease));
-                }
-            }
-        }, lease.toNanos() / 3, lease.toNanos() / 3, TimeUnit.NANOSECONDS);
-        int status = 500;
-        Object[] row;
-        try {
-            chain.doFilter(request, buffered);
-            status = response.getStatus();
+            chain.doFilter(exchange.request(), exchange.response());
         } catch (IOException | ServletException | RuntimeException e) {
-            if (claim.tx != null || !buffered.isComplete()) {
+            if (transaction != null || !exchange.isResponseComplete()) {
                 throw e;
             }
-            LOG.log(Level.SEVERE, "a servlet failed after its response", e);
-            status = response.getStatus();
-        } finally {
-            extending.cancel(false);
-            row = finish(claim, status, buffered);
+            Guard.LOG.log(Level.SEVERE, "a servlet failed after its response", e);
         }
-        if (Set.of("completed", "released", "abandoned").contains(row[0])) {
-            response.getOutputStream().write(buffered.body());
-            return null;
-        }
-        response.reset();
-        outerHeaders.forEach((name, values) -> values.forEach(value -> response.addHeader(name, value)));
-        return row;
     }
 
-    /** Records the servlet's response. PostgreSQL decides what it means for the key. */
-    private Object[] finish(Claim claim, int status, BufferedResponse response) {
-        synchronized (claim) {
-            claim.ended = true;
+    /** One attempt at a request in the database: its claim, its lease and its transaction. A null key runs without a claim. */
+    private static final class Attempt {
+        private static final long CANCEL_TIMEOUT_MS = 60_000;
+        /** Ten leases: a hung handler must not keep its key forever. */
+        private static final int MAX_EXTENSIONS = 30;
+        private static final SecureRandom RANDOM = new SecureRandom();
+        private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
+
+        static {
+            TIMERS.setRemoveOnCancelPolicy(true);
         }
-        Identity id = claim.identity;
-        byte[] body = response.body();
-        String[] headers = response.headers(STORED_HEADERS, store).toArray(String[]::new);
-        Function<String, Object[]> describe = state -> new Object[] {id.scope, id.key, claim.fence, claim.tookOver, id.target, id.hash,
-            status, headers, body.length > limit ? null : body, claim.released, state, recovers, legacy, seconds(ttl)};
-        if (claim.tx != null) {
-            try (Connection tx = claim.tx) {
+
+        private final Guard guard;
+        private final Route route;
+        private final Transaction transaction;
+        private final Identity id;
+        private final Lock extending = new ReentrantLock();
+        private Future<?> extensions;
+        private int extensionsLeft = MAX_EXTENSIONS;
+        private Claim claim;
+        private boolean unused;
+
+        record Identity(String scope, String key, String target, byte[] hash) { }
+
+        /** A response as it is stored. A null body is too large to store, and a null result lets the status decide. */
+        record Ending(int status, String headers, byte[] body, Result result) {
+            boolean mayCommit() {
+                return result == null ? status < 400 && status != 307 && status != 308 : result == Result.SUCCESS;
+            }
+        }
+
+        Attempt(Guard guard, Route route, Transaction transaction, Identity id) {
+            this.guard = guard;
+            this.route = route;
+            this.transaction = transaction;
+            this.id = id;
+        }
+
+        Claim claim() {
+            return claim;
+        }
+
+        /** Claims the key and begins the transaction. The handler may run if the outcome is claimed. */
+        Row open() {
+            Row row = id.key() == null ? Row.withOutcome("claimed") : claimKey();
+            if (!row.outcome().equals("claimed")) {
+                return row;
+            }
+            claim = new Claim(guard, id.scope(), id.key(), row);
+            if (transaction != null) {
+                // The lease is not extended, because above READ COMMITTED that would fail the commit.
                 try {
-                    if (status < 400) {
-                        execute(tx, UNSEAL);
-                    }
-                    if (status < 400 && query(tx, FINISH, describe.apply("open"))[0].equals("completed")) {
-                        tx.clearWarnings();
-                        tx.commit();
-                        requireConfirmed(tx.getWarnings());
-                        return outcome("completed");
-                    }
-                } finally {
-                    tx.rollback();
-                }
-            } catch (SQLException e) {
-                LOG.log(Level.SEVERE, "could not end the servlet's transaction", e);
-            }
-        }
-        try {
-            return call(FINISH_TIMEOUT_MS, new AtomicInteger(), FINISH, describe.apply(claim.tx != null || claim.lost ? "ended" : "none"));
-        } catch (SQLException e) {
-            LOG.log(Level.SEVERE, "could not record a response; its idempotency key may be in doubt", e);
-            return outcome("unconfirmed");
-        }
-    }
-
-    private static Object[] outcome(String name) {
-        return new Object[] {name};
-    }
-
-    private static Object[] reportFailure(SQLException e) {
-        if (isKeyLocked(e)) {
-            return outcome("conflict");
-        }
-        LOG.severe("the servlet did not run; " + (isTransient(e) ? "the database is unavailable: " : "check the options and that guard.sql has run: ") + e);
-        return outcome(isTransient(e) ? "unavailable" : "failed");
-    }
-
-    private static void sendProblem(HttpServletResponse response, Problem problem) throws IOException {
-        response.setStatus(problem.status);
-        response.setContentType("application/problem+json");
-        response.setHeader("Cache-Control", "no-store");
-        if (problem.retryAfter > 0) {
-            response.setIntHeader("Retry-After", problem.retryAfter);
-        }
-        response.getOutputStream().write("""
-            {"type": "%s", "code": "%s", "status": %s, "title": "%s", "detail": "%s", "retry": "%s"}"""
-            .formatted(PROBLEM_BASE + problem.code, problem.code, problem.status, problem.title, problem.detail, problem.retry)
-            .getBytes(StandardCharsets.UTF_8));
-    }
-
-    private static void sendReplay(HttpServletRequest request, HttpServletResponse response, Object[] row) throws IOException {
-        String[] headers = (String[]) row[2];
-        InputStream body = new ByteArrayInputStream((byte[]) row[3]);
-        String accepted = String.valueOf(request.getHeader("Accept-Encoding")).toLowerCase(Locale.ROOT).replace(" ", "");
-        for (int i = 0; i < headers.length; i += 2) {
-            String name = headers[i], value = headers[i + 1];
-            if (name.equals("Content-Encoding") && value.matches("gzip|deflate") && !accepted.matches("(.*,)?" + value + "(;q=[0.]*[1-9].*|,.*)?")) {
-                body = value.equals("gzip") ? new GZIPInputStream(body) : new InflaterInputStream(body);
-            } else if (!name.startsWith("Access-Control-") || !response.containsHeader(name)) {
-                response.setHeader(name, value);
-            }
-        }
-        response.setStatus((Integer) row[1]);
-        response.setHeader("Idempotency-Replayed", "true");
-        body.transferTo(response.getOutputStream());
-    }
-
-    private void tryCall(long timeoutMs, String sql, Object... arguments) {
-        try {
-            call(timeoutMs, new AtomicInteger(), sql, arguments);
-        } catch (SQLException e) {
-            LOG.warning("could not extend or unclaim an idempotency key: " + e);
-        }
-    }
-
-    /** Runs and commits one statement, retrying transient errors. It uses another thread because a DataSource has no deadline. */
-    private Object[] call(long timeoutMs, AtomicInteger sent, String sql, Object... arguments) throws SQLException {
-        AtomicBoolean over = new AtomicBoolean(); // some pools swallow the interrupt
-        Future<Object[]> result = WORKERS.submit(() -> {
-            for (long pause = 2; !over.get(); pause = Math.min(2 * pause, 250)) {
-                try (Connection db = pool.getConnection()) {
-                    sent.incrementAndGet();
-                    return over.get() ? null : commit(db, (int) timeoutMs, sql, arguments);
+                    beginTransaction();
                 } catch (SQLException e) {
-                    if (!isTransient(e) || isKeyLocked(e) || e instanceof SQLWarning) {
+                    close(new Ending(503, "{}", new byte[0], Result.NO_EFFECT));
+                    return Guard.reportFailure(e);
+                }
+            } else if (id.key() != null) {
+                long period = route.lease().toNanos() / 3;
+                extensions = TIMERS.scheduleWithFixedDelay(this::extendLease, period, period, TimeUnit.NANOSECONDS);
+            }
+            return row;
+        }
+
+        /** Rolls the transaction back, if it is still open. */
+        void rollBack() {
+            if (claim.joined != null) {
+                unused = !transaction.isUsed();
+                endTransaction();
+            }
+        }
+
+        /** Records the response. PostgreSQL decides what it means for the key. */
+        Row close(Ending ending) {
+            stopExtending();
+            if (claim.joined != null && ending.mayCommit() && commit(ending)) {
+                return Row.withOutcome("completed");
+            }
+            rollBack();
+            if (id.key() == null) {
+                return Row.withOutcome(transaction != null && ending.mayCommit() ? "failed" : "released");
+            }
+            try {
+                String state = claim.lost || transaction != null && !unused ? "ended" : "none";
+                Row row = guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.CLOSE, listArguments(ending, state));
+                if (unused && row.outcome().equals("abandoned")) {
+                    Guard.LOG.warning("a handler failed and never used the guard's transaction; it may have written elsewhere, so its key is in doubt");
+                }
+                return row;
+            } catch (SQLException e) {
+                Guard.LOG.log(Level.SEVERE, "could not record a response; its idempotency key may be in doubt", e);
+                return Row.withOutcome("unconfirmed");
+            }
+        }
+
+        private Row claimKey() {
+            byte[] token = new byte[16];
+            RANDOM.nextBytes(token);
+            AtomicInteger sent = new AtomicInteger();
+            Row row;
+            int responses;
+            try {
+                row = guard.call(Guard.OPEN_TIMEOUT_MS, sent, Contract.OPEN, id.scope(), id.key(), id.target(), id.hash(), null, token,
+                    route.recovers(), transaction != null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl()));
+                responses = 1;
+            } catch (SQLException e) {
+                row = Guard.reportFailure(e);
+                responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
+            }
+            if (!row.outcome().equals("claimed") && sent.get() > responses) {
+                for (int delay : List.of(500, 5000)) { // Twice, because the lost claim may still be running.
+                    CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS, Pools.WORKERS)
+                        .execute(() -> guard.tryCall(CANCEL_TIMEOUT_MS, Contract.CANCEL, id.scope(), id.key(), token));
+                }
+            }
+            return row;
+        }
+
+        private void beginTransaction() throws SQLException {
+            // After a database restart, a pool may hand out each of its dead connections once.
+            long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(Guard.OPEN_TIMEOUT_MS);
+            while (claim.joined == null) {
+                try {
+                    claim.joined = transaction.begin(claim);
+                } catch (SQLException e) {
+                    throw Pools.isExhausted(e) ? new Guard.PoolFullException(e) : e;
+                }
+                try {
+                    guard.query(claim.joined, Contract.SEAL);
+                } catch (SQLException e) {
+                    endTransaction();
+                    if (!String.valueOf(e.getSQLState()).matches("08...|57P0.") || System.nanoTime() - deadline > 0) {
                         throw e;
                     }
-                    Thread.sleep(pause);
                 }
             }
-            return null;
-        });
-        try {
-            return result.get(timeoutMs, TimeUnit.MILLISECONDS);
-        } catch (ExecutionException e) {
-            throw e.getCause() instanceof SQLException cause ? cause : new SQLException(e.getCause().toString(), "XX000", e);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new SQLException(e);
-        } catch (TimeoutException e) {
-            throw new SQLException("the database did not respond in time", e);
-        } finally {
-            over.set(true);
-            result.cancel(true);
         }
-    }
 
-    private Object[] commit(Connection db, int timeoutMs, String sql, Object... arguments) throws SQLException {
-        int previous = db.getNetworkTimeout();
-        db.setAutoCommit(true);
-        db.setNetworkTimeout(WORKERS, timeoutMs);
-        try {
-            return query(db, sql, arguments);
-        } finally {
-            if (!db.isClosed()) {
-                db.setNetworkTimeout(WORKERS, previous);
+        private boolean commit(Ending ending) {
+            Connection tx = claim.joined;
+            try {
+                transaction.flush();
+                if (id.key() == null) {
+                    guard.query(tx, Contract.UNSEAL);
+                } else if (!guard.query(tx, Contract.UNSEAL + "; " + Contract.CLOSE, listArguments(ending, "open")).outcome().equals("completed")) {
+                    return false;
+                }
+                transaction.commit();
+                endTransaction();
+                return true;
+            } catch (SQLException e) {
+                Guard.LOG.log(Level.SEVERE, "could not commit the handler's transaction", e);
+                return false;
             }
         }
-    }
 
-    private static void execute(Connection tx, String sql) throws SQLException {
-        try (Statement statement = tx.createStatement()) {
-            statement.execute(sql);
-        }
-    }
-
-    private boolean check(Connection tx, String sql, Object... arguments) throws SQLException {
-        if (tx.getAutoCommit()) {
-            throw new SQLException("this call needs a transaction: turn auto-commit off", "25P01");
-        }
-        return (Boolean) query(tx, sql, arguments)[0];
-    }
-
-    private Object[] query(Connection db, String sql, Object... arguments) throws SQLException {
-        try (PreparedStatement statement = db.prepareStatement(sql.replace(" guard.", " \"" + schema.replace("\"", "\"\"") + "\"."))) {
-            statement.unwrap(PGStatement.class).setPrepareThreshold(0); // unnamed statements are safe behind any PgBouncer
-            for (int i = 0; i < arguments.length; i++) {
-                statement.setObject(i + 1, arguments[i]);
-            }
-            ResultSet row = statement.executeQuery();
-            requireConfirmed(statement.getWarnings());
-            row.next();
-            Object[] values = new Object[row.getMetaData().getColumnCount()];
-            for (int i = 0; i < values.length; i++) {
-                Object value = row.getObject(i + 1);
-                values[i] = value instanceof java.sql.Array array ? array.getArray() : value;
-            }
-            return values;
-        }
-    }
-
-    /** Throws the warning of a cancelled wait for a synchronous standby: a failover may lose that commit. */
-    private static void requireConfirmed(SQLWarning first) throws SQLWarning {
-        for (SQLWarning warning = first; warning != null; warning = warning.getNextWarning()) {
-            if (warning instanceof PSQLWarning notice && STANDBY_WARNINGS.contains(String.valueOf(notice.getServerErrorMessage().getRoutine()))) {
-                throw warning;
+        private void endTransaction() {
+            claim.joined = null;
+            try {
+                transaction.close();
+            } catch (SQLException e) {
+                Guard.LOG.log(Level.SEVERE, "could not end the handler's transaction", e);
             }
         }
-    }
 
-    private static boolean isTransient(SQLException e) {
-        if (e.getSQLState() == null) {
-            return !(e.getCause() instanceof SQLException cause) || isTransient(cause);
+        private Object[] listArguments(Ending ending, String state) {
+            String result = ending.result() == null ? "by_status" : ending.result().name().toLowerCase(Locale.ROOT);
+            return new Object[] {id.scope(), id.key(), claim.fence, claim.tookOver, id.target(), id.hash(), ending.status(), ending.headers(),
+                ending.body(), result, state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl())};
         }
-        return e instanceof SQLWarning || TRANSIENT.matcher(e.getSQLState()).find();
-    }
 
-    /** Tells a lock timeout on a row, whose context has a tuple ID, from one on the table. */
-    private static boolean isKeyLocked(SQLException e) {
-        return "55P03".equals(e.getSQLState()) && e instanceof PSQLException error
-            && String.valueOf(error.getServerErrorMessage().getWhere()).matches("(?s).*\\(\\d+, ?\\d+\\).*");
-    }
-
-    private static Thread newDaemon(Runnable task) {
-        Thread thread = new Thread(task, "idempotency-guard");
-        thread.setDaemon(true);
-        return thread;
-    }
-
-    private static double seconds(Duration time) {
-        return time.toMillis() / 1000.0;
-    }
-
-    private static byte[] sha256(byte[] body) {
-        try {
-            return MessageDigest.getInstance("SHA-256").digest(body);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e); // every Java has it
+        private void extendLease() {
+            extending.lock();
+            try {
+                if (extensionsLeft > 0) {
+                    extensionsLeft--;
+                    guard.tryCall(Guard.OPEN_TIMEOUT_MS, Contract.EXTEND_REQUEST, id.scope(), id.key(), claim.fence, Guard.toSeconds(route.lease()));
+                }
+            } finally {
+                extending.unlock();
+            }
         }
-    }
 
-    /** The key, or "" when it is malformed. "abc" in quotes (RFC 8941) is the same key as abc without. */
-    private static String readKey(String value) {
-        if (value.startsWith("\"")) {
-            Matcher quoted = QUOTED.matcher(value);
-            value = quoted.matches() ? quoted.group(1).replaceAll("\\\\(.)", "$1") : "";
+        /** Waits for an extension in progress, which would otherwise revive the lease of an abandoned key. */
+        private void stopExtending() {
+            if (extensions != null) {
+                extensions.cancel(false);
+                extending.lock();
+                extensionsLeft = 0;
+                extending.unlock();
+            }
         }
-        return value.matches("[ -~]{1,255}") ? value : "";
     }
 
     /** The request with its body still to be read. */
-    private static class BufferedRequest extends HttpServletRequestWrapper {
+    private static final class BufferedRequest extends HttpServletRequestWrapper {
         private final ByteArrayInputStream body;
 
         BufferedRequest(HttpServletRequest request, byte[] body) {
@@ -637,19 +420,63 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** The response, whose body stays here until the work has ended. */
-    private static class BufferedResponse extends HttpServletResponseWrapper {
+    /** A response whose body stays here until it is recorded. No method may commit the wrapped response. */
+    private static final class BufferedResponse extends HttpServletResponseWrapper {
+        private static final String LENGTH = "Content-Length";
+        private static final String TYPE = "Content-Type";
+
         private final ByteArrayOutputStream body = new ByteArrayOutputStream();
         private PrintWriter writer;
         private long length = -1;
+        /** The message of sendError, or null if it was not called. */
+        private String error;
 
         BufferedResponse(HttpServletResponse response) {
             super(response);
         }
 
-        /** Whether the response is whole although its servlet threw. Closing alone proves nothing: try-with-resources does that too. */
+        /** Returns whether the declared length was written. Closing proves nothing: try-with-resources does that after an exception too. */
         boolean isComplete() {
             return length == body().length;
+        }
+
+        byte[] body() {
+            flushBuffer();
+            return error == null ? body.toByteArray() : error.getBytes(StandardCharsets.UTF_8);
+        }
+
+        void send() throws IOException {
+            if (error == null) {
+                getResponse().getOutputStream().write(body());
+            } else {
+                Responses.sendError((HttpServletResponse) getResponse(), getStatus(), body());
+            }
+        }
+
+        Map<String, String> listHeaders() {
+            Map<String, String> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+            getHeaderNames().forEach(name -> headers.put(name, String.join(", ", getHeaders(name))));
+            if (getContentType() != null) {
+                headers.put(TYPE, getContentType());
+            }
+            return headers;
+        }
+
+        Map<String, String> listStoredHeaders(List<String> more) {
+            Map<String, String> all = listHeaders();
+            Map<String, String> stored = new TreeMap<>();
+            for (List<String> names : List.of(Contract.STORED_HEADERS, more)) {
+                for (String name : names) {
+                    if (!all.getOrDefault(name, "").isEmpty()) {
+                        stored.put(name, all.get(name));
+                    }
+                }
+            }
+            if (error != null) {
+                stored.remove(TYPE);
+                stored.put(Responses.ERROR_PAGE, "true");
+            }
+            return stored;
         }
 
         @Override
@@ -662,22 +489,36 @@ public class IdempotencyGuard implements Filter {
             length = bytes;
         }
 
-        byte[] body() {
-            flushBuffer();
-            return body.toByteArray();
+        // The container calculates the length. A declared one may be that of a body that an error has replaced.
+        @Override
+        public void setHeader(String name, String value) {
+            if (!LENGTH.equalsIgnoreCase(name)) {
+                super.setHeader(name, value);
+            }
         }
 
-        List<String> headers(List<String> usual, List<String> more) {
-            List<String> found = new ArrayList<>();
-            for (List<String> names : Arrays.asList(usual, more)) {
-                for (String name : names) {
-                    String value = name.equals("Content-Type") ? getContentType() : String.join(", ", getHeaders(name));
-                    if (value != null && !value.isEmpty()) {
-                        Collections.addAll(found, name, value.replace("\0", ""));
-                    }
-                }
+        @Override
+        public void addHeader(String name, String value) {
+            if (!LENGTH.equalsIgnoreCase(name)) {
+                super.addHeader(name, value);
             }
-            return found;
+        }
+
+        @Override
+        public void setIntHeader(String name, int value) {
+            setHeader(name, Integer.toString(value));
+        }
+
+        @Override
+        public void addIntHeader(String name, int value) {
+            addHeader(name, Integer.toString(value));
+        }
+
+        @Override
+        public void setStatus(int status) {
+            if (error == null) { // A container ignores it after sendError.
+                super.setStatus(status);
+            }
         }
 
         @Override
@@ -687,8 +528,8 @@ public class IdempotencyGuard implements Filter {
                     body.write(part);
                 }
 
-                @Override public void write(byte[] part, int from, int length) {
-                    body.write(part, from, length);
+                @Override public void write(byte[] part, int from, int count) {
+                    body.write(part, from, count);
                 }
 
                 @Override public boolean isReady() {
@@ -696,7 +537,7 @@ public class IdempotencyGuard implements Filter {
                 }
 
                 @Override public void setWriteListener(WriteListener listener) {
-                    throw new IllegalStateException("a guarded request is not answered asynchronously");
+                    throw new IllegalStateException("a guarded response cannot be written asynchronously");
                 }
             };
         }
@@ -704,7 +545,7 @@ public class IdempotencyGuard implements Filter {
         @Override
         public PrintWriter getWriter() throws IOException {
             if (writer == null) {
-                setCharacterEncoding(getCharacterEncoding()); // names it in Content-Type, as the container's own writer does
+                setCharacterEncoding(getCharacterEncoding()); // This names it in Content-Type, as the container's own writer does.
                 writer = new PrintWriter(new OutputStreamWriter(body, getCharacterEncoding()));
             }
             return writer;
@@ -727,25 +568,900 @@ public class IdempotencyGuard implements Filter {
         public void reset() {
             super.reset();
             resetBuffer();
+            error = null;
         }
 
         @Override
         public void sendError(int status) {
-            resetBuffer();
-            setStatus(status);
+            sendError(status, null);
         }
 
         @Override
         public void sendError(int status, String message) {
-            sendError(status);
-            setContentType("text/plain;charset=UTF-8");
-            body.writeBytes(Objects.toString(message, "").getBytes(StandardCharsets.UTF_8));
+            super.setStatus(status);
+            error = Objects.toString(message, "");
         }
 
         @Override
         public void sendRedirect(String location) {
-            sendError(SC_FOUND);
+            sendRedirect(location, SC_FOUND, true);
+        }
+
+        // Servlet 6.1 adds the next three methods, which would otherwise reach the wrapped response.
+        public void sendRedirect(String location, int status) {
+            sendRedirect(location, status, true);
+        }
+
+        public void sendRedirect(String location, boolean clearBuffer) {
+            sendRedirect(location, SC_FOUND, clearBuffer);
+        }
+
+        public void sendRedirect(String location, int status, boolean clearBuffer) {
+            if (clearBuffer) {
+                resetBuffer();
+            }
+            setStatus(status);
             setHeader("Location", location);
         }
+    }
+
+    /** A handler's view of its idempotency key. */
+    public static class Claim {
+        /** The idempotency key, or null if it is optional and the request has none. */
+        public final String key;
+        /** A UUID for a provider's idempotency key: the same for every attempt at this request. */
+        public final String downstreamKey;
+        /** An earlier attempt may have done the work: check before repeating it. */
+        public final boolean recovered;
+        final String scope;
+        final String fence;
+        final boolean tookOver;
+        volatile Result declared;
+        volatile boolean lost;
+        volatile Connection joined;
+        private final Guard guard;
+        private volatile boolean gaveConnection;
+
+        Claim(Guard guard, String scope, String key, Row row) {
+            this.guard = guard;
+            this.scope = scope;
+            this.key = key;
+            fence = row.text("fence");
+            tookOver = row.is("recovered");
+            recovered = row.is("check_first");
+            downstreamKey = key == null ? UUID.randomUUID().toString() : row.text("downstream_key");
+        }
+
+        /** Returns the claim of a guarded request. */
+        public static Claim of(ServletRequest request) {
+            if (request.getAttribute(Claim.class.getName()) instanceof Claim claim) {
+                return claim;
+            }
+            throw new IllegalStateException("this request is not guarded: add the filter IdempotencyGuard for its path, or @Idempotent");
+        }
+
+        /** Declares that this attempt had no effect, so a retry runs the handler again. It does not undo {@link #abandon}. */
+        public void release() {
+            if (declared == null) {
+                declared = Result.NO_EFFECT;
+            }
+        }
+
+        /** Declares that the result is unknown. The transaction rolls back, and the key is in doubt. */
+        public void abandon() {
+            declared = Result.UNKNOWN;
+        }
+
+        /** Returns the connection of the request's transaction. The guard commits and closes it. */
+        public Connection tx() {
+            gaveConnection = true;
+            return Objects.requireNonNull(joined, "tx() needs the option transaction, and ends with the handler");
+        }
+
+        /** Fences a transaction of your own: throws, or blocks takeovers until it ends. */
+        public void hold(Connection own) throws SQLException {
+            if (key != null) {
+                requireHeld(guard.check(own, Contract.HOLD_REQUEST, scope, key, fence));
+            }
+        }
+
+        /**
+         * Call this before committing work outside the request's transaction. From then on, a failure or a crash leaves
+         * the key in doubt instead of running the handler again. It throws if another attempt has taken over.
+         */
+        public void recordEffects() throws SQLException {
+            if (key != null) {
+                requireHeld(guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.RECORD_COMMIT, scope, key, fence).is("ok"));
+            }
+        }
+
+        boolean hasGivenConnection() {
+            return gaveConnection;
+        }
+
+        private void requireHeld(boolean held) throws SQLException {
+            if (lost || !held) {
+                lost = true;
+                throw new SQLException("another attempt has taken over this idempotency key");
+            }
+        }
+    }
+
+    /** Reads the result from a response, for APIs whose status does not show it. */
+    @FunctionalInterface
+    public interface Classifier {
+        /**
+         * Returns null to let the status decide. An exception counts as {@link Result#UNKNOWN}.
+         * Header names are not case-sensitive.
+         */
+        Result classify(int status, Map<String, String> headers, byte[] body) throws Exception;
+    }
+
+    /** Generated from clients/contract.json by "make generate". Do not edit. */
+    private static final class Contract {
+        static final String OPEN = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        static final String CLOSE = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
+        static final String EXTEND_REQUEST = "SELECT * FROM guard.extend_request(?, ?, ?, ?)";
+        static final String HOLD_REQUEST = "SELECT * FROM guard.hold_request(?, ?, ?)";
+        static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
+        static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
+        static final String SEAL = "DECLARE payonce_transaction CURSOR WITH HOLD FOR SELECT current_setting('only payonce may commit this transaction')";
+        static final String UNSEAL = "CLOSE payonce_transaction";
+        static final Pattern TRANSIENT = Pattern.compile("^(08|25006|40|53|55|57|IK010)");
+        static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");
+        static final List<String> STORED_HEADERS = List.of("Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range", "Last-Modified", "Location", "ETag", "Link", "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials", "Access-Control-Expose-Headers");
+        static final String PROBLEM_BASE = "https://github.com/payonce/payonce/blob/main/docs/problems.md#";
+        static final Map<String, Problem> PROBLEMS = Map.ofEntries(
+            Map.entry("body_malformed", new Problem(400, 0, "body_malformed", "changed_request", "The body is not what this call takes", "The body did not arrive completely.")),
+            Map.entry("body_too_large", new Problem(413, 0, "body_too_large", "changed_request", "The body is larger than this call takes", "Send a smaller body.")),
+            Map.entry("busy", new Problem(503, 1, "server_busy", "same_key", "Every database connection is in use, so nothing was begun", "Retry the same request with the same key.")),
+            Map.entry("conflict", new Problem(409, 1, "key_in_progress", "same_key", "A request with this key is being worked on", "Retry the same request with the same key.")),
+            Map.entry("failed", new Problem(500, 0, "internal_error", "same_key", "Something failed on our side", "The server's log has the reason.")),
+            Map.entry("in_doubt", new Problem(409, 60, "outcome_unknown", "same_key", "Whether the work was done is not known", "An earlier attempt did not finish. Retry later with the same key.")),
+            Map.entry("key_invalid", new Problem(400, 0, "idempotency_key_invalid", "changed_request", "The Idempotency-Key is not 1 to 255 printable ASCII characters", "Use a UUID, for example.")),
+            Map.entry("key_missing", new Problem(400, 0, "idempotency_key_missing", "changed_request", "The Idempotency-Key header is missing", "Send a random key, such as a UUID, and reuse it for retries.")),
+            Map.entry("key_repeated", new Problem(400, 0, "idempotency_key_repeated", "changed_request", "There is more than one Idempotency-Key header", "Send exactly one.")),
+            Map.entry("mismatch", new Problem(422, 0, "key_reused", "new_key", "This key was used with another request", "Use a new key for each new request.")),
+            Map.entry("scope_missing", new Problem(400, 0, "scope_missing", "changed_request", "The request does not tell whose key it has", "The caller was not identified. Authenticate and retry.")),
+            Map.entry("unavailable", new Problem(503, 1, "database_unavailable", "same_key", "The database does not answer, so nothing was begun", "Retry the same request with the same key.")),
+            Map.entry("unconfirmed", new Problem(500, 1, "outcome_unknown", "same_key", "Whether the work was done is not known", "Retry the same request with the same key.")));
+
+        private Contract() {
+        }
+
+        record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
+    }
+
+    /**
+     * One guarded HTTP request, for adapters. Call {@link #readBody} and {@link #open}, run the handler with {@link #request}
+     * and {@link #response} if both return true, and always end with {@link #respond} or {@link #abort}.
+     */
+    public static final class Exchange {
+        private static final Set<String> SAFE_METHODS = Set.of("GET", "HEAD", "OPTIONS", "TRACE");
+        private static final Set<String> SENT_AS_IS = Set.of("completed", "released", "abandoned");
+        private static final Pattern QUOTED = Pattern.compile("\"((?:[^\"\\\\]|\\\\[\"\\\\]){0,255})\"");
+        private static final Pattern KEY = Pattern.compile("[ -~]{1,255}");
+
+        private final Guard guard;
+        private final Route route;
+        private final HttpServletRequest request;
+        private final HttpServletResponse response;
+        private final BufferedResponse buffered;
+        private final Map<String, List<String>> outerHeaders = new HashMap<>();
+        private RequestContent content;
+        private Attempt running;
+        /** A replay or a problem, to send instead of the handler's response. */
+        private Row substitute;
+        private boolean threw;
+
+        public Exchange(Guard guard, Route route, HttpServletRequest request, HttpServletResponse response) {
+            this.guard = guard;
+            this.route = route;
+            this.request = request;
+            this.response = response;
+            buffered = new BufferedResponse(response);
+        }
+
+        /** Returns whether the request's method is never guarded. */
+        public static boolean isSafe(HttpServletRequest request) {
+            return SAFE_METHODS.contains(request.getMethod());
+        }
+
+        /** Buffers the request's body. Returns false if it is too large. */
+        public boolean readBody() throws IOException, ServletException {
+            content = RequestContent.read(request, route.limit());
+            return content != null || reject("body_too_large");
+        }
+
+        /** Returns the request with its whole body still to be read. */
+        public HttpServletRequest request() {
+            return new BufferedRequest(request, content.body());
+        }
+
+        /** Returns the response that the handler writes. Nothing reaches the client before it is recorded. */
+        public HttpServletResponse response() {
+            return buffered;
+        }
+
+        /**
+         * Claims the key, and returns whether the handler may run. A null keySource reads the Idempotency-Key header,
+         * and a null transaction stores the response separately from the handler's rows.
+         */
+        public boolean open(String scope, Supplier<String> keySource, Transaction transaction) {
+            List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
+            String key = null;
+            if (!keys.isEmpty() || !route.optional()) {
+                if (scope == null || scope.isEmpty()) {
+                    Guard.LOG.severe("the scope is empty; does the guard run after authentication?");
+                    return reject("scope_missing");
+                }
+                if (keys.size() != 1) {
+                    return reject(keys.isEmpty() ? "key_missing" : "key_repeated");
+                }
+                key = keySource == null ? unquote(keys.get(0)) : keys.get(0);
+                if (!KEY.matcher(key).matches()) {
+                    return reject("key_invalid");
+                }
+                if (request.getAttribute(Claim.class.getName()) instanceof Claim outer && scope.equals(outer.scope)) {
+                    throw new IllegalStateException("this request is guarded twice");
+                }
+            }
+            String query = request.getQueryString();
+            String target = request.getMethod() + " " + request.getRequestURI() + (query == null || query.isEmpty() ? "" : "?" + query);
+            Attempt attempt = new Attempt(guard, route, transaction, new Attempt.Identity(scope, key, target, content.hash()));
+            Row row = attempt.open();
+            if (!row.outcome().equals("claimed")) {
+                substitute = row;
+                return false;
+            }
+            running = attempt;
+            response.getHeaderNames().forEach(name -> outerHeaders.put(name, List.copyOf(response.getHeaders(name))));
+            request.setAttribute(Claim.class.getName(), attempt.claim());
+            return true;
+        }
+
+        /** Reports that the handler threw. The transaction rolls back, and no response counts as a success any more. */
+        public void fail() {
+            threw = true;
+            if (running != null) {
+                running.rollBack();
+            }
+        }
+
+        /** Records the handler's response, and sends it or whatever replaces it. */
+        public void respond() throws IOException {
+            if (running != null) {
+                Row row = close();
+                if (!SENT_AS_IS.contains(row.outcome())) {
+                    substitute = row;
+                    response.reset();
+                    outerHeaders.forEach((name, values) -> values.forEach(value -> response.addHeader(name, value)));
+                }
+            }
+            if (substitute == null) {
+                buffered.send();
+            } else if (substitute.outcome().equals("replay")) {
+                Responses.sendReplay(request, response, substitute);
+            } else {
+                Responses.sendProblem(response, Contract.PROBLEMS.get(substitute.outcome()));
+            }
+        }
+
+        /** Ends the attempt without sending anything, because code outside the guard responds to this error. */
+        public void abort(Throwable error) {
+            if (running != null) {
+                fail();
+                Attempt attempt = running;
+                running = null;
+                attempt.close(new Attempt.Ending(predictStatus(error), Responses.encodeHeaders(Map.of(Responses.ERROR_PAGE, "true")),
+                    new byte[0], attempt.claim().declared));
+            }
+        }
+
+        /** Throws if the body was gone before {@link #readBody}. */
+        public void requireBody() {
+            if (content.consumed()) {
+                throw new IllegalStateException("an earlier filter has consumed the body, so retries cannot be compared");
+            }
+        }
+
+        boolean isResponseComplete() {
+            return buffered.isComplete();
+        }
+
+        private Row close() {
+            byte[] body = buffered.body();
+            int status = buffered.getStatus();
+            Result result = running.claim().declared == null ? classify(status, body) : running.claim().declared;
+            String headers = Responses.encodeHeaders(buffered.listStoredHeaders(route.store()));
+            Attempt.Ending ending = new Attempt.Ending(status, headers, body.length > route.limit() ? null : body, result);
+            if (threw && ending.mayCommit()) {
+                ending = new Attempt.Ending(500, headers, ending.body(), null);
+            }
+            Attempt attempt = running;
+            running = null;
+            return attempt.close(ending);
+        }
+
+        private Result classify(int status, byte[] body) {
+            try {
+                return route.classify() == null ? null : route.classify().classify(status, buffered.listHeaders(), body.clone());
+            } catch (Exception e) {
+                Guard.LOG.log(Level.SEVERE, "could not classify a response, so its result is unknown", e);
+                return Result.UNKNOWN;
+            }
+        }
+
+        private boolean reject(String problem) {
+            substitute = Row.withOutcome(problem);
+            return false;
+        }
+
+        /** Spring Security's filter responds to these exceptions with 403 and 401. Any other ends as a server error. */
+        private static int predictStatus(Throwable error) {
+            for (Throwable cause = error; cause != null; cause = cause.getCause()) {
+                for (Class<?> type = cause.getClass(); type != null; type = type.getSuperclass()) {
+                    if (type.getName().equals("org.springframework.security.access.AccessDeniedException")) {
+                        return 403;
+                    }
+                    if (type.getName().equals("org.springframework.security.core.AuthenticationException")) {
+                        return 401;
+                    }
+                }
+            }
+            return 500;
+        }
+
+        private static List<String> listKey(String key) {
+            return key == null || key.isEmpty() ? List.of() : List.of(key);
+        }
+
+        /** A key in quotes (RFC 8941) equals the same key without them. Malformed quoting gives "". */
+        private static String unquote(String value) {
+            if (!value.startsWith("\"")) {
+                return value;
+            }
+            Matcher quoted = QUOTED.matcher(value);
+            return quoted.matches() ? quoted.group(1).replaceAll("\\\\(.)", "$1") : "";
+        }
+    }
+
+    /** Calls the guard's SQL functions, which make every decision about a key. */
+    public static final class Guard {
+        static final long OPEN_TIMEOUT_MS = 2000;
+        static final long CLOSE_TIMEOUT_MS = 10_000;
+        static final Logger LOG = Logger.getLogger(IdempotencyGuard.class.getName());
+        private static final long BUSY_TIMEOUT_MS = 10_000;
+        /** Statements in progress. Without any, a pool that gives no connection is not full: it cannot connect. */
+        private static final AtomicInteger RUNNING = new AtomicInteger();
+
+        private final DataSource pool;
+        private final String qualifier;
+
+        /** The pool must be reserved for the guard: a request that holds one of its connections could wait for a second. */
+        public Guard(DataSource pool, String schema) {
+            this.pool = pool;
+            qualifier = " \"" + schema.replace("\"", "\"\"") + "\".";
+        }
+
+        /** Returns true the first time a key is seen within keep. Do the work in the same transaction. */
+        public boolean once(Connection tx, String scope, String key, Duration keep) throws SQLException {
+            return check(tx, Contract.ONCE, scope, key, toSeconds(keep));
+        }
+
+        /** Throws the warning of a cancelled wait for a synchronous standby: a failover may lose that commit. */
+        public static void requireConfirmed(SQLWarning first) throws SQLWarning {
+            for (SQLWarning warning = first; warning != null; warning = warning.getNextWarning()) {
+                if (Contract.STANDBY_WARNINGS.contains(PgDriver.readServerField(warning, "Routine"))) {
+                    throw warning;
+                }
+            }
+        }
+
+        Row call(long timeoutMs, String sql, Object... arguments) throws SQLException {
+            return call(timeoutMs, new AtomicInteger(), sql, arguments);
+        }
+
+        /** Runs and commits one statement, retrying transient errors. It counts in sent how often the server may have got it. */
+        Row call(long timeoutMs, AtomicInteger sent, String sql, Object... arguments) throws SQLException {
+            long start = System.nanoTime();
+            for (long pause = 2;; pause = Math.min(2 * pause, 250)) {
+                try (Connection db = borrow(timeoutMs)) {
+                    sent.incrementAndGet();
+                    return commit(db, (int) timeoutMs, sql, arguments);
+                } catch (SQLException e) {
+                    long limit = e instanceof PoolFullException ? Math.max(timeoutMs, BUSY_TIMEOUT_MS) : timeoutMs;
+                    if (!isTransient(e) || isKeyLocked(e) || e instanceof SQLWarning || Thread.currentThread().isInterrupted()
+                            || TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start) + pause >= limit) {
+                        throw e;
+                    }
+                    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(pause));
+                }
+            }
+        }
+
+        void tryCall(long timeoutMs, String sql, Object... arguments) {
+            try {
+                call(timeoutMs, sql, arguments);
+            } catch (SQLException e) {
+                LOG.warning("could not extend or cancel a claim: " + e);
+            }
+        }
+
+        boolean check(Connection tx, String sql, Object... arguments) throws SQLException {
+            if (tx.getAutoCommit()) {
+                throw new SQLException("this call needs a transaction: turn auto-commit off", "25P01");
+            }
+            return query(tx, sql, arguments).is("ok");
+        }
+
+        /** Sends one or more statements in one round trip, and returns the first row, if there is one. */
+        Row query(Connection db, String sql, Object... arguments) throws SQLException {
+            try (PreparedStatement statement = db.prepareStatement(sql.replace(" guard.", qualifier))) {
+                PgDriver.prepareIfDirect(db, statement);
+                for (int i = 0; i < arguments.length; i++) {
+                    if (arguments[i] == null) {
+                        statement.setBytes(i + 1, null); // Only bytea is ever null. An untyped null costs a round trip.
+                    } else {
+                        statement.setObject(i + 1, arguments[i]);
+                    }
+                }
+                boolean hasRows = statement.execute() || statement.getMoreResults();
+                requireConfirmed(statement.getWarnings());
+                Map<String, Object> columns = new HashMap<>();
+                if (hasRows) {
+                    ResultSet row = statement.getResultSet();
+                    ResultSetMetaData names = row.getMetaData();
+                    row.next();
+                    for (int i = 1; i <= names.getColumnCount(); i++) {
+                        columns.put(names.getColumnLabel(i), row.getObject(i));
+                    }
+                }
+                return new Row(columns);
+            }
+        }
+
+        /** Logs why a handler did not run, and returns the problem to send. */
+        static Row reportFailure(SQLException e) {
+            if (isKeyLocked(e)) {
+                return Row.withOutcome("conflict");
+            }
+            if (e instanceof PoolFullException) {
+                LOG.severe("the handler did not run; the connection pool is full: " + e.getCause());
+                return Row.withOutcome("busy");
+            }
+            LOG.severe("the handler did not run; "
+                + (isTransient(e) ? "the database is unavailable: " : "check the options and that guard.sql has run: ") + e);
+            return Row.withOutcome(isTransient(e) ? "unavailable" : "failed");
+        }
+
+        static double toSeconds(Duration time) {
+            return time.toMillis() / 1000.0;
+        }
+
+        private Connection borrow(long timeoutMs) throws SQLException {
+            boolean wasInUse = RUNNING.get() > 0;
+            try {
+                return Pools.borrow(pool, timeoutMs);
+            } catch (SQLException e) {
+                throw (wasInUse || RUNNING.get() > 0) && Pools.isExhausted(e) ? new PoolFullException(e) : e;
+            }
+        }
+
+        private Row commit(Connection db, int timeoutMs, String sql, Object... arguments) throws SQLException {
+            int previous = db.getNetworkTimeout();
+            db.setAutoCommit(true);
+            db.setNetworkTimeout(Pools.WORKERS, timeoutMs);
+            RUNNING.incrementAndGet();
+            try {
+                return query(db, sql, arguments);
+            } finally {
+                RUNNING.decrementAndGet();
+                if (!db.isClosed()) {
+                    db.setNetworkTimeout(Pools.WORKERS, previous);
+                }
+            }
+        }
+
+        private static boolean isTransient(SQLException e) {
+            if (e.getSQLState() == null) {
+                return !(e.getCause() instanceof SQLException cause) || isTransient(cause);
+            }
+            return e instanceof SQLWarning || Contract.TRANSIENT.matcher(e.getSQLState()).find();
+        }
+
+        /** Distinguishes a lock timeout on a row, whose context has a tuple ID, from one on the table. */
+        private static boolean isKeyLocked(SQLException e) {
+            return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
+        }
+
+        static final class PoolFullException extends SQLTransientConnectionException {
+            private static final long serialVersionUID = 1;
+
+            PoolFullException(SQLException cause) {
+                super("the connection pool is full", cause);
+            }
+        }
+    }
+
+    /** A transaction on a connection of its own, which the handler reaches only through its claim. */
+    private static final class JdbcTransaction implements Transaction {
+        private final DataSource pool;
+        private Connection connection;
+        private Claim owner;
+
+        JdbcTransaction(DataSource pool) {
+            this.pool = pool;
+        }
+
+        @Override
+        public Connection begin(Claim claim) throws SQLException {
+            owner = claim;
+            connection = pool.getConnection();
+            try {
+                connection.setAutoCommit(false);
+            } catch (SQLException e) {
+                connection.close();
+                throw e;
+            }
+            return connection;
+        }
+
+        @Override
+        public boolean isUsed() {
+            return owner.hasGivenConnection();
+        }
+
+        @Override
+        public void flush() {
+            // JDBC has no pending writes.
+        }
+
+        @Override
+        public void commit() throws SQLException {
+            connection.clearWarnings();
+            connection.commit();
+            Guard.requireConfirmed(connection.getWarnings());
+        }
+
+        @Override
+        public void close() throws SQLException {
+            try (Connection ending = connection) {
+                ending.rollback();
+            }
+        }
+    }
+
+    /** The extensions of the PostgreSQL JDBC driver. Reflection keeps the driver off the compile class path. */
+    private static final class PgDriver {
+        private static final Map<Object, Boolean> DIRECT = Collections.synchronizedMap(new WeakHashMap<>());
+        private static final Method GET_PID = findMethod("org.postgresql.PGConnection", "getBackendPID");
+        private static final Method SET_THRESHOLD = findMethod("org.postgresql.PGStatement", "setPrepareThreshold", int.class);
+
+        private PgDriver() {
+        }
+
+        /** Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. */
+        static void prepareIfDirect(Connection db, Statement statement) throws SQLException {
+            if (GET_PID == null || SET_THRESHOLD == null) {
+                throw new SQLException("the PostgreSQL JDBC driver is not on the class path", "0A000");
+            }
+            invoke(SET_THRESHOLD, statement.unwrap(SET_THRESHOLD.getDeclaringClass()), isDirect(db) ? 1 : 0);
+        }
+
+        /** Returns a field of the server's error or warning, such as Routine, or "" if there is none. */
+        static String readServerField(SQLException error, String field) {
+            try {
+                Object message = error.getClass().getMethod("getServerErrorMessage").invoke(error);
+                return message == null ? "" : String.valueOf(message.getClass().getMethod("get" + field).invoke(message));
+            } catch (ReflectiveOperationException e) {
+                return "";
+            }
+        }
+
+        /** A pooler makes up the process ID that it announces. */
+        private static boolean isDirect(Connection db) throws SQLException {
+            Object physical = db.unwrap(GET_PID.getDeclaringClass());
+            Boolean direct = DIRECT.get(physical);
+            if (direct == null) {
+                try (Statement statement = db.createStatement(); ResultSet row = statement.executeQuery("SELECT pg_catalog.pg_backend_pid()")) {
+                    direct = row.next() && invoke(GET_PID, physical).equals(row.getInt(1));
+                }
+                DIRECT.put(physical, direct);
+            }
+            return direct;
+        }
+
+        private static Object invoke(Method method, Object target, Object... arguments) throws SQLException {
+            try {
+                return method.invoke(target, arguments);
+            } catch (ReflectiveOperationException e) {
+                throw e.getCause() instanceof SQLException cause ? cause : new SQLException("cannot call " + method, "0A000", e);
+            }
+        }
+
+        private static Method findMethod(String type, String name, Class<?>... parameters) {
+            try {
+                return Class.forName(type).getMethod(name, parameters);
+            } catch (ReflectiveOperationException e) {
+                return null;
+            }
+        }
+    }
+
+    /** Takes connections from a DataSource with a deadline, which JDBC does not offer. */
+    private static final class Pools {
+        static final ExecutorService WORKERS = Executors.newCachedThreadPool(Pools::newDaemon);
+
+        private Pools() {
+        }
+
+        static Connection borrow(DataSource pool, long timeoutMs) throws SQLException {
+            if (endsWithin(pool, timeoutMs)) {
+                return pool.getConnection();
+            }
+            CompletableFuture<Connection> result = new CompletableFuture<>();
+            Future<?> worker = WORKERS.submit(() -> {
+                try {
+                    Connection db = pool.getConnection();
+                    if (!result.complete(db)) {
+                        db.close();
+                    }
+                } catch (SQLException | RuntimeException e) {
+                    result.completeExceptionally(e);
+                }
+            });
+            try {
+                result.get(timeoutMs, TimeUnit.MILLISECONDS);
+            } catch (ExecutionException e) {
+                throw e.getCause() instanceof SQLException cause ? cause : new SQLException(e.getCause().toString(), "XX000", e);
+            } catch (InterruptedException | TimeoutException e) {
+                if (e instanceof InterruptedException) {
+                    Thread.currentThread().interrupt();
+                }
+                // If the connection arrived just now, it must be returned, or nobody would close it.
+                if (result.cancel(false) || result.isCompletedExceptionally()) {
+                    worker.cancel(true);
+                    throw new SQLException("got no database connection in time", e);
+                }
+            }
+            return result.join();
+        }
+
+        /** Returns whether a pool failed by itself. An error of the driver or the server has an SQLSTATE. */
+        static boolean isExhausted(Throwable error) {
+            for (Throwable cause = error; cause != null; cause = cause.getCause()) {
+                if (cause instanceof SQLException sql && sql.getSQLState() != null) {
+                    return false;
+                }
+            }
+            return true;
+        }
+
+        static Thread newDaemon(Runnable task) {
+            Thread thread = new Thread(task, "idempotency-guard");
+            thread.setDaemon(true);
+            return thread;
+        }
+
+        /** HikariCP enforces its own timeout, even while it connects. That saves a switch to another thread. */
+        private static boolean endsWithin(DataSource pool, long timeoutMs) {
+            try {
+                return pool.getClass().getName().equals("com.zaxxer.hikari.HikariDataSource")
+                    && (Long) pool.getClass().getMethod("getConnectionTimeout").invoke(pool) <= timeoutMs;
+            } catch (ReflectiveOperationException e) {
+                return false;
+            }
+        }
+    }
+
+    /** A request's body and its hash. Stored keys are compared by that hash, so its calculation must never change. */
+    private static record RequestContent(byte[] body, byte[] hash, boolean consumed) {
+        /** Returns null if the content exceeds the limit. */
+        static RequestContent read(HttpServletRequest request, int limit) throws IOException, ServletException {
+            ByteArrayOutputStream content = new ByteArrayOutputStream();
+            long declared = request.getContentLengthLong();
+            if (declared > limit || !hashForm(request, limit, content)) {
+                return null;
+            }
+            byte[] body = request.getInputStream().readNBytes(limit + 1);
+            if (body.length > limit) {
+                return null;
+            }
+            content.writeBytes(body);
+            boolean consumed = content.size() == 0 && declared > 0 && !String.valueOf(request.getContentType()).contains("form");
+            return new RequestContent(body, sha256(content.toByteArray()), consumed);
+        }
+
+        /** Lets the container parse a form, so that getParameter and getPart work. Returns false if it is too large. */
+        private static boolean hashForm(HttpServletRequest request, int limit, ByteArrayOutputStream content) throws IOException, ServletException {
+            String type = String.valueOf(request.getContentType()).toLowerCase(Locale.ROOT);
+            long size = 0;
+            if (type.startsWith("multipart/form-data")) {
+                for (Part part : request.getParts()) {
+                    size += part.getSize();
+                    if (size > limit) {
+                        return false;
+                    }
+                    try (InputStream bytes = part.getInputStream()) {
+                        String description = part.getHeader("Content-Disposition") + "\n" + part.getContentType();
+                        content.writeBytes(sha256(description.getBytes(StandardCharsets.UTF_8)));
+                        content.writeBytes(sha256(bytes.readAllBytes()));
+                    }
+                }
+            } else if (type.startsWith("application/x-www-form-urlencoded")) {
+                for (Map.Entry<String, String[]> field : new TreeMap<>(request.getParameterMap()).entrySet()) {
+                    for (String value : field.getValue()) {
+                        size += field.getKey().length() + value.length();
+                        content.writeBytes(sha256((field.getKey().length() + " " + field.getKey() + value).getBytes(StandardCharsets.UTF_8)));
+                    }
+                }
+                if (request.getAttribute("org.apache.catalina.parameter_parse_failed") != null) {
+                    throw new IOException("the form is incomplete or malformed"); // Tomcat 10 only drops its fields.
+                }
+            }
+            return size <= limit;
+        }
+
+        private static byte[] sha256(byte[] bytes) {
+            try {
+                return MessageDigest.getInstance("SHA-256").digest(bytes);
+            } catch (NoSuchAlgorithmException e) {
+                throw new IllegalStateException("every Java runtime has SHA-256", e);
+            }
+        }
+    }
+
+    /** The guard's own responses, and the JSON form of stored headers. The JDK has no JSON library. */
+    private static final class Responses {
+        /**
+         * Marks a stored sendError, whose body is the message. The container renders the error page only after the guard
+         * has returned, so a replay calls sendError again.
+         */
+        static final String ERROR_PAGE = "Payonce-Error-Page";
+        private static final Pattern JSON_VALUE = Pattern.compile("\"((?:[^\"\\\\]++|\\\\.)*+)\"(\\s*:)?|[\\w.+-]+");
+        private static final Pattern JSON_ESCAPE = Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|(.))");
+
+        private Responses() {
+        }
+
+        static void sendProblem(HttpServletResponse response, Contract.Problem problem) throws IOException {
+            response.setStatus(problem.status());
+            response.setContentType("application/problem+json");
+            response.setHeader("Cache-Control", "no-store");
+            if (problem.retryAfter() > 0) {
+                response.setIntHeader("Retry-After", problem.retryAfter());
+            }
+            response.getOutputStream().write("{\"type\": %s, \"code\": %s, \"status\": %s, \"title\": %s, \"detail\": %s, \"retry\": %s}"
+                .formatted(quote(Contract.PROBLEM_BASE + problem.code()), quote(problem.code()), problem.status(), quote(problem.title()),
+                    quote(problem.detail()), quote(problem.retry()))
+                .getBytes(StandardCharsets.UTF_8));
+        }
+
+        static void sendReplay(HttpServletRequest request, HttpServletResponse response, Row row) throws IOException {
+            Map<String, String> headers = decodeHeaders(row.text("headers"));
+            boolean isErrorPage = headers.remove(ERROR_PAGE) != null;
+            int status = (Integer) row.columns().get("status");
+            byte[] stored = (byte[]) row.columns().get("body");
+            InputStream body = new ByteArrayInputStream(stored);
+            String accepted = String.valueOf(request.getHeader("Accept-Encoding")).toLowerCase(Locale.ROOT).replace(" ", "");
+            for (Map.Entry<String, String> header : headers.entrySet()) {
+                String name = header.getKey();
+                String value = header.getValue();
+                if (name.equals("Content-Encoding") && value.matches("gzip|deflate") && !accepted.matches("(.*,)?" + value + "(;q=[0.]*[1-9].*|,.*)?")) {
+                    body = value.equals("gzip") ? new GZIPInputStream(body) : new InflaterInputStream(body);
+                } else if (!name.startsWith("Access-Control-") || !response.containsHeader(name)) {
+                    response.setHeader(name, value);
+                }
+            }
+            response.setHeader("Idempotency-Replayed", "true");
+            if (isErrorPage) {
+                sendError(response, status, stored);
+            } else {
+                response.setStatus(status);
+                body.transferTo(response.getOutputStream());
+            }
+        }
+
+        static void sendError(HttpServletResponse response, int status, byte[] message) throws IOException {
+            if (message.length == 0) {
+                response.sendError(status);
+            } else {
+                response.sendError(status, new String(message, StandardCharsets.UTF_8));
+            }
+        }
+
+        static String encodeHeaders(Map<String, String> headers) {
+            StringJoiner json = new StringJoiner(",", "{", "}");
+            headers.forEach((name, value) -> json.add(quote(name) + ":" + quote(value)));
+            return json.toString();
+        }
+
+        /** Reads an object that PostgreSQL printed, and so is valid. The values of an array are joined. */
+        private static Map<String, String> decodeHeaders(String json) {
+            Map<String, String> headers = new LinkedHashMap<>();
+            String name = null;
+            for (Matcher token = JSON_VALUE.matcher(json); token.find();) {
+                String text = token.group(1) == null ? token.group() : JSON_ESCAPE.matcher(token.group(1)).replaceAll(escape -> {
+                    String plain = escape.group(2);
+                    int control = plain == null ? -1 : "bfnrt".indexOf(plain);
+                    return Matcher.quoteReplacement(plain == null ? Character.toString(Integer.parseInt(escape.group(1), 16))
+                        : control < 0 ? plain : "\b\f\n\r\t".substring(control, control + 1));
+                });
+                if (token.group(2) != null) {
+                    name = text;
+                } else if (name != null && !token.group().equals("null")) {
+                    headers.merge(name, text, (first, next) -> first + ", " + next);
+                }
+            }
+            return headers;
+        }
+
+        private static String quote(String text) {
+            StringBuilder json = new StringBuilder("\"");
+            for (char c : text.toCharArray()) {
+                if (c >= ' ' && c != '"' && c != '\\') {
+                    json.append(c);
+                } else if (c != 0) { // PostgreSQL cannot store U+0000 in JSON.
+                    json.append("\\u%04x".formatted((int) c));
+                }
+            }
+            return json.append('"').toString();
+        }
+    }
+
+    /** What a response means for its idempotency key. */
+    public enum Result {
+        /** The response is stored, and the request's rows commit. */
+        SUCCESS,
+        /** A final failure, such as a decline: the response is stored, and the rows roll back. */
+        FAILURE,
+        /** Nothing happened, so a retry runs the handler again. */
+        NO_EFFECT,
+        /** The work may have been done, so the key is in doubt. */
+        UNKNOWN
+    }
+
+    /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
+    public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
+            Classifier classify, boolean store408) {
+    }
+
+    /** The result of one of the guard's SQL functions, by column name. */
+    private static record Row(Map<String, Object> columns) {
+        static Row withOutcome(String outcome) {
+            return new Row(Map.of("outcome", outcome));
+        }
+
+        String outcome() {
+            return text("outcome");
+        }
+
+        String text(String name) {
+            return (String) columns.get(name);
+        }
+
+        boolean is(String name) {
+            return Boolean.TRUE.equals(columns.get(name));
+        }
+    }
+
+    /** The application's transaction, in which the guard stores the response. Adapters implement it for one request. */
+    public interface Transaction {
+        /** Begins the transaction and returns its connection. If it throws, nothing is left to roll back. */
+        Connection begin(Claim claim) throws SQLException;
+
+        /** Returns whether the handler has used the transaction. It is called before a rollback. */
+        boolean isUsed();
+
+        /** Sends pending writes, and throws if the transaction can only roll back. */
+        void flush() throws SQLException;
+
+        /** Commits, and throws unless {@link Guard#requireConfirmed} accepts the connection's warnings. */
+        void commit() throws SQLException;
+
+        /** Rolls back whatever has not committed, and frees the connection. */
+        void close() throws SQLException;
     }
 }

@@ -1,10 +1,13 @@
+import com.zaxxer.hikari.HikariDataSource;
 import jakarta.servlet.Filter;
 import jakarta.servlet.MultipartConfigElement;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServlet;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
 import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.sql.Connection;
@@ -14,6 +17,7 @@ import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.zip.GZIPOutputStream;
+import javax.sql.DataSource;
 import org.apache.catalina.Context;
 import org.apache.catalina.Wrapper;
 import org.apache.catalina.startup.Tomcat;
@@ -23,7 +27,9 @@ import org.apache.tomcat.util.descriptor.web.FilterMap;
 
 /** The conformance app in Tomcat. ../README.md describes its routes. */
 public class App {
-    static final BasicDataSource CLAIMS = newPool(), ORDERS = newPool();
+    static final boolean LEGACY = System.getenv("LEGACY") != null;
+    static final DataSource CLAIMS = newPool(10, 2000, true);
+    static final DataSource ORDERS = newPool(10, 30_000, false);
     static Context context;
 
     interface Handler {
@@ -85,12 +91,59 @@ public class App {
         post("/capture", capture);
         post("/unscoped", capture);
         serve("/unguarded", capture);
+        addOptionRoutes();
+        addBenchmarkRoutes();
         tomcat.start();
         tomcat.getServer().await();
     }
 
+    static void addOptionRoutes() {
+        post("/one-connection", App::charge).transaction = newPool(1, 2000, false);
+        IdempotencyGuard enveloped = post("/enveloped", (request, response) -> {
+            String body = request.getReader().readLine();
+            insert(IdempotencyGuard.Claim.of(request).tx(), field(body, "order_id"));
+            response.setHeader("Code", field(body, "code"));
+        });
+        enveloped.transaction = ORDERS;
+        enveloped.optional = true;
+        enveloped.key = request -> {
+            try {
+                return field(request.getReader().readLine(), "request_no");
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        };
+        enveloped.classify = (status, headers, body) -> IdempotencyGuard.Result.valueOf(headers.get("code"));
+    }
+
+    static void addBenchmarkRoutes() {
+        serve("/floor", (request, response) -> {
+            String key = request.getHeader("Idempotency-Key");
+            byte[] body = request.getInputStream().readAllBytes();
+            try (Connection db = CLAIMS.getConnection()) {
+                execute(db, "INSERT INTO floor_keys (key) VALUES (?)", key);
+            }
+            try (Connection db = CLAIMS.getConnection()) {
+                execute(db, "UPDATE floor_keys SET body = ? WHERE key = ?", body, key);
+            }
+            response.setStatus(204);
+        });
+        serve("/own-transaction", (request, response) -> {
+            try (Connection tx = ORDERS.getConnection()) {
+                insert(tx, request.getHeader("Idempotency-Key"));
+                tx.commit();
+            }
+            response.setStatus(204);
+        });
+        post("/one-transaction", (request, response) -> {
+            insert(IdempotencyGuard.Claim.of(request).tx(), request.getHeader("Idempotency-Key"));
+            response.setStatus(204);
+        }).transaction = ORDERS;
+    }
+
     static void charge(HttpServletRequest request, HttpServletResponse response) throws Exception {
-        String body = request.getReader().readLine(), order = field(body, "order_id");
+        String body = request.getReader().readLine();
+        String order = field(body, "order_id");
         IdempotencyGuard.Claim claim = IdempotencyGuard.Claim.of(request);
         if (request.getRequestURI().equals("/orders")) {
             insert(claim.tx(), order);
@@ -129,8 +182,14 @@ public class App {
     }
 
     static void insert(Connection tx, String order) throws Exception {
-        try (PreparedStatement statement = tx.prepareStatement("INSERT INTO orders VALUES (?)")) {
-            statement.setString(1, order);
+        execute(tx, "INSERT INTO orders (order_id) VALUES (?)", order);
+    }
+
+    static void execute(Connection db, String sql, Object... arguments) throws Exception {
+        try (PreparedStatement statement = db.prepareStatement(sql)) {
+            for (int i = 0; i < arguments.length; i++) {
+                statement.setObject(i + 1, arguments[i]);
+            }
             statement.execute();
         }
     }
@@ -142,7 +201,7 @@ public class App {
 
     static IdempotencyGuard post(String path, Handler handler) {
         Function<HttpServletRequest, String> scope = request -> path.equals("/unscoped") ? null : request.getHeader("Authorization");
-        IdempotencyGuard guard = System.getenv("LEGACY") == null ? IdempotencyGuard.scoped(CLAIMS, scope) : new IdempotencyGuard(CLAIMS, scope);
+        IdempotencyGuard guard = LEGACY ? new IdempotencyGuard(CLAIMS, scope) : IdempotencyGuard.scoped(CLAIMS, scope);
         guard.schema = System.getenv("SCHEMA");
         filter(path, guard);
         serve(path, handler);
@@ -174,14 +233,27 @@ public class App {
         servlet.addMapping(path);
     }
 
-    static BasicDataSource newPool() {
+    /** The legacy target uses DBCP without a timeout, so the guard has to enforce its own. */
+    static DataSource newPool(int size, long timeoutMs, boolean autoCommit) {
         URI database = URI.create(System.getenv("DATABASE_URL"));
         String[] account = database.getUserInfo().split(":");
-        BasicDataSource pool = new BasicDataSource();
-        pool.setUrl("jdbc:postgresql://" + database.getHost() + ":" + database.getPort() + database.getPath() + "?prepareThreshold=0");
-        pool.setUsername(account[0]);
-        pool.setPassword(account[1]);
-        pool.setDefaultAutoCommit(false);
+        String url = "jdbc:postgresql://" + database.getHost() + ":" + database.getPort() + database.getPath()
+            + "?user=" + account[0] + "&password=" + account[1];
+        if (System.getenv("POOLED") != null && !autoCommit) {
+            url += "&prepareThreshold=0"; // Only the application's own statements need this.
+        }
+        if (LEGACY) {
+            BasicDataSource pool = new BasicDataSource();
+            pool.setUrl(url);
+            pool.setMaxTotal(size);
+            pool.setDefaultAutoCommit(false);
+            return pool;
+        }
+        HikariDataSource pool = new HikariDataSource();
+        pool.setJdbcUrl(url);
+        pool.setMaximumPoolSize(size);
+        pool.setConnectionTimeout(timeoutMs);
+        pool.setAutoCommit(autoCommit);
         return pool;
     }
 }

@@ -1,0 +1,84 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"archive/zip"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/clientapps"
+)
+
+// The project has the driver only at run time. Its Spring Boot is newer than the one that the jars are compiled against.
+const springProject = `<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>shop</groupId><artifactId>shop</artifactId><version>1</version>
+  <properties><maven.compiler.release>17</maven.compiler.release><maven.compiler.parameters>true</maven.compiler.parameters></properties>
+  <dependencyManagement><dependencies><dependency>
+    <groupId>org.springframework.boot</groupId><artifactId>spring-boot-dependencies</artifactId><version>%s</version><type>pom</type><scope>import</scope>
+  </dependency></dependencies></dependencyManagement>
+  <dependencies>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-web</artifactId></dependency>
+    <dependency><groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><scope>runtime</scope></dependency>
+    %s
+  </dependencies>
+</project>`
+
+func TestJavaReadme(t *testing.T) {
+	t.Parallel()
+	const page = "clients/java/README.md"
+	p := newProject(t)
+	cache, err := clientapps.FindMavenCache(t.Context(), findRoot(t))
+	require.NoError(t, err)
+	// Maven starts with an empty repository, and can reach only what install-needs.sh has fetched.
+	p.write("home/.m2/settings.xml", "<settings><mirrors><mirror><id>cache</id><mirrorOf>*</mirrorOf><url>file://"+cache+"/repository</url></mirror></mirrors></settings>")
+	p.env = append(p.env, "MAVEN_OPTS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Duser.home="+p.dir+"/home")
+	p.run(`mkdir payonce; tar -C "$ROOT" --exclude target -cf - LICENSE clients/guard.sql clients/java | tar -C payonce -xf -`)
+	p.run(p.readBlock(page, " install\n"))
+	for _, name := range []string{"payonce-guard", "payonce-spring-boot-starter"} {
+		checkJar(t, fmt.Sprintf("%s/home/.m2/repository/io/github/payonce/%s/0.1.0/%[2]s-0.1.0.jar", p.dir, name))
+	}
+
+	source := p.readBlock(page, " added\n")
+	require.LessOrEqual(t, strings.Count(source, " added\n"), 5)
+	p.write("src/main/java/shop/Shop.java", source)
+	p.write("src/main/java/shop/Orders.java", p.readBlock(page, "class Orders"))
+	boot := p.run(`grep -o 'spring-boot/[^/]*' "` + cache + `/boot4-jpa.classpath" | cut -d / -f 2`)
+	p.write("pom.xml", fmt.Sprintf(springProject, boot, p.readBlock(page, "<dependency>")))
+	p.run(`psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"
+		mvn --quiet -Dmdep.outputFile=classpath org.apache.maven.plugins:maven-compiler-plugin:3.13.0:compile \
+			org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath`)
+	database, err := url.Parse(p.db.URL)
+	require.NoError(t, err)
+	password, _ := database.User.Password()
+	app, err := clientapps.Start(t.Context(), p.shell(`export SERVER_PORT=$PORT; exec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.io.tmpdir=. -cp "target/classes:$(cat classpath)" shop.Shop`),
+		createLog(t), "SERVER_ADDRESS=127.0.0.1", "SPRING_DATASOURCE_URL=jdbc:postgresql://"+database.Host+database.Path,
+		"SPRING_DATASOURCE_USERNAME="+database.User.Username(), "SPRING_DATASOURCE_PASSWORD="+password)
+	require.NoError(t, err)
+	defer app.Kill()
+
+	s, r := &target{App: app}, newRequest("/charges").with("X-User", "alice").with("Idempotency-Key", "1").withBody(`{"amount": 5}`)
+	first := s.expect(t, r, "201")
+	require.Contains(t, p.run(strings.Replace(p.readBlock(page, "curl"), "http://127.0.0.1:8080", "--retry 9 http://"+app.Address, 1)), first.body)
+	s.expect(t, r.with("X-User", "bob"), "201")
+	s.expect(t, r.withPath("/orders").with("Idempotency-Key").withBody(`{"requestNo": "2"}`), "200", "200 replay")
+	s.expect(t, newRequest("/events/3"), "200", "200")
+	require.Equal(t, "2", p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`))
+}
+
+func checkJar(t *testing.T, path string) {
+	jar, err := zip.OpenReader(path)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, jar.Close()) }()
+	for name, original := range map[string]string{"META-INF/LICENSE": "../../LICENSE", "META-INF/payonce/guard.sql": "../guard.sql"} {
+		content, err := fs.ReadFile(jar, name)
+		require.NoError(t, err)
+		require.True(t, readFile(t, original) == string(content), "%s in %s", name, path)
+	}
+}

@@ -1,0 +1,19 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>io.github.payonce</groupId>
+    <artifactId>payonce-parent</artifactId>
+    <version>0.1.0</version>
+  </parent>
+  <artifactId>payonce-guard</artifactId>
+  <description>Runs a servlet once per idempotency key, with the keys in PostgreSQL.</description>
+  <dependencies>
+    <dependency>
+      <groupId>jakarta.servlet</groupId>
+      <artifactId>jakarta.servlet-api</artifactId>
+      <version>6.0.0</version>
+      <scope>provided</scope>
+    </dependency>
+  </dependencies>
+</project>

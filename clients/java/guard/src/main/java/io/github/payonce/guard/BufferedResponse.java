@@ -1,0 +1,200 @@
+package io.github.payonce.guard;
+
+import jakarta.servlet.ServletOutputStream;
+import jakarta.servlet.WriteListener;
+import jakarta.servlet.http.HttpServletResponse;
+import jakarta.servlet.http.HttpServletResponseWrapper;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStreamWriter;
+import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+
+/** A response whose body stays here until it is recorded. No method may commit the wrapped response. */
+final class BufferedResponse extends HttpServletResponseWrapper {
+    private static final String LENGTH = "Content-Length";
+    private static final String TYPE = "Content-Type";
+
+    private final ByteArrayOutputStream body = new ByteArrayOutputStream();
+    private PrintWriter writer;
+    private long length = -1;
+    /** The message of sendError, or null if it was not called. */
+    private String error;
+
+    BufferedResponse(HttpServletResponse response) {
+        super(response);
+    }
+
+    /** Returns whether the declared length was written. Closing proves nothing: try-with-resources does that after an exception too. */
+    boolean isComplete() {
+        return length == body().length;
+    }
+
+    byte[] body() {
+        flushBuffer();
+        return error == null ? body.toByteArray() : error.getBytes(StandardCharsets.UTF_8);
+    }
+
+    void send() throws IOException {
+        if (error == null) {
+            getResponse().getOutputStream().write(body());
+        } else {
+            Responses.sendError((HttpServletResponse) getResponse(), getStatus(), body());
+        }
+    }
+
+    Map<String, String> listHeaders() {
+        Map<String, String> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+        getHeaderNames().forEach(name -> headers.put(name, String.join(", ", getHeaders(name))));
+        if (getContentType() != null) {
+            headers.put(TYPE, getContentType());
+        }
+        return headers;
+    }
+
+    Map<String, String> listStoredHeaders(List<String> more) {
+        Map<String, String> all = listHeaders();
+        Map<String, String> stored = new TreeMap<>();
+        for (List<String> names : List.of(Contract.STORED_HEADERS, more)) {
+            for (String name : names) {
+                if (!all.getOrDefault(name, "").isEmpty()) {
+                    stored.put(name, all.get(name));
+                }
+            }
+        }
+        if (error != null) {
+            stored.remove(TYPE);
+            stored.put(Responses.ERROR_PAGE, "true");
+        }
+        return stored;
+    }
+
+    @Override
+    public void setContentLength(int bytes) {
+        length = bytes;
+    }
+
+    @Override
+    public void setContentLengthLong(long bytes) {
+        length = bytes;
+    }
+
+    // The container calculates the length. A declared one may be that of a body that an error has replaced.
+    @Override
+    public void setHeader(String name, String value) {
+        if (!LENGTH.equalsIgnoreCase(name)) {
+            super.setHeader(name, value);
+        }
+    }
+
+    @Override
+    public void addHeader(String name, String value) {
+        if (!LENGTH.equalsIgnoreCase(name)) {
+            super.addHeader(name, value);
+        }
+    }
+
+    @Override
+    public void setIntHeader(String name, int value) {
+        setHeader(name, Integer.toString(value));
+    }
+
+    @Override
+    public void addIntHeader(String name, int value) {
+        addHeader(name, Integer.toString(value));
+    }
+
+    @Override
+    public void setStatus(int status) {
+        if (error == null) { // A container ignores it after sendError.
+            super.setStatus(status);
+        }
+    }
+
+    @Override
+    public ServletOutputStream getOutputStream() {
+        return new ServletOutputStream() {
+            @Override public void write(int part) {
+                body.write(part);
+            }
+
+            @Override public void write(byte[] part, int from, int count) {
+                body.write(part, from, count);
+            }
+
+            @Override public boolean isReady() {
+                return true;
+            }
+
+            @Override public void setWriteListener(WriteListener listener) {
+                throw new IllegalStateException("a guarded response cannot be written asynchronously");
+            }
+        };
+    }
+
+    @Override
+    public PrintWriter getWriter() throws IOException {
+        if (writer == null) {
+            setCharacterEncoding(getCharacterEncoding()); // This names it in Content-Type, as the container's own writer does.
+            writer = new PrintWriter(new OutputStreamWriter(body, getCharacterEncoding()));
+        }
+        return writer;
+    }
+
+    @Override
+    public void flushBuffer() {
+        if (writer != null) {
+            writer.flush();
+        }
+    }
+
+    @Override
+    public void resetBuffer() {
+        flushBuffer();
+        body.reset();
+    }
+
+    @Override
+    public void reset() {
+        super.reset();
+        resetBuffer();
+        error = null;
+    }
+
+    @Override
+    public void sendError(int status) {
+        sendError(status, null);
+    }
+
+    @Override
+    public void sendError(int status, String message) {
+        super.setStatus(status);
+        error = Objects.toString(message, "");
+    }
+
+    @Override
+    public void sendRedirect(String location) {
+        sendRedirect(location, SC_FOUND, true);
+    }
+
+    // Servlet 6.1 adds the next three methods, which would otherwise reach the wrapped response.
+    public void sendRedirect(String location, int status) {
+        sendRedirect(location, status, true);
+    }
+
+    public void sendRedirect(String location, boolean clearBuffer) {
+        sendRedirect(location, SC_FOUND, clearBuffer);
+    }
+
+    public void sendRedirect(String location, int status, boolean clearBuffer) {
+        if (clearBuffer) {
+            resetBuffer();
+        }
+        setStatus(status);
+        setHeader("Location", location);
+    }
+}

@@ -1,0 +1,89 @@
+package io.github.payonce.guard;
+
+import jakarta.servlet.ServletRequest;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Objects;
+import java.util.UUID;
+
+/** A handler's view of its idempotency key. */
+public class Claim {
+    /** The idempotency key, or null if it is optional and the request has none. */
+    public final String key;
+    /** A UUID for a provider's idempotency key: the same for every attempt at this request. */
+    public final String downstreamKey;
+    /** An earlier attempt may have done the work: check before repeating it. */
+    public final boolean recovered;
+    final String scope;
+    final String fence;
+    final boolean tookOver;
+    volatile Result declared;
+    volatile boolean lost;
+    volatile Connection joined;
+    private final Guard guard;
+    private volatile boolean gaveConnection;
+
+    Claim(Guard guard, String scope, String key, Row row) {
+        this.guard = guard;
+        this.scope = scope;
+        this.key = key;
+        fence = row.text("fence");
+        tookOver = row.is("recovered");
+        recovered = row.is("check_first");
+        downstreamKey = key == null ? UUID.randomUUID().toString() : row.text("downstream_key");
+    }
+
+    /** Returns the claim of a guarded request. */
+    public static Claim of(ServletRequest request) {
+        if (request.getAttribute(Claim.class.getName()) instanceof Claim claim) {
+            return claim;
+        }
+        throw new IllegalStateException("this request is not guarded: add the filter IdempotencyGuard for its path, or @Idempotent");
+    }
+
+    /** Declares that this attempt had no effect, so a retry runs the handler again. It does not undo {@link #abandon}. */
+    public void release() {
+        if (declared == null) {
+            declared = Result.NO_EFFECT;
+        }
+    }
+
+    /** Declares that the result is unknown. The transaction rolls back, and the key is in doubt. */
+    public void abandon() {
+        declared = Result.UNKNOWN;
+    }
+
+    /** Returns the connection of the request's transaction. The guard commits and closes it. */
+    public Connection tx() {
+        gaveConnection = true;
+        return Objects.requireNonNull(joined, "tx() needs the option transaction, and ends with the handler");
+    }
+
+    /** Fences a transaction of your own: throws, or blocks takeovers until it ends. */
+    public void hold(Connection own) throws SQLException {
+        if (key != null) {
+            requireHeld(guard.check(own, Contract.HOLD_REQUEST, scope, key, fence));
+        }
+    }
+
+    /**
+     * Call this before committing work outside the request's transaction. From then on, a failure or a crash leaves
+     * the key in doubt instead of running the handler again. It throws if another attempt has taken over.
+     */
+    public void recordEffects() throws SQLException {
+        if (key != null) {
+            requireHeld(guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.RECORD_COMMIT, scope, key, fence).is("ok"));
+        }
+    }
+
+    boolean hasGivenConnection() {
+        return gaveConnection;
+    }
+
+    private void requireHeld(boolean held) throws SQLException {
+        if (lost || !held) {
+            lost = true;
+            throw new SQLException("another attempt has taken over this idempotency key");
+        }
+    }
+}

@@ -1,0 +1,41 @@
+package io.github.payonce.guard;
+
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/** Generated from clients/contract.json by "make generate". Do not edit. */
+final class Contract {
+    static final String OPEN = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+    static final String CLOSE = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+    static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
+    static final String EXTEND_REQUEST = "SELECT * FROM guard.extend_request(?, ?, ?, ?)";
+    static final String HOLD_REQUEST = "SELECT * FROM guard.hold_request(?, ?, ?)";
+    static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
+    static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
+    static final String SEAL = "DECLARE payonce_transaction CURSOR WITH HOLD FOR SELECT current_setting('only payonce may commit this transaction')";
+    static final String UNSEAL = "CLOSE payonce_transaction";
+    static final Pattern TRANSIENT = Pattern.compile("^(08|25006|40|53|55|57|IK010)");
+    static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");
+    static final List<String> STORED_HEADERS = List.of("Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range", "Last-Modified", "Location", "ETag", "Link", "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials", "Access-Control-Expose-Headers");
+    static final String PROBLEM_BASE = "https://github.com/payonce/payonce/blob/main/docs/problems.md#";
+    static final Map<String, Problem> PROBLEMS = Map.ofEntries(
+        Map.entry("body_malformed", new Problem(400, 0, "body_malformed", "changed_request", "The body is not what this call takes", "The body did not arrive completely.")),
+        Map.entry("body_too_large", new Problem(413, 0, "body_too_large", "changed_request", "The body is larger than this call takes", "Send a smaller body.")),
+        Map.entry("busy", new Problem(503, 1, "server_busy", "same_key", "Every database connection is in use, so nothing was begun", "Retry the same request with the same key.")),
+        Map.entry("conflict", new Problem(409, 1, "key_in_progress", "same_key", "A request with this key is being worked on", "Retry the same request with the same key.")),
+        Map.entry("failed", new Problem(500, 0, "internal_error", "same_key", "Something failed on our side", "The server's log has the reason.")),
+        Map.entry("in_doubt", new Problem(409, 60, "outcome_unknown", "same_key", "Whether the work was done is not known", "An earlier attempt did not finish. Retry later with the same key.")),
+        Map.entry("key_invalid", new Problem(400, 0, "idempotency_key_invalid", "changed_request", "The Idempotency-Key is not 1 to 255 printable ASCII characters", "Use a UUID, for example.")),
+        Map.entry("key_missing", new Problem(400, 0, "idempotency_key_missing", "changed_request", "The Idempotency-Key header is missing", "Send a random key, such as a UUID, and reuse it for retries.")),
+        Map.entry("key_repeated", new Problem(400, 0, "idempotency_key_repeated", "changed_request", "There is more than one Idempotency-Key header", "Send exactly one.")),
+        Map.entry("mismatch", new Problem(422, 0, "key_reused", "new_key", "This key was used with another request", "Use a new key for each new request.")),
+        Map.entry("scope_missing", new Problem(400, 0, "scope_missing", "changed_request", "The request does not tell whose key it has", "The caller was not identified. Authenticate and retry.")),
+        Map.entry("unavailable", new Problem(503, 1, "database_unavailable", "same_key", "The database does not answer, so nothing was begun", "Retry the same request with the same key.")),
+        Map.entry("unconfirmed", new Problem(500, 1, "outcome_unknown", "same_key", "Whether the work was done is not known", "Retry the same request with the same key.")));
+
+    private Contract() {
+    }
+
+    record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
+}

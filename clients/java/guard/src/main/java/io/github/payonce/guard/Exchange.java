@@ -1,0 +1,209 @@
+package io.github.payonce.guard;
+
+import jakarta.servlet.ServletException;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.logging.Level;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * One guarded HTTP request, for adapters. Call {@link #readBody} and {@link #open}, run the handler with {@link #request}
+ * and {@link #response} if both return true, and always end with {@link #respond} or {@link #abort}.
+ */
+public final class Exchange {
+    private static final Set<String> SAFE_METHODS = Set.of("GET", "HEAD", "OPTIONS", "TRACE");
+    private static final Set<String> SENT_AS_IS = Set.of("completed", "released", "abandoned");
+    private static final Pattern QUOTED = Pattern.compile("\"((?:[^\"\\\\]|\\\\[\"\\\\]){0,255})\"");
+    private static final Pattern KEY = Pattern.compile("[ -~]{1,255}");
+
+    private final Guard guard;
+    private final Route route;
+    private final HttpServletRequest request;
+    private final HttpServletResponse response;
+    private final BufferedResponse buffered;
+    private final Map<String, List<String>> outerHeaders = new HashMap<>();
+    private RequestContent content;
+    private Attempt running;
+    /** A replay or a problem, to send instead of the handler's response. */
+    private Row substitute;
+    private boolean threw;
+
+    public Exchange(Guard guard, Route route, HttpServletRequest request, HttpServletResponse response) {
+        this.guard = guard;
+        this.route = route;
+        this.request = request;
+        this.response = response;
+        buffered = new BufferedResponse(response);
+    }
+
+    /** Returns whether the request's method is never guarded. */
+    public static boolean isSafe(HttpServletRequest request) {
+        return SAFE_METHODS.contains(request.getMethod());
+    }
+
+    /** Buffers the request's body. Returns false if it is too large. */
+    public boolean readBody() throws IOException, ServletException {
+        content = RequestContent.read(request, route.limit());
+        return content != null || reject("body_too_large");
+    }
+
+    /** Returns the request with its whole body still to be read. */
+    public HttpServletRequest request() {
+        return new BufferedRequest(request, content.body());
+    }
+
+    /** Returns the response that the handler writes. Nothing reaches the client before it is recorded. */
+    public HttpServletResponse response() {
+        return buffered;
+    }
+
+    /**
+     * Claims the key, and returns whether the handler may run. A null keySource reads the Idempotency-Key header,
+     * and a null transaction stores the response separately from the handler's rows.
+     */
+    public boolean open(String scope, Supplier<String> keySource, Transaction transaction) {
+        List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
+        String key = null;
+        if (!keys.isEmpty() || !route.optional()) {
+            if (scope == null || scope.isEmpty()) {
+                Guard.LOG.severe("the scope is empty; does the guard run after authentication?");
+                return reject("scope_missing");
+            }
+            if (keys.size() != 1) {
+                return reject(keys.isEmpty() ? "key_missing" : "key_repeated");
+            }
+            key = keySource == null ? unquote(keys.get(0)) : keys.get(0);
+            if (!KEY.matcher(key).matches()) {
+                return reject("key_invalid");
+            }
+            if (request.getAttribute(Claim.class.getName()) instanceof Claim outer && scope.equals(outer.scope)) {
+                throw new IllegalStateException("this request is guarded twice");
+            }
+        }
+        String query = request.getQueryString();
+        String target = request.getMethod() + " " + request.getRequestURI() + (query == null || query.isEmpty() ? "" : "?" + query);
+        Attempt attempt = new Attempt(guard, route, transaction, new Attempt.Identity(scope, key, target, content.hash()));
+        Row row = attempt.open();
+        if (!row.outcome().equals("claimed")) {
+            substitute = row;
+            return false;
+        }
+        running = attempt;
+        response.getHeaderNames().forEach(name -> outerHeaders.put(name, List.copyOf(response.getHeaders(name))));
+        request.setAttribute(Claim.class.getName(), attempt.claim());
+        return true;
+    }
+
+    /** Reports that the handler threw. The transaction rolls back, and no response counts as a success any more. */
+    public void fail() {
+        threw = true;
+        if (running != null) {
+            running.rollBack();
+        }
+    }
+
+    /** Records the handler's response, and sends it or whatever replaces it. */
+    public void respond() throws IOException {
+        if (running != null) {
+            Row row = close();
+            if (!SENT_AS_IS.contains(row.outcome())) {
+                substitute = row;
+                response.reset();
+                outerHeaders.forEach((name, values) -> values.forEach(value -> response.addHeader(name, value)));
+            }
+        }
+        if (substitute == null) {
+            buffered.send();
+        } else if (substitute.outcome().equals("replay")) {
+            Responses.sendReplay(request, response, substitute);
+        } else {
+            Responses.sendProblem(response, Contract.PROBLEMS.get(substitute.outcome()));
+        }
+    }
+
+    /** Ends the attempt without sending anything, because code outside the guard responds to this error. */
+    public void abort(Throwable error) {
+        if (running != null) {
+            fail();
+            Attempt attempt = running;
+            running = null;
+            attempt.close(new Attempt.Ending(predictStatus(error), Responses.encodeHeaders(Map.of(Responses.ERROR_PAGE, "true")),
+                new byte[0], attempt.claim().declared));
+        }
+    }
+
+    /** Throws if the body was gone before {@link #readBody}. */
+    public void requireBody() {
+        if (content.consumed()) {
+            throw new IllegalStateException("an earlier filter has consumed the body, so retries cannot be compared");
+        }
+    }
+
+    boolean isResponseComplete() {
+        return buffered.isComplete();
+    }
+
+    private Row close() {
+        byte[] body = buffered.body();
+        int status = buffered.getStatus();
+        Result result = running.claim().declared == null ? classify(status, body) : running.claim().declared;
+        String headers = Responses.encodeHeaders(buffered.listStoredHeaders(route.store()));
+        Attempt.Ending ending = new Attempt.Ending(status, headers, body.length > route.limit() ? null : body, result);
+        if (threw && ending.mayCommit()) {
+            ending = new Attempt.Ending(500, headers, ending.body(), null);
+        }
+        Attempt attempt = running;
+        running = null;
+        return attempt.close(ending);
+    }
+
+    private Result classify(int status, byte[] body) {
+        try {
+            return route.classify() == null ? null : route.classify().classify(status, buffered.listHeaders(), body.clone());
+        } catch (Exception e) {
+            Guard.LOG.log(Level.SEVERE, "could not classify a response, so its result is unknown", e);
+            return Result.UNKNOWN;
+        }
+    }
+
+    private boolean reject(String problem) {
+        substitute = Row.withOutcome(problem);
+        return false;
+    }
+
+    /** Spring Security's filter responds to these exceptions with 403 and 401. Any other ends as a server error. */
+    private static int predictStatus(Throwable error) {
+        for (Throwable cause = error; cause != null; cause = cause.getCause()) {
+            for (Class<?> type = cause.getClass(); type != null; type = type.getSuperclass()) {
+                if (type.getName().equals("org.springframework.security.access.AccessDeniedException")) {
+                    return 403;
+                }
+                if (type.getName().equals("org.springframework.security.core.AuthenticationException")) {
+                    return 401;
+                }
+            }
+        }
+        return 500;
+    }
+
+    private static List<String> listKey(String key) {
+        return key == null || key.isEmpty() ? List.of() : List.of(key);
+    }
+
+    /** A key in quotes (RFC 8941) equals the same key without them. Malformed quoting gives "". */
+    private static String unquote(String value) {
+        if (!value.startsWith("\"")) {
+            return value;
+        }
+        Matcher quoted = QUOTED.matcher(value);
+        return quoted.matches() ? quoted.group(1).replaceAll("\\\\(.)", "$1") : "";
+    }
+}

@@ -1,0 +1,175 @@
+package io.github.payonce.guard;
+
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.ResultSetMetaData;
+import java.sql.SQLException;
+import java.sql.SQLTransientConnectionException;
+import java.sql.SQLWarning;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.logging.Logger;
+import javax.sql.DataSource;
+
+/** Calls the guard's SQL functions, which make every decision about a key. */
+public final class Guard {
+    static final long OPEN_TIMEOUT_MS = 2000;
+    static final long CLOSE_TIMEOUT_MS = 10_000;
+    static final Logger LOG = Logger.getLogger(IdempotencyGuard.class.getName());
+    private static final long BUSY_TIMEOUT_MS = 10_000;
+    /** Statements in progress. Without any, a pool that gives no connection is not full: it cannot connect. */
+    private static final AtomicInteger RUNNING = new AtomicInteger();
+
+    private final DataSource pool;
+    private final String qualifier;
+
+    /** The pool must be reserved for the guard: a request that holds one of its connections could wait for a second. */
+    public Guard(DataSource pool, String schema) {
+        this.pool = pool;
+        qualifier = " \"" + schema.replace("\"", "\"\"") + "\".";
+    }
+
+    /** Returns true the first time a key is seen within keep. Do the work in the same transaction. */
+    public boolean once(Connection tx, String scope, String key, Duration keep) throws SQLException {
+        return check(tx, Contract.ONCE, scope, key, toSeconds(keep));
+    }
+
+    /** Throws the warning of a cancelled wait for a synchronous standby: a failover may lose that commit. */
+    public static void requireConfirmed(SQLWarning first) throws SQLWarning {
+        for (SQLWarning warning = first; warning != null; warning = warning.getNextWarning()) {
+            if (Contract.STANDBY_WARNINGS.contains(PgDriver.readServerField(warning, "Routine"))) {
+                throw warning;
+            }
+        }
+    }
+
+    Row call(long timeoutMs, String sql, Object... arguments) throws SQLException {
+        return call(timeoutMs, new AtomicInteger(), sql, arguments);
+    }
+
+    /** Runs and commits one statement, retrying transient errors. It counts in sent how often the server may have got it. */
+    Row call(long timeoutMs, AtomicInteger sent, String sql, Object... arguments) throws SQLException {
+        long start = System.nanoTime();
+        for (long pause = 2;; pause = Math.min(2 * pause, 250)) {
+            try (Connection db = borrow(timeoutMs)) {
+                sent.incrementAndGet();
+                return commit(db, (int) timeoutMs, sql, arguments);
+            } catch (SQLException e) {
+                long limit = e instanceof PoolFullException ? Math.max(timeoutMs, BUSY_TIMEOUT_MS) : timeoutMs;
+                if (!isTransient(e) || isKeyLocked(e) || e instanceof SQLWarning || Thread.currentThread().isInterrupted()
+                        || TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start) + pause >= limit) {
+                    throw e;
+                }
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(pause));
+            }
+        }
+    }
+
+    void tryCall(long timeoutMs, String sql, Object... arguments) {
+        try {
+            call(timeoutMs, sql, arguments);
+        } catch (SQLException e) {
+            LOG.warning("could not extend or cancel a claim: " + e);
+        }
+    }
+
+    boolean check(Connection tx, String sql, Object... arguments) throws SQLException {
+        if (tx.getAutoCommit()) {
+            throw new SQLException("this call needs a transaction: turn auto-commit off", "25P01");
+        }
+        return query(tx, sql, arguments).is("ok");
+    }
+
+    /** Sends one or more statements in one round trip, and returns the first row, if there is one. */
+    Row query(Connection db, String sql, Object... arguments) throws SQLException {
+        try (PreparedStatement statement = db.prepareStatement(sql.replace(" guard.", qualifier))) {
+            PgDriver.prepareIfDirect(db, statement);
+            for (int i = 0; i < arguments.length; i++) {
+                if (arguments[i] == null) {
+                    statement.setBytes(i + 1, null); // Only bytea is ever null. An untyped null costs a round trip.
+                } else {
+                    statement.setObject(i + 1, arguments[i]);
+                }
+            }
+            boolean hasRows = statement.execute() || statement.getMoreResults();
+            requireConfirmed(statement.getWarnings());
+            Map<String, Object> columns = new HashMap<>();
+            if (hasRows) {
+                ResultSet row = statement.getResultSet();
+                ResultSetMetaData names = row.getMetaData();
+                row.next();
+                for (int i = 1; i <= names.getColumnCount(); i++) {
+                    columns.put(names.getColumnLabel(i), row.getObject(i));
+                }
+            }
+            return new Row(columns);
+        }
+    }
+
+    /** Logs why a handler did not run, and returns the problem to send. */
+    static Row reportFailure(SQLException e) {
+        if (isKeyLocked(e)) {
+            return Row.withOutcome("conflict");
+        }
+        if (e instanceof PoolFullException) {
+            LOG.severe("the handler did not run; the connection pool is full: " + e.getCause());
+            return Row.withOutcome("busy");
+        }
+        LOG.severe("the handler did not run; "
+            + (isTransient(e) ? "the database is unavailable: " : "check the options and that guard.sql has run: ") + e);
+        return Row.withOutcome(isTransient(e) ? "unavailable" : "failed");
+    }
+
+    static double toSeconds(Duration time) {
+        return time.toMillis() / 1000.0;
+    }
+
+    private Connection borrow(long timeoutMs) throws SQLException {
+        boolean wasInUse = RUNNING.get() > 0;
+        try {
+            return Pools.borrow(pool, timeoutMs);
+        } catch (SQLException e) {
+            throw (wasInUse || RUNNING.get() > 0) && Pools.isExhausted(e) ? new PoolFullException(e) : e;
+        }
+    }
+
+    private Row commit(Connection db, int timeoutMs, String sql, Object... arguments) throws SQLException {
+        int previous = db.getNetworkTimeout();
+        db.setAutoCommit(true);
+        db.setNetworkTimeout(Pools.WORKERS, timeoutMs);
+        RUNNING.incrementAndGet();
+        try {
+            return query(db, sql, arguments);
+        } finally {
+            RUNNING.decrementAndGet();
+            if (!db.isClosed()) {
+                db.setNetworkTimeout(Pools.WORKERS, previous);
+            }
+        }
+    }
+
+    private static boolean isTransient(SQLException e) {
+        if (e.getSQLState() == null) {
+            return !(e.getCause() instanceof SQLException cause) || isTransient(cause);
+        }
+        return e instanceof SQLWarning || Contract.TRANSIENT.matcher(e.getSQLState()).find();
+    }
+
+    /** Distinguishes a lock timeout on a row, whose context has a tuple ID, from one on the table. */
+    private static boolean isKeyLocked(SQLException e) {
+        return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
+    }
+
+    static final class PoolFullException extends SQLTransientConnectionException {
+        private static final long serialVersionUID = 1;
+
+        PoolFullException(SQLException cause) {
+            super("the connection pool is full", cause);
+        }
+    }
+}

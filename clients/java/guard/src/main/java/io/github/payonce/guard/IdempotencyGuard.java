@@ -1,0 +1,119 @@
+package io.github.payonce.guard;
+
+import jakarta.servlet.Filter;
+import jakarta.servlet.FilterChain;
+import jakarta.servlet.ServletException;
+import jakarta.servlet.ServletRequest;
+import jakarta.servlet.ServletResponse;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+import java.util.logging.Level;
+import javax.sql.DataSource;
+
+/**
+ * Runs a servlet once per idempotency key: a filter for jakarta.servlet 6 and Java 17. Add it after authentication and authorization.
+ *
+ * <pre>context.addFilter("idempotency", IdempotencyGuard.scoped(pool, HttpServletRequest::getRemoteUser))</pre>
+ *
+ * Reserve the pool for the guard. Manual: https://github.com/payonce/payonce/blob/main/clients/java/README.md
+ */
+public class IdempotencyGuard implements Filter {
+    /** The servlet checks Claim.recovered, so it may run again for a key in doubt. */
+    public boolean recovers;
+    /** If set, Claim.tx() comes from this pool and commits together with the response. After a failure the servlet runs again. */
+    public DataSource transaction;
+    /** How long a claim outlives its process. */
+    public Duration lease = Duration.ofMinutes(1);
+    /** How long a response is replayed. */
+    public Duration ttl = Duration.ofDays(1);
+    /** Bytes of the largest request body and stored response. */
+    public int limit = 1 << 20;
+    /** More response headers to replay. */
+    public List<String> store = List.of();
+    /** Where the guard's SQL is installed. */
+    public String schema = "guard";
+    /** If set, returns the key, or null for none, instead of the Idempotency-Key header. It may read the body. */
+    public Function<HttpServletRequest, String> key;
+    /** A request without a key runs unguarded instead of being rejected. */
+    public boolean optional;
+    /** If set, decides what a response means for its key. */
+    public Classifier classify;
+
+    private final DataSource pool;
+    private final Function<HttpServletRequest, String> scope;
+    private final AtomicBoolean warned = new AtomicBoolean();
+    private boolean legacy = true;
+
+    /** Like scoped, but a null scope leaves a request unguarded and a 408 is stored. */
+    public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, String> scope) {
+        this.pool = pool;
+        this.scope = Objects.requireNonNull(scope, "scope is required: it keeps one caller's responses from another");
+    }
+
+    /** Returns a filter whose scope identifies the authenticated caller. A request without one is rejected. */
+    public static IdempotencyGuard scoped(DataSource pool, Function<HttpServletRequest, String> scope) {
+        IdempotencyGuard guard = new IdempotencyGuard(pool, scope);
+        guard.legacy = false;
+        return guard;
+    }
+
+    /** Returns true the first time a key is seen within keep. Do the work in the same transaction. */
+    public boolean once(Connection tx, String owner, String id, Duration keep) throws SQLException {
+        return new Guard(pool, schema).once(tx, owner, id, keep);
+    }
+
+    @Override
+    public void doFilter(ServletRequest in, ServletResponse out, FilterChain chain) throws IOException, ServletException {
+        HttpServletRequest request = (HttpServletRequest) in;
+        if (Exchange.isSafe(request)) {
+            chain.doFilter(in, out);
+            return;
+        }
+        String owner = scope.apply(request);
+        if (owner == null && legacy) {
+            if (!warned.getAndSet(true)) {
+                Guard.LOG.warning("a request without a scope is not guarded; IdempotencyGuard.scoped rejects such requests");
+            }
+            chain.doFilter(in, out);
+            return;
+        }
+        Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy);
+        Exchange exchange = new Exchange(new Guard(pool, schema), route, request, (HttpServletResponse) out);
+        try {
+            if (exchange.readBody() && open(exchange, owner)) {
+                runServlet(exchange, chain);
+            }
+            exchange.respond();
+        } catch (Throwable e) {
+            exchange.abort(e);
+            throw e;
+        }
+    }
+
+    private boolean open(Exchange exchange, String owner) {
+        if (!legacy) {
+            exchange.requireBody();
+        }
+        return exchange.open(owner, key == null ? null : () -> key.apply(exchange.request()),
+            transaction == null ? null : new JdbcTransaction(transaction));
+    }
+
+    private void runServlet(Exchange exchange, FilterChain chain) throws IOException, ServletException {
+        try {
+            chain.doFilter(exchange.request(), exchange.response());
+        } catch (IOException | ServletException | RuntimeException e) {
+            if (transaction != null || !exchange.isResponseComplete()) {
+                throw e;
+            }
+            Guard.LOG.log(Level.SEVERE, "a servlet failed after its response", e);
+        }
+    }
+}

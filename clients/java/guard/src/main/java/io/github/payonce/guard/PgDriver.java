@@ -1,0 +1,67 @@
+package io.github.payonce.guard;
+
+import java.lang.reflect.Method;
+import java.sql.Connection;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.Collections;
+import java.util.Map;
+import java.util.WeakHashMap;
+
+/** The extensions of the PostgreSQL JDBC driver. Reflection keeps the driver off the compile class path. */
+final class PgDriver {
+    private static final Map<Object, Boolean> DIRECT = Collections.synchronizedMap(new WeakHashMap<>());
+    private static final Method GET_PID = findMethod("org.postgresql.PGConnection", "getBackendPID");
+    private static final Method SET_THRESHOLD = findMethod("org.postgresql.PGStatement", "setPrepareThreshold", int.class);
+
+    private PgDriver() {
+    }
+
+    /** Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. */
+    static void prepareIfDirect(Connection db, Statement statement) throws SQLException {
+        if (GET_PID == null || SET_THRESHOLD == null) {
+            throw new SQLException("the PostgreSQL JDBC driver is not on the class path", "0A000");
+        }
+        invoke(SET_THRESHOLD, statement.unwrap(SET_THRESHOLD.getDeclaringClass()), isDirect(db) ? 1 : 0);
+    }
+
+    /** Returns a field of the server's error or warning, such as Routine, or "" if there is none. */
+    static String readServerField(SQLException error, String field) {
+        try {
+            Object message = error.getClass().getMethod("getServerErrorMessage").invoke(error);
+            return message == null ? "" : String.valueOf(message.getClass().getMethod("get" + field).invoke(message));
+        } catch (ReflectiveOperationException e) {
+            return "";
+        }
+    }
+
+    /** A pooler makes up the process ID that it announces. */
+    private static boolean isDirect(Connection db) throws SQLException {
+        Object physical = db.unwrap(GET_PID.getDeclaringClass());
+        Boolean direct = DIRECT.get(physical);
+        if (direct == null) {
+            try (Statement statement = db.createStatement(); ResultSet row = statement.executeQuery("SELECT pg_catalog.pg_backend_pid()")) {
+                direct = row.next() && invoke(GET_PID, physical).equals(row.getInt(1));
+            }
+            DIRECT.put(physical, direct);
+        }
+        return direct;
+    }
+
+    private static Object invoke(Method method, Object target, Object... arguments) throws SQLException {
+        try {
+            return method.invoke(target, arguments);
+        } catch (ReflectiveOperationException e) {
+            throw e.getCause() instanceof SQLException cause ? cause : new SQLException("cannot call " + method, "0A000", e);
+        }
+    }
+
+    private static Method findMethod(String type, String name, Class<?>... parameters) {
+        try {
+            return Class.forName(type).getMethod(name, parameters);
+        } catch (ReflectiveOperationException e) {
+            return null;
+        }
+    }
+}

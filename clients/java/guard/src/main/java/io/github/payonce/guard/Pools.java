@@ -1,0 +1,78 @@
+package io.github.payonce.guard;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import javax.sql.DataSource;
+
+/** Takes connections from a DataSource with a deadline, which JDBC does not offer. */
+final class Pools {
+    static final ExecutorService WORKERS = Executors.newCachedThreadPool(Pools::newDaemon);
+
+    private Pools() {
+    }
+
+    static Connection borrow(DataSource pool, long timeoutMs) throws SQLException {
+        if (endsWithin(pool, timeoutMs)) {
+            return pool.getConnection();
+        }
+        CompletableFuture<Connection> result = new CompletableFuture<>();
+        Future<?> worker = WORKERS.submit(() -> {
+            try {
+                Connection db = pool.getConnection();
+                if (!result.complete(db)) {
+                    db.close();
+                }
+            } catch (SQLException | RuntimeException e) {
+                result.completeExceptionally(e);
+            }
+        });
+        try {
+            result.get(timeoutMs, TimeUnit.MILLISECONDS);
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof SQLException cause ? cause : new SQLException(e.getCause().toString(), "XX000", e);
+        } catch (InterruptedException | TimeoutException e) {
+            if (e instanceof InterruptedException) {
+                Thread.currentThread().interrupt();
+            }
+            // If the connection arrived just now, it must be returned, or nobody would close it.
+            if (result.cancel(false) || result.isCompletedExceptionally()) {
+                worker.cancel(true);
+                throw new SQLException("got no database connection in time", e);
+            }
+        }
+        return result.join();
+    }
+
+    /** Returns whether a pool failed by itself. An error of the driver or the server has an SQLSTATE. */
+    static boolean isExhausted(Throwable error) {
+        for (Throwable cause = error; cause != null; cause = cause.getCause()) {
+            if (cause instanceof SQLException sql && sql.getSQLState() != null) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    static Thread newDaemon(Runnable task) {
+        Thread thread = new Thread(task, "idempotency-guard");
+        thread.setDaemon(true);
+        return thread;
+    }
+
+    /** HikariCP enforces its own timeout, even while it connects. That saves a switch to another thread. */
+    private static boolean endsWithin(DataSource pool, long timeoutMs) {
+        try {
+            return pool.getClass().getName().equals("com.zaxxer.hikari.HikariDataSource")
+                && (Long) pool.getClass().getMethod("getConnectionTimeout").invoke(pool) <= timeoutMs;
+        } catch (ReflectiveOperationException e) {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,71 @@
+package io.github.payonce.guard;
+
+import jakarta.servlet.ServletException;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.Part;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** A request's body and its hash. Stored keys are compared by that hash, so its calculation must never change. */
+record RequestContent(byte[] body, byte[] hash, boolean consumed) {
+    /** Returns null if the content exceeds the limit. */
+    static RequestContent read(HttpServletRequest request, int limit) throws IOException, ServletException {
+        ByteArrayOutputStream content = new ByteArrayOutputStream();
+        long declared = request.getContentLengthLong();
+        if (declared > limit || !hashForm(request, limit, content)) {
+            return null;
+        }
+        byte[] body = request.getInputStream().readNBytes(limit + 1);
+        if (body.length > limit) {
+            return null;
+        }
+        content.writeBytes(body);
+        boolean consumed = content.size() == 0 && declared > 0 && !String.valueOf(request.getContentType()).contains("form");
+        return new RequestContent(body, sha256(content.toByteArray()), consumed);
+    }
+
+    /** Lets the container parse a form, so that getParameter and getPart work. Returns false if it is too large. */
+    private static boolean hashForm(HttpServletRequest request, int limit, ByteArrayOutputStream content) throws IOException, ServletException {
+        String type = String.valueOf(request.getContentType()).toLowerCase(Locale.ROOT);
+        long size = 0;
+        if (type.startsWith("multipart/form-data")) {
+            for (Part part : request.getParts()) {
+                size += part.getSize();
+                if (size > limit) {
+                    return false;
+                }
+                try (InputStream bytes = part.getInputStream()) {
+                    String description = part.getHeader("Content-Disposition") + "\n" + part.getContentType();
+                    content.writeBytes(sha256(description.getBytes(StandardCharsets.UTF_8)));
+                    content.writeBytes(sha256(bytes.readAllBytes()));
+                }
+            }
+        } else if (type.startsWith("application/x-www-form-urlencoded")) {
+            for (Map.Entry<String, String[]> field : new TreeMap<>(request.getParameterMap()).entrySet()) {
+                for (String value : field.getValue()) {
+                    size += field.getKey().length() + value.length();
+                    content.writeBytes(sha256((field.getKey().length() + " " + field.getKey() + value).getBytes(StandardCharsets.UTF_8)));
+                }
+            }
+            if (request.getAttribute("org.apache.catalina.parameter_parse_failed") != null) {
+                throw new IOException("the form is incomplete or malformed"); // Tomcat 10 only drops its fields.
+            }
+        }
+        return size <= limit;
+    }
+
+    private static byte[] sha256(byte[] bytes) {
+        try {
+            return MessageDigest.getInstance("SHA-256").digest(bytes);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every Java runtime has SHA-256", e);
+        }
+    }
+}

@@ -1,0 +1,114 @@
+package io.github.payonce.guard;
+
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.StringJoiner;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.InflaterInputStream;
+
+/** The guard's own responses, and the JSON form of stored headers. The JDK has no JSON library. */
+final class Responses {
+    /**
+     * Marks a stored sendError, whose body is the message. The container renders the error page only after the guard
+     * has returned, so a replay calls sendError again.
+     */
+    static final String ERROR_PAGE = "Payonce-Error-Page";
+    private static final Pattern JSON_VALUE = Pattern.compile("\"((?:[^\"\\\\]++|\\\\.)*+)\"(\\s*:)?|[\\w.+-]+");
+    private static final Pattern JSON_ESCAPE = Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|(.))");
+
+    private Responses() {
+    }
+
+    static void sendProblem(HttpServletResponse response, Contract.Problem problem) throws IOException {
+        response.setStatus(problem.status());
+        response.setContentType("application/problem+json");
+        response.setHeader("Cache-Control", "no-store");
+        if (problem.retryAfter() > 0) {
+            response.setIntHeader("Retry-After", problem.retryAfter());
+        }
+        response.getOutputStream().write("{\"type\": %s, \"code\": %s, \"status\": %s, \"title\": %s, \"detail\": %s, \"retry\": %s}"
+            .formatted(quote(Contract.PROBLEM_BASE + problem.code()), quote(problem.code()), problem.status(), quote(problem.title()),
+                quote(problem.detail()), quote(problem.retry()))
+            .getBytes(StandardCharsets.UTF_8));
+    }
+
+    static void sendReplay(HttpServletRequest request, HttpServletResponse response, Row row) throws IOException {
+        Map<String, String> headers = decodeHeaders(row.text("headers"));
+        boolean isErrorPage = headers.remove(ERROR_PAGE) != null;
+        int status = (Integer) row.columns().get("status");
+        byte[] stored = (byte[]) row.columns().get("body");
+        InputStream body = new ByteArrayInputStream(stored);
+        String accepted = String.valueOf(request.getHeader("Accept-Encoding")).toLowerCase(Locale.ROOT).replace(" ", "");
+        for (Map.Entry<String, String> header : headers.entrySet()) {
+            String name = header.getKey();
+            String value = header.getValue();
+            if (name.equals("Content-Encoding") && value.matches("gzip|deflate") && !accepted.matches("(.*,)?" + value + "(;q=[0.]*[1-9].*|,.*)?")) {
+                body = value.equals("gzip") ? new GZIPInputStream(body) : new InflaterInputStream(body);
+            } else if (!name.startsWith("Access-Control-") || !response.containsHeader(name)) {
+                response.setHeader(name, value);
+            }
+        }
+        response.setHeader("Idempotency-Replayed", "true");
+        if (isErrorPage) {
+            sendError(response, status, stored);
+        } else {
+            response.setStatus(status);
+            body.transferTo(response.getOutputStream());
+        }
+    }
+
+    static void sendError(HttpServletResponse response, int status, byte[] message) throws IOException {
+        if (message.length == 0) {
+            response.sendError(status);
+        } else {
+            response.sendError(status, new String(message, StandardCharsets.UTF_8));
+        }
+    }
+
+    static String encodeHeaders(Map<String, String> headers) {
+        StringJoiner json = new StringJoiner(",", "{", "}");
+        headers.forEach((name, value) -> json.add(quote(name) + ":" + quote(value)));
+        return json.toString();
+    }
+
+    /** Reads an object that PostgreSQL printed, and so is valid. The values of an array are joined. */
+    private static Map<String, String> decodeHeaders(String json) {
+        Map<String, String> headers = new LinkedHashMap<>();
+        String name = null;
+        for (Matcher token = JSON_VALUE.matcher(json); token.find();) {
+            String text = token.group(1) == null ? token.group() : JSON_ESCAPE.matcher(token.group(1)).replaceAll(escape -> {
+                String plain = escape.group(2);
+                int control = plain == null ? -1 : "bfnrt".indexOf(plain);
+                return Matcher.quoteReplacement(plain == null ? Character.toString(Integer.parseInt(escape.group(1), 16))
+                    : control < 0 ? plain : "\b\f\n\r\t".substring(control, control + 1));
+            });
+            if (token.group(2) != null) {
+                name = text;
+            } else if (name != null && !token.group().equals("null")) {
+                headers.merge(name, text, (first, next) -> first + ", " + next);
+            }
+        }
+        return headers;
+    }
+
+    private static String quote(String text) {
+        StringBuilder json = new StringBuilder("\"");
+        for (char c : text.toCharArray()) {
+            if (c >= ' ' && c != '"' && c != '\\') {
+                json.append(c);
+            } else if (c != 0) { // PostgreSQL cannot store U+0000 in JSON.
+                json.append("\\u%04x".formatted((int) c));
+            }
+        }
+        return json.append('"').toString();
+    }
+}

@@ -1,0 +1,28 @@
+package io.github.payonce.spring;
+
+import io.github.payonce.guard.Claim;
+import java.util.List;
+import org.springframework.core.MethodParameter;
+import org.springframework.web.bind.support.WebDataBinderFactory;
+import org.springframework.web.context.request.NativeWebRequest;
+import org.springframework.web.method.support.HandlerMethodArgumentResolver;
+import org.springframework.web.method.support.ModelAndViewContainer;
+import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
+
+/** Lets a handler take a Claim. Arguments are resolved before the key is claimed, so {@link GuardedCall} fills it in later. */
+final class ClaimParameter implements WebMvcConfigurer, HandlerMethodArgumentResolver {
+    @Override
+    public void addArgumentResolvers(List<HandlerMethodArgumentResolver> resolvers) {
+        resolvers.add(this);
+    }
+
+    @Override
+    public boolean supportsParameter(MethodParameter parameter) {
+        return parameter.getParameterType() == Claim.class;
+    }
+
+    @Override
+    public Object resolveArgument(MethodParameter parameter, ModelAndViewContainer views, NativeWebRequest request, WebDataBinderFactory binders) {
+        return request.getAttribute(Claim.class.getName(), NativeWebRequest.SCOPE_REQUEST);
+    }
+}

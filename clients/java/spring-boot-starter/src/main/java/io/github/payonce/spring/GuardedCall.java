@@ -1,0 +1,87 @@
+package io.github.payonce.spring;
+
+import io.github.payonce.guard.Claim;
+import io.github.payonce.guard.Exchange;
+import jakarta.servlet.http.HttpServletRequest;
+import java.lang.reflect.Method;
+import org.aopalliance.intercept.MethodInvocation;
+import org.springframework.web.context.request.RequestAttributes;
+import org.springframework.web.context.request.RequestContextHolder;
+
+/** The call of a guarded controller method in one request. It claims the key just before the method runs. */
+final class GuardedCall {
+    static final String ATTRIBUTE = GuardedCall.class.getName();
+
+    private final GuardedRoute route;
+    private final Exchange exchange;
+    private boolean reached;
+    private boolean claimed;
+    private boolean inside;
+
+    GuardedCall(GuardedRoute route, Exchange exchange) {
+        this.route = route;
+        this.exchange = exchange;
+    }
+
+    static GuardedCall findCurrent(Method method) {
+        RequestAttributes request = RequestContextHolder.getRequestAttributes();
+        if (request != null && request.getAttribute(ATTRIBUTE, RequestAttributes.SCOPE_REQUEST) instanceof GuardedCall call) {
+            return call;
+        }
+        throw new IllegalStateException("the @Idempotent method " + method + " was not called as a Spring MVC handler, so it cannot be guarded");
+    }
+
+    boolean isClaimed() {
+        return claimed;
+    }
+
+    /** Returns whether the guard responds instead of the method, with a replay or a problem. */
+    boolean isSkipped() {
+        return reached && !claimed;
+    }
+
+    Object invoke(MethodInvocation invocation) throws Throwable {
+        if (inside) {
+            return invocation.proceed(); // One guarded method calls another, under the same claim.
+        }
+        if (reached) {
+            throw new IllegalStateException("an @Idempotent method cannot run twice in one request");
+        }
+        HttpServletRequest request = exchange.request();
+        Object[] arguments = invocation.getArguments();
+        SpringTransaction transaction = route.newTransaction();
+        claimed = exchange.open(route.findScope(request, arguments), route.findKey(request, arguments), transaction);
+        reached = true;
+        if (!claimed) {
+            throw new SkippedException();
+        }
+        Class<?>[] types = invocation.getMethod().getParameterTypes();
+        for (int i = 0; i < types.length; i++) {
+            if (types[i] == Claim.class) {
+                arguments[i] = Claim.of(request);
+            }
+        }
+        inside = true;
+        try {
+            Object result = invocation.proceed();
+            if (transaction != null) {
+                transaction.flushEntities(); // A violated constraint must reach the application's exception handlers.
+            }
+            return result;
+        } catch (Throwable e) {
+            exchange.fail(); // Here, because an aspect may turn the exception into a return value.
+            throw e;
+        } finally {
+            inside = false;
+        }
+    }
+
+    /** Unwinds to the handler adapter. A return value would have to suit the method's type and its aspects. */
+    private static final class SkippedException extends RuntimeException {
+        private static final long serialVersionUID = 1;
+
+        SkippedException() {
+            super("payonce responds to this request without running its handler", null, false, false);
+        }
+    }
+}

@@ -1,0 +1,53 @@
+package io.github.payonce.spring;
+
+import io.github.payonce.guard.Classifier;
+import java.lang.annotation.Documented;
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+import org.springframework.transaction.annotation.Isolation;
+
+/**
+ * Runs a controller method once per idempotency key, and replays its response to every retry. The key is claimed after
+ * filters, interceptors, validation and method security. The method may take a {@link io.github.payonce.guard.Claim}.
+ *
+ * <p>In the expressions, the root object is the HttpServletRequest, {@code #name} is a parameter and {@code @name} is a bean.
+ */
+@Documented
+@Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
+@Retention(RetentionPolicy.RUNTIME)
+public @interface Idempotent {
+    /** An expression for the caller's stable ID. Callers who share a scope can get each other's responses. */
+    String scope() default "remoteUser";
+
+    /** An expression for the key, instead of the Idempotency-Key header. */
+    String key() default "";
+
+    /** A request without a key runs unguarded instead of being rejected. */
+    boolean optional() default false;
+
+    /** The method runs in a Spring transaction that commits with the stored response. After a failure it runs again. */
+    boolean transaction() default false;
+
+    /** The isolation level of that transaction. A service that joins it cannot choose another. */
+    Isolation isolation() default Isolation.DEFAULT;
+
+    /** The method checks Claim.recovered, so it may run again for a key in doubt. */
+    boolean recovers() default false;
+
+    /** Decides what a response means for its key. The bean of this type is used, or else a new instance. */
+    Class<? extends Classifier> classify() default Classifier.class;
+
+    /** How long a claim outlives its process. Property placeholders are resolved. */
+    String lease() default "60s";
+
+    /** How long a response is replayed. Property placeholders are resolved. */
+    String ttl() default "1d";
+
+    /** Bytes of the largest request body and stored response. */
+    int limit() default 1 << 20;
+
+    /** More response headers to replay. */
+    String[] store() default {};
+}

@@ -1,0 +1,137 @@
+package io.github.payonce.spring;
+
+import io.github.payonce.guard.Exchange;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.lang.reflect.Method;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.core.Ordered;
+import org.springframework.web.context.request.RequestAttributes;
+import org.springframework.web.context.request.RequestContextHolder;
+import org.springframework.web.context.request.ServletRequestAttributes;
+import org.springframework.web.method.HandlerMethod;
+import org.springframework.web.servlet.HandlerAdapter;
+import org.springframework.web.servlet.HandlerExceptionResolver;
+import org.springframework.web.servlet.HandlerMapping;
+import org.springframework.web.servlet.ModelAndView;
+import org.springframework.web.servlet.mvc.method.annotation.RequestMappingHandlerAdapter;
+
+/**
+ * Runs guarded handlers with a buffered request and response. Unlike a filter, an adapter runs after the interceptors
+ * and within open-in-view's EntityManager. It applies the exception handlers itself, to record what they produce.
+ */
+final class IdempotentHandlerAdapter implements HandlerAdapter, Ordered, SmartInitializingSingleton {
+    private final ConfigurableApplicationContext context;
+    private final GuardTemplate template;
+    private final Map<Method, GuardedRoute> routes = new HashMap<>();
+    private HandlerAdapter delegate;
+    private List<HandlerExceptionResolver> resolvers;
+
+    IdempotentHandlerAdapter(ConfigurableApplicationContext context, GuardTemplate template) {
+        this.context = context;
+        this.template = template;
+    }
+
+    @Override
+    public void afterSingletonsInstantiated() {
+        for (HandlerMethod handler : RouteChecks.findGuardedHandlers(context)) {
+            try {
+                routes.put(handler.getMethod(), new GuardedRoute(handler, context, template.dataSource()));
+            } catch (RuntimeException e) {
+                throw new IllegalStateException("cannot guard " + handler + ": " + e.getMessage(), e);
+            }
+        }
+        if (!routes.isEmpty()) {
+            template.startClaimPool();
+            delegate = context.getBeanProvider(RequestMappingHandlerAdapter.class).orderedStream().findFirst().orElseThrow();
+            resolvers = context.getBeanProvider(HandlerExceptionResolver.class).orderedStream().toList();
+        }
+    }
+
+    @Override
+    public int getOrder() {
+        return HIGHEST_PRECEDENCE;
+    }
+
+    @Override
+    public boolean supports(Object handler) {
+        return handler instanceof HandlerMethod method && routes.containsKey(method.getMethod());
+    }
+
+    /** Spring 6 requires this method, and Spring 7 has removed it. */
+    @SuppressWarnings("deprecation")
+    public long getLastModified(HttpServletRequest request, Object handler) {
+        return -1;
+    }
+
+    @Override
+    public ModelAndView handle(HttpServletRequest request, HttpServletResponse response, Object handler) throws Exception {
+        GuardedRoute route = routes.get(((HandlerMethod) handler).getMethod());
+        Exchange exchange = new Exchange(template.guard(), route.options(), request, response);
+        try {
+            ModelAndView errorView = exchange.readBody() ? runHandler(route, exchange, handler) : null;
+            if (errorView == null) {
+                exchange.respond();
+            }
+            return errorView;
+        } catch (Throwable e) {
+            exchange.abort(e);
+            throw e;
+        }
+    }
+
+    /** Returns the view of an exception handler, which is rendered too late to be stored, or else null. */
+    private ModelAndView runHandler(GuardedRoute route, Exchange exchange, Object handler) throws Exception {
+        exchange.requireBody();
+        HttpServletRequest request = exchange.request();
+        HttpServletResponse response = exchange.response();
+        GuardedCall call = new GuardedCall(route, exchange);
+        RequestAttributes outer = RequestContextHolder.currentRequestAttributes();
+        ServletRequestAttributes buffered = new ServletRequestAttributes(request, response);
+        // Request-scoped beans must outlive the handler: listeners of the commit may use them.
+        outer.registerDestructionCallback(GuardedCall.ATTRIBUTE, buffered::requestCompleted, RequestAttributes.SCOPE_REQUEST);
+        RequestContextHolder.setRequestAttributes(buffered);
+        request.setAttribute(GuardedCall.ATTRIBUTE, call);
+        try {
+            if (delegate.handle(request, response, handler) != null) {
+                throw new IllegalStateException("an @Idempotent method returned a view, which cannot be stored");
+            }
+            return null;
+        } catch (Exception e) {
+            if (call.isSkipped()) {
+                return null;
+            }
+            if (!call.isClaimed()) {
+                throw e;
+            }
+            exchange.fail();
+            ModelAndView view = resolveException(request, response, handler, e);
+            if (view.isEmpty()) {
+                return null;
+            }
+            exchange.abort(e);
+            return view;
+        } finally {
+            request.removeAttribute(GuardedCall.ATTRIBUTE);
+            RequestContextHolder.setRequestAttributes(outer);
+        }
+    }
+
+    private ModelAndView resolveException(HttpServletRequest request, HttpServletResponse response, Object handler, Exception error)
+            throws Exception {
+        request.removeAttribute(HandlerMapping.PRODUCIBLE_MEDIA_TYPES_ATTRIBUTE);
+        response.setContentType(null);
+        response.resetBuffer();
+        for (HandlerExceptionResolver resolver : resolvers) {
+            ModelAndView view = resolver.resolveException(request, response, handler, error);
+            if (view != null) {
+                return view;
+            }
+        }
+        throw error;
+    }
+}

@@ -1,0 +1,162 @@
+package io.github.payonce.spring;
+
+import io.github.payonce.guard.Claim;
+import io.github.payonce.guard.Guard;
+import io.github.payonce.guard.Transaction;
+import java.sql.Connection;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import javax.sql.DataSource;
+import org.springframework.core.Ordered;
+import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.transaction.CannotCreateTransactionException;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.TransactionStatus;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** The outermost Spring transaction of a request. Transactional services, JdbcTemplate, MyBatis and JPA join it. */
+final class SpringTransaction implements Transaction {
+    /** A transaction keeps a lock on every table that it has read or written. Objects below 16384 are PostgreSQL's own. */
+    private static final String HAS_USED_TABLES = "SELECT EXISTS (SELECT FROM pg_catalog.pg_locks"
+        + " WHERE pid = pg_catalog.pg_backend_pid() AND relation >= 16384)";
+
+    private final PlatformTransactionManager manager;
+    private final TransactionDefinition definition;
+    private final DataSource dataSource;
+    private Claim claim;
+    private TransactionStatus status;
+    private Connection connection;
+    private boolean ending;
+    private boolean hasEffects;
+    private SQLException unconfirmed;
+
+    SpringTransaction(PlatformTransactionManager manager, TransactionDefinition definition, DataSource dataSource) {
+        this.manager = manager;
+        this.definition = definition;
+        this.dataSource = dataSource;
+    }
+
+    @Override
+    public Connection begin(Claim owner) throws SQLException {
+        claim = owner;
+        status = null;
+        try {
+            status = manager.getTransaction(definition);
+            if (!TransactionSynchronizationManager.hasResource(dataSource)) {
+                throw new IllegalStateException("the transaction manager does not expose its JDBC connection");
+            }
+            connection = DataSourceUtils.getConnection(dataSource);
+            TransactionSynchronizationManager.registerSynchronization(new Listener());
+            return connection;
+        } catch (RuntimeException e) {
+            close();
+            throw toSqlException(e);
+        }
+    }
+
+    @Override
+    public boolean isUsed() {
+        try {
+            if (status.isCompleted() || hasUsedTables()) {
+                return true;
+            }
+            status.flush(); // JPA may not have sent its first statement yet.
+            return hasUsedTables();
+        } catch (SQLException | RuntimeException e) {
+            return true; // One of its statements has failed, or its connection is lost, as in a crash.
+        }
+    }
+
+    void flushEntities() {
+        if (!status.isRollbackOnly()) {
+            status.flush();
+        }
+    }
+
+    @Override
+    public void flush() throws SQLException {
+        try {
+            if (status.isRollbackOnly()) {
+                throw new SQLException("the handler reported a success, but its transaction is marked as rollback-only", "40000");
+            }
+            status.flush();
+        } catch (RuntimeException e) {
+            throw toSqlException(e);
+        }
+    }
+
+    @Override
+    public void commit() throws SQLException {
+        ending = true;
+        connection.clearWarnings();
+        try {
+            manager.commit(status);
+        } catch (RuntimeException e) {
+            throw toSqlException(e);
+        }
+        if (unconfirmed != null) {
+            throw unconfirmed;
+        }
+    }
+
+    @Override
+    public void close() throws SQLException {
+        try {
+            if (status != null && !status.isCompleted()) {
+                ending = true;
+                manager.rollback(status);
+            }
+        } catch (RuntimeException e) {
+            throw toSqlException(e);
+        }
+    }
+
+    private boolean hasUsedTables() throws SQLException {
+        try (Statement statement = connection.createStatement(); ResultSet row = statement.executeQuery(HAS_USED_TABLES)) {
+            return row.next() && row.getBoolean(1);
+        }
+    }
+
+    private static SQLException toSqlException(RuntimeException error) {
+        for (Throwable cause = error; cause != null; cause = cause.getCause()) {
+            if (cause instanceof SQLException sql) {
+                return new SQLException(error.getMessage(), sql.getSQLState(), error);
+            }
+        }
+        return new SQLException(error.getMessage(), "XX000", error);
+    }
+
+    private final class Listener implements TransactionSynchronization {
+        /** First, so that suspend can refuse before another synchronization has given up its resources. */
+        @Override
+        public int getOrder() {
+            return Ordered.HIGHEST_PRECEDENCE;
+        }
+
+        /** Spring calls this before REQUIRES_NEW, NOT_SUPPORTED or another manager's transaction, whose writes would survive a rollback. */
+        @Override
+        public void suspend() {
+            if (!ending && !hasEffects) {
+                try {
+                    claim.recordEffects();
+                } catch (SQLException e) {
+                    throw new CannotCreateTransactionException("could not record that this request commits separately", e);
+                }
+                hasEffects = true;
+            }
+        }
+
+        /** This is the last moment at which the connection, and so the commit's warnings, belong to this request. */
+        @Override
+        public void afterCommit() {
+            try {
+                Guard.requireConfirmed(connection.getWarnings());
+            } catch (SQLException e) {
+                unconfirmed = e;
+            }
+        }
+    }
+}
