@@ -64,6 +64,7 @@ func TestSQLAvoidsWhatCitusRefuses(t *testing.T) {
 	allowed := map[string][]string{
 		// These branches do not run on Citus.
 		"guard.purge_batch":          {unrouted, unrouted, unrouted},
+		"guard.close_requests":       {unrouted},
 		"payments.operator_begun_by": {"recursion"},
 		// It is meant to change every shard.
 		"payments.detach_copy": {unrouted, unrouted, unrouted, unrouted, unrouted},

@@ -135,7 +135,8 @@ func TestCitusTakesEachStatementThatWrites(t *testing.T) {
 		       SELECT string_agg(format('%I %s', a.name, format_type(a.type, NULL)), ', ')
 		         FROM unnest(p.proargnames, coalesce(p.proallargtypes, p.proargtypes::oid[])) AS a (name, type)), '')
 		  FROM pg_proc AS p JOIN pg_language AS l ON l.oid = p.prolang
-		 WHERE p.pronamespace IN `+ourSchemas+` AND l.lanname = 'plpgsql'`)
+		 WHERE p.pronamespace IN `+ourSchemas+` AND l.lanname = 'plpgsql'
+		   AND p.proname NOT IN ('open_requests', 'close_requests') -- they return at once on Citus`)
 	require.NoError(t, err)
 	type source struct{ Signature, Body, Arguments string }
 	sources, err := pgx.CollectRows(found, pgx.RowToStructByPos[source])

@@ -4,12 +4,9 @@ package guard
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -79,20 +76,15 @@ const (
 	completeSQL = `SELECT outcome, fence, recovered, response_status, response_headers, response_body, retry_after_ms
   FROM guard.complete(p_scope => $1::text, p_key => $2::text, p_fence => $3::bigint, p_status => $4::int,
                       p_headers => $5::jsonb, p_body => $6::bytea)`
-	storeSQL = `SELECT outcome, fence, recovered, CASE WHEN outcome <> 'completed' THEN response_status END,
-       CASE WHEN outcome <> 'completed' THEN response_headers END, CASE WHEN outcome <> 'completed' THEN response_body END, retry_after_ms
-  FROM guard.complete(p_scope => $1::text, p_key => $2::text, p_fence => $3::bigint, p_status => $4::int,
-                      p_headers => $5::jsonb, p_body => $6::bytea)`
 	releaseSQL = `SELECT guard.release(p_scope => $1::text, p_key => $2::text, p_fence => $3::bigint)`
 	extendSQL  = `SELECT guard.extend(p_scope => $1::text, p_key => $2::text, p_fence => $3::bigint, p_lease => $4::interval)`
 	abandonSQL = `SELECT guard.abandon(p_scope => $1::text, p_key => $2::text, p_fence => $3::bigint)`
-	unclaimSQL = `SELECT guard.unclaim(p_scope => $1::text, p_key => $2::text, p_ttl => $3::interval)`
 )
 
 // Statements lists what each piece of work calls, to be prepared when a
 // connection is made.
 func Statements() []string {
-	return []string{claimSQL, completeSQL, storeSQL, releaseSQL, extendSQL, abandonSQL}
+	return []string{claimSQL, completeSQL, releaseSQL, extendSQL, abandonSQL, openSQL, closeSQL, openSet.SQL, closeSet.SQL}
 }
 
 // Claim calls guard.claim.
@@ -103,21 +95,11 @@ func Claim(ctx context.Context, db DB, request Request, lease, ttl time.Duration
 
 // Complete calls guard.complete.
 func Complete(ctx context.Context, db DB, holder Holder, response Response) (Result, error) {
-	return complete(ctx, db, completeSQL, holder, response)
-}
-
-// Store is Complete for a response that may be large: the database does not send back
-// what it has stored.
-func Store(ctx context.Context, db DB, holder Holder, response Response) (Result, error) {
-	return complete(ctx, db, storeSQL, holder, response)
-}
-
-func complete(ctx context.Context, db DB, sql string, holder Holder, response Response) (Result, error) {
 	headers, err := EncodeHeaders(response.Headers)
 	if err != nil {
 		return Result{}, err
 	}
-	row := db.QueryRow(ctx, sql, holder.Scope, holder.Key, holder.Fence, response.Status, headers, response.Body)
+	row := db.QueryRow(ctx, completeSQL, holder.Scope, holder.Key, holder.Fence, response.Status, headers, response.Body)
 	return scanResult(row, "complete the key")
 }
 
@@ -134,17 +116,6 @@ func Extend(ctx context.Context, db DB, holder Holder, lease time.Duration) (boo
 // Abandon calls guard.abandon.
 func Abandon(ctx context.Context, db DB, holder Holder) (bool, error) {
 	return scanBool(db.QueryRow(ctx, abandonSQL, holder.Scope, holder.Key, holder.Fence), "abandon the key")
-}
-
-// Unclaim calls guard.unclaim: it takes back a claim whose answer was lost and
-// under which nothing was done. ttl is that claim's, and no other's.
-func Unclaim(ctx context.Context, db DB, request Request, ttl time.Duration) (bool, error) {
-	return scanBool(db.QueryRow(ctx, unclaimSQL, request.Scope, request.Key, ttl), "take the claim back")
-}
-
-// IsRecovering reports whether keys with this TTL may have been lost in a failover or restore.
-func IsRecovering(ctx context.Context, db DB, ttl time.Duration) (bool, error) {
-	return scanBool(db.QueryRow(ctx, "SELECT guard.is_recovering(p_ttl => $1::interval)", ttl), "look for lost commits")
 }
 
 // Ready finds out whether claims can be made, by a function of the guard: a
@@ -222,17 +193,4 @@ func SQLState(err error) string {
 		return pgErr.Code
 	}
 	return ""
-}
-
-// Rehearse claims a key that nobody has and completes it; to be rolled back.
-func Rehearse(ctx context.Context, tx pgx.Tx) error {
-	hash := sha256.Sum256(nil)
-	request := Request{Scope: "rehearsal", Key: rand.Text(), Path: "POST /", Hash: hash[:]}
-	claimed, err := Claim(ctx, tx, request, time.Minute, time.Minute)
-	if err != nil {
-		return err
-	}
-	_, err = Complete(ctx, tx, Holder{Scope: request.Scope, Key: request.Key, Fence: claimed.Fence},
-		Response{Status: http.StatusOK})
-	return err
 }

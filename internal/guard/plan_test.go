@@ -115,7 +115,7 @@ func (n planNode) probes() bool {
 		return n.TIDCond != ""
 	case "Bitmap Heap Scan": // without statistics more than one row is expected
 		return len(n.Plans) == 1 && n.Plans[0].Type == "Bitmap Index Scan" && n.Plans[0].readsKey()
-	case "Index Scan":
+	case "Index Scan", "Index Only Scan":
 		return n.readsKey()
 	default:
 		return false
@@ -154,6 +154,16 @@ var keyCalls = []string{
 	`UPDATE guard.idempotency_keys SET expires_at = locked_at WHERE scope = 's' AND key = 'k'`,
 	`SELECT guard.claim('s', 'k', 'POST /p', sha256('b'))`,
 	`SELECT guard.release('s', 'k', %d)`,
+	`SELECT guard.open_request('s', 'k', 'POST /p', sha256('a'), p_token => '0123456789abcdef')`,
+	`SELECT guard.record_commit('s', 'k', '%d')`,
+	`SELECT guard.cancel_request('s', 'k', '0123456789abcdef')`,
+	`SELECT guard.open_request('s', 'k', 'POST /p', sha256('a'), p_token => '0123456789abcdef', p_recovers => true)`,
+	`SELECT guard.close_request('s', 'k', '%d', true, 'POST /p', sha256('a'), 500, '{}', '')`,
+	`SELECT guard.close_request('s', 'k', '%d', true, 'POST /p', sha256('a'), 200, '{}', '')`,
+	`DELETE FROM guard.idempotency_keys WHERE scope = 's' AND key = 'k'`,
+	`SELECT guard.open_requests('{s,s}', '{k,k}', '{/,/}', array_fill(sha256('a'), '{2}'), '{NULL,NULL}', '{f,f}', '{60,60}', '{60,60}')`,
+	`SELECT guard.close_requests('{s}', '{k}', '{%d}', '{200}', ARRAY['{}'], '{x}')`,
+	`DELETE FROM guard.idempotency_keys WHERE scope = 's' AND key = 'k'`,
 }
 
 // fill makes the table as large as asked, with keys of the same scope.

@@ -101,6 +101,7 @@ func TestReadingAnswersWriteNothing(t *testing.T) {
 		"mismatch of a webhook": "'webhook', 'event', 'POST /x', sha256('a')",
 	} {
 		answers["claim: "+outcome] = "SELECT guard.claim(" + arguments + ")"
+		answers["open_request: "+outcome] = "SELECT guard.open_request(" + arguments + ")"
 		answers["begin_charge: "+outcome] = "SELECT payments.begin_charge(" + arguments + ", 'ch_2', 'o', 'alipay', '', 1, 'EUR')"
 		answers["begin_refund: "+outcome] = "SELECT payments.begin_refund(" + arguments + ", 'o', 're', NULL, 1)"
 		answers["create_order: "+outcome] = "SELECT payments.create_order(" + arguments + ", 'o2', 1, 'EUR', NULL, 201, NULL, NULL)"

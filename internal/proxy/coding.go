@@ -20,11 +20,17 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
+// maxCodings bounds the memory that a header can demand: each coding needs a decoder with its own buffers.
+const maxCodings = 3
+
 // unpack reads content that was compressed for its way (RFC 9110, section 8.4).
 // codings are named in the order in which they were applied.
 func unpack(codings string, body []byte) (io.Reader, error) {
 	var content io.Reader = bytes.NewReader(body)
-	names := strings.Split(codings, ",")
+	names := strings.SplitN(codings, ",", maxCodings+1)
+	if len(names) > maxCodings {
+		return nil, fmt.Errorf("more than %d content codings", maxCodings)
+	}
 	for _, name := range slices.Backward(names) {
 		packed := bufio.NewReader(content)
 		var err error

@@ -23,9 +23,7 @@ import (
 type exchange struct {
 	proxy   *Proxy
 	rule    *Rule
-	request guard.Request
-	claim   guard.Result
-	holder  guard.Holder
+	attempt *guard.Attempt
 	lease   *guard.Lease
 	w       http.ResponseWriter
 	r       *http.Request
@@ -60,7 +58,7 @@ func (x *exchange) run(body []byte) {
 	x.timer = time.AfterFunc(x.rule.Timeout, func() { stop(errTimeout) })
 	defer x.timer.Stop()
 	defer context.AfterFunc(x.proxy.halted, func() { stop(errHalted) })()
-	defer x.leave()
+	defer x.abandonIfOpen()
 	reverse := &httputil.ReverseProxy{
 		Rewrite:        x.rewrite,
 		Transport:      x.proxy.transport,
@@ -92,18 +90,10 @@ func withBody(r *http.Request, body []byte) *http.Request {
 
 func (x *exchange) rewrite(pr *httputil.ProxyRequest) {
 	x.proxy.rewrite(pr)
-	pr.Out.Header.Set(downstreamHeader, downstreamKey(x.request))
-	if x.claim.Recovered || x.rule.UpstreamIdempotent && x.mayHaveLostKey(x.ctx) {
+	pr.Out.Header.Set(downstreamHeader, downstreamKey(x.attempt.Request))
+	if x.attempt.CheckFirst {
 		pr.Out.Header.Set(recoveredHeader, "true")
 	}
-}
-
-// mayHaveLostKey is also true if the database does not respond: checking first is always safe.
-func (x *exchange) mayHaveLostKey(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, claimWithin)
-	defer cancel()
-	recovering, err := guard.IsRecovering(ctx, x.proxy.claims, x.rule.KeyTTL)
-	return recovering || err != nil
 }
 
 // downstreamKey is a key for the calls that the upstream makes for this
@@ -171,7 +161,7 @@ func (x *exchange) store(response *http.Response, body []byte, whole bool) error
 	}
 	x.info.Outcome = string(result.Outcome)
 	if result.Outcome != guard.Completed {
-		return instead{func(w http.ResponseWriter) { x.proxy.answerClaim(w, x.r, result) }}
+		return instead{func(w http.ResponseWriter) { respondWithoutClaim(w, x.r, result) }}
 	}
 	return nil
 }
@@ -192,7 +182,7 @@ func (x *exchange) failed(w http.ResponseWriter, _ *http.Request, err error) {
 	case late:
 		name = timeout
 	}
-	if x.rule.breakMeans(name) == Release && !x.claim.Recovered {
+	if x.rule.breakMeans(name) == Release && !x.attempt.Recovered {
 		x.release()
 		httpserver.RetryAfter(w, time.Second)
 		httpserver.WriteProblem(w, upstreamUnavailable.Problem())
@@ -210,24 +200,15 @@ func (x *exchange) unknown(late bool) func(w http.ResponseWriter) {
 	}
 	return func(w http.ResponseWriter) {
 		httpserver.RetryAfter(w, time.Second)
-		httpserver.WriteProblem(w, kind.Detail(x.whatNext()))
+		httpserver.WriteProblem(w, kind.Detail(x.rule.describeNextStep()))
 	}
 }
 
-func (x *exchange) whatNext() string {
-	if x.rule.UpstreamIdempotent {
+func (r *Rule) describeNextStep() string {
+	if r.UpstreamIdempotent {
 		return "Send the request again with the same key: the service finds out what happened."
 	}
 	return "The work is not done again for this key until an operator has found out what happened."
-}
-
-// refuseInDoubt answers for a key whose work may have been done and must not
-// be done again. The claim that told so is given back at once.
-func (x *exchange) refuseInDoubt(ctx context.Context) {
-	x.ctx = ctx
-	x.abandon()
-	httpserver.RetryAfter(x.w, resolveAfter)
-	httpserver.WriteProblem(x.w, outcomeUnknown.Detail(x.whatNext()))
 }
 
 func (x *exchange) log(level slog.Level, message string, err error) {

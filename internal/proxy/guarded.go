@@ -27,40 +27,44 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	ctx := context.WithoutCancel(r.Context())
 	bounded, cancel := context.WithTimeout(ctx, claimWithin)
 	defer cancel()
-	claim, err := p.claim(bounded, p.claims, request, rule)
+	attempt := &guard.Attempt{Request: request, Recovers: rule.UpstreamIdempotent, Lease: rule.Lease, TTL: rule.KeyTTL}
+	claim, err := p.claim(bounded, attempt)
 	if err == nil && claim.Outcome == guard.Mismatch && r.Header.Get("Content-Encoding") != "" {
-		// An earlier version hashed a compressed body as it came.
-		request.Hash = rule.fingerprint(r, body)
-		claim, err = p.claim(bounded, p.claims, request, rule)
+		// An earlier release hashed the compressed body. This is a second call, because
+		// the downstream key depends on which hash matches.
+		attempt.Hash = rule.fingerprint(r, body)
+		claim, err = p.claim(bounded, attempt)
 	}
 	if err != nil {
 		httpserver.FailDatabase(w, r, p.log, err)
 		return
 	}
 	info.Outcome = string(claim.Outcome)
-	p.metrics.Claim(metrics.Proxied, info.Outcome)
+	if claim.Outcome != guard.Claimed && claim.Outcome != guard.InDoubt {
+		p.metrics.Claim(metrics.Proxied, info.Outcome)
+		respondWithoutClaim(w, r, claim)
+		return
+	}
+	// The metrics count a key in doubt as a takeover that ends at once.
+	p.metrics.Claim(metrics.Proxied, string(guard.Claimed))
 	if claim.Recovered {
 		p.metrics.TakeOver(metrics.Proxied, metrics.Request)
 	}
-	if claim.Outcome != guard.Claimed {
-		p.answerClaim(w, r, claim)
+	defer func() { p.metrics.Ended(metrics.Proxied, info.Outcome) }() // also if the client's download breaks
+	if claim.Outcome == guard.InDoubt {
+		httpserver.RetryAfter(w, resolveAfter)
+		httpserver.WriteProblem(w, outcomeUnknown.Detail(rule.describeNextStep()))
 		return
 	}
-	holder := guard.Holder{Scope: request.Scope, Key: request.Key, Fence: claim.Fence}
 	x := &exchange{
-		proxy: p, rule: rule, request: request, claim: claim, w: w, r: r, info: info, holder: holder,
-		lease: guard.KeepLease(ctx, p.ends.For(holder.Key), holder, rule.Lease, p.log),
-	}
-	defer func() { p.metrics.Ended(metrics.Proxied, info.Outcome) }() // also when the client's download breaks
-	if claim.Recovered && !rule.UpstreamIdempotent {
-		x.refuseInDoubt(ctx)
-		return
+		proxy: p, rule: rule, attempt: attempt, w: w, r: r, info: info,
+		lease: guard.KeepLease(ctx, p.ends.For(attempt.Key), attempt.Holder(), rule.Lease, p.log),
 	}
 	x.run(body)
 }
 
-// answerClaim answers for a key that this request does not hold.
-func (p *Proxy) answerClaim(w http.ResponseWriter, r *http.Request, claim guard.Result) {
+// respondWithoutClaim responds to a request that does not hold its key.
+func respondWithoutClaim(w http.ResponseWriter, r *http.Request, claim guard.Result) {
 	switch claim.Outcome {
 	case guard.Replay:
 		replay(w, r, claim.Response)

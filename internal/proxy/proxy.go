@@ -83,10 +83,10 @@ type Proxy struct {
 	buffers      buffers
 	admission    httpserver.Admission
 	draining     atomic.Bool
-	// unsettled is what the database did not answer to, and is told again.
-	unsettled sync.WaitGroup
-	halted    context.Context
-	halt      context.CancelFunc
+	// retries are the database calls that are being repeated in the background.
+	retries sync.WaitGroup
+	halted  context.Context
+	halt    context.CancelFunc
 }
 
 // New makes a proxy.
@@ -147,7 +147,7 @@ func (p *Proxy) Close() {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		p.unsettled.Wait()
+		p.retries.Wait()
 	}()
 	select {
 	case <-done:

@@ -443,7 +443,7 @@ func TestAnswerThatCannotBeStored(t *testing.T) {
 		pending <- got
 	}()
 	<-s.upstream.arrived("lost")
-	_, err := s.owner.Exec(t.Context(), `REVOKE EXECUTE ON FUNCTION guard.complete FROM payonce_app`)
+	_, err := s.owner.Exec(t.Context(), `REVOKE EXECUTE ON FUNCTION guard.close_request FROM payonce_app`)
 	require.NoError(t, err)
 	s.upstream.letGo("lost")
 	isMade.check(t, 0, <-pending)
@@ -460,7 +460,7 @@ func TestAnswerThatCannotBeStored(t *testing.T) {
 func TestRetryAfterATimeoutDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
-	slow := pgtest.Overtake("guard.extend", "guard.abandon")
+	slow := pgtest.Overtake("guard.extend", "guard.close_request")
 	s.tune = func(config *pgxpool.Config) { config.ConnConfig.Tracer = slow }
 	s.serve(s.upstream.server.URL, "defaults: {scope: 'fixed:all', lease: 3s, timeout: 1100ms}", slog.New(slog.DiscardHandler))
 	s.upstream.plan("late", []reaction{{hold: true}})
@@ -683,7 +683,7 @@ func TestTrace(t *testing.T) {
 		parents[span.Name], ids[span.Name] = span.Parent.SpanID().String(), span.SpanContext.SpanID().String()
 	}
 	require.Equal(t, client, parents["POST /json"])
-	for _, name := range []string{"guard.claim", "HTTP POST", "guard.complete"} {
+	for _, name := range []string{"guard.open_request", "HTTP POST", "guard.close_request"} {
 		require.Equal(t, ids["POST /json"], parents[name], name)
 	}
 	require.Equal(t, "00-"+traceID+"-"+ids["HTTP POST"]+"-01", s.upstream.requests("traced")[0].header.Get("Traceparent"))

@@ -32,8 +32,9 @@ DECLARE
     v_result  guard.result;
 BEGIN
     -- A shortcut for the lease holder's success. It writes the row that end_request would write.
-    IF p_status BETWEEN 200 AND 299 AND p_result IN ('by_status', 'success') AND p_transaction IN ('none', 'open')
-        AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND current_setting('transaction_isolation') = 'read committed'
+    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
+        AND p_transaction IN ('none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
+        AND current_setting('transaction_isolation') = 'read committed'
     THEN
         UPDATE guard.idempotency_keys AS k
            SET response_status = p_status,

@@ -34,8 +34,8 @@ DECLARE
     v_claim guard.result;
 BEGIN
     -- A shortcut for a new key with ordinary arguments. It writes the row that claim_request would write.
-    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
-        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
+    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
+        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
         -- An insert would wait for a transaction that is changing an existing key, so look first.

@@ -753,8 +753,9 @@ DECLARE
     v_result  guard.result;
 BEGIN
     -- A shortcut for the lease holder's success. It writes the row that end_request would write.
-    IF p_status BETWEEN 200 AND 299 AND p_result IN ('by_status', 'success') AND p_transaction IN ('none', 'open')
-        AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND current_setting('transaction_isolation') = 'read committed'
+    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
+        AND p_transaction IN ('none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
+        AND current_setting('transaction_isolation') = 'read committed'
     THEN
         UPDATE guard.idempotency_keys AS k
            SET response_status = p_status,
@@ -810,6 +811,60 @@ The outcome is one of:
   conflict                        Another attempt took the key over. Respond with 409.
   failed                          The handler''s transaction did not commit. Respond with 500.
 Raises IK016 for another p_transaction, IK018 for another p_result, and the errors of complete.';
+
+-- Locks: the rows that it completes. It skips locked rows, so it never waits and cannot deadlock.
+-- Plans: the settings and the lateral lookup keep a plan that was made for a small table from reading a whole index.
+CREATE OR REPLACE FUNCTION guard.close_requests(
+    p_scopes   text[],
+    p_keys     text[],
+    p_fences   text[],
+    p_statuses int[],
+    p_headers  text[],
+    p_bodies   bytea[]
+)
+RETURNS TABLE (member int, outcome text, status int, headers text, body bytea)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET enable_hashjoin = off
+SET enable_mergejoin = off
+SET plan_cache_mode = force_generic_plan
+SET jit = off
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_fences  bigint[] := p_fences::bigint[];
+    v_headers jsonb[] := p_headers::jsonb[];
+BEGIN
+    IF guard.is_distributed() THEN
+        RETURN;
+    END IF;
+    RETURN QUERY
+    UPDATE guard.idempotency_keys AS k
+       SET response_status = m.status,
+           response_headers = m.headers,
+           response_body = m.body,
+           completed_at = v_now,
+           expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
+      FROM unnest(p_scopes, p_keys, v_fences, p_statuses, v_headers, p_bodies)
+           WITH ORDINALITY AS m (scope, key, fence, status, headers, body, position),
+           LATERAL (SELECT o.ctid AS address
+                      FROM guard.idempotency_keys AS o
+                     WHERE o.scope = m.scope AND o.key = m.key AND o.fence = m.fence AND o.completed_at IS NULL
+                       FOR NO KEY UPDATE SKIP LOCKED) AS held
+     WHERE k.ctid = held.address
+       AND m.status BETWEEN 100 AND 599 AND jsonb_typeof(m.headers) = 'object' AND m.body IS NOT NULL
+    RETURNING m.position::int, 'completed', 0, '{}', NULL::bytea;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.close_requests(text[], text[], text[], int[], text[], bytea[]) IS
+'Stores the responses of a batch in one statement, as close_request does with p_result = success. The arrays have one
+element per request, and member is the position of a request in them, from 1. A request gets no row if its key is locked,
+its fencing token is stale, its arguments are invalid, or the table is distributed: call close_request for it after this
+transaction has ended.';
 
 -- Stores the response of the work; only the newest holder can.
 --
@@ -1646,8 +1701,8 @@ DECLARE
     v_claim guard.result;
 BEGIN
     -- A shortcut for a new key with ordinary arguments. It writes the row that claim_request would write.
-    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
-        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
+    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
+        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
         -- An insert would wait for a transaction that is changing an existing key, so look first.
@@ -1714,6 +1769,132 @@ again, with recovered = true, if p_recovers is set, or if p_transactional is set
 check_first means that the work may already be done: the key is recovered, or p_recovers is set and is_recovering is true.
 downstream_key is a UUID that is the same for every attempt at this request.
 Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';
+
+-- Locks: the rows that it inserts, in the order of scope and key, so two batches cannot deadlock.
+-- It waits only for a transaction that is inserting one of the same keys.
+CREATE OR REPLACE FUNCTION guard.open_requests(
+    p_scopes         text[],
+    p_keys           text[],
+    p_targets        text[],
+    p_request_hashes bytea[],
+    p_tokens         bytea[],
+    p_recovers       boolean[],
+    p_lease_seconds  double precision[],
+    p_ttl_seconds    double precision[]
+)
+RETURNS TABLE (member int, outcome text, status int, headers text, body bytea, fence text, recovered boolean, check_first boolean)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET plan_cache_mode = force_generic_plan
+SET jit = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_now      timestamptz := clock_timestamp();
+    v_fence    bigint := (date_part('epoch', v_now) * 1000000)::bigint;
+    v_valid    int[];
+    v_member   int;
+    v_inserted text[];
+    v_name     text;
+    v_elapsed  double precision;
+    v_lost     double precision;
+    v_row      guard.idempotency_keys;
+BEGIN
+    -- The loop below indexes the arrays, so they must all run from 1 to the same length.
+    IF (array_lower(p_keys, 1) = 1 AND array_ndims(p_keys) = 1 AND array_dims(p_keys) = ALL (ARRAY[
+            array_dims(p_scopes), array_dims(p_targets), array_dims(p_request_hashes), array_dims(p_tokens),
+            array_dims(p_recovers), array_dims(p_lease_seconds), array_dims(p_ttl_seconds)])) IS NOT TRUE
+        OR guard.is_distributed()
+    THEN
+        RETURN;
+    END IF;
+    WITH valid AS (
+        SELECT m.*
+          FROM unnest(p_scopes, p_keys, p_targets, p_request_hashes, p_tokens, p_lease_seconds, p_ttl_seconds)
+               WITH ORDINALITY AS m (scope, key, target, hash, token, lease, ttl, position)
+         WHERE '' NOT IN (m.scope, m.key, m.target) AND octet_length(m.scope) <= 255 AND octet_length(m.key) <= 255
+           AND octet_length(m.target) <= 2048 AND octet_length(m.hash) = 32 AND coalesce(octet_length(m.token), 16) = 16
+           AND m.lease BETWEEN 0.001 AND 86400 AND m.ttl BETWEEN m.lease AND 300000000
+    ), inserted AS (
+        INSERT INTO guard.idempotency_keys AS k (
+            scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
+        SELECT m.scope, m.key, m.target, m.hash, v_fence,
+               v_now, v_now + make_interval(secs => m.lease), v_now, v_now + make_interval(secs => m.ttl), m.token
+          FROM valid AS m
+         -- The insert alone would wait for a transaction that is changing an existing key. OFFSET 0 keeps this one lookup per key.
+         WHERE NOT EXISTS (SELECT 1 FROM guard.idempotency_keys AS o WHERE o.scope = m.scope AND o.key = m.key OFFSET 0)
+         ORDER BY m.scope COLLATE "C", m.key COLLATE "C", m.position
+        ON CONFLICT (scope, key) DO NOTHING
+        RETURNING k.scope, k.key
+    )
+    SELECT ARRAY(SELECT m.position::int FROM valid AS m ORDER BY m.position),
+           ARRAY(SELECT ARRAY[i.scope, i.key]::text FROM inserted AS i)
+      INTO v_valid, v_inserted;
+
+    v_elapsed := date_part('epoch', clock_timestamp() - v_now);
+    IF true = ANY (p_recovers) THEN
+        v_lost := date_part('epoch', v_now - guard.detect_loss()); -- see is_recovering
+    END IF;
+    IF cardinality(v_inserted) = cardinality(p_keys) AND v_elapsed * 10 < ALL (p_lease_seconds) THEN
+        RETURN QUERY
+        SELECT m.position::int, 'claimed', 0, '{}', NULL::bytea, v_fence::text, false, coalesce(m.recovers AND v_lost < m.ttl, false)
+          FROM unnest(p_recovers, p_ttl_seconds) WITH ORDINALITY AS m (recovers, ttl, position);
+        RETURN;
+    END IF;
+
+    IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
+        PERFORM pg_logical_emit_message(true, 'payonce', '');
+    END IF;
+    recovered := false;
+    FOREACH v_member IN ARRAY v_valid LOOP
+        member := v_member;
+        status := 0;
+        headers := '{}';
+        body := NULL;
+        v_name := ARRAY[p_scopes[member], p_keys[member]]::text;
+        IF v_name = ANY (v_inserted) THEN
+            -- Only the first member with this key has claimed it.
+            v_inserted := array_remove(v_inserted, v_name);
+            outcome := 'claimed';
+            fence := v_fence::text;
+            check_first := coalesce(p_recovers[member] AND v_lost < p_ttl_seconds[member], false);
+            IF v_elapsed * 10 > p_lease_seconds[member] THEN -- see claim
+                PERFORM guard.extend_request(p_scope => p_scopes[member], p_key => p_keys[member], p_fence => fence,
+                                             p_lease_seconds => p_lease_seconds[member]);
+            END IF;
+        ELSE
+            v_now := clock_timestamp();
+            SELECT * INTO v_row
+              FROM guard.idempotency_keys AS k
+             WHERE k.scope = p_scopes[member] AND k.key = p_keys[member];
+            -- A takeover would have to wait for the row's lock.
+            CONTINUE WHEN (CASE WHEN v_row.completed_at IS NULL THEN v_row.lease_until ELSE v_row.expires_at END > v_now) IS NOT TRUE;
+            fence := '0';
+            check_first := false;
+            IF v_row.request_hash <> p_request_hashes[member] OR v_row.request_path <> p_targets[member] THEN
+                outcome := 'mismatch';
+            ELSIF v_row.completed_at IS NULL THEN
+                outcome := 'conflict';
+            ELSE
+                outcome := 'replay';
+                status := v_row.response_status;
+                headers := v_row.response_headers::text;
+                body := v_row.response_body;
+            END IF;
+        END IF;
+        RETURN NEXT;
+    END LOOP;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.open_requests(text[], text[], text[], bytea[], bytea[], boolean[], double precision[], double precision[]) IS
+'Runs open_request for a batch, in one statement. The arrays have one element per request, and member is the position of a
+request in them, from 1. The same key may occur more than once. A request gets no row if it needs a takeover, has unusual
+or invalid arguments, or the table is distributed: call open_request for it after this transaction has ended.
+Raises 55P03 after waiting 250 ms for a transaction that is inserting one of the keys.';
 
 -- What people did to a key, oldest first.
 CREATE OR REPLACE FUNCTION guard.operator_history(p_scope text, p_key text)
@@ -2776,7 +2957,7 @@ BEGIN
                'claim', 'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'stats', 'sqlstates',
                'version', 'purge_job', 'purge_batch', 'table_pages', 'purge', 'begin_request', 'finish_request', 'once',
                'detect_loss', 'is_recovering', 'is_distributed', 'open_request', 'close_request', 'record_commit',
-               'extend_request', 'hold_request', 'cancel_request')
+               'extend_request', 'hold_request', 'cancel_request', 'open_requests', 'close_requests')
     LOOP
         EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO payonce_app', v_function);
     END LOOP;

@@ -38,7 +38,7 @@ func (b *Batcher) runBatch(l *lane) {
 		if err != nil {
 			c.turn <- turn{rerun: rolledBack(err), size: len(l.calls), err: err}
 		} else {
-			c.turn <- turn{size: len(l.calls), err: scanErrors[i]}
+			c.turn <- turn{rerun: c.isUndone(), size: len(l.calls), err: scanErrors[i]}
 		}
 	}
 }
@@ -57,10 +57,7 @@ func (b *Batcher) commitBatch(l *lane) (scanErrors []error, err error) {
 
 	var batch pgx.Batch
 	batch.Queue(openBatchSQL, strconv.FormatInt(b.memberTimeout.Milliseconds(), 10))
-	rows := make([]rawRow, len(calls))
-	for i, c := range calls {
-		batch.Queue(c.sql, c.args...).Query(rows[i].read)
-	}
+	queueCalls(&batch, calls)
 	if err := conn.SendBatch(ctx, &batch).Close(); err != nil {
 		// The server may still be working through the batch. A member's retry should not overtake it.
 		if conn.Conn().IsClosed() {
@@ -69,16 +66,16 @@ func (b *Batcher) commitBatch(l *lane) (scanErrors []error, err error) {
 			case <-time.After(cancelWithin):
 			}
 		}
-		if i := slices.IndexFunc(rows, func(row rawRow) bool { return row.values == nil }); i >= 0 {
+		if i := slices.IndexFunc(calls, func(c *call) bool { return c.row.values == nil }); i >= 0 && calls[i].set == nil {
 			l.failedAt = calls[i].subject
 		}
 		return nil, sent{err}
 	}
 	scanErrors = make([]error, len(calls))
-	for i, row := range rows {
+	for i, c := range calls {
 		scanErrors[i] = pgx.ErrNoRows
-		if row.values != nil {
-			scanErrors[i] = pgx.ScanRow(conn.Conn().TypeMap(), row.fields, row.values, calls[i].into...)
+		if c.row.values != nil {
+			scanErrors[i] = pgx.ScanRow(conn.Conn().TypeMap(), c.row.fields, c.row.values, c.into...)
 		}
 	}
 	return scanErrors, nil
@@ -105,12 +102,17 @@ type rawRow struct {
 func (r *rawRow) read(rows pgx.Rows) error {
 	if rows.Next() {
 		r.fields = slices.Clone(rows.FieldDescriptions())
-		r.values = make([][]byte, len(r.fields))
-		for i, value := range rows.RawValues() {
-			r.values[i] = bytes.Clone(value)
-		}
+		r.values = cloneValues(rows.RawValues())
 	}
 	return rows.Err()
+}
+
+func cloneValues(values [][]byte) [][]byte {
+	cloned := make([][]byte, len(values))
+	for i, value := range values {
+		cloned[i] = bytes.Clone(value)
+	}
+	return cloned
 }
 
 // sent is the error of a batch that may have reached the database.

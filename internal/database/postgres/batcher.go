@@ -111,6 +111,10 @@ func (q Queue) For(subject string) Queue {
 // QueryRow returns a row whose Scan makes the call and returns after the commit. Once a call is part
 // of a batch, ctx cannot cancel it: the batch ends by the latest deadline of its members.
 func (q Queue) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	return q.newCall(ctx, sql, args)
+}
+
+func (q Queue) newCall(ctx context.Context, sql string, args []any) *call {
 	for _, arg := range args {
 		if bytes, ok := arg.([]byte); ok && len(bytes) > maxMemberBytes {
 			q.priority = alone
@@ -125,6 +129,8 @@ type call struct {
 	ctx        context.Context
 	sql        string
 	args, into []any
+	set        *SetStatement
+	row        rawRow // its result in a batch, until the commit
 	queuedAt   time.Time
 	ahead      int // calls in its queue at that time
 	turn       chan turn
@@ -134,7 +140,7 @@ type call struct {
 type turn struct {
 	// lane is set if the caller is to run the call itself.
 	lane *lane
-	// rerun means that its batch was rolled back.
+	// rerun means that its batch was rolled back, or that its SetStatement left it undone.
 	rerun bool
 	// Otherwise it ran in a batch of this size, with this result.
 	size int
@@ -142,7 +148,7 @@ type turn struct {
 }
 
 // Scan implements pgx.Row.
-func (c *call) Scan(into ...any) error {
+func (c *call) Scan(into ...any) (err error) {
 	c.into = into
 	got, err := c.await()
 	if got.rerun {
@@ -156,7 +162,7 @@ func (c *call) Scan(into ...any) error {
 		tracing.RecordBatchedCall(c.ctx, c.sql, c.queuedAt, got.size, got.err)
 		return got.err
 	}
-	defer c.batcher.closeLane(got.lane, nil)
+	defer func() { c.batcher.closeLane(got.lane, err) }()
 	return NewBounded(c.batcher.pool, c.wait).QueryRow(c.ctx, c.sql, c.args...).Scan(into...)
 }
 

@@ -153,7 +153,7 @@ func (b *Batcher) takeCalls(now time.Time) []*call {
 	return calls
 }
 
-// closeLane makes room for the next lane. err is the error of a batch.
+// closeLane makes room for the next lane. err is the error of the batch or single call.
 func (b *Batcher) closeLane(closed *lane, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -167,20 +167,34 @@ func (b *Batcher) closeLane(closed *lane, err error) {
 	switch {
 	case len(closed.calls) == 1:
 		b.stats.SingleCalls++
+		if only := closed.calls[0]; only.set != nil && conflicted(err) {
+			b.markBlocked(only.subject) // a failed SetStatement does not show which member was locked
+		}
 	case err == nil:
 		b.stats.Batches++
-		b.stats.BatchedCalls += int64(len(closed.calls))
+		for _, c := range closed.calls {
+			if !c.isUndone() {
+				b.stats.BatchedCalls++
+			}
+		}
 	case rolledBack(err):
 		b.stats.RolledBack++
 		if distributed(err) {
 			b.pace = newPace(1, b.pace.maxLanes)
 		} else if conflicted(err) {
 			b.pace.backOff(closed.openedAt, now, len(b.lanes)+1)
-			copy(b.blocked[1:], b.blocked[:])
-			b.blocked[0] = closed.failedAt
+			b.markBlocked(closed.failedAt)
 		}
 	default:
 		b.stats.Lost++
 	}
 	b.dispatch(now)
+}
+
+// markBlocked makes later calls for subject run alone.
+func (b *Batcher) markBlocked(subject string) {
+	if !slices.Contains(b.blocked[:], subject) {
+		copy(b.blocked[1:], b.blocked[:])
+		b.blocked[0] = subject
+	}
 }

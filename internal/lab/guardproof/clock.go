@@ -37,12 +37,16 @@ END $$;`
 var epoch = time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // clockReaders are the functions that decide by the clock.
-var clockReaders = []string{"claim", "complete", "extend", "abandon", "purge_batch"}
+var clockReaders = []string{"claim", "complete", "extend", "abandon", "purge_batch", "open_request", "close_request", "open_requests", "close_requests"}
 
 // cloneStepped is clone with the stepped clock.
 func (t Target) cloneStepped(ctx context.Context, changes ...replacement) (Target, func(context.Context) error, error) {
 	for _, function := range clockReaders {
 		changes = append(changes, replacement{function, "clock_timestamp()", "proof.now()"})
+	}
+	// A schedule decides how long a call waits.
+	for _, function := range []string{"open_request", "open_requests"} {
+		changes = append(changes, replacement{function, "'250ms'", "'0'"})
 	}
 	copied, drop, err := t.clone(ctx, changes...)
 	if err != nil {

@@ -20,6 +20,8 @@ import (
 // at once make that many transactions each on that many keys.
 type historySize struct {
 	sessions, transactions, keys int
+	// mixed also sends claims and completions through the functions for requests.
+	mixed bool
 }
 
 // checkTimeout bounds the search for one explanation; an undecided history is
@@ -111,6 +113,9 @@ func (h *history) run(ctx context.Context, by client, size historySize, random *
 	for range size.transactions {
 		var err error
 		c := h.draw(random, random.IntN(size.keys))
+		if size.mixed && (c.do == claim || c.do == complete) {
+			c.via = []entry{viaCore, viaRequest, viaSet, viaSet}[random.IntN(4)]
+		}
 		switch c.do {
 		case endLease, expireKey:
 			err = h.moveTime(ctx, by, c)
@@ -174,6 +179,9 @@ func (h *history) transact(ctx context.Context, by client, c call, random *rand.
 		if err == nil {
 			h.add(by, started, transaction{calls: part{c}}, []answer{a})
 		}
+		if guard.SQLState(err) == lockNotAvailable {
+			return nil
+		}
 		return err
 	}
 	tx, err := by.app.BeginTx(ctx, pgx.TxOptions{IsoLevel: level})
@@ -190,7 +198,7 @@ func (h *history) transact(ctx context.Context, by client, c call, random *rand.
 		done.calls, answers = append(done.calls, c), append(answers, a)
 		more = c.do == claim && a.outcome == guard.Claimed && random.IntN(3) == 0
 		if more {
-			c = call{do: complete, key: c.key, fence: a.fence, response: h.newResponse()}
+			c = call{do: complete, via: c.via, key: c.key, fence: a.fence, response: h.newResponse()}
 		}
 	}
 	if done.rolledBack {
@@ -205,13 +213,16 @@ func (h *history) transact(ctx context.Context, by client, c call, random *rand.
 	return nil
 }
 
-// refused lets pass what a database may do above READ COMMITTED: the
-// transaction has then happened nowhere.
+// lockNotAvailable is how open_request gives up on a busy machine.
+const lockNotAvailable = "55P03"
+
+// refused accepts a lock timeout, and a serialization failure above READ COMMITTED.
+// The transaction then had no effect.
 func (h *history) refused(ctx context.Context, tx pgx.Tx, level pgx.TxIsoLevel, err error) error {
 	if rollback := tx.Rollback(ctx); rollback != nil && !errors.Is(rollback, pgx.ErrTxClosed) {
 		return fmt.Errorf("roll back: %w", rollback)
 	}
-	if level != pgx.ReadCommitted && guard.SQLState(err) == serializationFailure {
+	if level != pgx.ReadCommitted && guard.SQLState(err) == serializationFailure || guard.SQLState(err) == lockNotAvailable {
 		return nil
 	}
 	return err

@@ -25,6 +25,18 @@ func TestHistories(t *testing.T) {
 	}
 }
 
+// TestMixedHistories adds the single and the set-based functions for requests.
+func TestMixedHistories(t *testing.T) {
+	t.Parallel()
+	h, err := newHistorian(t.Context(), newTarget(t), historySize{sessions: 5, transactions: 14, keys: 3, mixed: true})
+	require.NoError(t, err)
+	defer h.close(context.WithoutCancel(t.Context()))
+	for seed := range uint64(90) {
+		_, err := h.record(t.Context(), seed, []pgx.TxIsoLevel{pgx.ReadCommitted, pgx.RepeatableRead, pgx.Serializable}[seed%3])
+		require.NoError(t, err)
+	}
+}
+
 func TestBatchedHistories(t *testing.T) {
 	t.Parallel()
 	runBatchedHistories(t, newTarget(t), 100)
@@ -33,7 +45,7 @@ func TestBatchedHistories(t *testing.T) {
 // runBatchedHistories has the clients of two batching servers race each other and a plain session.
 func runBatchedHistories(t *testing.T, target Target, count uint64) {
 	t.Helper()
-	h, err := newHistorian(t.Context(), target, historySize{sessions: 11, transactions: 8, keys: 4})
+	h, err := newHistorian(t.Context(), target, historySize{sessions: 11, transactions: 8, keys: 4, mixed: true})
 	require.NoError(t, err)
 	defer h.close(context.WithoutCancel(t.Context()))
 	var servers [2]*postgres.Batcher

@@ -18,6 +18,8 @@ func TestInterleavings(t *testing.T) {
 		"two sessions, read committed":  pairs(pgx.ReadCommitted, slices.Concat(basicPrograms(), longPrograms())),
 		"two sessions, repeatable read": pairs(pgx.RepeatableRead, basicPrograms()),
 		"two sessions, serializable":    pairs(pgx.Serializable, basicPrograms()),
+		"requests, read committed":      requestPairs(pgx.ReadCommitted),
+		"requests, serializable":        requestPairs(pgx.Serializable),
 		"three sessions":                triples(),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -38,6 +38,7 @@ const (
 // request 0 and response 0 mean none.
 type call struct {
 	do       verb
+	via      entry
 	key      int
 	request  int
 	fence    int64
@@ -111,6 +112,9 @@ func step(s state, c call, a answer) []state {
 	case claim:
 		return stepClaim(s, c, a)
 	case complete:
+		if c.via != viaCore {
+			return stepClose(s, c, a)
+		}
 		return stepComplete(s, c, a)
 	case release, extend, abandon:
 		return stepHolder(s, c, a)
@@ -294,9 +298,9 @@ func repeatedFence(history []porcupine.Operation) error {
 func (c call) String() string {
 	switch c.do {
 	case claim:
-		return fmt.Sprintf("claim(request %d)", c.request)
+		return fmt.Sprintf("claim(request %d, via %d)", c.request, c.via)
 	case complete:
-		return fmt.Sprintf("complete(fence %d, response %d)", c.fence, c.response)
+		return fmt.Sprintf("complete(fence %d, response %d, via %d)", c.fence, c.response, c.via)
 	case release, extend, abandon:
 		return fmt.Sprintf("%s(fence %d)", c.do, c.fence)
 	case passTime:

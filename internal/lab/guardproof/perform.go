@@ -75,6 +75,9 @@ func numberOf(response guard.Response) (int, error) {
 
 // perform makes a call of a guard function.
 func perform(ctx context.Context, db guard.DB, c call) (answer, error) {
+	if c.via != viaCore {
+		return performRequest(ctx, db, c)
+	}
 	holder := guard.Holder{Scope: scope, Key: keyName(c.key), Fence: c.fence}
 	switch c.do {
 	case claim:

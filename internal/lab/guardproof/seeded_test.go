@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"pgregory.net/rapid"
@@ -91,6 +92,11 @@ func seededBugs() []seededBug {
 		{"claim does not compare the path", "claim", requestEquals, "v_row.request_hash = p_request_hash", byAll},
 		{"the fence starts at 1 after a release", "claim", newFence, "1", byAll},
 		{"a takeover keeps the fence", "claim", "fence = k.fence + 1", "fence = k.fence", byAll},
+		{"close_request ignores the fence", "close_request", "AND k.fence = v_fence", "", bySchedule},
+		{"close_requests ignores the fence", "close_requests", "AND o.fence = m.fence", "", byRace},
+		{"close_requests overwrites a response", "close_requests", "AND o.completed_at IS NULL", "", bySchedule},
+		{"open_requests claims a duplicate twice", "open_requests", "array_remove(v_inserted, v_name)", "v_inserted", byRace},
+		{"open_requests replays an expired key", "open_requests", "ELSE v_row.expires_at END", "ELSE 'infinity' END", bySchedule},
 		{"release ignores the fence", "release", holderCheck, "AND k.completed_at IS NULL", byAll},
 		{"abandon ignores the fence", "abandon", holderCheck, "AND k.completed_at IS NULL", byAll},
 		{"extend ignores the fence", "hold", "AND k.fence = p_fence\n", "\n", byAll},
@@ -129,7 +135,11 @@ func findByInterleavings(ctx context.Context, target Target, bug replacement) er
 	if bug.function == "holder_row" {
 		level = pgx.RepeatableRead
 	}
-	for _, p := range pairs(level, slices.Concat(basicPrograms(), longPrograms())) {
+	plans := pairs(level, slices.Concat(basicPrograms(), longPrograms()))
+	if strings.Contains(bug.function, "_request") {
+		plans = pairs(level, requestPrograms())
+	}
+	for _, p := range plans {
 		if err := w.explore(ctx, p); err != nil {
 			return err
 		}
@@ -147,7 +157,7 @@ func findByHistories(ctx context.Context, target Target, bug replacement) error 
 		return fmt.Errorf("%w: %w", errSetup, err)
 	}
 	defer func() { _ = drop(ctx) }()
-	h, err := newHistorian(ctx, copied, historySize{sessions: 5, transactions: 14, keys: 3})
+	h, err := newHistorian(ctx, copied, historySize{sessions: 5, transactions: 14, keys: 3, mixed: strings.Contains(bug.function, "_request")})
 	if err != nil {
 		return fmt.Errorf("%w: %w", errSetup, err)
 	}

@@ -1,0 +1,93 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// SetStatement does the work of many calls of one statement at once. It takes an array for each of
+// a call's first arguments. Each row has a call's position, from 1, and then the columns of that
+// call's result. It must leave a call for which it returns no row undone; that call then runs alone.
+type SetStatement struct {
+	SQL string
+	// Arguments is how many of a call's arguments the statement takes.
+	Arguments int
+}
+
+// QueryRowInSet is QueryRow for a call that set replaces whenever the call is part of a batch.
+func (q Queue) QueryRowInSet(ctx context.Context, set *SetStatement, sql string, args ...any) pgx.Row {
+	c := q.newCall(ctx, sql, args)
+	c.set = set
+	return c
+}
+
+// queueCalls adds the statements for calls to batch. Running it fills in the rows of the calls.
+func queueCalls(batch *pgx.Batch, calls []*call) {
+	var queued []*SetStatement
+	for _, c := range calls {
+		if c.set == nil {
+			batch.Queue(c.sql, c.args...).Query(c.row.read)
+		} else if !slices.Contains(queued, c.set) {
+			queued = append(queued, c.set)
+			c.set.queue(batch, slices.DeleteFunc(slices.Clone(calls), func(other *call) bool { return other.set != c.set }))
+		}
+	}
+}
+
+func (s *SetStatement) queue(batch *pgx.Batch, members []*call) {
+	arrays := make([]any, s.Arguments)
+	for i := range arrays {
+		// pgx encodes a typed slice much faster than a slice of interfaces.
+		switch members[0].args[i].(type) {
+		case string:
+			arrays[i] = collectArgument[string](members, i)
+		case []byte:
+			arrays[i] = collectArgument[[]byte](members, i)
+		case bool:
+			arrays[i] = collectArgument[bool](members, i)
+		case int:
+			arrays[i] = collectArgument[int](members, i)
+		case float64:
+			arrays[i] = collectArgument[float64](members, i)
+		default:
+			arrays[i] = collectArgument[any](members, i)
+		}
+	}
+	batch.Queue(s.SQL, arrays...).Query(func(rows pgx.Rows) error {
+		var (
+			fields   []pgconn.FieldDescription
+			targets  []any
+			position int
+		)
+		for rows.Next() {
+			if fields == nil { // a failed statement has none
+				fields = slices.Clone(rows.FieldDescriptions())
+				targets = make([]any, len(fields))
+				targets[0] = &position
+			}
+			if err := rows.Scan(targets...); err != nil {
+				return err
+			}
+			if position < 1 || position > len(members) {
+				return fmt.Errorf("a batch of %d calls returned a row for call %d", len(members), position)
+			}
+			members[position-1].row = rawRow{fields: fields[1:], values: cloneValues(rows.RawValues()[1:])}
+		}
+		return rows.Err()
+	})
+}
+
+func collectArgument[T any](members []*call, i int) []T {
+	values := make([]T, len(members))
+	for n, c := range members {
+		values[n], _ = c.args[i].(T) // nil becomes the zero value
+	}
+	return values
+}
+
+// isUndone reports that the call's SetStatement returned no row for it.
+func (c *call) isUndone() bool { return c.set != nil && c.row.values == nil }

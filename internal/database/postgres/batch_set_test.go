@@ -1,0 +1,101 @@
+package postgres_test
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/lab/pgtest"
+)
+
+func newAttempt(key string) *guard.Attempt {
+	hash := sha256.Sum256(nil)
+	return &guard.Attempt{Request: guard.Request{Scope: "m", Key: key, Path: "POST /", Hash: hash[:]}, Recovers: true, Lease: time.Hour, TTL: time.Hour}
+}
+
+// startAttempts puts one call per attempt into a batch: Open, or Store for an attempt that has a claim.
+func (r *batchRig) startAttempts(attempts ...*guard.Attempt) (outcomes []chan string, wait func()) {
+	calls := make([]func(), len(attempts))
+	for i, attempt := range attempts {
+		outcome := make(chan string, 1)
+		outcomes = append(outcomes, outcome)
+		calls[i] = func() {
+			var result guard.Result
+			var err error
+			if attempt.Fence == 0 {
+				result, err = attempt.Open(r.t.Context(), r.queue.For(attempt.Key))
+			} else {
+				result, err = attempt.Store(r.t.Context(), r.queue.For(attempt.Key), guard.Response{Status: 201, Body: []byte(attempt.Key)})
+			}
+			outcome <- fmt.Sprint(result.Outcome, guard.SQLState(err), string(result.Response.Body))
+		}
+	}
+	return outcomes, r.start(calls...)
+}
+
+func (r *batchRig) runAttempts(attempts ...*guard.Attempt) (got []string) {
+	outcomes, wait := r.startAttempts(attempts...)
+	wait()
+	for _, outcome := range outcomes {
+		got = append(got, <-outcome)
+	}
+	return got
+}
+
+func TestSetStatementsGiveEachCallItsOwnResult(t *testing.T) {
+	t.Parallel()
+	r := newBatchRig(t, pgtest.New(t))
+	b, a, invalid := newAttempt("b"), newAttempt("a"), newAttempt("")
+	require.Equal(t, []string{"claimed", "claimed", "conflict", guard.InvalidKey}, r.runAttempts(b, a, newAttempt("b"), invalid))
+	require.Equal(t, []string{"completed", "claimed", "completed", "completed"}, r.runAttempts(b, newAttempt("c"), a, a))
+	require.Equal(t, []string{"replayb", "conflict", "replaya"}, r.runAttempts(newAttempt("b"), newAttempt("c"), newAttempt("a")))
+	require.Equal(t, 1, r.count("SELECT count(DISTINCT xmin::text) FROM guard.idempotency_keys"), "the second batch was one transaction")
+	stats := r.Stats()
+	require.Equal(t, []int64{3, 9, 0}, []int64{stats.Batches, stats.BatchedCalls, stats.RolledBack})
+}
+
+func TestLockedKeyDelaysNoOtherMemberOfASet(t *testing.T) {
+	t.Parallel()
+	r := newBatchRig(t, pgtest.New(t))
+	locked, free := newAttempt("locked"), newAttempt("free")
+	r.runAttempts(locked, free, newAttempt("running"), newAttempt("expired"))
+	_, err := r.owner.Exec(t.Context(), `
+		BEGIN;
+		UPDATE guard.idempotency_keys SET lease_until = locked_at WHERE key = 'expired';
+		COMMIT;
+		BEGIN;
+		UPDATE guard.idempotency_keys SET has_effects = true WHERE key <> 'free'`)
+	require.NoError(t, err)
+
+	outcomes, wait := r.startAttempts(free, newAttempt("new"), newAttempt("running"), locked, newAttempt("expired"))
+	require.Equal(t, []string{"completed", "claimed", "conflict"}, []string{<-outcomes[0], <-outcomes[1], <-outcomes[2]})
+	require.Empty(t, outcomes[3], "it waits for the lock, alone")
+	_, err = r.owner.Exec(t.Context(), "COMMIT")
+	require.NoError(t, err)
+	wait()
+	require.Equal(t, "completed", <-outcomes[3])
+	require.Contains(t, []string{"claimed", "55P03"}, <-outcomes[4])
+	require.Zero(t, r.Stats().RolledBack)
+}
+
+// A key that is being inserted cannot be skipped, so its first batch gives way. Its retries stay out of batches.
+func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
+	t.Parallel()
+	r := newBatchRig(t, pgtest.New(t))
+	_, err := r.owner.Exec(t.Context(), "BEGIN; SELECT guard.claim('m', 'open', 'POST /', sha256(''))")
+	require.NoError(t, err)
+	require.Equal(t, []string{"claimed", "55P03"}, r.runAttempts(newAttempt("a"), newAttempt("open")))
+	require.EqualValues(t, 1, r.Stats().RolledBack)
+
+	// The retry does not queue for the next batch, although the only lane is taken.
+	paused := make(pausedScan)
+	go func() { _ = r.queue.QueryRow(t.Context(), "SELECT 1").Scan(paused) }()
+	<-paused
+	_, err = newAttempt("open").Open(t.Context(), r.queue.For("open"))
+	<-paused
+	require.Equal(t, "55P03", guard.SQLState(err), err)
+}

@@ -1,0 +1,162 @@
+package guard
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/internal/database/postgres"
+)
+
+// InDoubt is the outcome of Open for a key whose earlier attempt may have done the work.
+const InDoubt Outcome = "in_doubt"
+
+const (
+	openSQL = `SELECT outcome, status, headers, body, fence, recovered, check_first
+  FROM guard.open_request($1::text, $2::text, $3::text, $4::bytea, NULL, $5::bytea, $6::boolean, false, $7::float8, $8::float8)`
+	closeSQL = `SELECT outcome, status, headers, body
+  FROM guard.close_request($1::text, $2::text, $3::text, $7::boolean, $8::text, $9::bytea, $4::int, $5::text, $6::bytea,
+                           $10::text, 'none', false, false, $11::float8)`
+	cancelSQL = `SELECT ok FROM guard.cancel_request($1::text, $2::text, $3::bytea)`
+)
+
+var (
+	openSet = &postgres.SetStatement{Arguments: 8, SQL: `SELECT member, outcome, status, headers, body, fence, recovered, check_first
+  FROM guard.open_requests($1::text[], $2::text[], $3::text[], $4::bytea[], $5::bytea[], $6::boolean[], $7::float8[], $8::float8[])`}
+	closeSet = &postgres.SetStatement{Arguments: 6, SQL: `SELECT member, outcome, status, headers, body
+  FROM guard.close_requests($1::text[], $2::text[], $3::text[], $4::int[], $5::text[], $6::bytea[])`}
+)
+
+// Attempt is one attempt at an HTTP request, from its claim to its result. It calls the same
+// functions as the packages. Through a postgres.Queue, concurrent attempts share statements.
+type Attempt struct {
+	Request
+
+	// Recovers allows the attempt to take over a key that is in doubt.
+	Recovers   bool
+	Lease, TTL time.Duration
+
+	// Open sets the remaining fields.
+	Fence int64
+	// Recovered means that an earlier attempt did not finish.
+	Recovered bool
+	// CheckFirst means that the work may be done already: the key is recovered, or may have been lost in a failover.
+	CheckFirst bool
+	token      [16]byte
+}
+
+// SetQuerier is a DB that can run concurrent calls as one set-based statement.
+type SetQuerier interface {
+	QueryRowInSet(ctx context.Context, set *postgres.SetStatement, sql string, args ...any) pgx.Row
+}
+
+func queryRowInSet(ctx context.Context, db DB, set *postgres.SetStatement, sql string, args ...any) pgx.Row {
+	if querier, ok := db.(SetQuerier); ok {
+		return querier.QueryRowInSet(ctx, set, sql, args...)
+	}
+	return db.QueryRow(ctx, sql, args...)
+}
+
+// Open claims the key. The outcome is Claimed, Replay, Conflict, Mismatch or InDoubt.
+func (a *Attempt) Open(ctx context.Context, db DB) (Result, error) {
+	_, _ = rand.Read(a.token[:]) // it never fails
+	var (
+		row   responseRow
+		fence string
+	)
+	err := queryRowInSet(ctx, db, openSet, openSQL, a.Scope, a.Key, a.Path, a.Hash, a.token[:], a.Recovers, a.Lease.Seconds(), a.TTL.Seconds()).
+		Scan(&row.outcome, &row.status, &row.headers, &row.body, &fence, &a.Recovered, &a.CheckFirst)
+	if err == nil {
+		a.Fence, err = strconv.ParseInt(fence, 10, 64)
+	}
+	if err != nil {
+		return Result{}, fmt.Errorf("claim the key: %w", err)
+	}
+	result, err := row.decode()
+	result.Fence, result.Recovered = a.Fence, a.Recovered
+	return result, err
+}
+
+// Holder returns the proof of the attempt's claim.
+func (a *Attempt) Holder() Holder { return Holder{Scope: a.Scope, Key: a.Key, Fence: a.Fence} }
+
+// Store stores the response, also after the lease has expired, unless another attempt is running or
+// has stored its own. The outcome is Completed, Replay or Conflict. It is safe to repeat.
+func (a *Attempt) Store(ctx context.Context, db DB, response Response) (Result, error) {
+	headers, err := EncodeHeaders(response.Headers)
+	if err != nil {
+		return Result{}, err
+	}
+	if response.Body == nil {
+		response.Body = []byte{} // null would mean that the body was too large
+	}
+	var row responseRow
+	err = queryRowInSet(ctx, db, closeSet, closeSQL, a.listCloseArguments("success", response.Status, headers, response.Body)...).
+		Scan(&row.outcome, &row.status, &row.headers, &row.body)
+	if err != nil {
+		return Result{}, fmt.Errorf("store the response: %w", err)
+	}
+	return row.decode()
+}
+
+// Release reports that the attempt had no effect. That frees the key, unless it was recovered.
+func (a *Attempt) Release(ctx context.Context, db DB) error { return a.close(ctx, db, "no_effect") }
+
+// Abandon leaves the key in doubt.
+func (a *Attempt) Abandon(ctx context.Context, db DB) error { return a.close(ctx, db, "unknown") }
+
+func (a *Attempt) close(ctx context.Context, db DB, result string) error {
+	if err := db.QueryRow(ctx, closeSQL, a.listCloseArguments(result, 0, "{}", nil)...).Scan(nil, nil, nil, nil); err != nil {
+		return fmt.Errorf("end the request as %s: %w", result, err)
+	}
+	return nil
+}
+
+func (a *Attempt) listCloseArguments(result string, status int, headers string, body []byte) []any {
+	return []any{a.Scope, a.Key, strconv.FormatInt(a.Fence, 10), status, headers, body, a.Recovered, a.Path, a.Hash, result, a.TTL.Seconds()}
+}
+
+// Cancel undoes the claim that the last Open may have made although its result was lost.
+func (a *Attempt) Cancel(ctx context.Context, db DB) error {
+	_, err := scanBool(db.QueryRow(ctx, cancelSQL, a.Scope, a.Key, a.token[:]), "cancel the claim")
+	return err
+}
+
+// responseRow holds the columns that open_request and close_request share.
+type responseRow struct {
+	outcome, headers string
+	status           int
+	body             []byte
+}
+
+func (r *responseRow) decode() (Result, error) {
+	result := Result{Outcome: Outcome(r.outcome)}
+	if result.Outcome == Conflict {
+		result.RetryAfter = time.Second
+	}
+	if result.Outcome == Replay {
+		result.Response = Response{Status: r.status, Body: r.body}
+		if err := json.Unmarshal([]byte(r.headers), &result.Response.Headers); err != nil {
+			return Result{}, fmt.Errorf("decode the stored headers: %w", err)
+		}
+	}
+	return result, nil
+}
+
+// Rehearse warms a connection up by claiming and completing an unused key. The caller rolls back.
+func Rehearse(ctx context.Context, tx pgx.Tx) error {
+	hash := sha256.Sum256(nil)
+	attempt := Attempt{Request: Request{Scope: "rehearsal", Key: rand.Text(), Path: "POST /", Hash: hash[:]}, Lease: time.Minute, TTL: time.Minute}
+	if _, err := attempt.Open(ctx, tx); err != nil {
+		return err
+	}
+	_, err := attempt.Store(ctx, tx, Response{Status: http.StatusOK})
+	return err
+}
