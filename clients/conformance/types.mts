@@ -1,13 +1,36 @@
-// What a TypeScript user writes. clients/lint.sh checks it.
+// What a TypeScript user writes. clients/node/lint.sh checks it, and the NestJS app for Prisma.
+import { drizzle } from 'drizzle-orm/node-postgres'
 import express from 'express'
-import knex from 'knex'
-import { Guard, once } from 'payonce'
+import knex, { type Knex } from 'knex'
+import { type Claim, Guard, once, outsideTransaction } from 'payonce'
+import pg from 'pg'
 
-const guard = new Guard({ connectionString: process.env.DATABASE_URL })
+const guard = new Guard({ connectionString: process.env.DATABASE_URL, max: 20 })
 express().post('/orders/:id', guard.express({ scope: (req) => req.get('X-User'), transaction: true }), async (req, res) => {
   const { rows } = await req.claim.tx.query<{ id: string }>('SELECT $1 AS id', [req.params.id.toUpperCase()])
   res.json([rows[0].id, req.claim.downstreamKey])
 })
-await knex({}).transaction((tx) => once(tx, { scope: 'queue', key: '1' }))
+
+const [pool, db, builder] = [new pg.Pool(), drizzle(''), knex({})]
+for (const transaction of [pool, db, builder]) {
+  guard.express({
+    scope: 'shop',
+    transaction,
+    key: (req) => req.body.request_no,
+    optional: true,
+    classify: ({ body }) => JSON.parse(body.toString()).code === 500 ? 'unknown' : undefined
+  })
+}
+const event = { scope: 'queue', key: '1' }
+await builder.transaction((tx) => once(tx, event))
+await db.transaction((tx) => once(tx, event))
+await once(await pool.connect(), event)
+await outsideTransaction(() => pool.query('SELECT 1')).then(({ rows }) => rows)
+export const listOrders = (claim: Claim<Knex.Transaction>) => claim.tx('orders').select()
+
 // @ts-expect-error scope is required
 guard.express({})
+// @ts-expect-error a connection string is not a data layer
+guard.express({ scope: 'shop', transaction: 'postgres://' })
+// @ts-expect-error there is no such result
+guard.express({ scope: 'shop', classify: () => 'declined' })

@@ -10,6 +10,7 @@ const idempotencyGuard = require('../../../examples/middleware/express/idempoten
 
 const guard = new Guard({ connectionString, schema })
 const pool = new Pool({ connectionString, max: 1 })
+const shop = new Pool({ connectionString }).on('error', () => {}) // the application's own pool
 const knex = require('knex')({ client: 'pg', connection: connectionString })
 const app = express().use(require('cors')(), require('compression')())
 const lookUp = (req, res, next) => setImmediate(next)
@@ -20,7 +21,7 @@ const authenticate = [lookUp, (req, res, next) => {
 const forwardErrors = (handler) => (req, res, next) => Promise.resolve(handler(req, res, next)).catch(next)
 
 // With Express 5 the guard sees a parsed body; otherwise it runs before the parser.
-if (!LEGACY && EXPRESS === 'express') app.use(['/charges', '/orders', '/capture', '/unguarded'], express.json())
+if (!LEGACY && EXPRESS === 'express') app.use(['/charges', '/orders', '/capture', '/unguarded', '/floor', '/own-transaction', '/one-transaction'], express.json())
 
 function post (path, handler, options = {}, parser = express.json()) {
   options = { scope: (req) => req.user, ...options }
@@ -75,7 +76,33 @@ post('/uploads', (req, res) => res.send(req.file.buffer), {}, require('multer')(
 post('/capture', capture)
 post('/unscoped', capture, { scope: () => null })
 post('/undefined', capture, { scope: (req) => req.account?.id })
-app.post('/unguarded', authenticate, lookUp, express.json(), forwardErrors(capture))
+
+// The benchmark compares these with /capture.
+const postUnguarded = (path, handler) => app.post(path, authenticate, lookUp, express.json(), forwardErrors(handler))
+async function insertInTransaction (req, res) {
+  const client = await shop.connect()
+  try {
+    await client.query('BEGIN')
+    await client.query('INSERT INTO orders (order_id) VALUES ($1)', [req.get('Idempotency-Key')])
+    await client.query('COMMIT')
+  } catch (error) {
+    await client.query('ROLLBACK')
+    throw error
+  } finally {
+    client.release()
+  }
+  res.sendStatus(204)
+}
+postUnguarded('/unguarded', capture)
+postUnguarded('/floor', async (req, res) => {
+  const key = req.get('Idempotency-Key')
+  await shop.query({ name: 'claim', text: 'INSERT INTO floor_keys (key) VALUES ($1)', values: [key] })
+  await shop.query({ name: 'store', text: 'UPDATE floor_keys SET body = $2 WHERE key = $1', values: [key, Buffer.from(JSON.stringify(req.body ?? {}))] })
+  res.sendStatus(204)
+})
+postUnguarded('/own-transaction', insertInTransaction)
+post('/one-transaction', insertInTransaction, { transaction: shop })
+
 app.post('/messages', express.json(), forwardErrors(async (req, res) => {
   await guard.once({ scope: 'queue', key: req.body.order_id }, (tx) => insert(tx, req).then(() => callProvider('POST', req.body.order_id)))
   res.sendStatus(204)

@@ -24,6 +24,7 @@ function applyHeaders (res, headers) {
 
 class Capture {
   #res
+  #onEnd
   #original
   #initialHead
   /** @type {Head | undefined} */
@@ -35,10 +36,11 @@ class Capture {
   /** @type {(response: Captured | null) => void} */
   #resolve = () => {}
 
-  /** @param {Response} res */
-  constructor (res) {
+  /** @param {Response} res @param {() => void} onEnd Called at once when the response is complete. */
+  constructor (res, onEnd) {
     const { write, end, writeHead, flushHeaders, destroy } = res
     this.#res = res
+    this.#onEnd = onEnd
     this.#original = { write, end, writeHead, flushHeaders, destroy }
     this.#initialHead = readHead(res)
     /** @type {Promise<Captured | null>} null if the handler broke off */
@@ -85,6 +87,7 @@ class Capture {
   #end (...args) {
     this.#write(...args)
     this.#ended = true
+    this.#onEnd()
     this.#resolve({ ...this.#head ?? readHead(this.#res), body: Buffer.concat(this.#parts) })
     return this.#res
   }

@@ -4,9 +4,17 @@
 
 const { Pool } = require('pg')
 const { LeaseLostError } = require('./attempt')
-const { FINISH_TIMEOUT, Database } = require('./database')
+const { FINISH_TIMEOUT } = require('./connection')
+const { Database } = require('./database')
 const { createMiddleware } = require('./express')
+const { joinClient } = require('./layers')
+const { beginOn } = require('./layers/pg')
+const { Route } = require('./route')
 const { once, sql } = require('./sql')
+const { outsideTransaction } = require('./transaction')
+
+// pg would close a connection after 10 idle seconds, and a new session has to compile the functions again.
+const POOL_DEFAULTS = { connectionTimeoutMillis: FINISH_TIMEOUT, idleTimeoutMillis: 0, keepAlive: true, keepAliveInitialDelayMillis: 60000, allowExitOnIdle: true }
 
 /** @implements {api.Guard} */
 class Guard {
@@ -19,7 +27,7 @@ class Guard {
   constructor (options) {
     const { pool, schema, ...config } = options ?? {}
     if (!pool && !config.connectionString && !config.host && !config.database) throw new TypeError('Guard needs { connectionString } or { pool }')
-    const open = () => new Database(pool ?? new Pool({ connectionTimeoutMillis: FINISH_TIMEOUT, allowExitOnIdle: true, ...config }), schema)
+    const open = () => new Database(pool ?? new Pool({ ...POOL_DEFAULTS, ...config }), schema)
     // Two pools, so that long transactions cannot starve claims and replays.
     this.#database = open()
     this.#transactions = open()
@@ -29,19 +37,32 @@ class Guard {
 
   /** @type {api.Guard['express']} */
   express (options) {
-    return createMiddleware({ database: this.#database, transactions: options?.transaction ? this.#transactions : undefined, legacy: false }, options)
+    return createMiddleware(Guard.createRoute(this, options))
+  }
+
+  /**
+   * For the framework adapters; not public.
+   * @param {Guard} guard @param {api.RouteOptions} options
+   */
+  static createRoute (guard, options) {
+    const client = options?.transaction
+    const begin = !client ? undefined : typeof client === 'object' || typeof client === 'function' ? joinClient(client) : beginOn(guard.#transactions.source, null)
+    return new Route({ database: guard.#database, begin, legacy: false }, options)
   }
 
   /** @type {api.Guard['once']} */
   async once (options, work) {
-    const connection = await this.#transactions.begin(FINISH_TIMEOUT)
-    let first = false
-    await connection.end(async () => {
-      first = await once(connection.tx, { ...options, schema: this.#schema })
-      if (first) await work(connection.tx)
-      await connection.unseal()
-      return true // a duplicate commits too, to wait for the standby
-    })
+    const transaction = await beginOn(this.#transactions.source, null)(FINISH_TIMEOUT, Infinity)
+    const tx = /** @type {api.Client} */ (transaction.tx)
+    let first
+    try {
+      first = await once(tx, { ...options, schema: this.#schema })
+      if (first) await work(tx)
+    } catch (error) {
+      await transaction.rollBack()
+      throw error
+    }
+    await transaction.commitIf(async () => true) // a duplicate commits too, to wait for the standby
     return first
   }
 
@@ -56,7 +77,7 @@ class Guard {
 
 /** @type {typeof api.idempotencyGuard} */
 function idempotencyGuard (options) {
-  return createMiddleware({ database: new Database(options.pool, options.schema), legacy: true }, options)
+  return createMiddleware(new Route({ database: new Database(options.pool, options.schema), legacy: true }, options))
 }
 
-module.exports = { Guard, LeaseLostError, idempotencyGuard, once, sql }
+module.exports = { Guard, LeaseLostError, idempotencyGuard, once, outsideTransaction, sql }

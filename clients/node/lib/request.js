@@ -1,8 +1,12 @@
 'use strict'
 // Reads a request's key, body and fingerprint.
 /** @import { Request } from 'express' */
+/** @import { KeyFunction } from './types' */
+/** @typedef {{ key: string, problem?: undefined } | { key?: undefined, problem: string }} Key */
 
 const { createHash } = require('node:crypto')
+
+const PRINTABLE = /^[ -~]{1,255}$/
 
 /**
  * Returns the key, or '' if it is malformed. A quoted key (RFC 8941) equals the bare one.
@@ -10,7 +14,44 @@ const { createHash } = require('node:crypto')
  */
 function parseKey (value) {
   if (value.startsWith('"')) value = (/^"((?:[^"\\]|\\["\\])*)"$/.exec(value)?.[1] ?? '').replace(/\\(.)/g, '$1')
-  return /^[ -~]{1,255}$/.test(value) ? value : ''
+  return PRINTABLE.test(value) ? value : ''
+}
+
+/**
+ * Returns the header's key, or the name of a problem. Earlier middleware may have set the header.
+ * @type {(req: Request) => Key}
+ */
+function readHeaderKey (req) {
+  const value = req.headers['idempotency-key']
+  if (value === undefined) return { problem: 'key_missing' }
+  if (typeof value !== 'string') return { problem: 'key_repeated' }
+  // Node.js joins repeated headers with commas. Adapters such as serverless-http leave headersDistinct empty.
+  if (value.includes(',') && (req.headersDistinct?.['idempotency-key']?.length ?? 0) > 1) return { problem: 'key_repeated' }
+  const key = parseKey(value)
+  return key ? { key } : { problem: 'key_invalid' }
+}
+
+/**
+ * Returns the key that a route's function finds, or the name of a problem.
+ * @type {(req: Request, find: KeyFunction) => Promise<Key>}
+ */
+async function findKey (req, find) {
+  // Before a parser, `req.body?.id` would find no key, and an optional route would run unguarded.
+  const unparsed = !Reflect.has(req, 'body') && (req.headers['transfer-encoding'] !== undefined || Number(req.headers['content-length']) > 0)
+  if (unparsed) {
+    const get = () => { throw new Error('the key function reads req.body: put the guard after the body parser') }
+    Object.defineProperty(req, 'body', { configurable: true, get })
+  }
+  let value
+  try {
+    value = await find(req)
+  } finally {
+    if (unparsed) Reflect.deleteProperty(req, 'body')
+  }
+  if (value === undefined || value === null || value === '') return { problem: 'key_missing' }
+  // JSON.parse rounds larger numbers, so different requests would share a key.
+  const isExact = typeof value === 'string' || typeof value === 'bigint' || Number.isSafeInteger(value)
+  return isExact && PRINTABLE.test(String(value)) ? { key: String(value) } : { problem: 'key_invalid' }
 }
 
 /**
@@ -19,7 +60,7 @@ function parseKey (value) {
  */
 async function readBody (req, limit) {
   if (Number(req.headers['content-length']) > limit) return 'body_too_large'
-  if (req.readableDidRead) {
+  if (req.readableDidRead || Buffer.isBuffer(req.body)) { // serverless-http sets req.body without reading
     const body = serializeParsedBody(req)
     return body.length > limit ? 'body_too_large' : body
   }
@@ -72,4 +113,4 @@ function hashBody (req, body) {
   return [createHash('sha256').update(body.toString('latin1').replaceAll(`--${found[1] ?? found[2]}`, '--'), 'latin1').digest(), raw]
 }
 
-module.exports = { hashBody, parseKey, readBody }
+module.exports = { findKey, hashBody, readBody, readHeaderKey }

@@ -5,6 +5,7 @@
 const { readFileSync } = require('node:fs')
 const { join } = require('node:path')
 const contract = require('./contract.json')
+const { checkInTransaction } = require('./layers')
 
 /** @param {string} text */
 function renameSchema (text, schema = 'guard') {
@@ -19,18 +20,9 @@ function sql (schema) {
   return renameSchema(readFileSync(join(__dirname, 'guard.sql'), 'utf8'), schema)
 }
 
-/** @type {(tx: api.Transaction, statement: string, values: unknown[]) => Promise<boolean>} */
-async function check (tx, statement, values) {
-  /** @type {(text: string, values: unknown[]) => PromiseLike<any>} */
-  const run = (text, values) => 'raw' in tx ? tx.raw(text.replace(/\$\d+/g, '?'), /** @type {never} */ (values)) : tx.query(text, values)
-  // PostgreSQL rejects this outside a transaction, where a key would commit without its work.
-  await run('SAVEPOINT payonce; RELEASE payonce', [])
-  return (await run(statement, values)).rows[0].ok
-}
-
 /** @type {typeof api.once} */
 async function once (tx, { scope, key, ttl = 30 * 86400, schema }) {
-  return check(tx, renameSchema(contract.statements.once, schema), [scope, key, ttl])
+  return checkInTransaction(tx, renameSchema(contract.statements.once, schema), [scope, key, ttl])
 }
 
-module.exports = { check, once, renameSchema, sql }
+module.exports = { once, renameSchema, sql }

@@ -4,23 +4,53 @@ import type { ClientBase, Pool, PoolConfig } from 'pg'
 
 /** A pg client inside a transaction. */
 export type Client = Pick<ClientBase, 'query'>
-/** An open transaction of pg or Knex. */
-export type Transaction = Client | { raw (sql: string, bindings: never): PromiseLike<unknown> }
+/** An open transaction of pg, Knex, Prisma or Drizzle. */
+export type Transaction =
+  | Client
+  | { raw (sql: string, bindings: never): PromiseLike<unknown> }
+  | { $queryRawUnsafe (sql: string, ...values: never[]): PromiseLike<unknown> }
+  | { execute (sql: never): PromiseLike<unknown>, rollback (): never }
+/** The application's pg.Pool, Knex instance, Prisma client or Drizzle database. */
+export type DataLayer =
+  | Pool
+  | { transactionProvider: unknown }
+  | { $transaction: unknown }
+  | { $client: Pool }
 export type Middleware = (req: IncomingMessage, res: ServerResponse, next: NextFunction) => void
 export type Scope = string | number | bigint
 export type ScopeFunction = (req: Request) => Scope | null | undefined | Promise<Scope | null | undefined>
+export type Key = string | number | bigint | null | undefined
+export type KeyFunction = (req: Request) => Key | Promise<Key>
+
+/**
+ * - success: the response is stored, and the rows commit.
+ * - failure: the response is stored, and the rows roll back. A decline is an example.
+ * - no_effect: the rows roll back, and a retry runs the handler again.
+ * - unknown: the rows roll back, and the key is in doubt.
+ */
+export type Result = 'success' | 'failure' | 'no_effect' | 'unknown'
+/** The response after error handling. Header names are in lowercase. */
+export interface CapturedResponse { status: number, headers: Record<string, string>, body: Buffer }
+export type Classify = (response: CapturedResponse) => Result | null | undefined | Promise<Result | null | undefined>
+
+/** Declare `interface Register { tx: Knex.Transaction }` in the module 'payonce' to give req.claim.tx that type. */
+// eslint-disable-next-line @typescript-eslint/no-empty-object-type
+export interface Register {}
 
 /** A handler's view of its idempotency key. */
-export interface Claim {
+export interface Claim<Tx = Register extends { tx: infer Registered } ? Registered : Client> {
+  /** Empty if the key is optional and the request has none. */
   readonly key: string
   /** A UUID for a provider's idempotency key: the same for every attempt at this request. */
   readonly downstreamKey: string
   /** An earlier attempt may have done the work: check before repeating it. */
   readonly recovered: boolean
-  /** The transaction of a route with `transaction: true`. The guard commits it. */
-  readonly tx: Client
+  /** The data layer's own transaction object, on a route with `transaction`. The guard commits it. */
+  readonly tx: Tx
   /** Declares that this attempt had no effect, so a retry runs the handler again. */
   release (): void
+  /** Declares that the result is unknown, so the key stays in doubt. */
+  abandon (): void
   /** Fences a transaction of your own: throws LeaseLostError, or blocks takeovers until tx ends. */
   hold (tx: Transaction): Promise<void>
 }
@@ -28,8 +58,17 @@ export interface Claim {
 export interface RouteOptions {
   /** Identifies the authenticated caller. A request without a scope is rejected. */
   scope: Scope | ScopeFunction
-  /** Commits the writes on `req.claim.tx` together with the response. After a failure the handler runs again. */
-  transaction?: boolean
+  /**
+   * Commits the handler's writes together with the response. After a failure the handler runs again.
+   * Every call on the given client joins the transaction. With `true`, only calls on `claim.tx` do.
+   */
+  transaction?: boolean | DataLayer
+  /** Finds the key in the request. Default: the Idempotency-Key header. */
+  key?: KeyFunction
+  /** Runs a request without a key unguarded instead of rejecting it. */
+  optional?: boolean
+  /** Tells what a response means. If it returns nothing, the status decides. If it throws, the result is unknown. */
+  classify?: Classify
   /** The handler checks `req.claim.recovered`, so it may run again for a key in doubt. */
   recovers?: boolean
   /** Seconds that a claim outlives its process. Default 60. */
@@ -42,7 +81,7 @@ export interface RouteOptions {
   store?: string[]
 }
 
-/** Settings for the guard's own pools, or a pool reserved for the guard. */
+/** Settings for the guard's own pools (`max` defaults to 10 each), or a pool reserved for the guard. */
 export interface GuardOptions extends PoolConfig { pool?: Pool, schema?: string }
 /** ttl is in seconds. Default 30 days. */
 export interface OnceOptions { scope: string, key: string, ttl?: number, schema?: string }
@@ -68,6 +107,8 @@ export class Guard {
 export class LeaseLostError extends Error {}
 /** Returns true the first time a key is seen. Do the work in the same transaction. */
 export function once (tx: Transaction, options: OnceOptions): Promise<boolean>
+/** Runs work outside the guard's transaction, on another connection. Start and await every query inside work. */
+export function outsideTransaction<T> (work: () => T): T
 /** Returns one statement that installs or upgrades the guard. It is safe to run again. */
 export function sql (schema?: string): string
 /** Like Guard.express, but a null scope leaves a request unguarded and a 408 is stored. */

@@ -2,9 +2,10 @@
 // What HTTP scenarios cannot show. clients/conformance runs this with a DATABASE_URL.
 
 const assert = require('node:assert/strict')
+const { randomUUID } = require('node:crypto')
 const { test } = require('node:test')
 const { Client, Pool } = require('pg')
-const { Guard, idempotencyGuard, once, sql } = require('..')
+const { Guard, idempotencyGuard, sql } = require('..')
 
 const connectionString = process.env.DATABASE_URL
 
@@ -15,16 +16,23 @@ test('invalid options fail at startup', () => {
   assert.throws(() => new Guard({ connectionString: undefined }), /connectionString/)
   for (const scope of [undefined, null, '', {}, NaN]) assert.throws(() => new Guard({ pool }).express({ scope }), /scope is required/)
   assert.throws(() => new Guard({ pool }).express({ scope: 'shop', limit: '1mb' }), RangeError)
+  assert.throws(() => new Guard({ pool }).express({ scope: 'shop', key: 'request_no' }), /must be functions/)
+  assert.throws(() => new Guard({ pool }).express({ scope: 'shop', transaction: new Client() }), /transaction must be/)
   assert.throws(() => sql('a; b'), /invalid schema/)
 })
 
-test('once needs a transaction', async (t) => {
-  const knex = require('knex')({ client: 'pg', connection: connectionString })
-  t.after(() => knex.destroy())
-  const event = { scope: 'queue', key: 'what?' }
-  await assert.rejects(once(knex, event), { code: '25P01' })
-  assert.equal(await knex.transaction((tx) => once(tx, event)), true)
-  assert.equal(await knex.transaction((tx) => once(tx, event)), false)
+test('idle connections are kept', async (t) => {
+  const guard = new Guard({ connectionString })
+  t.after(() => guard.close())
+  async function findSession () {
+    let pid
+    await guard.once({ scope: 'queue', key: randomUUID() }, async (tx) => { pid = (await tx.query('SELECT pg_backend_pid() AS pid')).rows[0].pid })
+    return pid
+  }
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const first = await findSession()
+  t.mock.timers.tick(86400000)
+  assert.equal(await findSession(), first)
 })
 
 test('a swallowed error is no commit, and an ended transaction is unusable', async (t) => {

@@ -5,10 +5,30 @@ import (
 	"os"
 )
 
-func buildNode(ctx context.Context, root, dir, _ string) ([]string, error) {
+// FindNode returns the folder with the programs of the Node.js release that tests use.
+func FindNode(ctx context.Context, root string) (string, error) {
+	prefix, err := Run(ctx, root, "scripts/conda-packages.sh", "scripts/node", "path")
+	return prefix + "/bin", err
+}
+
+// buildNode returns a command whose last argument is the app's script.
+func buildNode(ctx context.Context, root, dir, runtime string) ([]string, error) {
 	modules, err := FindPackages(ctx, root, "npm")
 	if err != nil {
 		return nil, err
 	}
-	return []string{"env", "NODE_PATH=" + dir + ":" + modules, "node", root + "/clients/conformance/apps/app.js"}, os.Symlink(root+"/clients/node", dir+"/payonce")
+	programs, err := FindNode(ctx, root)
+	if err != nil {
+		return nil, err
+	}
+	script := root + "/clients/conformance/apps/app.js"
+	switch runtime {
+	case "node/nestjs":
+		// clients/node/lint.sh checks the types.
+		_, err = Run(ctx, root, "clients/conformance/frameworks/nestjs/build.sh", dir, "--noCheck")
+		return []string{"env", "NODE_PATH=" + dir + "/app:" + modules, programs + "/node", dir + "/app/main.js"}, err
+	case "node/express":
+		script = root + "/clients/conformance/frameworks/express/app.js"
+	}
+	return []string{"env", "NODE_PATH=" + dir + ":" + modules, programs + "/node", script}, os.Symlink(root+"/clients/node", dir+"/payonce")
 }

@@ -1,0 +1,16 @@
+#!/bin/sh
+# Builds the NestJS app in DIR/app. Further arguments go to tsc.
+set -eu
+dir=$1
+shift
+cd "$(dirname "$0")/../../../.."
+modules=$(scripts/npm-packages.sh clients/conformance path)
+PATH=$(scripts/conda-packages.sh scripts/node path)/bin:$modules/.bin:$PATH
+ln -s "$modules" "$dir/node_modules"
+cp -R clients/conformance/frameworks/nestjs "$dir/app"
+mkdir "$dir/app/node_modules"
+cp -R clients/node "$dir/app/node_modules/payonce"
+cd "$dir/app"
+# Only migrations use the schema engine. Naming one keeps Prisma from downloading it.
+PRISMA_SCHEMA_ENGINE_BINARY=/bin/false CHECKPOINT_DISABLE=1 prisma generate --no-hints --schema schema.prisma
+tsc "$@"

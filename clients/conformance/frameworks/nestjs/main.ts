@@ -1,0 +1,25 @@
+// The tutorial app in NestJS, with Prisma.
+import { Module } from '@nestjs/common'
+import { APP_FILTER, NestFactory } from '@nestjs/core'
+import { Guard } from 'payonce'
+import { ErrorsFilter } from './errors.filter'
+import { PrismaService } from './prisma.service'
+import { PurchasesController, WebhooksController } from './purchases.controller'
+import { PurchasesService } from './purchases.service'
+
+@Module({
+  controllers: [PurchasesController, WebhooksController],
+  providers: [
+    PrismaService,
+    PurchasesService,
+    { provide: APP_FILTER, useClass: ErrorsFilter },
+    { provide: Guard, useValue: new Guard({ connectionString: process.env.DATABASE_URL, schema: process.env.SCHEMA }) }
+  ]
+})
+class AppModule {}
+
+async function bootstrap (): Promise<void> {
+  const app = await NestFactory.create(AppModule, { logger: ['error', 'warn'] })
+  await app.listen(Number(process.env.PORT), '127.0.0.1')
+}
+void bootstrap()

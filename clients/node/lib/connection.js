@@ -1,0 +1,131 @@
+'use strict'
+// A pg connection on loan from a pool: deadlines, retries, prepared statements and standby confirmation.
+/** @import { Pool, PoolClient } from 'pg' */
+/** @typedef {{ name: string, text: string }} Statement */
+/**
+ * A pool of pg connections.
+ * @typedef {object} Source
+ * @property {() => Promise<PoolClient>} acquire
+ * @property {(client: PoolClient, broken: boolean) => void} release
+ * @property {() => boolean} isFull
+ * @property {() => boolean} isClosed
+ */
+
+const { setTimeout: sleep } = require('node:timers/promises')
+const contract = require('./contract.json')
+
+const CLAIM_TIMEOUT = 2000
+const FINISH_TIMEOUT = 10000
+const TRANSIENT = new RegExp(contract.transient_sqlstates)
+const UNKNOWN_STATEMENT = '26000' // after the application's DISCARD ALL
+
+/** The wait for a synchronous standby was cancelled, so a failover may lose the commit. */
+class UnconfirmedError extends Error {}
+
+class PoolFullError extends Error {
+  message = 'every connection of the pool is in use'
+}
+
+/** @type {(error: any) => boolean} */
+const isTransient = (error) => error.severity ? TRANSIENT.test(error.code) || error.code === UNKNOWN_STATEMENT : !(error instanceof TypeError)
+
+/**
+ * Tells a lock timeout on a row, whose context has a tuple ID, from one on the table.
+ * @type {(error: any) => boolean}
+ */
+const isKeyLocked = (error) => error.code === '55P03' && /\(\d+, ?\d+\)/.test(error.where)
+
+/** @type {<T>(work: Promise<T>, deadline: number, describe?: () => Error) => Promise<T>} */
+const withDeadline = (work, deadline, describe = describeTimeout) => new Promise((resolve, reject) => {
+  const timer = setTimeout(() => reject(describe()), Math.max(1, Math.ceil(deadline - performance.now())))
+  work.then((value) => { clearTimeout(timer); resolve(value) }, (error) => { clearTimeout(timer); reject(error) })
+})
+
+const describeTimeout = () => new Error('the database did not respond in time')
+
+/** @type {WeakMap<PoolClient, boolean>} Whether a client reaches PostgreSQL itself, and not a pooler. */
+const direct = new WeakMap()
+
+class Connection {
+  #source
+  #unconfirmed = false
+  #broken = false
+  #released = false
+  #onError = () => { this.#broken = true }
+  /** @param {{ routine?: string }} notice */
+  #onNotice = (notice) => { this.#unconfirmed ||= contract.standby_warnings.includes(notice.routine ?? '') }
+
+  /** @param {Source} source @param {PoolClient} client */
+  constructor (source, client) {
+    this.#source = source
+    this.client = client.on('notice', this.#onNotice).on('error', this.#onError)
+  }
+
+  /**
+   * A pooler makes up the process ID that it announces, and may run each statement in another session.
+   * @param {number} deadline
+   */
+  async detectPooler (deadline) {
+    const { rows } = await this.run('SELECT pg_catalog.pg_backend_pid() AS pid', [], deadline)
+    direct.set(this.client, Number(rows[0].pid) === Reflect.get(this.client, 'processID'))
+  }
+
+  /** @param {string | Statement} statement @param {unknown[]} values */
+  async run (statement, values = [], deadline = performance.now() + FINISH_TIMEOUT) {
+    const query = typeof statement === 'string'
+      ? { text: statement, values }
+      : { text: statement.text, values, name: direct.get(this.client) ? statement.name : undefined }
+    let result
+    try {
+      result = await withDeadline(this.client.query(query), deadline)
+    } catch (/** @type {any} */ error) {
+      this.#broken ||= error.severity !== 'ERROR' || error.code === UNKNOWN_STATEMENT
+      throw error
+    }
+    if (this.#unconfirmed) throw new UnconfirmedError('the wait for a synchronous standby was cancelled')
+    return result
+  }
+
+  /** Returns the connection to its pool, which closes it if its state is not known. */
+  release (broken = false) {
+    if (this.#released) return
+    this.#released = true
+    this.#source.release(this.client, broken || this.#broken)
+    this.client.off('notice', this.#onNotice).off('error', this.#onError)
+  }
+}
+
+/**
+ * Calls use with a connection, retrying transient errors. On success, use owns the connection.
+ * @template T
+ * @param {Source} source @param {number} timeout
+ * @param {(connection: Connection, deadline: number) => Promise<T>} use
+ */
+async function withConnection (source, timeout, use) {
+  const deadline = performance.now() + timeout
+  for (let pause = 2; ; pause = Math.min(pause * 2, 250)) {
+    const connecting = source.acquire().then((client) => new Connection(source, client))
+    let connection
+    try {
+      connection = await withDeadline(connecting, deadline, () => source.isFull() ? new PoolFullError() : describeTimeout())
+      if (!direct.has(connection.client)) await connection.detectPooler(deadline)
+      return await use(connection, deadline)
+    } catch (error) {
+      connecting.then((late) => late.release(), () => {})
+      if (!isTransient(error) || isKeyLocked(error) || error instanceof UnconfirmedError || source.isClosed()) throw error
+      // The pool's own timeout may come just before the deadline.
+      if (performance.now() + pause >= deadline) throw !connection && source.isFull() ? new PoolFullError() : error
+      await sleep(pause)
+    }
+  }
+}
+
+/** @type {(pool: Pool, acquire: Source['acquire']) => Source} */
+const describePool = (pool, acquire) => ({
+  acquire,
+  release: (client, broken) => client.release(broken),
+  isFull: () => pool.totalCount - pool.idleCount >= pool.options.max,
+  isClosed: () => pool.ending
+})
+
+module.exports = { CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, describePool, isKeyLocked, isTransient, withConnection, withDeadline }

@@ -1,0 +1,134 @@
+'use strict'
+// What a handler or its data layer gets in place of a pg client. Its statements run in the guard's
+// transaction, its own transactions are nested in that one, and it never reaches another request.
+/** @import { PoolClient } from 'pg' */
+/** @import { Nested, Transaction } from '../transaction' */
+/** @import { PgSession } from './session' */
+
+const { AsyncResource } = require('node:async_hooks')
+
+const BEGIN = /^\s*(?:begin(?:\s+(?:work|transaction))?|start\s+transaction)\b([\w\s,]*);?\s*$/i
+const END = /^\s*(?:(commit|end)|rollback|abort)(?:\s+(?:work|transaction))?\s*;?\s*$/i
+// Knex and Drizzle give these names to the savepoints of their nested transactions.
+const ORM_SAVEPOINT = /^(?:(release )|(rollback to ))?savepoint (?:trx|sp)\d+;?$/i
+
+/** @type {(command: string) => () => object} */
+const describeCommand = (command) => () => ({ command, rowCount: null, rows: [], fields: [] })
+
+class JoinedClient {
+  #transaction
+  #session
+  #forOrm
+  /** @type {Nested[]} */
+  #stack = []
+  #hasBegun = false
+
+  /** @param {Transaction} transaction @param {boolean} forOrm The client backs the claim.tx of Knex or Drizzle. */
+  constructor (transaction, forOrm) {
+    this.#transaction = transaction
+    this.#session = /** @type {PgSession} */ (transaction.session)
+    this.#forOrm = forOrm
+  }
+
+  /** @param {any} config @param {any[]} rest */
+  query (config, ...rest) {
+    if (typeof config?.submit === 'function') return this.#stream(config, rest)
+    const callback = typeof rest.at(-1) === 'function' ? rest.pop() : config?.callback
+    const text = typeof config === 'string' ? config : config?.text ?? ''
+    const result = this.#control(text) ?? this.#submit(() => this.#session.client.query(config?.callback ? { ...config, callback: undefined } : config, rest[0]))
+    if (!callback) return result
+    // What a callback throws is the application's uncaught exception, as with pg.
+    result.then((value) => process.nextTick(callback, null, value), (error) => process.nextTick(callback, error))
+  }
+
+  /** @template T @param {() => Promise<T>} send */
+  #submit (send) {
+    this.#session.checkWritable()
+    return this.#transaction.submit(this.#stack.at(-1) ?? null, () => this.#session.enqueue(send))
+  }
+
+  /**
+   * Sends a cursor or a stream, which reports its results and errors itself.
+   * @param {any} submittable @param {any[]} rest
+   */
+  #stream (submittable, rest) {
+    const { client } = this.#session
+    const args = rest.map((argument) => typeof argument === 'function' ? AsyncResource.bind(argument) : argument)
+    this.#submit(async () => { Reflect.apply(client.query, client, [submittable, ...args]) })
+      .catch((error) => submittable.handleError(error, { sync () {}, close () {}, flush () {}, once () {}, removeListener () {} }))
+    return submittable
+  }
+
+  /**
+   * Translates a statement that begins or ends a transaction. Any other form reaches the database, where the seal stops a commit.
+   * @param {string} text
+   * @returns {Promise<object> | undefined}
+   */
+  #control (text) {
+    const savepoint = this.#forOrm && ORM_SAVEPOINT.exec(text)
+    if (savepoint) return savepoint[1] || savepoint[2] ? this.#end(Boolean(savepoint[1])) : this.#begin('')
+    const begin = BEGIN.exec(text)
+    if (begin) return this.#forOrm || this.#stack.length ? Promise.resolve().then(describeCommand('BEGIN')) : this.#begin(begin[1].trim())
+    const end = END.exec(text)
+    if (!end) return undefined
+    if (!this.#forOrm) return this.#hasBegun ? this.#end(Boolean(end[1])) : undefined
+    // claim.tx.commit() leaves the commit to the guard. claim.tx.rollback() is real, so no success can follow it.
+    return end[1] ? Promise.resolve().then(describeCommand('COMMIT')) : undefined
+  }
+
+  /** @param {string} modes */
+  async #begin (modes) {
+    const [nested, begun] = this.#transaction.beginNested(this.#stack.at(-1) ?? null, modes)
+    this.#hasBegun = true
+    this.#stack.push(nested)
+    await begun.catch((error) => {
+      this.#stack = this.#stack.filter((other) => other !== nested)
+      throw error
+    })
+    return describeCommand('BEGIN')()
+  }
+
+  /** @param {boolean} commit */
+  async #end (commit) {
+    const nested = this.#stack.pop()
+    if (nested) await (commit ? this.#transaction.commitNested(nested) : this.#transaction.rollBackNested(nested))
+    return describeCommand(commit ? 'COMMIT' : 'ROLLBACK')()
+  }
+
+  /** A transaction that is given back without a commit is rolled back. */
+  abandon () {
+    while (this.#stack.length) this.#end(false).catch(() => {}) // a failure prevents the guard's commit
+  }
+}
+
+/** @type {(transaction: Transaction, forOrm?: boolean) => Pick<PoolClient, 'query'>} */
+function createClient (transaction, forOrm = false) {
+  const client = new JoinedClient(transaction, forOrm)
+  return { query: /** @type {any} */ (client.query.bind(client)) }
+}
+
+/**
+ * Returns a client that stands for a connection from the application's pool.
+ * @type {(transaction: Transaction, forOrm?: boolean) => PoolClient}
+ */
+function lendClient (transaction, forOrm = false) {
+  const joined = new JoinedClient(transaction, forOrm)
+  const { client } = /** @type {PgSession} */ (transaction.session)
+  let borrowed = !forOrm
+  if (borrowed) transaction.borrowed++
+  const release = () => {
+    if (borrowed) transaction.borrowed--
+    borrowed = false
+    joined.abandon()
+  }
+  const own = { query: joined.query.bind(joined), release, end: async () => release() }
+  return /** @type {any} */ (new Proxy(own, {
+    get (target, name) {
+      if (name in target) return Reflect.get(target, name)
+      const value = Reflect.get(client, name)
+      return typeof value === 'function' ? value.bind(client) : value
+    }
+  }))
+}
+
+module.exports = { createClient, lendClient }

@@ -1,0 +1,205 @@
+'use strict'
+// The transaction in which a handler's rows commit with its response. The files in layers/ connect it to each data layer.
+/** @import { Statement } from './connection' */
+/**
+ * An open database transaction.
+ * @typedef {object} Session
+ * @property {(text: string) => Promise<unknown>} execute Runs a command after the handler's earlier statements.
+ * @property {(savepoint: string | null) => Promise<unknown>} rollBackTo Without a savepoint, rolls back and begins again.
+ * @property {(decide: Decide | null) => Promise<boolean>} end Commits if decide returns true, and frees the connection.
+ * @property {boolean} seesWarnings Whether a cancelled wait for a standby makes the commit throw.
+ */
+/** @typedef {(call: (statement: Statement, values: unknown[]) => Promise<any>) => Promise<boolean>} Decide */
+/**
+ * A transaction of the handler. It is mixed once a statement from outside it has run after its start.
+ * @typedef {{ savepoint: string | null, parent: Nested | null, mixed: boolean }} Nested
+ */
+/** @typedef {{ transaction: Transaction, nested: Nested | null }} Context */
+/** @typedef {(timeout: number, lifetime: number) => Promise<Transaction>} Begin Both arguments are in milliseconds. */
+
+const { AsyncLocalStorage } = require('node:async_hooks')
+const { FINISH_TIMEOUT, withDeadline } = require('./connection')
+
+/** @type {AsyncLocalStorage<Context | undefined>} */
+const storage = new AsyncLocalStorage()
+
+class TransactionEndedError extends Error {
+  message = "the guard's transaction has ended: write before you respond, and do not send a COMMIT or ROLLBACK without a BEGIN of your own"
+}
+
+/**
+ * Running the storage turns on promise hooks, so applications that join no transaction never do.
+ * @type {<T>(work: () => T) => T}
+ */
+const outsideTransaction = (work) => storage.getStore() ? storage.run(undefined, work) : work()
+
+/** @type {(nested: Nested | null, ancestor: Nested) => boolean} */
+const isWithin = (nested, ancestor) => nested !== null && (nested === ancestor || isWithin(nested.parent, ancestor))
+
+class Transaction {
+  /** @type {unknown} What the handler gets as claim.tx. */
+  tx
+  /** Whether the handler has sent a statement. */
+  used = false
+  /** Connections that the data layer has borrowed, on which a statement may be about to arrive. */
+  borrowed = 0
+  ended = false
+  #responded = false
+  #savepoints = 0
+  /** @type {Nested[]} */
+  #open = []
+  /** @type {Set<{ nested: Nested | null }>} */
+  #running = new Set()
+  /** @type {Error | undefined} Why the transaction must not commit. */
+  #spoiled
+  #onIdle = () => {}
+  /** @type {(final: boolean) => void} */
+  #settle = () => {}
+  /** @type {Promise<boolean>} */
+  #final = new Promise((resolve) => { this.#settle = resolve })
+
+  /** @param {Session} session @param {object | null} client The application's client, whose calls join this transaction. */
+  constructor (session, client) {
+    this.session = session
+    this.client = client
+  }
+
+  /** @template T @param {() => T} handler @param {Nested | null} nested */
+  enter (handler, nested = null) {
+    return this.client ? storage.run({ transaction: this, nested }, handler) : handler()
+  }
+
+  /** Whether a call on the application's client belongs to this transaction, or comes after the response. */
+  isJoinable () {
+    return !this.ended && (!this.#responded || this.#open.length > 0)
+  }
+
+  noteResponse () {
+    this.#responded = true
+  }
+
+  /** @param {boolean} final The handler will not run again for this key. */
+  settle (final) {
+    this.#settle(final)
+  }
+
+  /** Holds back a call that comes after the response. If the handler may run again, the call would be repeated, so it fails. */
+  async admitLateCall () {
+    if (!await this.#final) throw new TransactionEndedError()
+  }
+
+  /**
+   * Runs one of the handler's statements.
+   * @template T
+   * @param {Nested | null} nested @param {() => Promise<T>} send
+   */
+  submit (nested, send) {
+    if (this.ended) throw new TransactionEndedError()
+    this.used = true
+    for (const other of this.#open) other.mixed ||= !isWithin(nested, other)
+    const statement = { nested }
+    this.#running.add(statement)
+    return send().finally(() => {
+      this.#running.delete(statement)
+      this.#checkIdle()
+    })
+  }
+
+  /**
+   * Begins a transaction of the handler as a savepoint. Before the first statement, none is needed.
+   * @param {Nested | null} parent @param {string} modes PostgreSQL rejects an isolation level other than the current one.
+   * @returns {[Nested, Promise<unknown>]}
+   */
+  beginNested (parent, modes = '') {
+    if (this.ended) throw new TransactionEndedError()
+    const savepoint = this.used || modes || this.#open.length ? `payonce_${++this.#savepoints}` : null
+    const nested = { savepoint, parent, mixed: this.#running.size > 0 }
+    this.#open.push(nested)
+    if (!savepoint) return [nested, Promise.resolve()]
+    return [nested, this.session.execute(`SAVEPOINT ${savepoint}${modes && `; SET TRANSACTION ${modes}`}`).catch(async (error) => {
+      await this.rollBackNested(nested).catch(() => {})
+      throw error
+    })]
+  }
+
+  /** @param {Nested} nested */
+  async commitNested (nested) {
+    if (this.ended) throw new TransactionEndedError()
+    try {
+      // Releasing a savepoint would also release the later ones of parallel transactions.
+      if (nested.savepoint && this.#open.at(-1) === nested) await this.session.execute(`RELEASE ${nested.savepoint}`)
+    } catch (error) {
+      await this.rollBackNested(nested).catch(() => {})
+      throw error
+    }
+    this.#forget(nested)
+  }
+
+  /** @param {Nested} nested */
+  async rollBackNested (nested) {
+    if (this.ended || !this.#open.includes(nested)) return
+    if (nested.mixed) this.#spoiled ??= new Error('a rollback of the handler also undid statements that ran beside that transaction')
+    if (this.#responded) this.#spoiled ??= new Error('the handler rolled back after it had responded')
+    try {
+      await this.session.rollBackTo(nested.savepoint)
+    } catch (/** @type {any} */ error) {
+      this.#spoiled ??= error
+      throw error
+    } finally {
+      this.#forget(nested)
+    }
+  }
+
+  /** @param {Nested} nested */
+  #forget (nested) {
+    this.#open = this.#open.filter((other) => other !== nested)
+    this.#checkIdle()
+  }
+
+  #checkIdle () {
+    if (!this.#open.length && !this.#running.size) this.#onIdle()
+  }
+
+  /** A handler may respond from inside its transaction, half of which must not commit. */
+  async #awaitHandler () {
+    if (this.borrowed) await new Promise(setImmediate)
+    const deadline = performance.now() + FINISH_TIMEOUT
+    while (this.#open.length || this.#running.size) {
+      await withDeadline(new Promise((resolve) => { this.#onIdle = () => resolve(null) }), deadline,
+        () => new Error('the handler responded, but left a statement or a transaction unfinished'))
+    }
+    this.ended = true
+    if (this.#spoiled) throw this.#spoiled
+  }
+
+  /**
+   * Commits if decide returns true, and otherwise rolls back.
+   * @param {Decide} decide
+   */
+  async commitIf (decide) {
+    try {
+      await this.#awaitHandler()
+    } catch (error) {
+      await this.rollBack()
+      throw error
+    }
+    return this.session.end(decide)
+  }
+
+  /** A failed rollback closes the connection, which has the same effect. */
+  async rollBack () {
+    this.ended = true
+    await this.session.end(null).catch((error) => console.warn('payonce: a rollback failed:', String(error)))
+  }
+}
+
+/**
+ * Returns the running handler's context if its transaction is on this client.
+ * @param {object} client
+ */
+function findContext (client) {
+  const context = storage.getStore()
+  return context?.transaction.client === client ? context : undefined
+}
+
+module.exports = { Transaction, TransactionEndedError, findContext, outsideTransaction }

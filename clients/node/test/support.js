@@ -1,0 +1,51 @@
+'use strict'
+// clients/conformance runs these tests with a DATABASE_URL whose database has the guard and the tables of its setup.sql.
+
+const { randomUUID } = require('node:crypto')
+const { once } = require('node:events')
+const { after } = require('node:test')
+const { setTimeout: sleep } = require('node:timers/promises')
+const { Pool } = require('pg')
+const { Guard } = require('..')
+
+const connectionString = process.env.DATABASE_URL
+const admin = new Pool({ connectionString, allowExitOnIdle: true })
+const guard = new Guard({ connectionString })
+after(() => guard.close())
+
+const countRows = async (order) => (await admin.query('SELECT FROM purchases WHERE order_id = $1', [order])).rowCount
+
+async function waitUntil (isDone) {
+  while (!await isDone()) await sleep(20)
+}
+
+/** Returns a promise with a method that resolves it. */
+function createGate () {
+  let open
+  return Object.assign(new Promise((resolve) => { open = resolve }), { open })
+}
+
+/** Returns a function that sends a request and summarizes the response. It retries a claim that timed out on a slow machine. */
+function createSender (url) {
+  return async function send (key, { body = {}, retry = true } = {}) {
+    const headers = { ...key && { 'Idempotency-Key': key }, ...!(body instanceof FormData) && { 'Content-Type': 'application/json' } }
+    const response = await fetch(url, { method: 'POST', headers, body: body instanceof FormData ? body : JSON.stringify(body) })
+    const text = await response.text()
+    const code = response.headers.get('Content-Type') === 'application/problem+json' && JSON.parse(text).code
+    const isUnclaimed = code === 'database_unavailable' || (retry && ['server_busy', 'key_in_progress'].includes(code))
+    if (isUnclaimed) return sleep(50).then(() => send(key, { body, retry }))
+    return [response.status, code, response.headers.has('Idempotency-Replayed') && 'replay'].filter(Boolean).join(' ')
+  }
+}
+
+/** Serves one Express route, whose error handler responds with error.status or 500, until the test ends. */
+async function serve (t, ...handlers) {
+  const app = require('express')().post('/', ...handlers)
+  app.use((error, req, res, next) => res.headersSent ? next() : res.status(error.status ?? 500).json({ code: 500 }))
+  const server = app.listen(0, '127.0.0.1')
+  t.after(() => server.close().closeAllConnections())
+  await once(server, 'listening')
+  return createSender(`http://127.0.0.1:${server.address().port}`)
+}
+
+module.exports = { admin, connectionString, countRows, createGate, createKey: randomUUID, createSender, guard, serve, waitUntil }
