@@ -1,9 +1,20 @@
 'use strict'
+// For all JavaScript and TypeScript in the repository. clients/node/lint.sh runs it from the root folder.
 
-const globals = Object.fromEntries([...Object.getOwnPropertyNames(globalThis), '__dirname'].map((name) => [name, 'readonly']))
+const typescript = require('typescript-eslint')
+
+const declare = (names) => Object.fromEntries(names.map((name) => [name, 'readonly']))
+const TYPESCRIPT = ['**/*.ts', '**/*.mts']
+const BROWSER = ['examples/checkout/*.js', 'internal/console/assets/*.js', 'internal/lab/pspsim/pages/*.js']
+const BROWSER_GLOBALS = ['DOMParser', 'Option', 'addEventListener', 'document', 'getSelection', 'history', 'localStorage', 'location', 'sessionStorage', 'window']
 
 module.exports = [
   require('@eslint/js').configs.recommended,
-  { languageOptions: { globals }, rules: { eqeqeq: 'error', 'no-var': 'error', 'prefer-const': 'error' } },
-  { files: ['**/*.js'], languageOptions: { sourceType: 'commonjs' } }
+  {
+    languageOptions: { globals: declare([...Object.getOwnPropertyNames(globalThis), '__dirname']) },
+    rules: { eqeqeq: ['error', 'smart'], 'no-var': 'error', 'prefer-const': 'error' }
+  },
+  { files: ['**/*.js'], languageOptions: { sourceType: 'commonjs' } },
+  { files: BROWSER, languageOptions: { globals: declare(BROWSER_GLOBALS) } },
+  ...typescript.configs.recommended.map((config) => ({ ...config, files: TYPESCRIPT }))
 ]

@@ -1,16 +1,18 @@
 #!/bin/sh
-# Lints and type-checks the Node.js package and its examples.
+# Lints all JavaScript and TypeScript, and type-checks the Node.js package and its NestJS app.
 set -eu
 cd "$(dirname "$0")/../.."
 modules=$(scripts/npm-packages.sh clients/conformance path)
+PATH=$(scripts/conda-packages.sh scripts/node path)/bin:$modules/.bin:$PATH
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-NODE_PATH=$modules "$modules/.bin/eslint" --config clients/eslint.config.js clients examples/middleware
+NODE_PATH=$modules eslint --config clients/eslint.config.js --max-warnings 0 .
 
-# tsc resolves imports from a node_modules above the sources.
-cp -R clients/node clients/conformance/types.mts "$work"
-mv "$work/types.mts" "$work/node"
-ln -s "$modules" "$work/node_modules"
+# This also links the node_modules from which tsc resolves imports.
+clients/conformance/frameworks/nestjs/build.sh "$work" --noEmit
+cp -R clients/node "$work"
+cp clients/conformance/types.mts "$work/node"
 cd "$work/node"
-"$modules/.bin/tsc" --strict --noEmit --allowJs --checkJs --resolveJsonModule --module node16 --target es2022 --lib es2022 \
-    --types node lib/*.js types.mts
+# Drizzle's declarations import drivers that are not installed, so libraries are not checked there.
+tsc --strict --noEmit --module nodenext --target es2022 --types node --skipLibCheck types.mts
+tsc --strict --noEmit --module nodenext --target es2022 --types node --allowJs --checkJs --resolveJsonModule --lib es2022 lib/*.js
