@@ -34,11 +34,15 @@ test: ## Run the fast tests; they need only Go and PostgreSQL
 	@scripts/test.sh fast
 
 .PHONY: test-all
-test-all: test test-slow simulate test-race ## Run all tests, and install what they need
+test-all: test test-slow test-pooler simulate test-race ## Run all tests, and install what they need
 
 .PHONY: test-slow
 test-slow: tools ## Run the slow tests: browsers, other languages, chaos, failover, upgrades
 	@scripts/test.sh slow
+
+.PHONY: test-pooler
+test-pooler: ## Run the database tests with the driver setting that PgBouncer needs
+	@scripts/test.sh pooler
 
 .PHONY: test-race
 test-race: ## Run the fast tests of the concurrent packages with the race detector

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs one tier of the Go tests: fast, slow, race or citus. Further arguments are
+# Runs one tier of the Go tests: fast, slow, pooler, race or citus. Further arguments are
 # packages, to run a part of the tier. docs/contributing.md describes the tiers.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -42,6 +42,12 @@ slow)
     go build -buildvcs=false -o "$PAYONCE_TEST_PROGRAM" ./cmd/payonce
     run_tests -tags slow -run "^($names)\$" "${packages[@]}"
     ;;
+pooler)
+    # In this mode the driver does not learn parameter types from the server.
+    export PAYONCE_TEST_URL_OPTIONS=default_query_exec_mode=exec
+    [ $# -gt 0 ] || set -- ./internal/{api,operator,reconciliation,outbox,console}
+    run_tests "$@"
+    ;;
 citus)
     export PAYONCE_TEST_SOURCE=citus PAYONCE_TEST_PROGRAM=$PWD/bin/test/payonce
     go build -buildvcs=false -o "$PAYONCE_TEST_PROGRAM" ./cmd/payonce
@@ -63,7 +69,7 @@ race)
     run_tests -race "$@"
     ;;
 *)
-    echo "usage: $0 fast|slow|race|citus [PACKAGE...]" >&2
+    echo "usage: $0 fast|slow|pooler|race|citus [PACKAGE...]" >&2
     exit 2
     ;;
 esac

@@ -65,7 +65,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        steps: [lint cross, slow, simulate, race, bench quickstart]
+        steps: [lint cross, postgres slow, pooler simulate, race, bench quickstart]
     env:
       DEBIAN_FRONTEND: noninteractive
     steps:

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -303,7 +304,19 @@ func (s *server) database(t testing.TB, migrated bool) *DB {
 		}
 		t.Errorf("drop the test database: %v", err)
 	})
-	return &DB{URL: s.urlOf(name, nil), AppURL: s.urlOf(name, url.UserPassword(appRole, appPassword))}
+	return &DB{URL: addOptions(s.urlOf(name, nil)), AppURL: addOptions(s.urlOf(name, url.UserPassword(appRole, appPassword)))}
+}
+
+// addOptions appends PAYONCE_TEST_URL_OPTIONS to the query of a test database's URL.
+func addOptions(address string) string {
+	options := os.Getenv("PAYONCE_TEST_URL_OPTIONS")
+	switch {
+	case options == "":
+		return address
+	case strings.Contains(address, "?"):
+		return address + "&" + options
+	}
+	return address + "?" + options
 }
 
 func (s *server) urlOf(database string, as *url.Userinfo) string {
