@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/payonce/payonce/internal/database/cluster"
 	"github.com/payonce/payonce/internal/database/cluster/freeport"
+	"github.com/payonce/payonce/internal/lab/relay"
 	"github.com/payonce/payonce/internal/lab/stage"
 )
 
@@ -50,6 +52,7 @@ type database struct {
 	primary     int
 	made        int // servers made so far, each with a folder of its own
 	links       [][]*toxiproxy.Proxy
+	relays      [][]*relay.Relay // One stands in front of each link.
 	replication *toxiproxy.Proxy
 }
 
@@ -81,12 +84,17 @@ func (d *database) open(ctx context.Context, servers int) error {
 			links[place] = toxiproxy.NewProxy(d.api, fmt.Sprintf("server %d to place %d", len(d.links), place), "127.0.0.1:0", freeport.Closed())
 		}
 		links[0].Upstream = d.places[0].Address()
+		d.links, d.relays = append(d.links, links), append(d.relays, nil)
 		for _, link := range links {
 			if err := startLink(link); err != nil {
 				return err
 			}
+			front, err := relay.Start(ctx, link.Listen)
+			if err != nil {
+				return err
+			}
+			d.relays[len(d.relays)-1] = append(d.relays[len(d.relays)-1], front)
 		}
-		d.links = append(d.links, links)
 	}
 	if d.failover == NoFailover {
 		return nil
@@ -177,8 +185,8 @@ func (d *database) ownerURL() string { return d.places[d.primary].URL() }
 // serverURL is what a server is given: every place by its proxy.
 func (d *database) serverURL(server int) string {
 	hosts := make([]string, 0, len(d.links[server]))
-	for _, link := range d.links[server] {
-		hosts = append(hosts, link.Listen)
+	for _, front := range d.relays[server] {
+		hosts = append(hosts, front.Address())
 	}
 	u := url.URL{
 		Scheme: "postgres", User: url.UserPassword(appRole, appPassword), Host: strings.Join(hosts, ","), Path: "/" + databaseName,
@@ -279,6 +287,9 @@ func (d *database) heal(ctx context.Context) error {
 }
 
 func (d *database) close(ctx context.Context) error {
+	for _, front := range slices.Concat(d.relays...) {
+		front.Close()
+	}
 	for _, links := range d.links {
 		for _, link := range links {
 			link.Stop()

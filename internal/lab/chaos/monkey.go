@@ -52,6 +52,7 @@ var troubles = []trouble{
 	{3, (*monkey).cutConnections},
 	{3, (*monkey).slowConnections},
 	{3, (*monkey).silenceConnections},
+	{1, (*monkey).abandonConnections},
 }
 
 // rage breaks things until ending is over, and mends them.
@@ -274,4 +275,16 @@ func (m *monkey) silenceConnections(ctx context.Context) {
 			return nil
 		},
 		func(link *toxiproxy.Proxy) error { link.Toxics.ResetToxics(ctx); return nil })
+}
+
+// abandonConnections silences a server's open connections for ever, and lets new ones work. The server has to
+// notice that by itself, as it must when a primary loses power.
+func (m *monkey) abandonConnections(context.Context) {
+	m.on(func(server int) error {
+		m.Strike("connections: silent for ever")
+		for _, front := range m.database.relays[server] {
+			front.Silence()
+		}
+		return nil
+	})
 }
