@@ -20,13 +20,18 @@ var include = regexp.MustCompile(`\{\{ template "([^"]+)" \. \}\}`)
 func TestReleasedMigrationsAreFrozen(t *testing.T) {
 	t.Parallel()
 	frozen := map[string]string{
-		"001_guard.sql":       "032d764431d0617a",
-		"002_payments.sql":    "dce385887143062e",
-		"003_functions.sql":   "38a2dc16b6312b6d",
-		"004_api_key_use.sql": "d3e7cbc8a4028d89",
-		"005_movements.sql":   "84a785c8326a5a68",
-		"006_statements.sql":  "98b61f92a9ef0090",
-		"007_for_people.sql":  "88c86d7533f01e00",
+		"001_guard.sql":             "032d764431d0617a",
+		"002_payments.sql":          "dce385887143062e",
+		"003_functions.sql":         "38a2dc16b6312b6d",
+		"004_api_key_use.sql":       "d3e7cbc8a4028d89",
+		"005_movements.sql":         "84a785c8326a5a68",
+		"006_statements.sql":        "98b61f92a9ef0090",
+		"007_for_people.sql":        "88c86d7533f01e00",
+		"008_merchants.sql":         "a6b9f74760b4c997",
+		"009_attempts.sql":          "940c956a0c388c96",
+		"010_statement_imports.sql": "cf113bb3913d3104",
+		"011_guard_continuity.sql":  "3e9b8816aafcfd8a",
+		"012_recovery.sql":          "0e4ee32cab720f3f",
 	}
 	require.Len(t, frozen, upgrade.Releases[len(upgrade.Releases)-1].Schema)
 	for name, sum := range frozen {

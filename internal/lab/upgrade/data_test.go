@@ -4,6 +4,7 @@ package upgrade
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"slices"
@@ -32,8 +33,11 @@ UNION SELECT 'api key ' || CASE WHEN revoked_at IS NULL THEN 'in use' ELSE 'revo
 UNION SELECT 'ended by a person: ' || action FROM guard.operator_log `
 
 // waitingWebhooksSQL lists the ids of the merchant webhooks that a released dump has yet to deliver.
+// The tests give the listed merchant no endpoint.
 const waitingWebhooksSQL = `
-SELECT kind || ':' || coalesce(nullif(reference, ''), order_id) FROM payments.outbox WHERE delivered_at IS NULL`
+SELECT kind || ':' || CASE WHEN kind = 'recovery_started' THEN (to_jsonb(e) ->> 'merchant') || '/' ELSE '' END || coalesce(nullif(reference, ''), order_id)
+  FROM payments.outbox AS e
+ WHERE delivered_at IS NULL AND to_jsonb(e) ->> 'withdrawn_at' IS NULL AND order_id <> 'listed'`
 
 // requireEveryState checks that a dump has what its upgrade test needs to mean something.
 func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
@@ -64,6 +68,13 @@ func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 			}
 		}
 	}
+	if release.Schema >= 12 {
+		more += ` UNION SELECT 'listed merchant' FROM payments.orders WHERE listed
+			UNION SELECT 'metadata' FROM payments.orders WHERE metadata IS NOT NULL
+			UNION SELECT 'event in the feed' FROM payments.outbox WHERE feed_position IS NOT NULL
+			UNION SELECT 'recovery window' FROM payments.recoveries`
+		want = append(want, "listed merchant", "metadata", "event in the feed", "recovery window")
+	}
 	found := queryStrings(t, conn, statesSQL+more)
 	require.Empty(t, slices.DeleteFunc(want, func(state string) bool { return slices.Contains(found, state) }), "missing in the dump")
 }
@@ -82,14 +93,46 @@ func readContents(t *testing.T, release Release, conn *pgx.Conn) []string {
 			UNION ALL SELECT (day, provider, kind, amount, fee, difference)::text FROM payments.statement_lines
 			UNION ALL SELECT (day, provider, currency, kind, entries, amount)::text FROM payments.statement_sums`
 	}
+	if release.Schema >= 12 {
+		sql += ` UNION ALL SELECT (merchant, order_id, listed, metadata)::text FROM payments.orders
+			UNION ALL SELECT (merchant, movement_id, account, status, metadata)::text FROM payments.movements
+			UNION ALL SELECT (merchant, order_id, kind, reference, feed_position, snapshot)::text FROM payments.outbox
+			UNION ALL SELECT i::text FROM payments.statement_imports AS i
+			UNION ALL SELECT (detected_at, since, ended_at)::text FROM payments.recoveries
+			UNION ALL SELECT installation_id FROM payments.installation`
+	}
 	return queryStrings(t, conn, sql)
 }
 
 // TestReleasedData upgrades the database that each release wrote, and continues the work in it.
-func TestReleasedData(t *testing.T) { forEachRelease(t, upgradeDump) }
+func TestReleasedData(t *testing.T) {
+	t.Parallel()
+	for major := 15; major <= 18; major++ {
+		t.Run(fmt.Sprint("postgresql", major), func(t *testing.T) {
+			server := pgtest.Server(t, pgtest.WithBinDir(pgtest.Programs(t, major)))
+			for _, release := range Releases {
+				t.Run(release.Name(), func(t *testing.T) {
+					t.Parallel()
+					db := server.Empty(t)
+					upgradeDump(t, release, db)
+					requireAlterableTables(t, db.Conn(t))
+				})
+			}
+		})
+	}
+}
 
-func upgradeDump(t *testing.T, release Release) {
-	db := pgtest.Empty(t)
+// requireAlterableTables checks that nothing blocks the next migration.
+func requireAlterableTables(t *testing.T, conn *pgx.Conn) {
+	tables := queryStrings(t, conn, "SELECT schemaname || '.' || tablename FROM pg_tables WHERE schemaname IN ('guard', 'payments')")
+	require.Contains(t, tables, "payments.movements")
+	for _, table := range tables {
+		_, err := conn.Exec(t.Context(), "ALTER TABLE "+table+" ADD COLUMN next_release int NOT NULL DEFAULT 1")
+		require.NoError(t, err, table)
+	}
+}
+
+func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 	conn := db.Conn(t)
 	require.NoError(t, release.Restore(t.Context(), conn))
 	requireEveryState(t, release, conn)

@@ -21,14 +21,15 @@ import (
 func TestWorkInDoubt(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, release Release) {
 		r := startReleased(t, release)
-		s := &scenario{t: t, server: r.servers[0], simulator: r.simulator.URL()}
+		s := &scenario{t: t, release: release, server: r.servers[0], simulator: r.simulator.URL()}
 		resend := r.capture2C2P()
 		var unfinished []call
 		failed := map[string]call{}
 		want := map[string]int64{}
 		for provider := range currencies {
 			// Schema 3's refund query does not work at 2C2P, so it never concludes "failed" there.
-			if late := "late" + provider; provider != "2c2p" || release.Schema > 3 {
+			// Schema 12 keeps such a refund in doubt instead.
+			if late := "late" + provider; release.Schema < 12 && (provider != "2c2p" || release.Schema > 3) {
 				failed[late] = s.leaveFailedRefund(provider)
 				if provider == "2c2p" { // only the request itself carries the reference
 					resend()

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
@@ -79,7 +80,7 @@ func promises(t *testing.T, release Release, program string) []string {
 }
 
 var (
-	helpCommand = regexp.MustCompile(`(?m)^  ([a-z]+) +\S`)
+	helpCommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +\S`)
 	helpFlag    = regexp.MustCompile(`(?m)^ +(?:(-\w), | {4})--([\w-]+)(?: ([a-z]\w*))? {2,}(.*)$`)
 	helpDefault = regexp.MustCompile(`\(default ([^)]*)\)$`)
 	helpExit    = regexp.MustCompile(`(?s)Exit code: (.*?)\n\n`)
@@ -104,8 +105,13 @@ func (f facts) commands(t *testing.T, program, path string) {
 			f.add("exit payonce%s %s", path, code[1])
 		}
 	}
-	if _, list, found := strings.Cut(help, "Available Commands:\n"); found {
-		list, _, _ = strings.Cut(list, "\n\n")
+	// The root command lists its commands in several groups.
+	_, lists, _ := strings.Cut(help, "\nUsage:\n")
+	_, lists, _ = strings.Cut(lists, "\n\n")
+	for list := range strings.SplitSeq(lists, "\n\n") {
+		if title, _, _ := strings.Cut(list, ":"); slices.Contains([]string{"Aliases", "Examples", "Flags", "Global Flags"}, title) {
+			continue
+		}
 		for _, command := range helpCommand.FindAllStringSubmatch(list, -1) {
 			if command[1] != "help" && command[1] != "completion" {
 				f.commands(t, program, path+" "+command[1])
@@ -314,10 +320,10 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 			require.NoError(t, err)
 		}
 	}
-	require.Eventually(t, func() bool {
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		receiving.Lock()
 		defer receiving.Unlock()
-		return len(told) == len(waiting)
+		assert.Empty(t, slices.DeleteFunc(slices.Clone(waiting), func(id string) bool { return told[id] }), "undelivered")
 	}, time.Minute, 50*time.Millisecond)
 	receiver.Close()
 

@@ -36,7 +36,7 @@ type recorder struct {
 // oldest supported PostgreSQL. The records of older releases never change.
 func TestRecordData(t *testing.T) {
 	release := Releases[len(Releases)-1]
-	r := &recorder{scenario: scenario{t: t}, program: releasedProgram(t, release), db: pgtest.Empty(t)}
+	r := &recorder{scenario: scenario{t: t, release: release}, program: releasedProgram(t, release), db: pgtest.Empty(t)}
 	r.conn = r.db.Conn(t)
 	runCommand(t, r.db, r.program, "migrate")
 	r.exec(`SELECT payments.create_api_key(sha256('` + apiKey + `'), 'shop', 'in use');
@@ -46,10 +46,15 @@ func TestRecordData(t *testing.T) {
 	runCommand(t, r.db, r.program, "apikey", "create", "--merchant", "other", "--may", "read")
 	server := r.start()
 	r.makeFinishedWork()
+	r.makeListedPayment()
 	r.makeStatements()
 	r.makeCases()
 	r.crashWithWorkInFlight(server)
-	runCommand(t, r.db, r.program, "keys", "release", "shop", "charge-given-up", "--actor", "ann", "--reason", "the buyer gave up", "--yes")
+	for _, key := range []string{"charge-given-up", "refund-given-up-1"} {
+		runCommand(t, r.db, r.program, "keys", "release", "shop", key, "--actor", "ann", "--reason", "the buyer gave up", "--yes")
+	}
+	runCommand(t, r.db, r.program, "recover", "--since", "1h")
+	runCommand(t, r.db, r.program, "recover", "--end", "--yes")
 
 	dump, err := exec.CommandContext(t.Context(), "pg_dump", "--inserts", "--no-owner", "--dbname="+r.db.URL).Output()
 	require.NoError(t, err)
@@ -118,7 +123,7 @@ func (r *recorder) awaitMovements(condition string, want int) {
 
 func (r *recorder) createOrder(order, sku string) {
 	r.send(call{Method: http.MethodPost, Path: "/v1/orders", Key: "order-" + order, Body: fmt.Sprintf(
-		`{"order_id":%q,"amount":1000,"currency":"CNY","items":[{"sku":%q,"quantity":1}]}`, order, sku)}, http.StatusCreated)
+		`{"order_id":%q,"amount":1000,"currency":"CNY","items":[{"sku":%q,"quantity":1}],"metadata":{"cart":"7"}}`, order, sku)}, http.StatusCreated)
 }
 
 func (r *recorder) holdBuyer(order string) {
@@ -151,8 +156,7 @@ func (r *recorder) makeFinishedWork() {
 	}
 	r.armFault("stripe", "charge", "decline", 1)
 	r.send(chargeCall("declined", "stripe"), http.StatusPaymentRequired)
-	r.armFault("wechat", "charge", "error_before", 1)
-	r.send(chargeCall("unsent", "wechat"), http.StatusServiceUnavailable)
+	r.createOrder("unsent", "tea")
 	r.armFault("wechat", "refund", "decline", 1)
 	r.send(refundCall("paid-wechat", "refused-1", 300), http.StatusPaymentRequired)
 
@@ -169,6 +173,17 @@ func (r *recorder) makeFinishedWork() {
 	for _, order := range []string{"new", "closed", "paid-wechat", "parted", "repaid", "dispute_open", "dispute_won", "dispute_lost"} {
 		r.send(orderCall(order), http.StatusOK)
 	}
+}
+
+// makeListedPayment records a payment of a merchant with its own provider account.
+func (r *recorder) makeListedPayment() {
+	r.exec(`SELECT payments.finish_attempt(
+		           p_merchant => 'teahouse', p_key => 'k', p_fence => s.fence, p_order_id => 'listed', p_movement_id => 'ch_listed', p_status => 'succeeded',
+		           p_evidence => '{"result": "succeeded", "mark": "ch_listed", "amount": 1000, "currency": "CNY"}', p_response_status => 201)
+		  FROM payments.start_charge(
+		           p_merchant => 'teahouse', p_key => 'k', p_request_path => 'POST /v1/charges', p_request_hash => sha256(''), p_order_id => 'listed',
+		           p_charge_id => 'ch_listed', p_provider => 'alipay', p_amount => 1000, p_currency => 'CNY', p_number => 'listed', p_stem => 'listed_', p_direct => true,
+		           p_account => 'teahouse', p_ttl => '3600 days') AS s`)
 }
 
 // makeStatements imports three days from each provider, with discrepancies of each kind.
@@ -221,15 +236,21 @@ func (r *recorder) makeCases() {
 	} {
 		r.exec(fmt.Sprintf("SELECT payments.apply_notification('%s', 'webhook:%[1]s:%d', %s)", event[0], i, event[1]))
 	}
-	r.exec(`SELECT payments.operator_resolve_case((SELECT max(case_id) FROM payments.cases), 'ann', 'sent by bank transfer');
-		SELECT payments.outbox_delivered('stocked', 'order_confirmation', '')`)
+	// The remaining kinds need lost commits or faulty statements.
+	r.exec(`SELECT payments.open_case('shop', k, 'paid-wechat', NULL, 'planted', '{"provider": "wechat", "amount": 1000, "currency": "CNY"}')
+		  FROM unnest(payments.case_kinds()) AS k WHERE k NOT IN (SELECT kind FROM payments.cases)`)
+	r.exec(`SELECT payments.operator_resolve_case((SELECT max(case_id) FROM payments.cases WHERE kind = 'refund_failed'), 'ann', 'sent by bank transfer');
+		SELECT payments.record_delivery('shop', 'stocked', 'order_confirmation', '', 1, true, 'HTTP 204')`)
+	r.poll(call{Method: http.MethodGet, Path: "/v1/events?limit=3"}, http.StatusOK, "")
 }
 
 // crashWithWorkInFlight leaves charges and refunds in flight at every provider.
 func (r *recorder) crashWithWorkInFlight(server *stage.Server) {
 	running := []call{}
 	for provider := range currencies {
-		r.leaveFailedRefund(provider)
+		r.pay("late"+provider, provider)
+		r.armFault(provider, "refund", "decline", 1)
+		r.send(refundCall("late"+provider, "late"+provider+"1", 300), http.StatusPaymentRequired)
 		r.pay("paid"+provider, provider)
 		r.pay("dying"+provider, provider)
 		r.send(chargeCall("waiting"+provider, provider), http.StatusCreated)
@@ -237,17 +258,11 @@ func (r *recorder) crashWithWorkInFlight(server *stage.Server) {
 		running = append(running, chargeCall(order, provider), refundCall("dying"+provider, "dying"+provider+"1", 300))
 	}
 	r.pay("refunding", "wechat")
+	r.pay("given-back", "wechat")
 	// From here on webhooks fail, so that none resolves what is in doubt.
 	r.exec("ALTER FUNCTION payments.apply_event RENAME TO apply_event_off")
 	defer r.exec("ALTER FUNCTION payments.apply_event_off RENAME TO apply_event")
 	r.send(refundCall("refunding", "pending-1", 300), http.StatusCreated)
-	for provider := range currencies {
-		r.leaveInDoubt(provider, "paid"+provider, "paid"+provider+"1")
-	}
-	r.armFault("wechat", "charge", "drop_after", 2)
-	r.send(chargeCall("in-doubt", "wechat"), http.StatusGatewayTimeout)
-	r.send(chargeCall("given-up", "wechat"), http.StatusGatewayTimeout)
-
 	for provider := range currencies {
 		for _, op := range []string{"charge", "refund"} {
 			r.control("/faults", `{"provider":%q,"op":%q,"fault":"delay","delay_ms":600000}`, provider, op)
@@ -258,5 +273,14 @@ func (r *recorder) crashWithWorkInFlight(server *stage.Server) {
 		go func() { _, _ = c.send(r.t.Context(), r.server) }()
 	}
 	r.awaitMovements("status = 'processing'", len(running))
+	time.Sleep(3 * time.Second) // until the delayed calls have reached the simulator
+	for provider := range currencies {
+		r.leaveInDoubt(provider, "paid"+provider, "paid"+provider+"1")
+	}
+	r.armFault("wechat", "charge", "drop_after", 2)
+	r.send(chargeCall("in-doubt", "wechat"), http.StatusGatewayTimeout)
+	r.send(chargeCall("given-up", "wechat"), http.StatusGatewayTimeout)
+	r.armFault("wechat", "refund", "drop_after", 1)
+	r.send(refundCall("given-back", "given-up-1", 300), http.StatusGatewayTimeout)
 	server.Kill()
 }

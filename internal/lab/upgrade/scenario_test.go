@@ -21,6 +21,7 @@ var currencies = map[string]string{"alipay": "CNY", "wechat": "CNY", "stripe": "
 // scenario drives a server and a simulator over HTTP, so either may be a released one.
 type scenario struct {
 	t                 *testing.T
+	release           Release
 	server, simulator string
 	calls             []call
 }
@@ -108,6 +109,9 @@ func (s *scenario) leaveFailedRefund(provider string) call {
 // were lost. The provider's status queries fail from then on.
 func (s *scenario) leaveInDoubt(provider, paidOrder, refundID string) []call {
 	s.t.Helper()
+	if provider == "2c2p" && s.release.Schema >= 12 { // It reads the payment's currency before a refund.
+		s.control("/faults", `{"provider":"2c2p","op":"query","fault":"delay","delay_ms":1}`)
+	}
 	s.armFault(provider, "query", "drop_after", 1000)
 	s.armFault(provider, "refund", "drop_after", 1)
 	s.armFault(provider, "charge", "drop_after", 1)
