@@ -51,6 +51,9 @@ func Apply(ctx context.Context, conn *pgx.Conn) error {
 	if _, err := conn.Exec(ctx, restoreStatistics); err != nil {
 		return fmt.Errorf("analyze the payment tables: %w", err)
 	}
+	if _, err := conn.Exec(ctx, "SELECT payments.advance_counters()"); err != nil {
+		return fmt.Errorf("advance the identity counters: %w", err)
+	}
 	return makeIndexes(ctx, conn)
 }
 
@@ -144,6 +147,15 @@ BEGIN
 END;
 $do$;`
 
+// identifyVersionRow lets the version be updated under a publication FOR ALL TABLES. tern creates the table without a key.
+const identifyVersionRow = `DO $do$
+BEGIN
+    IF (SELECT c.relreplident FROM pg_catalog.pg_class AS c WHERE c.oid = '` + VersionTable + `'::pg_catalog.regclass) = 'd' THEN
+        ALTER TABLE ` + VersionTable + ` REPLICA IDENTITY FULL;
+    END IF;
+END;
+$do$`
+
 func upgrade(ctx context.Context, conn *pgx.Conn, steps []*migrate.Migration, install string) error {
 	options := pgx.TxOptions{IsoLevel: pgx.ReadCommitted, AccessMode: pgx.ReadWrite}
 	err := pgx.BeginTxFunc(ctx, conn, options, func(tx pgx.Tx) error {
@@ -172,6 +184,9 @@ func upgrade(ctx context.Context, conn *pgx.Conn, steps []*migrate.Migration, in
 			if err := execAll(ctx, conn, statements...); err != nil {
 				return fmt.Errorf("migration %s: %w", step.Name, err)
 			}
+		}
+		if _, err := tx.Exec(ctx, identifyVersionRow); err != nil {
+			return fmt.Errorf("prepare %s for logical replication: %w", VersionTable, err)
 		}
 		if _, err := tx.Exec(ctx, "UPDATE "+VersionTable+" SET version = $1", len(steps)); err != nil {
 			return err

@@ -29,6 +29,8 @@ var onlineSteps = []onlineStep{
 
 const (
 	firstReleased = 3
+	// lastWithRowDefaults is the last schema whose functions need online/row_defaults.sql.
+	lastWithRowDefaults = 12
 	// onlineLock is polled: CREATE INDEX CONCURRENTLY waits for every transaction,
 	// including one that waits for a lock.
 	onlineLock = 9628173550095225
@@ -49,10 +51,14 @@ func (s onlineStep) read(name string, have int32) string {
 
 // holdCalls returns the SQL that begins each transaction that changes tables.
 func holdCalls(have int32) string {
+	statements := closeGate
 	if have >= firstReleased && have < 5 {
-		return closeGate + readOnline("005/calls.sql")
+		statements += readOnline("005/calls.sql")
 	}
-	return closeGate
+	if have <= lastWithRowDefaults {
+		statements += readOnline("row_defaults.sql")
+	}
+	return statements
 }
 
 func readOnline(name string) string {

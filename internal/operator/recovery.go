@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -155,14 +156,18 @@ func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix str
 	}
 	maps.DeleteFunc(evidence, func(_, value string) bool { return value == "" })
 	evidence["account"] = account
+	document, err := json.Marshal(evidence)
+	if err != nil {
+		return found, false, doing("encode an event", err)
+	}
 	var missing bool
-	err := d.pool.QueryRow(ctx, `
+	err = d.pool.QueryRow(ctx, `
 		SELECT coalesce((m.charge).merchant, owner, ''), coalesce((m.charge).order_id, e.order_id, ''),
 		       m.outcome <> 'foreign' AND coalesce((m.charge).merchant, owner) IS DISTINCT FROM ''
 		       AND CASE WHEN e.kind = 'refund' THEN (m.refund).status ELSE (m.charge).status END IS DISTINCT FROM 'succeeded'
-		  FROM pg_catalog.jsonb_populate_record(NULL::payments.evidence, $1) AS e, payments.match_attempt(p_evidence => e) AS m,
+		  FROM pg_catalog.jsonb_populate_record(NULL::payments.evidence, $1) AS e, payments.match_attempt(p_evidence => e, p_attempt => NULL) AS m,
 		       payments.find_charge_owner(p_charge_id => e.mark, p_prefix => $2, p_order_id => e.order_id) AS owner`,
-		evidence, prefix).Scan(&found.Merchant, &found.OrderID, &missing)
+		string(document), prefix).Scan(&found.Merchant, &found.OrderID, &missing)
 	return found, missing, doing("match an event", err)
 }
 

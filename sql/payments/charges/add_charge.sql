@@ -23,7 +23,7 @@ DECLARE
     v_row     payments.movements;
 BEGIN
     IF NOT payments.reserve_stock(p_merchant => p_order.merchant, p_order_id => p_order.order_id) THEN
-        RETURN payments.reject_request(p_request => p_request, p_outcome => 'out_of_stock');
+        RETURN payments.reject_request(p_request => p_request, p_outcome => 'out_of_stock', p_attempt => NULL);
     END IF;
 
     -- Should the earlier request arrive after all, the provider recognizes the reference, if it still remembers it.

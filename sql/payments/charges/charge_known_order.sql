@@ -25,9 +25,9 @@ DECLARE
 BEGIN
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_request.merchant AND o.order_id = p_request.order_id FOR NO KEY UPDATE;
     IF NOT FOUND THEN
-        RETURN payments.reject_request(p_request => p_request, p_outcome => 'order_taken');
+        RETURN payments.reject_request(p_request => p_request, p_outcome => 'order_taken', p_attempt => NULL);
     ELSIF v_order.amount <> p_request.amount OR v_order.currency <> p_request.currency THEN
-        RETURN payments.reject_request(p_request => p_request, p_outcome => 'order_mismatch');
+        RETURN payments.reject_request(p_request => p_request, p_outcome => 'order_mismatch', p_attempt => NULL);
     END IF;
     v_now := clock_timestamp();
 

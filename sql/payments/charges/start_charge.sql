@@ -75,7 +75,7 @@ BEGIN
             AND payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => CASE WHEN p_direct THEN p_provider END)
         THEN
             PERFORM guard.release(p_scope => p_merchant, p_key => p_key, p_fence => v_fence);
-            RETURN payments.build_result(p_outcome => 'look_first');
+            RETURN payments.build_result(p_outcome => 'look_first', p_attempt => NULL);
         END IF;
     END IF;
 

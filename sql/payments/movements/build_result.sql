@@ -1,8 +1,8 @@
 -- Builds the result of a function for charges and refunds.
 CREATE OR REPLACE FUNCTION payments.build_result(
     p_outcome text,
-    p_fence   bigint DEFAULT NULL,
-    p_attempt payments.movements DEFAULT NULL
+    p_attempt payments.movements,
+    p_fence   bigint DEFAULT NULL
 )
 RETURNS payments.movement_result
 LANGUAGE plpgsql
@@ -27,5 +27,5 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.build_result(text, bigint, payments.movements) IS
+COMMENT ON FUNCTION payments.build_result(text, payments.movements, bigint) IS
 'Internal: an outcome with its attempt and, for a refund, the charge.';

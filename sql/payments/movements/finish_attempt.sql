@@ -33,7 +33,7 @@ DECLARE
 BEGIN
     IF p_status IS NULL THEN
         IF NOT guard.hold(p_scope => p_merchant, p_key => p_key, p_fence => p_fence) THEN
-            v_result := payments.build_result(p_outcome => 'conflict');
+            v_result := payments.build_result(p_outcome => 'conflict', p_attempt => NULL);
             v_result.retry_after_ms := 1000;
             RETURN v_result;
         END IF;

@@ -1,7 +1,7 @@
 -- The one matcher for responses, status queries, webhooks and statement lines. It finds the
 -- attempt by provider account and reference or provider ID, then checks ownership, amount
 -- and currency. An order ID alone matches nothing.
-CREATE OR REPLACE FUNCTION payments.match_attempt(p_evidence payments.evidence, p_attempt payments.movements DEFAULT NULL)
+CREATE OR REPLACE FUNCTION payments.match_attempt(p_evidence payments.evidence, p_attempt payments.movements)
 RETURNS payments.match
 LANGUAGE plpgsql
 STABLE

@@ -6,7 +6,7 @@ CREATE OR REPLACE FUNCTION payments.resume_movement(
     p_attempt payments.movements,
     p_fence   bigint,
     p_lease   interval,
-    p_request payments.movements DEFAULT NULL
+    p_request payments.movements
 )
 RETURNS payments.movements
 LANGUAGE plpgsql

@@ -17,7 +17,7 @@ DECLARE
     v_row    payments.movements;
     v_result payments.movement_result;
 BEGIN
-    v_row := payments.resume_movement(p_attempt => p_attempt, p_fence => p_fence, p_lease => p_lease);
+    v_row := payments.resume_movement(p_attempt => p_attempt, p_fence => p_fence, p_lease => p_lease, p_request => NULL);
     v_result := payments.build_result(p_outcome => 'claimed', p_fence => p_fence, p_attempt => v_row);
     v_result.recovered := v_row.status = 'processing';
     v_result.quiet := NOT v_row.spent AND (v_row.kind = 'refund' OR payments.closes_at(p_order => p_order, p_charge => v_row) > clock_timestamp());

@@ -32,7 +32,7 @@ BEGIN
     IF FOUND THEN
         PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_scope AND o.order_id = v_row.order_id FOR NO KEY UPDATE;
         SELECT * INTO STRICT v_row FROM payments.movements AS m WHERE m.merchant = p_scope AND m.movement_id = v_row.movement_id;
-        v_row := payments.resume_movement(p_attempt => v_row, p_fence => v_fence, p_lease => p_lease);
+        v_row := payments.resume_movement(p_attempt => v_row, p_fence => v_fence, p_lease => p_lease, p_request => NULL);
         PERFORM payments.write_journal(p_attempt => v_row, p_event => 'operator_' || p_action,
                                        p_detail => jsonb_build_object('actor', btrim(p_actor), 'reason', btrim(p_reason)));
     END IF;

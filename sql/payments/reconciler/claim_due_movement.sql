@@ -7,7 +7,6 @@ CREATE OR REPLACE FUNCTION payments.claim_due_movement(
     p_order_id    text,
     p_movement_id text,
     p_lease       interval DEFAULT '60 seconds',
-    p_ttl         interval DEFAULT '24 hours',
     p_checkout    interval DEFAULT NULL
 )
 RETURNS payments.task
@@ -57,8 +56,10 @@ BEGIN
         IF NOT FOUND THEN
             RETURN NULL;
         END IF;
+        -- The key keeps its own TTL: the client was promised replays for that long.
         UPDATE guard.idempotency_keys AS k
-           SET fence = k.fence + 1, locked_at = v_now, lease_until = v_now + p_lease, expires_at = v_now + p_ttl
+           SET fence = k.fence + 1, locked_at = v_now, lease_until = v_now + p_lease,
+               expires_at = v_now + greatest(v_key.expires_at - v_key.locked_at, p_lease)
          WHERE k.scope = p_merchant AND k.key = v_key.key
         RETURNING k.fence INTO v_task.fence;
     ELSIF v_row.status IN ('succeeded', 'failed') AND v_row.rechecks = 0 THEN
@@ -70,7 +71,7 @@ BEGIN
         IF v_row.idempotency_key = '' THEN
             v_task.task := CASE WHEN v_row.sent_at IS NULL THEN 'send' ELSE 'resend' END;
         END IF;
-        v_row := payments.resume_movement(p_attempt => v_row, p_fence => coalesce(v_task.fence, v_row.fence), p_lease => p_lease);
+        v_row := payments.resume_movement(p_attempt => v_row, p_fence => coalesce(v_task.fence, v_row.fence), p_lease => p_lease, p_request => NULL);
         v_row.inquiries := v_row.inquiries + 1;
         IF v_row.status = 'processing' AND v_task.task <> 'send' THEN
             PERFORM payments.write_journal(p_attempt => v_row, p_event => v_row.kind || '_taken_over', p_detail => '{"by": "reconciler"}');
@@ -98,6 +99,6 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.claim_due_movement(text, text, text, interval, interval, interval) IS
+COMMENT ON FUNCTION payments.claim_due_movement(text, text, text, interval, interval) IS
 'Claims an attempt that list_due named; null if another transaction has it. With a fence, end the task with finish_attempt; otherwise
 with record_evidence. p_checkout: the lifetime of an order that has no expiry.';

@@ -15,7 +15,7 @@ BEGIN
     INSERT INTO payments.recoveries (detected_at, since) VALUES (p_detected_at, v_since) ON CONFLICT DO NOTHING;
     IF FOUND THEN
         UPDATE payments.recoveries AS r SET ended_at = p_detected_at WHERE r.ended_at IS NULL AND r.detected_at <> p_detected_at;
-        FOR v_merchant IN SELECT DISTINCT k.merchant FROM payments.api_keys AS k WHERE k.key_hash > '' LOOP
+        FOR v_merchant IN SELECT DISTINCT k.merchant FROM payments.api_keys AS k WHERE k.key_hash > '' AND k.revoked_at IS NULL LOOP
             CONTINUE WHEN NOT payments.is_local(p_merchant => v_merchant);
             PERFORM payments.emit_event(p_merchant => v_merchant, p_order_id => '', p_kind => 'recovery_started',
                                         p_reference => to_char(p_detected_at AT TIME ZONE 'UTC', 'YYYYMMDD"T"HH24MISS.US"Z"'));
@@ -27,4 +27,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.add_recovery(timestamptz, timestamptz) IS
-'Internal: stores a recovery window, once, and sends every merchant of this node recovery_started.';
+'Internal: stores a recovery window, once, and sends recovery_started to each merchant of this node that has a valid API key.';

@@ -46,7 +46,7 @@ BEGIN
             PERFORM payments.record_unknown_payment(p_event_key => v_evidence.number, p_event => 'paid', p_evidence => v_evidence, p_prefix => '');
         END IF;
     END IF;
-    RETURN payments.build_result(p_outcome => NULL);
+    RETURN payments.build_result(p_outcome => NULL, p_attempt => NULL);
 END;
 $function$;
 

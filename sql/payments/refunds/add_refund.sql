@@ -46,7 +46,7 @@ BEGIN
             EXIT WHEN FOUND;
         END LOOP;
         IF v_row.movement_id IS NULL THEN
-            RETURN payments.reject_request(p_request => p_request, p_outcome => 'refund_mismatch');
+            RETURN payments.reject_request(p_request => p_request, p_outcome => 'refund_mismatch', p_attempt => NULL);
         END IF;
         UPDATE payments.movements AS m SET superseded = true WHERE m.merchant = p_order.merchant AND m.movement_id = p_failed.movement_id;
     END IF;

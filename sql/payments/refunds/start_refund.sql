@@ -37,7 +37,6 @@ DECLARE
     v_running   boolean;
     v_disputed  boolean;
     v_committed bigint;
-    v_wait      interval;
     v_outcome   text;
 BEGIN
     v_claim := guard.claim(p_scope => p_merchant, p_key => p_key, p_request_path => p_request_path,
@@ -57,9 +56,9 @@ BEGIN
         v_prefix := NULL;
     END IF;
     IF payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => coalesce(v_charge.provider, '*')) THEN
-        RETURN payments.reject_request(p_request => v_request, p_outcome => 'look_first');
+        RETURN payments.reject_request(p_request => v_request, p_outcome => 'look_first', p_attempt => NULL);
     ELSIF v_order.order_id IS NULL THEN
-        RETURN payments.reject_request(p_request => v_request, p_outcome => 'order_unknown');
+        RETURN payments.reject_request(p_request => v_request, p_outcome => 'order_unknown', p_attempt => NULL);
     END IF;
 
     -- The attempt that represents this refund. Without a refund_id, that is one which this key
@@ -78,10 +77,8 @@ BEGIN
         END IF;
     END IF;
     -- A refund without a result may be this one under another key. A pending one is known at the provider.
-    SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'in_doubt')), bool_or(m.kind = 'dispute'), coalesce(sum(m.amount), 0)::bigint,
-           max(m.created_at) FILTER (WHERE m.direct) + (p_accounts #>> ARRAY[v_charge.account, 'refund_gaps', v_charge.provider])::interval
-               - clock_timestamp()
-      INTO v_running, v_disputed, v_committed, v_wait
+    SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'in_doubt')), bool_or(m.kind = 'dispute'), coalesce(sum(m.amount), 0)::bigint
+      INTO v_running, v_disputed, v_committed
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id AND m.status <> 'failed';
 
@@ -104,8 +101,6 @@ BEGIN
         v_outcome := 'charge_disputed';
     ELSIF p_amount > v_charge.amount - v_committed THEN
         v_outcome := 'refund_exceeds_capture';
-    ELSIF v_wait > interval '0' THEN
-        RETURN payments.reject_request(p_request => v_request, p_outcome => 'refund_in_progress', p_wait => v_wait);
     ELSE
         RETURN payments.add_refund(p_order => v_order, p_charge => v_charge, p_request => v_request, p_failed => v_row, p_lease => p_lease,
                                    p_prefix => v_prefix);
@@ -123,7 +118,7 @@ COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, t
   refund_exceeds_capture  the refunds would exceed the payment.
   refund_mismatch         the refund ID belongs to another payment or amount.
   refund_exists           the refund was made under another key, see movement.
-  refund_in_progress      another refund of the order has no result yet, or is too recent for the provider; retry after retry_after_ms.
+  refund_in_progress      another refund of the order has no result yet; retry after retry_after_ms.
   charge_disputed         the payment is disputed.
-After all but claimed, the key is free again. p_accounts: {account: {"prefix": text, "refund_gaps": {provider: interval}}}. p_token: random,
+After all but claimed, the key is free again. p_accounts: {account: {"prefix": text}}. p_token: random,
 and the same when p_again says that the response to this same call was lost.';

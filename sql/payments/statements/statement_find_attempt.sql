@@ -29,11 +29,11 @@ BEGIN
         v_evidence.refund_amount := abs(p_line.amount);
     END IF;
 
-    v_match := payments.match_attempt(p_evidence => v_evidence);
+    v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => NULL);
     IF v_match.outcome = 'unknown' THEN
         -- Not every report has the reference. Try the provider's ID, then the charge ID.
         v_evidence.number := NULL;
-        v_match := payments.match_attempt(p_evidence => v_evidence);
+        v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => NULL);
     END IF;
     IF v_match.outcome = 'unknown' AND v_evidence.mark IS NOT NULL THEN
         SELECT * INTO v_charge

@@ -15,7 +15,7 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     v_now     timestamptz := clock_timestamp();
-    v_match   payments.match := payments.match_attempt(p_evidence => p_evidence);
+    v_match   payments.match := payments.match_attempt(p_evidence => p_evidence, p_attempt => NULL);
     v_charge  payments.movements := v_match.charge;
     v_payment payments.evidence := p_evidence;
     v_order   payments.orders;

@@ -1,0 +1,19 @@
+-- Reads the payment policy, for commands that run without the servers' flags.
+CREATE OR REPLACE FUNCTION payments.get_policy(OUT policy jsonb, OUT has_orders boolean)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    SELECT i.policy INTO policy FROM payments.installation AS i WHERE i.only_row;
+    -- A Citus worker that is down must not keep a server from starting.
+    has_orders := true;
+    IF payments.get_node_role() = 'single' THEN
+        has_orders := EXISTS (SELECT FROM payments.orders);
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.get_policy() IS
+'The policy that a server recorded last, or null. has_orders is false only if the installation certainly has no order.';

@@ -1,0 +1,18 @@
+-- Records a starting server's payment policy. An unchanged policy writes nothing, so a restart does not wait for a standby.
+--
+-- Locks: the installation's row.
+CREATE OR REPLACE FUNCTION payments.record_policy(p_policy jsonb)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    UPDATE payments.installation AS i SET policy = p_policy WHERE i.only_row AND i.policy IS DISTINCT FROM p_policy;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.record_policy(jsonb) IS
+'Stores the policy that commands follow from now on. Returns whether it differs from the stored one.';
