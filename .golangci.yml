@@ -38,11 +38,11 @@ linters:
               desc: the product does not import the lab
         # The layers, from the top: entry points, services, core, adapters, base.
         # A package imports lower layers and its own subtree. Base packages may import each other.
-        # Only commands import an entry point.
+        # Only commands, and the package that assembles the server, import an entry point.
         entry:
           files:
             - "**/internal/**"
-            - "!**/internal/lab/**"
+            - "!**/internal/{lab,server}/**"
             - "!**/bench/**"
             - "!$test"
           deny:
@@ -50,13 +50,14 @@ linters:
             - {pkg: github.com/payonce/payonce/internal/console, desc: entry point}
             - {pkg: github.com/payonce/payonce/internal/merchants, desc: entry point}
             - {pkg: github.com/payonce/payonce/internal/proxy, desc: entry point}
+            - {pkg: github.com/payonce/payonce/internal/server, desc: entry point}
         # Only entry points import a service.
         services:
           files:
             - "**/internal/**"
             - "!**/internal/lab/**"
             - "!**/bench/**"
-            - "!**/internal/{api,console,merchants,proxy,operator/timeline}/**"
+            - "!**/internal/{api,console,merchants,proxy,server,operator/timeline}/**"
             - "!$test"
           deny:
             - {pkg: github.com/payonce/payonce/internal/doctor, desc: service layer}

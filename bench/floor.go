@@ -293,7 +293,7 @@ func (f *floor) footprints(ctx context.Context, s *suite.Suite, ops []*load.Op) 
 
 // newService has a provider that takes no time. Batch size 0 is the default, and 1 turns batching off.
 func newService(pool *pgxpool.Pool, batchSize int) (*payments.Service, error) {
-	limits := payments.DefaultLimits()
+	limits := payments.DefaultConfig()
 	limits.BatchSize = batchSize
 	return payments.New(pool, []psp.Provider{instant{}}, limits, slog.New(slog.DiscardHandler))
 }

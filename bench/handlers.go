@@ -105,7 +105,7 @@ func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out
 	}
 	defer func() { _ = nowhere.Close() }()
 	log := slog.New(httpserver.LogHandler(slog.NewJSONHandler(nowhere, nil)))
-	service, err := payments.New(guarded, []psp.Provider{instant{}}, payments.DefaultLimits(), log)
+	service, err := payments.New(guarded, []psp.Provider{instant{}}, payments.DefaultConfig(), log)
 	if err != nil {
 		return err
 	}

@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/lab/servertest"
 	"github.com/payonce/payonce/internal/payments"
 )
 
@@ -32,13 +32,12 @@ func TestCasesDeliver(t *testing.T) {
 	}
 	db := pgtest.New(t)
 	conn := db.Conn(t)
-	s := settings{databaseURL: db.URL}
-	service, done, err := s.service(t.Context())
+	s := parseServerFlags(t)
+	set, err := s.loadMerchants(db.URL)
 	require.NoError(t, err)
-	t.Cleanup(done)
-	pool := db.Pool(t)
+	served, pool := servertest.New(t, db.URL, set[""].Providers, s.config, slog.New(slog.DiscardHandler))
 	require.NoError(t, payments.StoreAPIKey(t.Context(), pool, "sk_test_shop", "shop", ""))
-	handler := api.New(service, payments.NewAPIKeys(pool), slog.New(slog.DiscardHandler))
+	handler := served.API
 	post := func(path, key, body string) {
 		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, strings.NewReader(body))
 		request.Header.Set("Authorization", "Bearer sk_test_shop")

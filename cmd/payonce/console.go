@@ -7,12 +7,14 @@ import (
 	"os"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/pflag"
 
 	"github.com/payonce/payonce/internal/config/secret"
 	"github.com/payonce/payonce/internal/console"
 	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/server"
 )
 
 // devConsolePassword is that of the console of `payonce dev`, which has a
@@ -102,7 +104,7 @@ func (c consoleSettings) access() (console.Access, error) {
 // withConsole puts the console beside the API where it is configured. close
 // ends what it opened.
 func (s *settings) withConsole(
-	ctx context.Context, api http.Handler, databaseURL string, options console.Options,
+	ctx context.Context, api http.Handler, databaseURL string, served *server.Server,
 ) (handler http.Handler, closeConsole func(), err error) {
 	access, err := s.console.access()
 	if err != nil {
@@ -111,20 +113,11 @@ func (s *settings) withConsole(
 	if !access.Enabled() {
 		return api, func() {}, nil
 	}
-	if s.console.databaseURL != "" {
-		databaseURL = s.console.databaseURL
-	}
-	config, err := pgxpool.ParseConfig(databaseURL)
-	if err != nil {
-		return nil, nil, fmt.Errorf("read the console's database URL: %w", err)
-	}
-	config.MaxConns = min(config.MaxConns, consoleConnections)
-	pool, err := postgres.OpenConfig(ctx, config)
+	pool, err := s.openConsolePool(ctx, databaseURL)
 	if err != nil {
 		return nil, nil, fmt.Errorf("open the console: %w", err)
 	}
-	options.Access, options.Pool = access, pool
-	pages, err := console.New(ctx, options)
+	pages, err := served.NewConsole(ctx, pool, access)
 	if err != nil {
 		pool.Close()
 		return nil, nil, err
@@ -136,4 +129,28 @@ func (s *settings) withConsole(
 		}
 		api.ServeHTTP(w, r)
 	}), pool.Close, nil
+}
+
+// openConsolePool follows the primary through a switchover, as the server's pool does. Only a console that was
+// given a read replica of its own stays on a server that takes no writes.
+func (s *settings) openConsolePool(ctx context.Context, databaseURL string) (*pgxpool.Pool, error) {
+	var onReplica bool
+	if s.console.databaseURL != "" {
+		databaseURL = s.console.databaseURL
+		err := withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
+			return conn.QueryRow(ctx, "SELECT pg_catalog.current_setting('transaction_read_only')::boolean").Scan(&onReplica)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	config, err := pgxpool.ParseConfig(databaseURL)
+	if err != nil {
+		return nil, fmt.Errorf("read the database URL: %w", err)
+	}
+	config.MaxConns = min(config.MaxConns, consoleConnections)
+	if !onReplica {
+		postgres.RequirePrimary(config)
+	}
+	return postgres.OpenConfig(ctx, config)
 }

@@ -8,14 +8,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/console"
+	"github.com/payonce/payonce/internal/lab/pgtest"
 )
 
 // Nobody comes into a console that nobody configured: there is none.
 func TestTheConsoleIsOff(t *testing.T) {
 	t.Parallel()
 	api := http.NotFoundHandler()
-	handler, closeConsole, err := (&settings{}).withConsole(t.Context(), api, "", console.Options{})
+	handler, closeConsole, err := (&settings{}).withConsole(t.Context(), api, "", nil)
 	require.NoError(t, err)
 	closeConsole()
 	_, same := handler.(http.HandlerFunc)
@@ -64,4 +64,29 @@ func TestTheConsolesPasswordsDiffer(t *testing.T) {
 	t.Setenv("PAYONCE_CONSOLE_READ_PASSWORD", "a password of tests")
 	_, err := consoleSettings{}.access()
 	require.ErrorContains(t, err, "two passwords are equal")
+}
+
+func TestTheConsoleLeavesAFormerPrimary(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	owner := db.Conn(t)
+	setReadOnly := func(value string) {
+		run(t, owner, "ALTER DATABASE "+owner.Config().Database+" SET default_transaction_read_only = "+value)
+	}
+	for _, args := range [][]string{nil, {"--console-database-url", db.URL}} {
+		pool, err := parseServerFlags(t, args...).openConsolePool(t.Context(), db.URL)
+		require.NoError(t, err)
+		t.Cleanup(pool.Close)
+		setReadOnly("on")
+		pool.Reset() // A switchover ends the connections, and the name still leads to the former primary.
+		require.ErrorContains(t, pool.Ping(t.Context()), "read only")
+		setReadOnly("off")
+		_, err = pool.Exec(t.Context(), "UPDATE payments.cases SET kind = kind")
+		require.NoError(t, err)
+	}
+
+	setReadOnly("on")
+	replica, err := parseServerFlags(t, "--console-database-url", db.URL).openConsolePool(t.Context(), "")
+	require.NoError(t, err, "a console may be given a read replica")
+	replica.Close()
 }

@@ -27,7 +27,10 @@ func newDev() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Start database, migrations, PSP simulator and server in one, for a first look",
-		Args:  cobra.NoArgs,
+		Long: `Starts a private database, the provider simulator and the server, for a first look.
+No real money moves. With --database-url it uses that database instead, provided
+that it is empty or that payonce dev was the first to use it.`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			behaviour, err := pspsim.ParseBuyer(buyer)
 			if err != nil {
@@ -37,7 +40,7 @@ func newDev() *cobra.Command {
 		},
 	}
 	s.serverFlags(cmd.Flags())
-	s.limits.GiveBack = true
+	s.config.AutoRefund, s.config.Simulated = true, true
 	cmd.Flags().Lookup("second-payment").DefValue = "refund"
 	cmd.Flags().StringVar(&s.simListen, "sim-listen", "127.0.0.1:9090", "address of the PSP simulator")
 	cmd.Flags().StringVar(&apiKey, "api-key", "sk_dev_payonce", "API key of merchant dev")
@@ -89,7 +92,7 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 	}
 	return s.serve(ctx, source.Load, log, func(databaseURL, address string) error {
 		err := withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
-			return payments.StoreAPIKey(ctx, conn, apiKey, "dev", "development")
+			return payments.StoreAPIKey(ctx, conn, apiKey, devMerchant, devKeyLabel)
 		})
 		if err == nil {
 			dev.DatabaseURL = databaseURL

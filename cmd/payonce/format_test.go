@@ -24,7 +24,7 @@ var withoutData = []string{
 
 func listCommands(parent *cobra.Command) (names []string) {
 	for _, cmd := range parent.Commands() {
-		if cmd.Runnable() {
+		if cmd.Flags().HasFlags() || !cmd.HasSubCommands() {
 			names = append(names, strings.TrimPrefix(cmd.CommandPath(), "payonce "))
 		}
 		names = append(names, listCommands(cmd)...)

@@ -91,8 +91,7 @@ func TestServeOverTLS(t *testing.T) {
 	t.Parallel()
 	ca := tlstest.NewAuthority(t)
 	cert, key := ca.Issue("pay.example.com")
-	s := settings{listen: "127.0.0.1:0", stopWithin: time.Minute, purgeEvery: time.Hour, databaseURL: pgtest.New(t).AppURL}
-	s.limits.Lease, s.limits.TTL, s.limits.EventTTL, s.limits.Deadline = time.Minute, time.Hour, time.Hour, 30*time.Second
+	s := parseServerFlags(t, "--database-url", pgtest.New(t).AppURL)
 	s.tlsCert, s.tlsKey = filepath.Join(t.TempDir(), "cert.pem"), filepath.Join(t.TempDir(), "key.pem")
 	require.NoError(t, os.WriteFile(s.tlsCert, cert, 0o600))
 	require.NoError(t, os.WriteFile(s.tlsKey, key, 0o600))

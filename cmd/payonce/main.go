@@ -51,9 +51,11 @@ PAYONCE_DATABASE_URL_FILE. Choose --json, --csv or --format on the command line.
 			return fromEnvironment(cmd)
 		},
 	}
-	root.AddCommand(newServe(), newDev(), newMigrate(), newSQL(), newAPIKey(), newReconcile(), newProxy(), newDoctor(),
-		newKeys(), newOrders(), newPayments(), newRefunds(), newCases(), newEvents(), newStock(), newStatement(), newDemo(), newUnguarded(), newVersion(),
-		newRecover(), newDetachCopy(), newHealthcheck())
+	addGroup(root, "Try payonce:", newDev(), newDemo(), newUnguarded())
+	addGroup(root, "Install and run:", newMigrate(), newSQL(), newAPIKey(), newServe(), newProxy())
+	addGroup(root, "Support and finance:", newOrders(), newPayments(), newRefunds(), newCases(), newEvents(), newStock(), newStatement())
+	addGroup(root, "Check and repair:", newDoctor(), newHealthcheck(), newKeys(), newReconcile(), newRecover(), newDetachCopy())
+	root.AddCommand(newVersion())
 	root.SetVersionTemplate("payonce {{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath())
@@ -62,11 +64,37 @@ PAYONCE_DATABASE_URL_FILE. Choose --json, --csv or --format on the command line.
 	return root
 }
 
+// addGroup adds commands that the help lists under one title.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+	}
+	root.AddCommand(commands...)
+}
+
+// requireSubcommand runs a command that only has subcommands. Left to itself, cobra would respond to a
+// mistyped one with the help and exit code 0, and a script would carry on.
+func requireSubcommand(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return cmd.Help()
+	}
+	hint := "see " + cmd.CommandPath() + " --help"
+	cmd.SuggestionsMinimumDistance = 2
+	if similar := cmd.SuggestionsFor(args[0]); len(similar) > 0 {
+		hint = "did you mean " + strings.Join(similar, " or ") + "?"
+	}
+	return fmt.Errorf("unknown command %q for %q (%s)", args[0], cmd.CommandPath(), hint)
+}
+
 // explainInput has the commands below this one answer wrong arguments with those
 // that they take, and what SQL refuses with what to do.
 func explainInput(cmd *cobra.Command) {
 	for _, below := range cmd.Commands() {
 		explainInput(below)
+		if !below.Runnable() {
+			below.Args, below.RunE = nil, requireSubcommand
+		}
 		takes, run := below.Args, below.RunE
 		if takes == nil || run == nil {
 			continue

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"os/signal"
 	"sync"
-	"syscall"
 
 	"github.com/spf13/pflag"
 
@@ -28,7 +26,7 @@ func (s *settings) merchantsFlag(flags *pflag.FlagSet) {
 
 // serverSource is where a server's merchants come from.
 func (s *settings) serverSource(env providers.Environment) (source merchants.Source, err error) {
-	source = merchants.Source{Path: s.merchantsFile, Env: env, Client: s.tracing.Client(), NumberPrefix: &s.limits.NumberPrefix}
+	source = merchants.Source{Path: s.merchantsFile, Env: env, Client: s.config.Tracing.Client(), NumberPrefix: &s.config.NumberPrefix}
 	if s.outboxURL != "" {
 		if source.Webhook, err = outbox.NewReceiver(s.outboxURL, s.outboxSecret); err != nil {
 			return source, fmt.Errorf("--outbox-url, --outbox-secret: %w", err)
@@ -49,15 +47,6 @@ func (s *settings) loadMerchants(databaseURL string) (merchants.Set, error) {
 
 func lookupIn(variables map[string]string) providers.Environment {
 	return func(name string) string { return variables[name] }
-}
-
-// notifyReloads subscribes to SIGHUP if there is a merchants file.
-func (s *settings) notifyReloads() (signals <-chan os.Signal, stop func()) {
-	hangups := make(chan os.Signal, 1)
-	if s.merchantsFile != "" {
-		signal.Notify(hangups, syscall.SIGHUP)
-	}
-	return hangups, func() { signal.Stop(hangups) }
 }
 
 // watchAccounts warns of accounts that unresolved payments still need, unsigned webhooks and expiring certificates.

@@ -12,13 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/merchants"
-	"github.com/payonce/payonce/internal/outbox"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/server"
 )
 
 func sharedOnly(all []psp.Provider) merchantLoader {
@@ -49,7 +47,7 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	db := pgtest.New(t)
 	owner := db.Conn(t)
 	require.NoError(t, payments.StoreAPIKey(t.Context(), owner, "sk_test_of_cafe", "cafe", ""))
-	signals, stop := s.notifyReloads()
+	signals, stop := notifyHangups()
 	defer stop()
 	log, applied, started := make(logChannel, 10), make(chan merchants.Set, 10), make(chan merchants.Set, 10)
 	go reloader{
@@ -75,7 +73,7 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	require.NoError(t, merchants.Set{}.CheckComplete(t.Context(), owner, nil))
 	run(t, owner, `INSERT INTO payments.orders (merchant, order_id, listed, amount, currency, status, created_at, updated_at)
 		VALUES ('cafe', '1001', true, 100, 'CNY', 'pending', now(), now())`)
-	restarted := settings{databaseURL: db.AppURL}
+	restarted := parseServerFlags(t, "--database-url", db.AppURL)
 	require.ErrorContains(t, restarted.serve(t.Context(), sharedOnly(nil), slog.New(slog.DiscardHandler), nil), `merchant "cafe" was listed`)
 	run(t, owner, "UPDATE payments.api_keys SET revoked_at = now()")
 	require.Contains(t, reload("tea"), "merchants=1")
@@ -92,13 +90,12 @@ func TestIdleRoundCostsTheSameWith1000Merchants(t *testing.T) {
 		writeMerchants(t, file, names...)
 		set, err := merchants.Source{Path: file, Env: lookupIn(nil)}.Load()
 		require.NoError(t, err)
-		service, err := payments.New(pool, nil, payments.DefaultLimits(), log)
+		served, err := server.New(t.Context(), pool, set, server.DefaultConfig(), log)
 		require.NoError(t, err)
-		service.SetMerchants(set.Accounts())
 		before := pool.Stat().AcquireCount()
-		_, err = reconciler.New(service, api.Stored, log).Once(t.Context())
+		_, err = served.Reconciler.Once(t.Context())
 		require.NoError(t, err)
-		require.NoError(t, outbox.NewSender(pool, set.Endpoints(), nil, log).DeliverDue(t.Context()))
+		require.NoError(t, served.Sender.DeliverDue(t.Context()))
 		return pool.Stat().AcquireCount() - before
 	}
 	require.Equal(t, calls(1), calls(1000))

@@ -39,10 +39,7 @@ func TestServeIsTraced(t *testing.T) {
 	defer collector.Close()
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", collector.URL)
 	log := slog.New(slog.DiscardHandler)
-	s := settings{
-		databaseURL: pgtest.New(t).URL, listen: "127.0.0.1:0", limits: payments.DefaultLimits(), purgeEvery: time.Hour,
-		stopWithin: time.Minute,
-	}
+	s := parseServerFlags(t, "--database-url", pgtest.New(t).URL)
 	stopTracing, err := s.startTracing(t.Context(), log)
 	require.NoError(t, err)
 	keys, err := pspsim.SharedKeys()
@@ -51,7 +48,7 @@ func TestServeIsTraced(t *testing.T) {
 	defer simulator.Close()
 	sim := httptest.NewServer(simulator.Handler())
 	defer sim.Close()
-	all, err := providers.Configured(keys.Configure(sim.URL, "http://"+freeport.Closed()), s.tracing.Client())
+	all, err := providers.Configured(keys.Configure(sim.URL, "http://"+freeport.Closed()), s.config.Tracing.Client())
 	require.NoError(t, err)
 
 	ctx, stop := context.WithCancel(t.Context())
@@ -103,8 +100,7 @@ func TestServeIsTraced(t *testing.T) {
 func TestServersKeepNoConnectionThatTakesNoWrites(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
-	var s settings
-	pool, err := s.openPool(t.Context(), db.AppURL, guard.Rehearse, guard.Statements()...)
+	pool, err := new(proxySettings).openPool(t.Context(), db.AppURL)
 	require.NoError(t, err)
 	defer pool.Close()
 	claim := func(key string) error {

@@ -13,9 +13,11 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/proxy"
 	"github.com/payonce/payonce/internal/version"
@@ -78,7 +80,12 @@ func (s *proxySettings) proxyFlags(flags *pflag.FlagSet) {
 func (s *proxySettings) proxy(
 	ctx context.Context, log *slog.Logger, ready func(databaseURL, address string) error,
 ) error {
-	config, err := s.config()
+	hangups, stopHangups := notifyHangups()
+	defer stopHangups()
+	if err := s.validate(); err != nil {
+		return err
+	}
+	config, err := s.readRoutes()
 	if err != nil {
 		return err
 	}
@@ -94,14 +101,14 @@ func (s *proxySettings) proxy(
 	if err := s.checkGuard(ctx, databaseURL); err != nil {
 		return err
 	}
-	pool, err := s.openPool(ctx, databaseURL, guard.Rehearse, guard.Statements()...)
+	pool, err := s.openPool(ctx, databaseURL)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
 	handler, err := proxy.New(proxy.Options{
 		Upstream: upstream, Config: config, Connections: s.connections, Pool: pool, Log: log,
-		Tracing: s.tracing, BatchSize: s.limits.BatchSize, MaxRequests: s.maxRequests(),
+		Tracing: s.config.Tracing, BatchSize: s.config.BatchSize, MaxRequests: s.config.MaxRequests(),
 	})
 	if err != nil {
 		return err
@@ -123,7 +130,8 @@ func (s *proxySettings) proxy(
 	}
 	background, stopBackground := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	running.Go(func() { guard.Purge(background, pool, s.purgeEvery, log) })
+	running.Go(func() { guard.Purge(background, pool, s.config.PurgeEvery, log) })
+	running.Go(func() { logHangups(background, hangups, log) })
 	defer running.Wait()
 	defer stopBackground()
 	log.InfoContext(ctx, "guarding", "upstream", upstream.Redacted(), "address", listener.Addr().String(),
@@ -135,7 +143,7 @@ func (s *proxySettings) proxy(
 	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(true) // gRPC, on routes that are not guarded
 	server := &http.Server{
-		Handler: s.tracing.Handler(handler), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
+		Handler: s.config.Tracing.Handler(handler), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		Protocols: protocols,
 	}
 	return s.runServer(ctx, listener, server, stopping{drain: handler.Drain, halt: handler.Halt})
@@ -158,7 +166,24 @@ func (s *proxySettings) checkGuard(ctx context.Context, databaseURL string) erro
 	})
 }
 
-func (s *proxySettings) config() (proxy.Config, error) {
+func (s *proxySettings) validate() error {
+	if s.connections.Dial < 0 {
+		return fmt.Errorf("--upstream-dial is %s, but must not be negative", s.connections.Dial)
+	}
+	return s.config.Validate()
+}
+
+func (s *proxySettings) openPool(ctx context.Context, url string) (*pgxpool.Pool, error) {
+	config, err := postgres.ParseServerConfig(url)
+	if err != nil {
+		return nil, err
+	}
+	config.AfterConnect = postgres.Rehearse(guard.Rehearse)
+	s.config.Tracing.Pool(config)
+	return postgres.OpenForServer(ctx, config, guard.Statements()...)
+}
+
+func (s *proxySettings) readRoutes() (proxy.Config, error) {
 	if s.routes == "" {
 		return proxy.DefaultConfig(), nil
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/database/postgres"
@@ -26,7 +28,8 @@ func newReconcile() *cobra.Command {
 		Long: `Runs one round of the reconciler. It queries every unresolved charge and refund
 that is due and records the result. It can move money: it sends queued refunds,
 and closes or cancels payments that have expired or were replaced. It never
-charges a buyer. serve does the same continuously; both may run at once.
+charges a buyer. serve does the same continuously; both may run at once. It follows
+the policy of the server that started last, such as its --second-payment.
 
 The providers are configured by the environment and --merchants, as for serve. Beside ` + "`payonce dev`" + `
 they are its simulated ones.`,
@@ -61,16 +64,21 @@ func (s *settings) service(ctx context.Context) (service *payments.Service, done
 	if err != nil {
 		return nil, nil, err
 	}
-	limits := payments.DefaultLimits()
-	limits.Checkout = 0 // serve knows how long its buyers have
-	limits.LeaveRecovery = true
-	limits.NumberPrefix = s.limits.NumberPrefix
-	if service, err = payments.New(pool, set[""].Providers, limits, warnings()); err != nil {
+	if service, err = payments.NewForCommand(ctx, pool, set[""].Providers, warnings(), s.applyPrefix); err != nil {
 		pool.Close()
 		return nil, nil, err
 	}
 	service.SetMerchants(set.Accounts())
 	return service, pool.Close, nil
+}
+
+// prefixFlag lets a command override the prefix that the servers have recorded.
+func (s *settings) prefixFlag(flags *pflag.FlagSet) {
+	flags.StringVar(&s.config.NumberPrefix, "number-prefix", "", "the same as for payonce serve; empty: the prefix that the servers use")
+}
+
+func (s *settings) applyPrefix(policy *payments.Policy) {
+	policy.NumberPrefix = cmp.Or(s.config.NumberPrefix, policy.NumberPrefix)
 }
 
 // warnings logs what an operator has to know beside a command's output.

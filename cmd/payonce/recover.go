@@ -38,8 +38,8 @@ func newRecover() *cobra.Command {
 you must repeat by hand. Running servers do the look-ups. Connect as the
 database's owner. The runbook is docs/failover.md.
 
-Only --dry-run calls the providers itself. It needs the provider settings,
---merchants and --number-prefix of serve.
+Only --dry-run calls the providers itself. It needs the provider settings and
+--merchants of serve.
 
 Exit code: 0 done, 1 failed, 2 not confirmed, or --wait ran out.`,
 		Args: cobra.NoArgs,
@@ -53,7 +53,7 @@ Exit code: 0 done, 1 failed, 2 not confirmed, or --wait ran out.`,
 	flags := cmd.Flags()
 	c.databaseFlags(flags)
 	c.merchantsFlag(flags)
-	flags.StringVar(&c.limits.NumberPrefix, "number-prefix", "", "the same as for payonce serve")
+	c.prefixFlag(flags)
 	flags.StringVar(&c.sinceText, "since", "", "open a window for commits lost after this time: 2026-01-02T15:04:05Z, or 2h for two hours ago")
 	flags.StringVar(&c.ordersFile, "orders", "", "look up the order IDs in this file, one a line, up to 64 MiB")
 	flags.StringVar(&c.merchant, "merchant", "", "the merchant of --orders, if there are several")

@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -16,10 +15,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/lab/servertest"
 	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/server"
 )
 
 // Every command of docs/failover.md runs, on a backup that lacks two payments and a refund.
@@ -47,7 +47,7 @@ func TestFailoverRunbook(t *testing.T) {
 	conn := restored.Conn(t)
 	require.Equal(t, "1", one(t, conn, "SELECT count(*)::text FROM payments.orders"))
 
-	server := openPrefixedService(t, restored.AppURL)
+	server := openPrefixedServer(t, restored.AppURL).Service
 	require.NoError(t, server.Recover(t.Context()))
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -87,16 +87,13 @@ func runRunbookLine(t *testing.T, line string) string {
 	return string(output)
 }
 
-func openPrefixedService(t *testing.T, url string) *payments.Service {
+func openPrefixedServer(t *testing.T, url string) *server.Server {
 	t.Helper()
-	s := settings{databaseURL: url}
+	s := parseServerFlags(t, "--number-prefix", "t")
 	merchants, err := s.loadMerchants(url)
 	require.NoError(t, err)
-	limits := payments.DefaultLimits()
-	limits.NumberPrefix = "t"
-	service, err := payments.New((&pgtest.DB{URL: url}).Pool(t), merchants[""].Providers, limits, warnings())
-	require.NoError(t, err)
-	return service
+	served, _ := servertest.New(t, url, merchants[""].Providers, s.config, warnings())
+	return served
 }
 
 // backUpThenPay leaves payonce.dump in a new working directory.
@@ -117,7 +114,7 @@ func backUpThenPay(t *testing.T) *pspsim.Simulator {
 	t.Setenv("PAYONCE_DATABASE_URL", db.URL)
 	pool := db.Pool(t)
 	require.NoError(t, payments.StoreAPIKey(t.Context(), pool, "sk_test_shop", "shop", ""))
-	handler := api.New(openPrefixedService(t, db.AppURL), payments.NewAPIKeys(pool), slog.New(slog.DiscardHandler))
+	handler := openPrefixedServer(t, db.AppURL).API
 	post := func(path, key, body string) {
 		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, strings.NewReader(body))
 		request.Header = http.Header{"Authorization": {"Bearer sk_test_shop"}, "Idempotency-Key": {key}, "Content-Type": {"application/json"}}

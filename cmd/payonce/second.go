@@ -2,11 +2,11 @@ package main
 
 import "errors"
 
-// givesBack is the flag --second-payment.
-type givesBack struct{ to *bool }
+// secondPayment is the flag --second-payment.
+type secondPayment struct{ to *bool }
 
 // String implements pflag.Value.
-func (g givesBack) String() string {
+func (g secondPayment) String() string {
 	if g.to != nil && *g.to {
 		return "refund"
 	}
@@ -14,7 +14,7 @@ func (g givesBack) String() string {
 }
 
 // Set implements pflag.Value.
-func (g givesBack) Set(text string) error {
+func (g secondPayment) Set(text string) error {
 	if text != "case" && text != "refund" {
 		return errors.New("must be case or refund")
 	}
@@ -23,4 +23,4 @@ func (g givesBack) Set(text string) error {
 }
 
 // Type implements pflag.Value.
-func (givesBack) Type() string { return "case|refund" }
+func (secondPayment) Type() string { return "case|refund" }

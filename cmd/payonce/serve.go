@@ -9,20 +9,14 @@ import (
 	"net/http"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/payonce/payonce/internal/api"
-	"github.com/payonce/payonce/internal/console"
-	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/merchants"
-	"github.com/payonce/payonce/internal/outbox"
-	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/reconciliation"
+	"github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/version"
 )
 
@@ -62,8 +56,11 @@ Run payonce migrate first.`,
 func (s *settings) serve(
 	ctx context.Context, load merchantLoader, log *slog.Logger, ready func(databaseURL, address string) error,
 ) error {
-	reloads, stopReloads := s.notifyReloads()
-	defer stopReloads()
+	hangups, stopHangups := notifyHangups()
+	defer stopHangups()
+	if err := s.config.Validate(); err != nil {
+		return err
+	}
 	set, err := load()
 	if err != nil {
 		return err
@@ -73,43 +70,24 @@ func (s *settings) serve(
 		return err
 	}
 	defer stopDatabase()
+	if s.config.Simulated {
+		if err := s.refuseRealData(ctx, url); err != nil {
+			return err
+		}
+	}
 	if err := s.checkSchema(ctx, url); err != nil {
 		return err
 	}
-	pool, err := s.openPool(ctx, url, payments.Rehearse, append(guard.Statements(), payments.Statements()...)...)
+	pool, err := server.OpenPool(ctx, url, s.config)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
-	if err := set.CheckComplete(ctx, pool, nil); err != nil {
-		return err
-	}
-	if err := s.adaptToLayout(ctx, pool, log); err != nil {
-		return err
-	}
-	terms, err := s.parseFees()
+	served, err := server.New(ctx, pool, set, s.config, log)
 	if err != nil {
 		return err
 	}
-	service, err := payments.New(pool, set[""].Providers, s.limits, log)
-	if err != nil {
-		return err
-	}
-	service.SetMerchants(set.Accounts())
-	var books atomic.Pointer[[]*reconciliation.Books]
-	books.Store(new(s.openBooks(pool, set, terms)))
-	sender := outbox.NewSender(pool, set.Endpoints(), nil, log)
-	sender.SetBatcher(service.Batcher())
-	service.OnEvent(sender.Wake)
-	served := api.New(service, payments.NewAPIKeys(pool), log)
-	served.LimitRequests(s.maxRequests())
-	service.Trace(s.tracing.Tracer())
-	reconciler := reconciler.New(service, api.Stored, log)
-	traced := s.tracing.Handler(served, "/healthz", "/readyz", "/metrics")
-	handler, closeConsole, err := s.withConsole(ctx, traced, url, console.Options{
-		Reconciler: reconciler, Refund: service.RefundOrder, Respond: api.Stored, Figures: served.Figures, Metrics: service.Metrics(), Log: log,
-		Books: func() []*reconciliation.Books { return *books.Load() },
-	})
+	handler, closeConsole, err := s.withConsole(ctx, s.config.Tracing.Handler(served.API, "/healthz", "/readyz", "/metrics"), url, served)
 	if err != nil {
 		return err
 	}
@@ -125,20 +103,16 @@ func (s *settings) serve(
 	}
 	background, stopBackground := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	running.Go(func() { guard.Purge(background, pool, s.purgeEvery, log) })
-	if s.outboxURL != "" || s.merchantsFile != "" {
-		running.Go(func() { sender.Run(background) })
+	running.Go(func() { served.Run(background, s.outboxURL != "" || s.merchantsFile != "") })
+	reloads := hangups
+	if s.merchantsFile == "" {
+		reloads = nil
+		running.Go(func() { logHangups(background, hangups, log) })
 	}
-	running.Go(func() { reconciler.Run(background) })
 	reloading := reloader{
-		signals: reloads, load: load, db: pool, log: log,
-		apply: func(set merchants.Set) {
-			sender.SetEndpoints(set.Endpoints())
-			books.Store(new(s.openBooks(pool, set, terms)))
-			service.SetMerchants(set.Accounts())
-		},
+		signals: reloads, load: load, db: pool, log: log, apply: served.SetMerchants,
 		jobs: []func(context.Context, merchants.Set){
-			func(ctx context.Context, _ merchants.Set) { reconciliation.Run(ctx, *books.Load(), log) },
+			func(ctx context.Context, _ merchants.Set) { reconciliation.Run(ctx, served.Books(), log) },
 			func(ctx context.Context, set merchants.Set) { watchAccounts(ctx, pool, set, log) },
 		},
 	}
@@ -146,10 +120,10 @@ func (s *settings) serve(
 	defer running.Wait()
 	defer stopBackground()
 	// The reconciler may wait for a provider; it gets as long as requests do.
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(s.drainDelay+s.stopWithin, service.Halt) })()
-	log.InfoContext(ctx, "serving the API", "address", listener.Addr().String(), "providers", service.Providers(),
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(s.config.HaltAfter(), served.Service.Halt) })()
+	log.InfoContext(ctx, "serving the API", "address", listener.Addr().String(), "providers", served.Service.Providers(),
 		"merchants", len(set)-1, "version", version.Get().Version)
-	return s.run(ctx, listener, handler, stopping{drain: served.Drain, halt: service.Halt})
+	return s.run(ctx, listener, handler, stopping{drain: served.API.Drain, halt: served.Service.Halt})
 }
 
 // stopping is what a server does before and after it waits for running requests.
@@ -173,16 +147,16 @@ func (s *settings) newServer(handler http.Handler) *http.Server {
 		ReadTimeout:       30 * time.Second,
 		// Above all that a charge may take: the deadline of its provider, and
 		// beginning and ending it in a database that is slow.
-		WriteTimeout:   s.limits.Lease + time.Minute,
+		WriteTimeout:   s.config.Clamp().Lease + time.Minute,
 		IdleTimeout:    2 * time.Minute,
 		MaxHeaderBytes: 32 << 10,
 	}
 }
 
 // runServer is run for a server with limits of its own.
-func (s *settings) runServer(ctx context.Context, listener net.Listener, server *http.Server, stop stopping) error {
-	httpserver.EvictIdle(ctx, server, s.maxOpen)
-	return httpserver.Serve(ctx, listener, server, httpserver.Shutdown{
-		Drain: stop.drain, DrainDelay: s.drainDelay, Timeout: s.stopWithin, Halt: stop.halt,
+func (s *settings) runServer(ctx context.Context, listener net.Listener, web *http.Server, stop stopping) error {
+	httpserver.EvictIdle(ctx, web, s.config.MaxConnections)
+	return httpserver.Serve(ctx, listener, web, httpserver.Shutdown{
+		Drain: stop.drain, DrainDelay: s.config.DrainDelay, Timeout: s.config.StopWithin, Halt: stop.halt,
 	})
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -28,7 +27,7 @@ type stopped struct {
 
 // stopWhileRunning serves one request that ends when release is closed or the
 // server halts it, and stops the server in the middle.
-func stopWhileRunning(t *testing.T, s settings, release chan struct{}) *stopped {
+func stopWhileRunning(t *testing.T, s *settings, release chan struct{}) *stopped {
 	t.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -77,7 +76,7 @@ func get(url string) string {
 func TestStopFinishesRunningRequests(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})
-	it := stopWhileRunning(t, settings{stopWithin: time.Minute}, release)
+	it := stopWhileRunning(t, parseServerFlags(t), release)
 	require.Eventually(t, func() bool { return get(it.url+"/quick") != "" }, time.Minute, time.Millisecond,
 		"no new connections")
 	close(release)
@@ -88,7 +87,7 @@ func TestStopFinishesRunningRequests(t *testing.T) {
 
 func TestStopHaltsWhatDoesNotFinish(t *testing.T) {
 	t.Parallel()
-	it := stopWhileRunning(t, settings{stopWithin: 10 * time.Millisecond}, make(chan struct{}))
+	it := stopWhileRunning(t, parseServerFlags(t, "--stop-within", "10ms"), make(chan struct{}))
 	require.Equal(t, "in doubt", <-it.answer)
 	require.NoError(t, <-it.ended)
 }
@@ -116,10 +115,7 @@ func TestStopHaltsTheReconciler(t *testing.T) {
 	conn := db.Conn(t)
 	inDoubt(t, conn)
 	run(t, conn, `UPDATE payments.movements SET due_at = pg_catalog.now()`)
-	s := settings{
-		databaseURL: db.AppURL, listen: "127.0.0.1:0", purgeEvery: time.Hour, stopWithin: time.Millisecond,
-		limits: payments.Limits{Lease: 30 * time.Minute, Deadline: 20 * time.Minute, TTL: 24 * time.Hour, EventTTL: 24 * time.Hour},
-	}
+	s := parseServerFlags(t, "--database-url", db.AppURL, "--stop-within", "1ms", "--lease", "30m", "--provider-deadline", "20m")
 	ctx, stop := context.WithCancel(t.Context())
 	provider, ended := silent{asked: make(chan struct{})}, make(chan error, 1)
 	go func() {
@@ -143,7 +139,7 @@ func TestStopHaltsTheReconciler(t *testing.T) {
 func TestStopServesOnWhileItLooksUnready(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})
-	it := stopWhileRunning(t, settings{stopWithin: time.Minute, drainDelay: 5 * time.Second}, release)
+	it := stopWhileRunning(t, parseServerFlags(t, "--drain-delay", "5s"), release)
 	require.Eventually(t, it.drained.Load, time.Minute, time.Millisecond)
 	require.Empty(t, get(it.url+"/quick"), "served while load balancers look away")
 	close(release)

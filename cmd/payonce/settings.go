@@ -9,7 +9,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -17,8 +16,7 @@ import (
 	"github.com/payonce/payonce/internal/config/secret"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/httpserver"
-	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/telemetry/tracing"
+	"github.com/payonce/payonce/internal/server"
 )
 
 // settings are what the commands share; each command takes the flags it needs.
@@ -29,21 +27,13 @@ type settings struct {
 	listen      string
 	tlsCert     string
 	tlsKey      string
-	maxOpen     int
 	simListen   string
-	limits      payments.Limits
-	purgeEvery  time.Duration
 	outboxURL   string
 	// outboxSecret signs what is posted there.
 	outboxSecret  string
-	stopWithin    time.Duration
-	drainDelay    time.Duration
 	console       consoleSettings
 	merchantsFile string
-	fees          string
-
-	// tracing is nil when it is off.
-	tracing *tracing.Tracing
+	config        server.Config
 }
 
 func (s *settings) databaseFlags(flags *pflag.FlagSet) {
@@ -56,17 +46,15 @@ func (s *settings) databaseFlags(flags *pflag.FlagSet) {
 // listenerFlags are what serve and proxy have in common.
 func (s *settings) listenerFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:8080", "address to serve on")
-	flags.IntVar(&s.maxOpen, "max-connections", 4096, "maximum number of open connections; 0: no limit")
-	s.limits.BatchSize = postgres.DefaultBatchSize
-	flags.Var((*batchSize)(&s.limits.BatchSize), "batch-size", "how many concurrent database calls may share a transaction; 1 turns batching off")
+	s.config = server.DefaultConfig()
+	c := &s.config
+	flags.IntVar(&c.MaxConnections, "max-connections", c.MaxConnections, "maximum number of open connections; 0: no limit")
+	flags.Var((*batchSize)(&c.BatchSize), "batch-size", "how many concurrent database calls may share a transaction; 1 turns batching off")
 	flags.BoolVar(&s.autoMigrate, "auto-migrate", false, "apply pending migrations at start")
-	flags.DurationVar(&s.purgeEvery, "purge-every", time.Hour, "how often expired keys are purged where pg_cron does not")
-	flags.DurationVar(&s.stopWithin, "stop-within", 45*time.Second, "timeout for running requests after SIGTERM; then they are left in doubt")
-	flags.DurationVar(&s.drainDelay, "drain-delay", 0, "how long to fail /readyz but keep serving after SIGTERM, for load balancers to notice")
+	flags.DurationVar(&c.PurgeEvery, "purge-every", c.PurgeEvery, "how often expired keys are purged where pg_cron does not; 0: never")
+	flags.DurationVar(&c.StopWithin, "stop-within", c.StopWithin, "timeout for running requests after SIGTERM; then they are left in doubt")
+	flags.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "how long to fail /readyz but keep serving after SIGTERM, for load balancers to notice")
 }
-
-// maxRequests leaves a quarter of the connections for provider webhooks, reads and refusals.
-func (s *settings) maxRequests() int { return s.maxOpen - s.maxOpen/4 }
 
 // batchSize is the value of --batch-size.
 type batchSize int
@@ -92,7 +80,7 @@ func (s *settings) tlsFlags(flags *pflag.FlagSet) {
 // open opens the address to serve on.
 func (s *settings) open(ctx context.Context, log *slog.Logger) (net.Listener, error) {
 	opened, err := httpserver.Listen(ctx, httpserver.ListenOptions{
-		Address: s.listen, CertFile: s.tlsCert, KeyFile: s.tlsKey, MaxConnections: s.maxOpen, Log: log,
+		Address: s.listen, CertFile: s.tlsCert, KeyFile: s.tlsKey, MaxConnections: s.config.MaxConnections, Log: log,
 	})
 	var refused *net.OpError
 	if errors.As(err, &refused) {
@@ -109,18 +97,18 @@ func (s *settings) serverFlags(flags *pflag.FlagSet) {
 	s.listenerFlags(flags)
 	s.consoleFlags(flags)
 	s.merchantsFlag(flags)
-	limits := payments.DefaultLimits()
-	flags.DurationVar(&s.limits.Lease, "lease", limits.Lease, "how long a server may work on a request before another one may take it over")
-	flags.DurationVar(&s.limits.TTL, "key-ttl", limits.TTL, "how long a retry with the same key gets the stored response")
-	flags.DurationVar(&s.limits.EventTTL, "event-ttl", limits.EventTTL, "how long a provider's webhook is remembered, so that it counts once")
-	flags.DurationVar(&s.limits.Deadline, "provider-deadline", limits.Deadline,
+	c := &s.config
+	flags.DurationVar(&c.Lease, "lease", c.Lease, "how long a server may work on a request before another one may take it over")
+	flags.DurationVar(&c.TTL, "key-ttl", c.TTL, "how long a retry with the same key gets the stored response")
+	flags.DurationVar(&c.EventTTL, "event-ttl", c.EventTTL, "how long a provider's webhook is remembered, so that it counts once")
+	flags.DurationVar(&c.Deadline, "provider-deadline", c.Deadline,
 		"how long all calls to a provider may take for one charge; at least 10s less than --lease")
-	flags.DurationVar(&s.limits.Checkout, "checkout-time", limits.Checkout,
+	flags.DurationVar(&c.Checkout, "checkout-time", c.Checkout,
 		"how long a buyer has to pay; then the order closes and its stock is free again; at least 10m, 0: no limit")
-	flags.StringVar(&s.fees, "fees", "", feesUsage)
-	flags.StringVar(&s.limits.NumberPrefix, "number-prefix", "",
-		"prefix for every merchant reference at the providers, such as t for a test system that shares the merchant account")
-	flags.Var(givesBack{&s.limits.GiveBack}, "second-payment",
+	flags.StringVar(&c.Fees, "fees", "", feesUsage)
+	flags.StringVar(&c.NumberPrefix, "number-prefix", "",
+		"up to 10 letters and digits that begin every merchant reference at the providers, such as t for a test system that shares the merchant account")
+	flags.Var(secondPayment{&c.AutoRefund}, "second-payment",
 		"when a buyer pays an order that is already paid or closed: case (manual review) or refund (automatic refund)")
 	flags.StringVar(&s.outboxURL, "outbox-url", "", "URL of your shop that receives webhooks about paid orders, refunds and cases; empty: they wait in the database")
 	flags.StringVar(&s.outboxSecret, "outbox-secret", "", "whsec_… secret that signs these webhooks; give the new and the old one, separated by a space, while you replace it")

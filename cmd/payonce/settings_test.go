@@ -16,6 +16,15 @@ import (
 	"github.com/payonce/payonce/internal/lab/pgtest"
 )
 
+// parseServerFlags returns the settings of payonce serve with these arguments, on a free port.
+func parseServerFlags(t *testing.T, args ...string) *settings {
+	t.Helper()
+	s, flags := new(settings), pflag.NewFlagSet("serve", pflag.ContinueOnError)
+	s.serverFlags(flags)
+	require.NoError(t, flags.Parse(append([]string{"--listen", "127.0.0.1:0"}, args...)))
+	return s
+}
+
 // everyFlag calls each for every flag of every command.
 func everyFlag(cmd *cobra.Command, each func(*cobra.Command, *pflag.Flag)) {
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) { each(cmd, flag) })

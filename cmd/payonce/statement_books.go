@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,16 +14,18 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/reconciliation"
+	"github.com/payonce/payonce/internal/server"
 )
 
 const feesUsage = "the highest fees that were agreed, such as alipay=0.6%,stripe=2.9%+0.30; a payment that cost more becomes a case"
 
 // booksFlags are the flags of the commands that import.
 func (s *settings) booksFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&s.fees, "fees", "", feesUsage)
-	flags.StringVar(&s.limits.NumberPrefix, "number-prefix", "", "the same as for payonce serve")
+	flags.StringVar(&s.config.Fees, "fees", "", feesUsage)
+	s.prefixFlag(flags)
 	s.merchantsFlag(flags)
 }
 
@@ -34,31 +34,10 @@ func accountFlag(flags *pflag.FlagSet, otherwise string) *string {
 	return flags.String("merchant", "", "a merchant of the merchants file; empty: "+otherwise)
 }
 
-// openBooks returns the books of each account, sorted by name.
-func (s *settings) openBooks(pool *pgxpool.Pool, set merchants.Set, terms reconciliation.Terms) []*reconciliation.Books {
-	var all []*reconciliation.Books
-	for _, name := range slices.Sorted(maps.Keys(set)) {
-		books := &reconciliation.Books{DB: pool, Account: name, Providers: set[name].Providers, Prefix: set[name].NumberPrefix, Terms: terms}
-		if name == "" {
-			books.Prefix = s.limits.NumberPrefix
-		}
-		all = append(all, books)
-	}
-	return all
-}
-
-func (s *settings) parseFees() (reconciliation.Terms, error) {
-	terms, err := reconciliation.ParseTerms(s.fees)
-	if err != nil {
-		return nil, fmt.Errorf("--fees: %w", err)
-	}
-	return terms, nil
-}
-
 // withAccounts opens the books of a listed merchant or, without a name, of all accounts,
 // those of the environment first.
 func (s *settings) withAccounts(ctx context.Context, merchant string, needProviders bool, do func([]*reconciliation.Books) error) error {
-	terms, errFees := s.parseFees()
+	terms, errFees := s.config.ParseFees()
 	url, errURL := s.findDatabase(ctx)
 	if err := cmp.Or(errFees, errURL); err != nil {
 		return err
@@ -74,7 +53,14 @@ func (s *settings) withAccounts(ctx context.Context, merchant string, needProvid
 	} else if merchant != "" {
 		set = merchants.Set{merchant: listed}
 	}
-	return s.withPool(ctx, func(pool *pgxpool.Pool) error { return do(s.openBooks(pool, set, terms)) })
+	return s.withPool(ctx, func(pool *pgxpool.Pool) error {
+		stored, err := payments.ReadPolicy(ctx, pool)
+		if err != nil {
+			return err
+		}
+		s.applyPrefix(&stored.Policy)
+		return do(server.OpenBooks(pool, set, stored.NumberPrefix, terms))
+	})
 }
 
 // withBooks is for the commands that need no configuration.

@@ -11,11 +11,13 @@ import (
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/lab/unguarded"
 	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/server"
 )
 
 // newUnguarded is the other side of the demo, as a process that can be killed.
 func newUnguarded() *cobra.Command {
-	s := settings{stopWithin: 10 * time.Second}
+	s := settings{config: server.DefaultConfig()}
+	s.config.StopWithin = 10 * time.Second
 	cmd := &cobra.Command{
 		Use:    "unguarded",
 		Short:  "Serve a shop without a guard, for the demo",

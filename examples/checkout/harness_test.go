@@ -15,14 +15,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/api"
-	"github.com/payonce/payonce/internal/database/postgres"
-	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/lab/servertest"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/server"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -48,14 +47,11 @@ type street struct {
 func open(t *testing.T) *street {
 	t.Helper()
 	db := pgtest.New(t)
-	pool, err := postgres.Open(t.Context(), db.AppURL, append(guard.Statements(), payments.Statements()...)...)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
 
-	server := httptest.NewUnstartedServer(nil)
-	address := "http://" + server.Listener.Addr().String()
+	web := httptest.NewUnstartedServer(nil)
+	address := "http://" + web.Listener.Addr().String()
 	s := &street{t: t, simulator: pspsim.New(pspsim.Options{Keys: keys, NotifyURL: address, Buyer: pspsim.BuyerWaits}), db: db.Conn(t)}
 	require.NoError(t, payments.StoreAPIKey(t.Context(), s.db, apiKey, "shop", ""))
 	providersAt := httptest.NewServer(s.simulator.Handler())
@@ -65,13 +61,10 @@ func open(t *testing.T) *street {
 	})
 	all, err := providers.Configured(keys.Configure(providersAt.URL, address), nil)
 	require.NoError(t, err)
-	log := slog.New(slog.DiscardHandler)
-	service, err := payments.New(pool, all, payments.DefaultLimits(), log)
-	require.NoError(t, err)
-	s.reconcile = reconciler.New(service, api.Stored, log)
-	server.Config.Handler = api.New(service, payments.NewAPIKeys(pool), log)
-	server.Start()
-	t.Cleanup(server.Close)
+	served, _ := servertest.New(t, db.AppURL, all, server.DefaultConfig(), slog.New(slog.DiscardHandler))
+	s.reconcile, web.Config.Handler = served.Reconciler, served.API
+	web.Start()
+	t.Cleanup(web.Close)
 
 	handler := shop{newClient(address, apiKey), card{"pk_test_1", providersAt.URL + "/stripe.js"}}.handler()
 	opened := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

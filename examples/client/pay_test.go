@@ -27,13 +27,12 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/api"
-	"github.com/payonce/payonce/internal/database/postgres"
-	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/lab/servertest"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers"
+	payonce "github.com/payonce/payonce/internal/server"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -81,9 +80,6 @@ func serve(t *testing.T, options pspsim.Options, script ...action) *server {
 	ctx := t.Context()
 	db := pgtest.New(t)
 	require.NoError(t, payments.StoreAPIKey(ctx, db.Conn(t), apiKey, "shop", ""))
-	pool, err := postgres.Open(ctx, db.AppURL, append(guard.Statements(), payments.Statements()...)...)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
 
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
@@ -98,10 +94,8 @@ func serve(t *testing.T, options pspsim.Options, script ...action) *server {
 	})
 	all, err := providers.Configured(keys.Configure(sim.URL, address), nil)
 	require.NoError(t, err)
-	log := slog.New(slog.DiscardHandler)
-	service, err := payments.New(pool, all, payments.DefaultLimits(), log)
-	require.NoError(t, err)
-	started.Config.Handler = api.New(service, payments.NewAPIKeys(pool), log)
+	served, _ := servertest.New(t, db.AppURL, all, payonce.DefaultConfig(), slog.New(slog.DiscardHandler))
+	started.Config.Handler = served.API
 	started.Start()
 	t.Cleanup(started.Close)
 

@@ -85,7 +85,7 @@ func TestPaymentAfterACancelIsNotConfirmed(t *testing.T) {
 					p.expectLedger("charge 1000")
 					p.expectCases("paid_after_close")
 				}
-			}, func(o *setupOptions) { o.limits.GiveBack = refunds })
+			}, func(o *setupOptions) { o.config.AutoRefund = refunds })
 		})
 	}
 }

@@ -384,7 +384,7 @@ func TestFF06_PanicAfterTheChargeLeavesTheKeyInDoubt(t *testing.T) {
 
 func TestSlowProviderIsLeftInDoubt(t *testing.T) {
 	t.Parallel()
-	limits := payments.Limits{Lease: 20 * time.Second, TTL: time.Hour, EventTTL: time.Hour, Deadline: 3 * time.Second}
+	limits := payments.Policy{Lease: 20 * time.Second, TTL: time.Hour, EventTTL: time.Hour, Deadline: 3 * time.Second}
 	h := setup(t, withLimits(limits))
 	h.armWith(map[string]any{"provider": "alipay", "op": "charge", "fault": "delay", "times": 1, "delay_ms": 60_000})
 	h.armWith(map[string]any{"provider": "alipay", "op": "query", "fault": "delay", "times": 1, "delay_ms": 60_000})

@@ -19,16 +19,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/api"
-	"github.com/payonce/payonce/internal/database/postgres"
-	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/lab/servertest"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
-	"github.com/payonce/payonce/internal/telemetry/tracing"
+	"github.com/payonce/payonce/internal/server"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -50,6 +49,7 @@ type harness struct {
 	pool  *pgxpool.Pool // the API's
 
 	simulator  *pspsim.Simulator
+	served     *server.Server
 	handler    *api.API
 	service    *payments.Service
 	reconciler *reconciler.Reconciler
@@ -57,19 +57,18 @@ type harness struct {
 
 // shortLease is for tests that wait for it: as short as a service takes, and long enough
 // for a provider's answer on a slow machine.
-var shortLease = payments.Limits{Lease: 13 * time.Second, TTL: time.Hour, EventTTL: time.Hour, Deadline: 3 * time.Second}
+var shortLease = payments.Policy{Lease: 13 * time.Second, TTL: time.Hour, EventTTL: time.Hour, Deadline: 3 * time.Second}
 
 // option changes how the API is set up for one test.
 type option func(*setupOptions)
 
 type setupOptions struct {
-	limits payments.Limits
+	config server.Config
 	wrap   func(psp.Provider) psp.Provider
 	sim    pspsim.Options
 
 	simKeys func() (*pspsim.Keys, error)
 	log     *slog.Logger
-	tracing *tracing.Tracing
 	// undescribed: requests carry what openapi.yaml does not have.
 	undescribed bool
 	// seen is told each request that reaches the simulator.
@@ -101,8 +100,8 @@ func only(name string, wrap func(psp.Provider) psp.Provider) func(psp.Provider) 
 	}
 }
 
-func withLimits(limits payments.Limits) option {
-	return func(o *setupOptions) { o.limits = limits }
+func withLimits(limits payments.Policy) option {
+	return func(o *setupOptions) { o.config.Policy = limits }
 }
 
 func setup(t *testing.T, options ...option) *harness {
@@ -116,13 +115,11 @@ func setup(t *testing.T, options ...option) *harness {
 func setupOn(t *testing.T, ownerURL, appURL string, options ...option) *harness {
 	t.Helper()
 	o := setupOptions{
-		limits: payments.Limits{
-			Lease: 30 * time.Second, TTL: time.Hour, EventTTL: 24 * time.Hour, Deadline: 15 * time.Second, Checkout: 24 * time.Hour,
-		},
-		wrap: func(p psp.Provider) psp.Provider { return p },
-		sim:  pspsim.Options{Quiet: true},
-		log:  slog.New(slog.DiscardHandler),
-		seen: func(*http.Request) {},
+		config: server.DefaultConfig(),
+		wrap:   func(p psp.Provider) psp.Provider { return p },
+		sim:    pspsim.Options{Quiet: true},
+		log:    slog.New(slog.DiscardHandler),
+		seen:   func(*http.Request) {},
 	}
 	for _, option := range options {
 		option(&o)
@@ -134,17 +131,10 @@ func setupOn(t *testing.T, ownerURL, appURL string, options ...option) *harness 
 	require.NoError(t, payments.StoreAPIKey(ctx, owner, apiKey, "merchant", ""))
 	require.NoError(t, payments.StoreAPIKey(ctx, owner, otherAPIKey, "other", ""))
 
-	config, err := pgxpool.ParseConfig(appURL)
-	require.NoError(t, err)
-	o.tracing.Pool(config)
-	pool, err := postgres.OpenConfig(ctx, config, append(guard.Statements(), payments.Statements()...)...)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
-
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
-	server := httptest.NewUnstartedServer(nil)
-	address := "http://" + server.Listener.Addr().String()
+	web := httptest.NewUnstartedServer(nil)
+	address := "http://" + web.Listener.Addr().String()
 	o.sim.Keys, o.sim.NotifyURL = keys, address
 	if o.simKeys != nil {
 		o.sim.Keys, err = o.simKeys()
@@ -160,26 +150,22 @@ func setupOn(t *testing.T, ownerURL, appURL string, options ...option) *harness 
 		simulator.Close()
 		sim.Close()
 	})
-	all, err := providers.Configured(keys.Configure(sim.URL, address), o.tracing.Client())
+	all, err := providers.Configured(keys.Configure(sim.URL, address), o.config.Tracing.Client())
 	require.NoError(t, err)
 	for i := range all {
 		all[i] = o.wrap(all[i])
 	}
 
-	h := &harness{t: t, api: server, sim: sim, simulator: simulator, owner: owner}
-	service, err := payments.New(pool, all, o.limits, o.log)
-	require.NoError(t, err)
-	service.Trace(o.tracing.Tracer())
-	h.service, h.pool = service, pool
-	h.reconciler = reconciler.New(service, api.Stored, o.log)
-	h.handler = api.New(service, payments.NewAPIKeys(pool), o.log)
-	server.Config.Handler = h.handler
+	h := &harness{t: t, api: web, sim: sim, simulator: simulator, owner: owner}
+	h.served, h.pool = servertest.New(t, appURL, all, o.config, o.log)
+	h.service, h.reconciler, h.handler = h.served.Service, h.served.Reconciler, h.served.API
+	web.Config.Handler = h.handler
 	if !o.undescribed {
-		server.Config.Handler = conforming(t, h.handler)
+		web.Config.Handler = conforming(t, h.handler)
 	}
-	server.Config.Handler = o.tracing.Handler(server.Config.Handler, "/metrics")
-	server.Start()
-	t.Cleanup(server.Close)
+	web.Config.Handler = o.config.Tracing.Handler(web.Config.Handler, "/metrics")
+	web.Start()
+	t.Cleanup(web.Close)
 	return h
 }
 

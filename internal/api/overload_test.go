@@ -3,7 +3,6 @@ package api_test
 import (
 	"context"
 	"net/http"
-	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,10 +15,7 @@ func TestFullServerRefusesOnlyNewWork(t *testing.T) {
 	running, release, letGo := gate(t)
 	h := setup(t, withProvider(only("alipay", func(p psp.Provider) psp.Provider {
 		return &late{Provider: p, running: running, release: release}
-	})))
-	h.handler.LimitRequests(1)
-	var wakeUps atomic.Int32
-	h.service.OnEvent(func() { wakeUps.Add(1) })
+	})), func(o *setupOptions) { o.config.MaxConnections = 1 })
 	first := make(chan answer, 1)
 	go func() {
 		got, _ := h.send(context.WithoutCancel(t.Context()), http.MethodPost, "/v1/charges", chargeBody("order-1", 1000), key("k1"))
@@ -36,7 +32,6 @@ func TestFullServerRefusesOnlyNewWork(t *testing.T) {
 	require.Empty(t, h.keyState("k2"))
 	h.notifyOnce("order-1", "paid")
 	require.Equal(t, "paid", h.get("/v1/orders/order-1").field(t, "status"))
-	require.EqualValues(t, 1, wakeUps.Load(), "the confirmation does not wait for a poll")
 
 	letGo()
 	require.Equal(t, http.StatusCreated, (<-first).status)

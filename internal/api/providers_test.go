@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -189,8 +187,7 @@ func TestBuyerHasForEver(t *testing.T) {
 
 	short := shortLease
 	short.Checkout = time.Minute
-	_, err := payments.New(h.pool, nil, short, slog.New(slog.DiscardHandler))
-	require.ErrorContains(t, err, "at least 10m0s", "WeChat Pay closes no order that is younger than five minutes")
+	require.ErrorContains(t, short.Validate(), "at least 10m0s", "WeChat Pay closes no order that is younger than five minutes")
 }
 
 func (c providerCase) body(t *testing.T, provider, orderID string, amount int) string {

@@ -245,7 +245,7 @@ func TestReconcilerRunsUntilItIsStopped(t *testing.T) {
 // about all the same.
 func TestSilentProviderKeepsTheOthersWaitingForNothing(t *testing.T) {
 	t.Parallel()
-	limits := payments.Limits{Lease: time.Hour, TTL: time.Hour, EventTTL: time.Hour, Deadline: 30 * time.Minute}
+	limits := payments.Policy{Lease: time.Hour, TTL: time.Hour, EventTTL: time.Hour, Deadline: 30 * time.Minute}
 	h := setup(t, withLimits(limits), withProvider(only("alipay", func(p psp.Provider) psp.Provider { return silent{p} })))
 	for i, provider := range append(slices.Repeat([]string{"alipay"}, 30), "wechat") {
 		h.exec(`SELECT payments.begin_charge('merchant', 'k' || $1, 'POST /v1/charges', sha256('x'), 'ch_' || $1, 'order-' || $1,

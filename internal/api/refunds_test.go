@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v85/webhook"
 
-	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/lab/servertest"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/server"
 )
 
 func refundBody(orderID, refundID string, amount int) string {
@@ -383,11 +383,9 @@ func TestRefundAtAProviderThatWasRemoved(t *testing.T) {
 	stripe, _ := h.service.Provider("", "stripe")
 	var log bytes.Buffer
 	logger := slog.New(slog.NewJSONHandler(&log, nil))
-	service, err := payments.New(h.pool, []psp.Provider{stripe}, payments.DefaultLimits(), logger)
-	require.NoError(t, err)
-	server := httptest.NewServer(api.New(service, payments.NewAPIKeys(h.pool), logger))
-	defer server.Close()
-	h.api = server
+	served, _ := servertest.New(t, h.pool.Config().ConnString(), []psp.Provider{stripe}, server.DefaultConfig(), logger)
+	h.api = httptest.NewServer(served.API)
+	defer h.api.Close()
 	for range 2 {
 		got := h.post("/v1/refunds", "rk2", refundBody("order-2", "r2", 300))
 		require.Equal(t, http.StatusServiceUnavailable, got.status, got.body)
@@ -395,9 +393,9 @@ func TestRefundAtAProviderThatWasRemoved(t *testing.T) {
 	}
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.refunds WHERE due_at IS NOT NULL"), "r1 alone")
 	require.Equal(t, http.StatusGatewayTimeout, h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 300)).status)
-	server.Close() // nobody writes into the log any more
+	h.api.Close() // nobody writes into the log any more
 
-	_, err = reconciler.New(service, api.Stored, logger).Once(t.Context())
+	_, err := served.Reconciler.Once(t.Context())
 	require.NoError(t, err)
 	require.Contains(t, log.String(), `"msg":"refund not possible: its provider is no longer configured","provider":"alipay"`)
 	require.Contains(t, log.String(), `their provider is not configured","provider":"alipay","number":1}`)

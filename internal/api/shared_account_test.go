@@ -15,12 +15,12 @@ import (
 func newInstallations(t *testing.T, method payMethod) (ours, theirs *purchase) {
 	t.Helper()
 	accounts := map[string]psp.Provider{}
-	ours = newPurchase(t, method, func(o *setupOptions) { o.limits.NumberPrefix, o.limits.GiveBack = "a", true },
+	ours = newPurchase(t, method, func(o *setupOptions) { o.config.NumberPrefix, o.config.AutoRefund = "a", true },
 		withProvider(func(p psp.Provider) psp.Provider {
 			accounts[p.Name()] = p
 			return p
 		}))
-	theirs = newPurchase(t, method, func(o *setupOptions) { o.limits.NumberPrefix = "b" },
+	theirs = newPurchase(t, method, func(o *setupOptions) { o.config.NumberPrefix = "b" },
 		withProvider(func(p psp.Provider) psp.Provider { return accounts[p.Name()] }))
 	theirs.simulator = ours.simulator
 	return ours, theirs
@@ -80,5 +80,5 @@ func TestOwnLostPaymentIsAdoptedDespiteAPrefix(t *testing.T) {
 		p.deliver(p.takeWebhooks())
 		p.expectOrder("status", "paid")
 		p.expectCases()
-	}, func(o *setupOptions) { o.limits.NumberPrefix = "a" })
+	}, func(o *setupOptions) { o.config.NumberPrefix = "a" })
 }

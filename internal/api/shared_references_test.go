@@ -67,7 +67,7 @@ func TestAnyRefundIDGetsAValidPrefixedReference(t *testing.T) {
 		p.expectOrder("refunded", 900)
 		p.expectLedger("charge 1000", "refund 300", "refund 300", "refund 300")
 		require.Equal(t, 3, p.sum("SELECT count(*) FROM payments.movements WHERE kind = 'refund' AND number LIKE 't%'"))
-	}, func(o *setupOptions) { o.limits.NumberPrefix = "t" })
+	}, func(o *setupOptions) { o.config.NumberPrefix = "t" })
 }
 
 func TestRefundReferenceOfAnotherSystemIsReplaced(t *testing.T) {

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/payonce/payonce/internal/lab/pspsim"
 )
 
 // Alipay has no pending refunds.
@@ -50,18 +48,13 @@ func TestClosedRefundIsRetriedUnderANewReference(t *testing.T) {
 	p.expectLedger("charge 1000", "refund 300")
 }
 
-func TestRefundsOfOnePaymentArePaced(t *testing.T) {
+func TestASecondRefundOfOnePaymentIsAcceptedAtOnce(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, walletMethods, func(t *testing.T, p *purchase) {
-		p.simulator.SetWalletRules(pspsim.WalletRules{PaceRefunds: true})
 		p.complete()
 		p.expect(p.refund("k1", "r1"), http.StatusCreated)
 		p.deliver(p.takeWebhooks())
-		p.age(-time.Hour) // however slow the machine, the gap has not passed
-		early := p.expect(p.refund("k2", "r2"), http.StatusConflict, "code", "refund_in_progress")
-		require.NotEmpty(t, early.header.Get("Retry-After"))
-		require.Equal(t, 1, p.calls("refund"))
-		p.age(time.Hour + map[string]time.Duration{"alipay": 3 * time.Second, "wechat": time.Minute}[p.provider])
 		p.expect(p.refund("k2", "r2"), http.StatusCreated)
-	}, func(o *setupOptions) { o.limits.PaceRefunds = true })
+		p.expectLedger("charge 1000", "refund 300", "refund 300")
+	})
 }

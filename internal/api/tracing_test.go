@@ -43,7 +43,7 @@ func observed(t *testing.T) (*observer, option) {
 	o.tracing, err = tracing.New(t.Context(), o.memory)
 	require.NoError(t, err)
 	return o, func(options *setupOptions) {
-		options.tracing, options.undescribed = o.tracing, true
+		options.config.Tracing, options.undescribed = o.tracing, true
 		options.log = slog.New(httpserver.LogHandler(slog.NewJSONHandler(o, &slog.HandlerOptions{Level: slog.LevelDebug})))
 		options.seen = func(r *http.Request) {
 			o.mu.Lock()

@@ -107,7 +107,7 @@ func TestFF46_TwoTabs(t *testing.T) {
 	for _, givesBack := range []bool{true, false} {
 		t.Run(fmt.Sprintf("gives back %t", givesBack), func(t *testing.T) {
 			t.Parallel()
-			h := waiting(t, func(o *setupOptions) { o.limits.GiveBack = givesBack })
+			h := waiting(t, func(o *setupOptions) { o.config.AutoRefund = givesBack })
 			old := h.charge("k1", way("2c2p", "", "order1"))
 			require.Equal(t, http.StatusCreated, old.status, old.body)
 			require.Equal(t, http.StatusCreated, h.charge("k2", way("wechat", "native", "order1")).status)
@@ -139,7 +139,7 @@ func TestFF47_TwoProgramsAtOneAccount(t *testing.T) {
 	for _, prefix := range []string{"", "t"} {
 		t.Run("prefix "+prefix, func(t *testing.T) {
 			t.Parallel()
-			h := waiting(t, func(o *setupOptions) { o.limits.NumberPrefix = prefix })
+			h := waiting(t, func(o *setupOptions) { o.config.NumberPrefix = prefix })
 			got := h.charge("k1", way("wechat", "native", "order-1"))
 			require.Equal(t, prefix+"order-1", got.field(t, "number"))
 			effect, err := h.service.ApplyNotification(t.Context(), "", "wechat", psp.Notification{
@@ -196,7 +196,7 @@ func TestFF39_SecondRefundWhileOneIsInDoubt(t *testing.T) {
 // deadlock, and nobody pays twice.
 func TestFF40_EverybodyMeetsOnFewOrders(t *testing.T) {
 	t.Parallel()
-	h := waiting(t, func(o *setupOptions) { o.limits.GiveBack = true })
+	h := waiting(t, func(o *setupOptions) { o.config.AutoRefund = true })
 	orders := []string{"meet01", "meet02", "meet03"}
 	var all sync.WaitGroup
 	until := time.Now().Add(3 * time.Second)

@@ -8,5 +8,8 @@ package clock
 
 import "time"
 
+// Simulated reports whether this build can change the clock.
+const Simulated = false
+
 // Now returns the current time.
 func Now() time.Time { return time.Now() }

@@ -9,6 +9,9 @@ import (
 
 var stopped atomic.Pointer[time.Time]
 
+// Simulated reports whether this build can change the clock.
+const Simulated = true
+
 // Now returns the simulated time, or the real time before the first Set.
 func Now() time.Time {
 	if now := stopped.Load(); now != nil {

@@ -14,20 +14,17 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/console"
-	"github.com/payonce/payonce/internal/database/postgres"
-	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/lab/servertest"
 	"github.com/payonce/payonce/internal/payments"
-	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/server"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -62,9 +59,6 @@ func setupWith(t *testing.T, access console.Access, db *pgtest.DB) *harness {
 	ctx := t.Context()
 	h := &harness{t: t, db: db, conn: db.Conn(t), log: &strings.Builder{}}
 	require.NoError(t, payments.StoreAPIKey(ctx, h.conn, apiKey, "shop", ""))
-	pool, err := postgres.Open(ctx, db.AppURL, append(guard.Statements(), payments.Statements()...)...)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
 
@@ -79,17 +73,11 @@ func setupWith(t *testing.T, access console.Access, db *pgtest.DB) *harness {
 	all, err := providers.Configured(keys.Configure(sim.URL, address), http.DefaultClient)
 	require.NoError(t, err)
 	log := slog.New(slog.NewTextHandler(&locked{out: h.log}, nil))
-	limits := payments.Limits{Lease: 30 * time.Second, TTL: time.Hour, EventTTL: time.Hour, Deadline: 10 * time.Second}
-	service, err := payments.New(pool, all, limits, log)
-	require.NoError(t, err)
-	served := api.New(service, payments.NewAPIKeys(pool), log)
-	pages, err := console.New(ctx, console.Options{
-		Access: access, Pool: db.Pool(t), Figures: served.Figures, Metrics: service.Metrics(), Log: log,
-		Reconciler: reconciler.New(service, api.Stored, log), Refund: service.RefundOrder, Respond: api.Stored,
-	})
+	served, _ := servertest.New(t, db.AppURL, all, server.DefaultConfig(), log)
+	pages, err := served.NewConsole(ctx, db.Pool(t), access)
 	require.NoError(t, err)
 	serving := http.NewServeMux()
-	serving.Handle("/", served)
+	serving.Handle("/", served.API)
 	serving.Handle(console.Root, pages)
 	serving.Handle(console.Root+"/", pages)
 	h.server.Config.Handler = serving

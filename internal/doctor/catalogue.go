@@ -54,6 +54,8 @@ const (
 	CitusLayout          Code = "citus_layout"
 	CitusNode            Code = "citus_node"
 	RecoveryOpen         Code = "recovery_open"
+	PublicKeyValid       Code = "public_key_valid"
+	CountersBehind       Code = "counters_behind"
 	AccountMissing       Code = "account_missing"
 	ProviderUnreachable  Code = "provider_unreachable"
 	ProviderClock        Code = "provider_clock"
@@ -171,6 +173,10 @@ var catalogue = map[Code]explanation{
 	RefundsOverdue: {Warning, "The status of these refunds is not being queried.", serveAsks},
 	OutboxBacklog: {Warning, "Your shop gets no webhooks about paid orders, refunds and cases.",
 		"`payonce events list` shows the merchant and the last result. Configure an endpoint that returns 2xx, or poll /v1/events: docs/webhooks.md."},
+	PublicKeyValid: {Problem, "`payonce dev` has used this database. Its key is printed in the README, so anybody can charge, refund and change stock.",
+		"Revoke it: `payonce apikey revoke 037c6e29b03a4421`."},
+	CountersBehind: {Problem, "Logical replication does not copy sequences. New cases and statement imports fail, and so do the provider webhooks that would open a case.",
+		"Run `payonce migrate`, which advances the counters."},
 	AccountMissing: {Problem, "A charge or refund can be resolved only through the provider account that it was made with.",
 		"Configure that account again, and give `doctor` the same environment as `serve`: docs/merchants.md."},
 	CasesOpen: {Warning, "Money moved in a way that payonce cannot resolve automatically, such as an order that was paid twice.",

@@ -99,6 +99,8 @@ func checks() []check {
 		{"keys", keys, callsGuard},
 		{"purge job", purgeJob, callsGuard},
 		{"Citus", checkCitus, callsPayments},
+		{"API keys", checkAPIKeys, callsPayments},
+		{"identity counters", checkCounters, callsPayments},
 		{"backlog", backlog, callsPayments},
 		{"recovery", checkRecovery, callsPayments},
 	}

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"regexp"
 	"testing"
 	"time"
 
@@ -104,6 +105,9 @@ var inAnyDatabase = []proof{
 	{ReadOnly, thenAnew(here(`ALTER DATABASE %I SET default_transaction_read_only = on`))},
 	{SchemaMissing, sql(`DROP SCHEMA payments CASCADE; DROP SCHEMA guard CASCADE`)},
 	{SchemaOld, sql(`UPDATE public.payonce_schema_version SET version = 1`)},
+	{PublicKeyValid, sql(`SELECT payments.create_api_key(sha256('sk_dev_payonce'), 'dev')`)},
+	{CountersBehind, sql(`INSERT INTO payments.journal (entry_id, merchant, order_id, event, detail, at) OVERRIDING SYSTEM VALUE
+		VALUES (500, 'shop', 'o', 'order_created', '{}', now())`)},
 	{SchemaNew, sql(`UPDATE public.payonce_schema_version SET version = 1000`)},
 	{SchemaHidden, func(t *testing.T, conn *pgx.Conn) *pgx.Conn {
 		run(t, conn, `REVOKE ALL ON public.payonce_schema_version FROM PUBLIC, payonce_app`)
@@ -316,4 +320,16 @@ func TestEveryFindingIsProven(t *testing.T) {
 		require.NotEmpty(t, e.do, code)
 	}
 	require.Empty(t, proven)
+}
+
+func TestThePublicKeyIsExpectedBesideDev(t *testing.T) {
+	t.Parallel()
+	conn := pgtest.New(t).Conn(t)
+	run(t, conn, `SELECT payments.create_api_key(sha256('sk_dev_payonce'), 'dev'), payments.record_policy('{"simulated": true}')`)
+	require.NotContains(t, codes(t, conn), PublicKeyValid)
+	run(t, conn, `SELECT payments.record_policy('{"simulated": false}')`)
+	require.Contains(t, codes(t, conn), PublicKeyValid)
+	keyID := regexp.MustCompile(`revoke ([0-9a-f]+)`).FindStringSubmatch(catalogue[PublicKeyValid].do)[1]
+	run(t, conn, "SELECT payments.revoke_api_key('"+keyID+"')")
+	require.NotContains(t, codes(t, conn), PublicKeyValid)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/guard/guardsql"
+	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/migrations"
 )
 

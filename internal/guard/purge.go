@@ -2,12 +2,15 @@ package guard
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/internal/database/postgres"
 )
 
 const (
@@ -16,20 +19,28 @@ const (
 	limitSQL = `SELECT extract(epoch FROM current_setting('statement_timeout')::interval)::float8`
 )
 
-// Purge runs guard.purge now and then again after each interval, until ctx
-// ends; not while pg_cron's job is active. No answer depends on it, so its
-// errors are only logged.
+const (
+	// purgeTimeout bounds one call. The purge commits each batch, so the next call continues its work.
+	purgeTimeout = 30 * time.Second
+	// purgeAgainAfter is the pause after a failure that a retry may cure.
+	purgeAgainAfter = 5 * time.Second
+)
+
+// Purge deletes expired keys now and after each interval until ctx ends, unless pg_cron's job is active
+// or the interval is 0. No response depends on it, so its errors are only logged.
 func Purge(ctx context.Context, pool *pgxpool.Pool, interval time.Duration, log *slog.Logger) {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
+	for interval > 0 {
+		wait := interval
 		if err := purgeOnce(ctx, pool); err != nil && ctx.Err() == nil {
-			log.ErrorContext(ctx, "could not delete expired keys, will retry", "after", interval, "error", err)
+			if postgres.Unanswered(err) {
+				wait = min(interval, purgeAgainAfter)
+			}
+			log.ErrorContext(ctx, "could not delete expired keys, will retry", "after", wait, "error", err)
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-time.After(wait):
 		}
 	}
 }
@@ -49,7 +60,11 @@ func purgeOnce(ctx context.Context, pool *pgxpool.Pool) error {
 	}
 	for {
 		began := time.Now()
-		if _, err := pool.Exec(ctx, purgeSQL); err != nil {
+		_, err := pool.Exec(postgres.WithCallTimeout(ctx, purgeTimeout), purgeSQL)
+		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+			continue // Either many keys have expired, or that connection was silent.
+		}
+		if err != nil {
 			return fmt.Errorf("delete expired keys: %w", err)
 		}
 		if limit == 0 || time.Since(began).Seconds() < limit/2 {

@@ -24,10 +24,7 @@ import (
 
 const fileSuffix = "_file"
 
-var (
-	validName   = regexp.MustCompile(`^\P{Cc}{1,255}$`)
-	validPrefix = regexp.MustCompile(`^[A-Za-z0-9]{0,10}$`)
-)
+var validName = regexp.MustCompile(`^\P{Cc}{1,255}$`)
 
 // Merchant is the configuration of one merchant.
 type Merchant struct {
@@ -165,7 +162,7 @@ func (s Source) loadMerchant(e entry, used prefixes) (Merchant, error) {
 	for _, part := range parts {
 		switch part.key {
 		case "number_prefix":
-			if m.NumberPrefix, err = part.text(); !validPrefix.MatchString(m.NumberPrefix) {
+			if m.NumberPrefix, err = part.text(); !payments.IsValidPrefix(m.NumberPrefix) {
 				err = part.errorf("expected at most 10 ASCII letters and digits")
 			}
 		case "webhook":

@@ -115,7 +115,7 @@ func (d *Desk) take(ctx context.Context, o guard.Operation) (*payments.Service, 
 		outcome, holder, err := guard.TakeByHand(ctx, d.db, o)
 		return nil, payments.ByHand{Outcome: outcome, Holder: holder}, doing("resolve the key", err)
 	}
-	service, err := payments.New(d.pool, nil, payments.DefaultLimits(), slog.Default())
+	service, err := payments.NewForCommand(ctx, d.pool, nil, slog.Default())
 	if err != nil {
 		return nil, payments.ByHand{}, fmt.Errorf("resolve the key: %w", err)
 	}

@@ -52,7 +52,7 @@ func (s *Service) runClaim(ctx context.Context, work metrics.Work, row resultRow
 // run calls the provider and ends the claim. It continues when the client hangs up.
 func (a *attempt) run(ctx context.Context, recovered bool) Result {
 	ctx = context.WithoutCancel(ctx)
-	a.lease = guard.KeepLease(ctx, a.settling, a.holder, a.limits.Lease, a.log)
+	a.lease = guard.KeepLease(ctx, a.settling, a.holder, a.config.Lease, a.log)
 	// After a panic the retry should not wait for the lease, and the money may have moved.
 	defer func() {
 		if !a.lease.Ended() {
@@ -72,7 +72,7 @@ func (a *attempt) run(ctx context.Context, recovered bool) Result {
 // callProvider sends the request, after a status query if an earlier holder may have sent it,
 // and queries again if the result is unknown.
 func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
-	ctx, cancel := context.WithTimeout(ctx, a.limits.Deadline)
+	ctx, cancel := context.WithTimeout(ctx, a.config.Deadline)
 	defer cancel()
 	defer context.AfterFunc(a.halted, cancel)()
 	if queryFirst {
@@ -85,7 +85,7 @@ func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
 		}
 	}
 
-	left := min(a.limits.Deadline*2/3, a.limits.Lease-settleTime-time.Since(a.claimedAt))
+	left := min(a.config.Deadline*2/3, a.config.Lease-settleTime-time.Since(a.claimedAt))
 	sending, cancelSend := context.WithTimeout(ctx, left)
 	defer cancelSend()
 	a.sent, a.movement.sentAt = true, clock.Now()
@@ -149,7 +149,7 @@ func (a *attempt) evidenceOf(r report) *evidence {
 		}
 		// A request leaves up to one deadline after its time was recorded, and this report is
 		// as old as the claim, which takes longer than another deadline only on a paused server.
-		e.InFlightWindow = interval(window + a.limits.Deadline + max(a.limits.Deadline, time.Since(a.claimedAt)))
+		e.InFlightWindow = interval(window + a.config.Deadline + max(a.config.Deadline, time.Since(a.claimedAt)))
 	}
 	return e
 }

@@ -35,7 +35,7 @@ func (silent) Query(context.Context, psp.Trade) psp.Result { return psp.Result{V
 func TestRetryOfAChargeInDoubtDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
 	slow := pgtest.Overtake("guard.extend", "payments.finish_attempt")
-	limits := payments.DefaultLimits()
+	limits := payments.DefaultConfig()
 	limits.Deadline, limits.Lease = 100*time.Millisecond, 10100*time.Millisecond
 	service, err := payments.New(slow.Pool(t, pgtest.New(t)), []psp.Provider{silent{extending: slow.Waiting}}, limits,
 		slog.New(slog.DiscardHandler))

@@ -53,7 +53,7 @@ func (s *Service) logResult(ctx context.Context, m Movement, operation string, r
 // result. It returns the attempt as it then is.
 func (s *Service) checkFirst(ctx context.Context, asked Result) (report, Movement, error) {
 	ctx = context.WithoutCancel(ctx)
-	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.limits.Deadline))
+	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
 	defer cancel()
 	var r report
 	if asked.Outcome == closeFirst {
@@ -73,7 +73,7 @@ func (s *Service) recordEvidence(ctx context.Context, m Movement, e *evidence, f
 		return Movement{}, err
 	}
 	params := recordEvidenceParams{
-		Merchant: m.merchant, OrderID: m.OrderID, MovementID: m.attemptID, Evidence: encoded, Fence: fence, AutoRefund: s.limits.GiveBack,
+		Merchant: m.merchant, OrderID: m.OrderID, MovementID: m.attemptID, Evidence: encoded, Fence: fence, AutoRefund: s.config.AutoRefund,
 	}
 	var row movementColumns
 	if err := s.finishing(m.OrderID, settleTime).QueryRow(ctx, recordEvidence.SQL, recordEvidence.Args(params)...).Scan(row.targets()...); err != nil {
@@ -81,7 +81,7 @@ func (s *Service) recordEvidence(ctx context.Context, m Movement, e *evidence, f
 	}
 	recorded := row.movement()
 	if recorded.Status != m.Status {
-		s.onEvent()
+		s.config.OnEvent()
 	}
 	return recorded, nil
 }

@@ -77,7 +77,7 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, respond
 		OrderID: request.OrderID, ChargeID: newChargeID(installation, account.NumberPrefix, request),
 		Provider: request.Provider, Account: accountName, Method: request.Method, Terms: request.terms(), Direct: provider.DebitsDirectly(toSend),
 		Amount: request.Money.Amount, Currency: request.Money.Currency, Metadata: encodeStrings(request.Metadata),
-		Lease: s.limits.Lease, TTL: s.limits.TTL, Checkout: s.limits.Checkout,
+		Lease: s.config.Lease, TTL: s.config.TTL, Checkout: s.config.Checkout,
 	}
 	params.Number, params.Stem = provider.Numbers(request.Method).For(account.NumberPrefix, request.OrderID, params.ChargeID)
 	for {

@@ -75,7 +75,7 @@ func (a *attempt) store(ctx context.Context, e *evidence) (Result, error) {
 	}
 	params := finishAttemptParams{
 		Merchant: a.holder.Scope, Key: a.holder.Key, Fence: a.holder.Fence, OrderID: m.OrderID, MovementID: m.attemptID,
-		Evidence: encoded, AutoRefund: a.limits.GiveBack,
+		Evidence: encoded, AutoRefund: a.config.AutoRefund,
 	}
 	var response guard.Response
 	if m.Status != Processing {
@@ -99,7 +99,7 @@ func (a *attempt) store(ctx context.Context, e *evidence) (Result, error) {
 	if result.Outcome == guard.Completed {
 		result.Response = response
 		if m.Status != Pending {
-			a.onEvent()
+			a.config.OnEvent()
 		}
 	}
 	return result, nil

@@ -64,13 +64,13 @@ func (s *Service) ApplyNotification(ctx context.Context, account, provider strin
 	var effect Effect
 	err = s.finishing(cmp.Or(n.Mark.OrderID, n.Number), busyWait).QueryRow(ctx, applyWebhook.SQL, applyWebhook.Args(applyWebhookParams{
 		EventKey: n.Key, Event: string(n.Event), Evidence: encoded, Scope: cmp.Or(merchant, "webhook"),
-		Prefix: s.account(account).NumberPrefix, TTL: s.limits.EventTTL, AutoRefund: s.limits.GiveBack,
+		Prefix: s.account(account).NumberPrefix, TTL: s.config.EventTTL, AutoRefund: s.config.AutoRefund,
 	})...).Scan(&effect)
 	if err != nil {
 		return "", fmt.Errorf("apply webhook %s: %w", n.Key, err)
 	}
 	if effect == Applied || effect == Recorded {
-		s.onEvent()
+		s.config.OnEvent()
 	}
 	return effect, nil
 }

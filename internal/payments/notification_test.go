@@ -17,7 +17,7 @@ import (
 func TestOnlyTheOrdersOwnAmountPaysIt(t *testing.T) {
 	t.Parallel()
 	pool := pgtest.New(t).Pool(t)
-	service, err := payments.New(pool, nil, payments.DefaultLimits(), slog.New(slog.DiscardHandler))
+	service, err := payments.New(pool, nil, payments.DefaultConfig(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	_, err = pool.Exec(t.Context(), charge, "o1", "alipay")
 	require.NoError(t, err)
@@ -41,4 +41,16 @@ func TestOnlyTheOrdersOwnAmountPaysIt(t *testing.T) {
 	var cases int
 	require.NoError(t, pool.QueryRow(t.Context(), "SELECT count(*) FROM payments.cases WHERE kind = 'amount_mismatch'").Scan(&cases))
 	require.Equal(t, 4, cases)
+}
+
+func TestAPaymentWakesTheWebhookSender(t *testing.T) {
+	t.Parallel()
+	config, wakeUps := payments.DefaultConfig(), 0
+	config.OnEvent = func() { wakeUps++ }
+	service, _ := newService(t, pgtest.New(t).Pool(t), config)
+	chargeOrder(t, service, "k", "o")
+	wakeUps = 0
+	_, err := service.ApplyNotification(t.Context(), "", "alipay", psp.Notification{Event: psp.EventPaid, Key: "n", Number: "o", Money: price})
+	require.NoError(t, err)
+	require.Equal(t, 1, wakeUps, "the confirmation does not wait for a poll")
 }

@@ -50,7 +50,7 @@ func (s *Service) EndByHand(ctx context.Context, taken ByHand, verdict psp.Resul
 	ctx = context.WithoutCancel(ctx)
 	a := attempt{
 		Service: s, movement: taken.Movement, holder: taken.Holder, respond: respond, claimedAt: time.Now(),
-		lease: guard.KeepLease(ctx, s.settling, taken.Holder, s.limits.Lease, s.log),
+		lease: guard.KeepLease(ctx, s.settling, taken.Holder, s.config.Lease, s.log),
 	}
 	if taken.Movement.Status != Processing {
 		return a.finish(ctx, nil), nil

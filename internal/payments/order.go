@@ -75,7 +75,7 @@ func (s *Service) CreateOrder(ctx context.Context, request OrderRequest, respons
 	err = s.starting(request.OrderID).QueryRow(ctx, createOrder.SQL, createOrder.Args(createOrderParams{
 		Merchant: request.Guard.Scope, Key: request.Guard.Key, Path: request.Guard.Path, Hash: request.Guard.Hash,
 		OrderID: request.OrderID, Amount: request.Money.Amount, Currency: request.Money.Currency, Items: encodeItems(request.Items),
-		ResponseStatus: response.Status, ResponseHeaders: headers, ResponseBody: response.Body, TTL: s.limits.TTL,
+		ResponseStatus: response.Status, ResponseHeaders: headers, ResponseBody: response.Body, TTL: s.config.TTL,
 		ExpiresAt: request.ExpiresAt, Listed: s.AccountOf(request.Guard.Scope) != "", Metadata: encodeStrings(request.Metadata),
 	})...).Scan(columns.Targets()...)
 	if err != nil {

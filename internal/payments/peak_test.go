@@ -45,7 +45,7 @@ func (c *counting) Query(_ context.Context, trade psp.Trade) psp.Result {
 
 func serviceWith(t *testing.T, pool *pgxpool.Pool, provider psp.Provider) *payments.Service {
 	t.Helper()
-	service, err := payments.New(pool, []psp.Provider{provider}, payments.DefaultLimits(), slog.New(slog.DiscardHandler))
+	service, err := payments.New(pool, []psp.Provider{provider}, payments.DefaultConfig(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	return service
 }

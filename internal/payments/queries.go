@@ -154,7 +154,6 @@ type claimDueMovementParams struct {
 	OrderID    string        `sql:"p_order_id,text"`
 	MovementID string        `sql:"p_movement_id,text"`
 	Lease      time.Duration `sql:"p_lease,interval"`
-	TTL        time.Duration `sql:"p_ttl,interval"`
 	Checkout   time.Duration `sql:"p_checkout,interval,null"`
 }
 

@@ -81,7 +81,7 @@ func (s *Service) ClaimDue(ctx context.Context, due Due) (task Task, taken bool,
 	claimedAt := time.Now()
 	err = s.finishing(due.OrderID, busyWait).QueryRow(ctx, claimDueMovement.SQL, claimDueMovement.Args(claimDueMovementParams{
 		Merchant: due.Merchant, OrderID: due.OrderID, MovementID: due.MovementID,
-		Lease: s.limits.Lease, TTL: s.limits.TTL, Checkout: s.limits.Checkout,
+		Lease: s.config.Lease, Checkout: s.config.Checkout,
 	})...).Scan(row.targets()...)
 	if err != nil {
 		return nil, false, fmt.Errorf("claim %s: %w", due.MovementID, err)
@@ -112,7 +112,7 @@ func (s *Service) listDue(ctx context.Context, sql string, args ...any) ([]Due, 
 func (s *Service) runTask(ctx context.Context, task taskRow, claimedAt time.Time, respond Respond) (inquiry Inquiry, err error) {
 	m := task.movement.movement()
 	work := metrics.Work(m.Kind)
-	ctx, span := s.tracer.Start(ctx, "reconcile "+string(work))
+	ctx, span := s.config.Tracer.Start(ctx, "reconcile "+string(work))
 	defer func() {
 		if err == nil {
 			found := endOf(inquiry.Outcome, inquiry.Movement.Status)
@@ -130,7 +130,7 @@ func (s *Service) runTask(ctx context.Context, task taskRow, claimedAt time.Time
 		return Inquiry{Movement: a.movement, Outcome: result.Outcome}, nil
 	}
 
-	bounded, cancel := context.WithTimeout(ctx, s.limits.Deadline)
+	bounded, cancel := context.WithTimeout(ctx, s.config.Deadline)
 	defer cancel()
 	if task.task == sendTask || task.task == resendTask {
 		a.send = func(ctx context.Context) psp.Result { return s.sendRefund(ctx, m, "") }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 )
 
@@ -44,7 +45,7 @@ type recoveryWindow struct {
 // Recover does all recovery work that is due. Outside a recovery window that is the heartbeat,
 // and the look-ups that statements have asked for.
 func (s *Service) Recover(ctx context.Context) error {
-	if s.limits.LeaveRecovery {
+	if s.config.isCommand {
 		return nil
 	}
 	var lists []eventList
@@ -63,7 +64,7 @@ func (s *Service) Recover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	each := s.newGroup()
+	each := newGroup()
 	for _, node := range nodes {
 		each.Go(func() error { return s.recoverNode(ctx, node, lists, required) })
 	}
@@ -73,14 +74,14 @@ func (s *Service) Recover(ctx context.Context) error {
 func (s *Service) recoverNode(ctx context.Context, node string, lists []eventList, required []string) error {
 	window := recoveryWindow{node: node}
 	for first := true; first || window.SweptTo != nil; first = false {
-		length := max(minRecovery, s.limits.Checkout, s.limits.TTL)
+		length := max(minRecovery, s.config.Checkout, s.config.TTL)
 		err := s.db.QueryRow(ctx, trackRecoverySQL, length, required, node).Scan(&window.DetectedAt, &window.Since, &window.SweptTo, &window.Listed)
 		if err != nil {
 			return fmt.Errorf("track the recovery window: %w", err)
 		}
 	}
 
-	workers := s.newGroup()
+	workers := newGroup()
 	for range sweepWorkers {
 		workers.Go(func() error { return s.sweepOrders(ctx, node) })
 		if window.DetectedAt == nil { // the queue is usually empty
@@ -89,24 +90,25 @@ func (s *Service) recoverNode(ctx context.Context, node string, lists []eventLis
 	}
 	err := workers.Wait()
 	for _, list := range lists {
-		bounded, cancel := s.limitWait(ctx, s.limits.Deadline)
+		bounded, cancel := limitWait(ctx, s.config.Deadline)
 		s.awaitList(bounded, window, list)
 		cancel()
 	}
 	return err
 }
 
-func (s *Service) newGroup() *errgroup.Group {
+// newGroup runs calls concurrently, but one at a time under the simulated clock, where a run must be repeatable.
+func newGroup() *errgroup.Group {
 	group := new(errgroup.Group)
-	if s.limits.SerialRecovery {
+	if clock.Simulated {
 		group.SetLimit(1)
 	}
 	return group
 }
 
 // limitWait bounds the wait for providers. A repeatable run must not depend on real time.
-func (s *Service) limitWait(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
-	if s.limits.SerialRecovery {
+func limitWait(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
+	if clock.Simulated {
 		return context.WithCancel(ctx)
 	}
 	return context.WithTimeout(ctx, most)
@@ -122,7 +124,7 @@ func (s *Service) sweepOrders(ctx context.Context, node string) error {
 		if err != nil {
 			return fmt.Errorf("claim the look-up of an order: %w", err)
 		}
-		if _, err := s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: max(s.limits.Deadline, minSweepTime)}); err != nil {
+		if _, err := s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: max(s.config.Deadline, minSweepTime)}); err != nil {
 			return err
 		}
 	}
@@ -131,7 +133,7 @@ func (s *Service) sweepOrders(ctx context.Context, node string) error {
 // lookUpFirst runs a request, and once more after a look-up if SQL asks for one.
 func (s *Service) lookUpFirst(ctx context.Context, merchant, orderID string, price money.Money, request func() (Result, error)) (Result, error) {
 	result, err := request()
-	if result.Outcome != Recovering || s.limits.LeaveRecovery {
+	if result.Outcome != Recovering || s.config.isCommand {
 		return result, err
 	}
 	if _, err := s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, price: price, within: lookupTime}); err != nil {
@@ -148,7 +150,7 @@ func (s *Service) lookUpFirst(ctx context.Context, merchant, orderID string, pri
 func (s *Service) lookUpUnknown(ctx context.Context, merchant, orderID string) bool {
 	var needed bool
 	err := s.db.QueryRow(ctx, needsLookupSQL, merchant, orderID).Scan(&needed)
-	if needed && !s.limits.LeaveRecovery {
+	if needed && !s.config.isCommand {
 		_, err = s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: lookupTime})
 	}
 	if err != nil {

@@ -64,7 +64,7 @@ type lookupPlan struct {
 // LookUp asks the providers about an order, which the database need not know, and adopts its
 // payments and refunds. With dryRun it records none, and reads no account-wide list.
 func (s *Service) LookUp(ctx context.Context, merchant, orderID string, dryRun bool) (Lookup, error) {
-	return s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: s.limits.Deadline, again: true, dryRun: dryRun})
+	return s.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: s.config.Deadline, again: true, dryRun: dryRun})
 }
 
 func (s *Service) lookUp(ctx context.Context, order orderLookup) (Lookup, error) {
@@ -77,7 +77,7 @@ func (s *Service) lookUp(ctx context.Context, order orderLookup) (Lookup, error)
 	if err != nil {
 		return Lookup{}, err
 	}
-	asking, cancel := s.limitWait(ctx, order.within)
+	asking, cancel := limitWait(ctx, order.within)
 	defer cancel()
 	search.run(asking, installation)
 	if order.dryRun {
@@ -122,7 +122,7 @@ func (s *Service) adoptPayment(ctx context.Context, m Movement, paid report) (Mo
 		return Movement{}, err
 	}
 	var row movementColumns
-	if err := s.settling.QueryRow(ctx, adoptPaymentSQL, encoded, m.merchant, s.limits.GiveBack, node).Scan(row.targets()...); err != nil {
+	if err := s.settling.QueryRow(ctx, adoptPaymentSQL, encoded, m.merchant, s.config.AutoRefund, node).Scan(row.targets()...); err != nil {
 		return Movement{}, fmt.Errorf("adopt the payment %s: %w", m.Number, err)
 	}
 	return row.movement(), nil
@@ -149,7 +149,7 @@ type foundRefund struct {
 func (o *orderSearch) run(ctx context.Context, installation string) {
 	account := o.AccountOf(o.merchant)
 	lost := Movement{Kind: Charge, OrderID: o.orderID, Money: cmp.Or(o.plan.Money, o.price), merchant: o.merchant, account: account}
-	group, began := o.newGroup(), clock.Now()
+	group, began := newGroup(), clock.Now()
 	for _, name := range o.Providers() {
 		if !o.again && o.plan.Unchecked != nil && !slices.Contains(o.plan.Unchecked, name) {
 			continue

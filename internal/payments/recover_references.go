@@ -46,7 +46,7 @@ func (s *Service) lookUpReferences(ctx context.Context) error {
 
 // lookUpReference records only what the provider itself reports. False: it did not say.
 func (s *Service) lookUpReference(ctx context.Context, line referenceLookup) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.limits.Deadline)
+	ctx, cancel := context.WithTimeout(ctx, s.config.Deadline)
 	defer cancel()
 	if _, configured := s.Provider(line.Account, line.Provider); !configured || !s.awaitTurn(ctx, line.Account, line.Provider) {
 		return false, nil

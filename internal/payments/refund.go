@@ -40,7 +40,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 	params := startRefundParams{
 		Merchant: request.Guard.Scope, Key: request.Guard.Key, Path: request.Guard.Path, Hash: request.Guard.Hash,
 		OrderID: request.OrderID, RefundID: request.RefundID, Token: rand.Text(), Amount: request.Amount, Accounts: accounts,
-		Metadata: encodeStrings(request.Metadata), Lease: s.limits.Lease, TTL: s.limits.TTL,
+		Metadata: encodeStrings(request.Metadata), Lease: s.config.Lease, TTL: s.config.TTL,
 	}
 	for {
 		var row resultRow
@@ -74,18 +74,11 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 // merchant may have used.
 func (s *Service) describeAccounts(merchant string) (string, error) {
 	type rules struct {
-		Prefix     string              `json:"prefix"`
-		RefundGaps map[string]interval `json:"refund_gaps"`
+		Prefix string `json:"prefix"`
 	}
 	described := map[string]rules{}
 	for _, name := range []string{"", s.AccountOf(merchant)} {
-		account, gaps := s.account(name), map[string]interval{}
-		for _, provider := range account.Providers {
-			if gap := provider.Policy().RefundGap; gap > 0 && s.limits.PaceRefunds {
-				gaps[provider.Name()] = interval(gap)
-			}
-		}
-		described[name] = rules{account.NumberPrefix, gaps}
+		described[name] = rules{s.account(name).NumberPrefix}
 	}
 	encoded, err := json.Marshal(described)
 	if err != nil {

@@ -23,7 +23,7 @@ func (s *Service) routeEvidence(ctx context.Context, account, evidence string) (
 	return merchant, nil
 }
 
-// MayCharge is false for an unlisted merchant if Limits.ListedOnly is set.
+// MayCharge is false for an unlisted merchant if Config.ListedOnly is set.
 func (s *Service) MayCharge(merchant string) bool {
-	return !s.limits.ListedOnly || s.AccountOf(merchant) != ""
+	return !s.config.ListedOnly || s.AccountOf(merchant) != ""
 }

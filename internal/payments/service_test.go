@@ -57,7 +57,7 @@ func keyed(key string) guard.Request {
 
 var price = money.Money{Amount: 1000, Currency: "CNY"}
 
-func newService(t *testing.T, pool *pgxpool.Pool, limits payments.Limits) (*payments.Service, *recorder) {
+func newService(t *testing.T, pool *pgxpool.Pool, limits payments.Config) (*payments.Service, *recorder) {
 	t.Helper()
 	provider := &recorder{result: psp.Result{Verdict: psp.Succeeded}}
 	service, err := payments.New(pool, []psp.Provider{provider}, limits, slog.New(slog.DiscardHandler))
@@ -74,7 +74,7 @@ func chargeOrder(t *testing.T, service *payments.Service, key, orderID string) p
 
 func TestANewOrderWhoseNumberIsTaken(t *testing.T) {
 	t.Parallel()
-	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultLimits())
+	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultConfig())
 	chargeOrder(t, service, "k1", "o/1")
 	taken := provider.references[0]
 	require.Regexp(t, `^o1-[a-z2-7]{6}$`, taken)
@@ -90,7 +90,7 @@ func TestReferencesFollowFromTheInstallation(t *testing.T) {
 		_, err := pool.Exec(t.Context(), "UPDATE payments.installation SET installation_id = $1", installation)
 		require.NoError(t, err)
 		require.NoError(t, payments.StoreAPIKey(t.Context(), pool, "sk_test_merchant", "m", ""))
-		service, provider := newService(t, pool, payments.DefaultLimits())
+		service, provider := newService(t, pool, payments.DefaultConfig())
 		chargeOrder(t, service, "k", "o/1")
 		_, err = service.RefundOrder(t.Context(), payments.RefundRequest{Guard: keyed("r"), OrderID: "o/1", Amount: 300}, respond)
 		require.NoError(t, err)
@@ -112,7 +112,7 @@ func TestReferencesFollowFromTheInstallation(t *testing.T) {
 
 func TestRetryAfterPausesOneOperation(t *testing.T) {
 	t.Parallel()
-	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultLimits())
+	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultConfig())
 	chargeOrder(t, service, "k0", "paid")
 	provider.result = psp.Result{Verdict: psp.Transient, Code: "rate_limit", RetryAfter: time.Hour}
 	for _, order := range []string{"o1", "o2"} {
@@ -130,13 +130,13 @@ func TestEveryAcceptedLimitWorks(t *testing.T) {
 	t.Parallel()
 	pool := pgtest.New(t).Pool(t)
 	const day = 24 * time.Hour
-	for name, limits := range map[string]payments.Limits{
+	for name, limits := range map[string]payments.Policy{
 		"ttl-below-lease":  {Lease: time.Minute, Deadline: 30 * time.Second, TTL: 20 * time.Second, EventTTL: time.Second},
 		"ttl-below-minute": {Lease: 15 * time.Second, Deadline: 5 * time.Second, TTL: 20 * time.Second},
 		"negative":         {Lease: time.Minute, Deadline: 30 * time.Second, TTL: -1, EventTTL: -1},
 		"huge":             {Lease: 3 * day, Deadline: 2 * day, TTL: 9000 * day, EventTTL: 9000 * day, Checkout: 9000 * day},
 	} {
-		service, _ := newService(t, pool, limits)
+		service, _ := newService(t, pool, payments.Config{Policy: limits})
 		_, err := service.CreateOrder(t.Context(), payments.OrderRequest{Guard: keyed("o" + name), OrderID: name, Money: price}, guard.Response{Status: 201})
 		require.NoError(t, err, name)
 		require.Equal(t, guard.Completed, chargeOrder(t, service, name, name).Outcome, name)
@@ -148,10 +148,10 @@ func TestEveryAcceptedLimitWorks(t *testing.T) {
 
 func TestACommandLeavesLookupsToTheServers(t *testing.T) {
 	t.Parallel()
-	pool, limits := pgtest.New(t).Pool(t), payments.DefaultLimits()
-	limits.LeaveRecovery = true
-	service, _ := newService(t, pool, limits)
-	_, err := pool.Exec(t.Context(), "DELETE FROM guard.continuity")
+	pool := pgtest.New(t).Pool(t)
+	service, err := payments.NewForCommand(t.Context(), pool, []psp.Provider{new(recorder)}, slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	_, err = pool.Exec(t.Context(), "DELETE FROM guard.continuity")
 	require.NoError(t, err)
 	require.Equal(t, payments.Recovering, chargeOrder(t, service, "k", "o").Outcome)
 	require.NoError(t, service.Recover(t.Context()))
@@ -167,7 +167,7 @@ func (*recorder) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 // The provider has stored the error of a request whose row the database lost.
 func TestAReplayedErrorOfAnUnrecordedRequestIsInDoubt(t *testing.T) {
 	t.Parallel()
-	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultLimits())
+	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultConfig())
 	chargeOrder(t, service, "k", "o")
 	provider.result = psp.Result{Verdict: psp.InDoubt, Replayed: true, Spent: true}
 	result, err := service.RefundOrder(t.Context(), payments.RefundRequest{Guard: keyed("r"), OrderID: "o", Amount: 1}, respond)

@@ -52,7 +52,7 @@ var changeStock = postgres.Named[changeStockParams](`SELECT ` + guardColumns + `
 func (s *Service) ChangeStock(ctx context.Context, c StockChange) (Result, error) {
 	var columns guard.Columns
 	err := s.db.QueryRow(ctx, changeStock.SQL, changeStock.Args(changeStockParams{
-		Scope: c.Guard.Scope, Key: c.Guard.Key, Path: c.Guard.Path, Hash: c.Guard.Hash, TTL: s.limits.TTL,
+		Scope: c.Guard.Scope, Key: c.Guard.Key, Path: c.Guard.Path, Hash: c.Guard.Hash, TTL: s.config.TTL,
 		Owner: c.Owner, SKU: c.SKU, Quantity: c.Quantity, Relative: c.Relative,
 	})...).Scan(columns.Targets()...)
 	if err != nil {

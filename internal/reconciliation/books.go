@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/statements"
@@ -32,10 +33,14 @@ type Books struct {
 	Terms  Terms
 }
 
+// writeTimeout bounds one step of an import in a server, which may wait for another import of a million lines.
+const writeTimeout = 30 * time.Minute
+
 // write runs do in a transaction that holds the import lock, so that one change to the
 // statements runs at a time.
-func (b *Books) write(ctx context.Context, do func(pgx.Tx) error) error {
+func (b *Books) write(ctx context.Context, do func(context.Context, pgx.Tx) error) error {
 	return pgx.BeginFunc(ctx, b.DB, func(tx pgx.Tx) error {
+		ctx := postgres.WithCallTimeout(ctx, writeTimeout)
 		// A role's timeouts are meant for requests.
 		_, err := tx.Exec(ctx, `
 SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
@@ -48,7 +53,7 @@ SELECT pg_catalog.set_config(s.name, '0', true)
 		if err != nil {
 			return fmt.Errorf("lock the statements: %w", err)
 		}
-		return do(tx)
+		return do(ctx, tx)
 	})
 }
 

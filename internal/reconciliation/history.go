@@ -51,7 +51,7 @@ SELECT import_id AS id, provider, account, report, to_char(first_day, 'YYYY-MM-D
 
 // Undo takes an import out of the books. Earlier lines and their cases return.
 func (b *Books) Undo(ctx context.Context, importID int64, actor string) error {
-	return b.write(ctx, func(tx pgx.Tx) error {
+	return b.write(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		var outcome string
 		err := tx.QueryRow(ctx, "SELECT payments.statement_undo(p_import_id => $1::bigint, p_actor => $2::text)", importID, actor).Scan(&outcome)
 		if err != nil {
@@ -66,7 +66,7 @@ func (b *Books) Undo(ctx context.Context, importID int64, actor string) error {
 
 // Review matches the recent differences of all accounts again.
 func (b *Books) Review(ctx context.Context) error {
-	return b.write(ctx, func(tx pgx.Tx) error { return review(ctx, tx, nil) })
+	return b.write(ctx, func(ctx context.Context, tx pgx.Tx) error { return review(ctx, tx, nil) })
 }
 
 func review(ctx context.Context, tx pgx.Tx, account *string) error {

@@ -104,7 +104,7 @@ func (b *Books) ImportFile(ctx context.Context, file File) (result Imported, err
 	if err != nil {
 		return result, err
 	}
-	err = b.write(ctx, func(tx pgx.Tx) error {
+	err = b.write(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		outcome, err := record.begin(ctx, tx)
 		if err != nil {
 			return err
@@ -281,7 +281,7 @@ func (b *Books) importEmpty(ctx context.Context, provider string, funds bool, fi
 	if err != nil {
 		return err
 	}
-	return b.write(ctx, func(tx pgx.Tx) error {
+	return b.write(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		if _, err := record.begin(ctx, tx); err != nil {
 			return err
 		}

@@ -29,8 +29,8 @@ type lineBatch struct {
 	Provider      string        `sql:"p_provider,text"`
 	Account       string        `sql:"p_account,text"`
 	Day           []time.Time   `sql:"p_day,date[]"`
-	LineID        [][16]byte    `sql:"p_line_id,uuid[]"`
-	LineKey       [][16]byte    `sql:"p_line_key,uuid[]"`
+	LineID        []pgtype.UUID `sql:"p_line_id,uuid[]"`
+	LineKey       []pgtype.UUID `sql:"p_line_key,uuid[]"`
 	Kind          []string      `sql:"p_kind,text[]"`
 	At            []time.Time   `sql:"p_at,timestamptz[]"`
 	Number        []string      `sql:"p_number,text[]"`
@@ -97,8 +97,8 @@ func (w *lineWriter) add(ctx context.Context, e statements.Entry) error {
 	b := &w.batch
 	b.ImportID, b.Provider, b.Account = w.importID, e.Format.Provider, w.books.Account
 	b.Day = append(b.Day, day)
-	b.LineID = append(b.LineID, id)
-	b.LineKey = append(b.LineKey, key)
+	b.LineID = append(b.LineID, pgtype.UUID{Bytes: id, Valid: true})
+	b.LineKey = append(b.LineKey, pgtype.UUID{Bytes: key, Valid: true})
 	b.Kind = append(b.Kind, string(e.Kind))
 	b.At = append(b.At, e.At)
 	b.Number = append(b.Number, e.Number)

@@ -123,12 +123,12 @@ func Unanswered(err error) bool {
 	}
 	switch reported.Code {
 	case "57P01", "57P02", "57P03", // shutting down, crashed, starting up
-		"53300",          // too many connections
 		"55P03", "57014", // lock_timeout, statement_timeout
 		"40001", "40P01", // met another transaction
 		"25006",      // read only: a standby that has not been promoted yet
 		unreplicated: // committed here, but perhaps not on the standby
 		return true
 	}
-	return overtaken(reported) || reported.Code[:min(2, len(reported.Code))] == "08" // connection failures
+	// Class 08 is connection failures. Class 53 is a full disk, and a lack of memory or connections.
+	return overtaken(reported) || strings.HasPrefix(reported.Code, "08") || strings.HasPrefix(reported.Code, "53")
 }

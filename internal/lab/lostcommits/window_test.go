@@ -90,7 +90,7 @@ func TestWaitingOrderIsSweptFirstAndGetsEnoughTime(t *testing.T) {
 	require.NoError(t, peek.Rollback(t.Context()))
 	require.Equal(t, "order1", next)
 
-	limits := payments.DefaultLimits()
+	limits := payments.DefaultConfig()
 	limits.Deadline = 2 * time.Second
 	service, err := payments.New(w.pool, w.providers, limits, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
@@ -117,7 +117,7 @@ func TestSweepKeepsToTheRateLimit(t *testing.T) {
 		(&cell{world: w, orderID: fmt.Sprint("order", n)}).run("order")
 	}
 	limited := w.providers[slices.IndexFunc(w.providers, func(p psp.Provider) bool { return p.Name() == wechat.provider })]
-	service, err := payments.New(w.pool, []psp.Provider{slowProvider{limited}}, payments.DefaultLimits(), slog.New(slog.DiscardHandler))
+	service, err := payments.New(w.pool, []psp.Provider{slowProvider{limited}}, payments.DefaultConfig(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	w.openWindow()
 	began := time.Now()

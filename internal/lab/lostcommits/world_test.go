@@ -20,16 +20,17 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/database/cluster"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/server"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -81,12 +82,11 @@ func newWorld(t *testing.T, db *pgtest.DB) *world {
 	w.providers, err = providers.Configured(keys.Configure(simulated.URL, address), nil)
 	require.NoError(t, err)
 
-	limits, log := payments.DefaultLimits(), slog.New(slog.DiscardHandler)
-	limits.GiveBack = true
-	service, err := payments.New(w.pool, w.providers, limits, log)
+	settings := server.DefaultConfig()
+	settings.AutoRefund = true
+	served, err := server.New(t.Context(), w.pool, merchants.Set{"": {Providers: w.providers}}, settings, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	w.reconciler = reconciler.New(service, api.Stored, log)
-	w.server.Config.Handler = api.New(service, payments.NewAPIKeys(w.pool), log)
+	w.reconciler, w.server.Config.Handler = served.Reconciler, served.API
 	w.server.Start()
 	t.Cleanup(w.server.Close)
 	w.settle()

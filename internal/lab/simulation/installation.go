@@ -15,15 +15,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/outbox"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/reconciliation"
+	"github.com/payonce/payonce/internal/server"
 )
 
 // No request leaves the process: these hosts only select a handler.
@@ -74,17 +73,13 @@ func (w *world) startServer(in *installation) {
 	for _, s := range in.shops {
 		in.merchants[s.account] = w.configureMerchant(s)
 	}
-	pool, shared, limits := in.db.pool, in.merchants[""], payments.DefaultLimits()
-	limits.GiveBack, limits.NumberPrefix, limits.SerialRecovery = w.autoRefund, shared.NumberPrefix, true
+	config := server.DefaultConfig()
+	config.AutoRefund, config.NumberPrefix = w.autoRefund, in.merchants[""].NumberPrefix
+	config.Webhooks = transport(func(r *http.Request) (*http.Response, error) { return w.receiveEvent(in, r) })
 	log := slog.New(slog.NewTextHandler(serverLog{w}, &slog.HandlerOptions{Level: slog.LevelError}))
-	service, err := payments.New(pool, shared.Providers, limits, log)
+	served, err := server.New(w.t.Context(), in.db.pool, in.merchants, config, log)
 	require.NoError(w.t, err)
-	in.halt = service.Halt
-	service.SetMerchants(in.merchants.Accounts())
-	in.handler = api.New(service, payments.NewAPIKeys(pool), log)
-	in.reconciler = reconciler.New(service, api.Stored, log)
-	shops := transport(func(r *http.Request) (*http.Response, error) { return w.receiveEvent(in, r) })
-	in.sender = outbox.NewSender(pool, in.merchants.Endpoints(), shops, log)
+	in.halt, in.handler, in.reconciler, in.sender = served.Service.Halt, served.API, served.Reconciler, served.Sender
 }
 
 // configureMerchant gives every shop the same provider accounts, which is the hardest case.

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// The merchant and the label of the API key that payonce dev stores.
+const (
+	devMerchant = "dev"
+	devKeyLabel = "development"
+)
+
+const (
+	// listDataTablesSQL lists the tables that a migration leaves empty, an application's tables included.
+	listDataTablesSQL = `
+SELECT pg_catalog.format('%I.%I', n.nspname, c.relname)
+  FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
+ WHERE c.relkind = 'r' AND n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'
+   AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend AS d WHERE d.classid = c.tableoid AND d.objid = c.oid AND d.deptype = 'e')
+   AND n.nspname || '.' || c.relname NOT IN ('public.payonce_schema_version', 'guard.continuity', 'payments.installation', 'payments.recoveries')
+ ORDER BY n.nspname <> 'payments', c.relname <> 'orders', 1`
+
+	// devWasFirstSQL works on every released schema. payonce dev stores its key before it serves a request,
+	// so anything older than that key was there before it.
+	devWasFirstSQL = `
+SELECT d.first IS NOT NULL
+       AND NOT EXISTS (SELECT FROM payments.api_keys WHERE created_at < d.first)
+       AND NOT EXISTS (SELECT FROM payments.orders WHERE created_at < d.first)
+       AND NOT EXISTS (SELECT FROM guard.idempotency_keys WHERE created_at < d.first)
+  FROM (SELECT min(created_at) FROM payments.api_keys WHERE merchant = $1 AND label = $2) AS d (first)`
+)
+
+// refuseRealData keeps payonce dev off a database that has data of somebody else. It would migrate that database,
+// deliver its merchant webhooks to the simulator, and leave a public API key in it.
+func (s *settings) refuseRealData(ctx context.Context, url string) error {
+	var table string
+	err := withConnection(ctx, url, func(conn *pgx.Conn) (err error) {
+		table, err = findRealData(ctx, conn)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("check that the database has no real data: %w", err)
+	}
+	if table == "" {
+		return nil
+	}
+	advice := "Unset PAYONCE_DATABASE_URL and leave out --database-url to get a private database, or name an empty one"
+	if s.databaseURL == "" {
+		advice = "Choose another folder with --data-dir"
+	}
+	return fmt.Errorf("the database has data that payonce dev did not create (in %s), so nothing was changed. %s. "+
+		"To serve this database, run `payonce serve`", table, advice)
+}
+
+// findRealData returns a table with rows, unless payonce dev was the first to use the database.
+func findRealData(ctx context.Context, conn *pgx.Conn) (string, error) {
+	rows, err := conn.Query(ctx, listDataTablesSQL)
+	if err != nil {
+		return "", err
+	}
+	tables, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return "", err
+	}
+	if slices.Contains(tables, "payments.api_keys") {
+		var devWasFirst bool
+		if err := conn.QueryRow(ctx, devWasFirstSQL, devMerchant, devKeyLabel).Scan(&devWasFirst); err != nil || devWasFirst {
+			return "", err
+		}
+	}
+	for _, table := range tables {
+		var hasRows bool
+		if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+table+")").Scan(&hasRows); err != nil || hasRows {
+			return table, err
+		}
+	}
+	return "", nil
+}

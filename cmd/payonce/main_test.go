@@ -1,0 +1,58 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pspsim"
+)
+
+func visitCommands(cmd *cobra.Command, visit func(cmd *cobra.Command, path []string)) {
+	visit(cmd, strings.Fields(cmd.CommandPath())[1:])
+	for _, below := range cmd.Commands() {
+		visitCommands(below, visit)
+	}
+}
+
+func TestAMistypedSubcommandFails(t *testing.T) {
+	t.Parallel()
+	visitCommands(newRoot(), func(cmd *cobra.Command, path []string) {
+		if cmd.HasSubCommands() {
+			text, code := command(t, "", append(path, "lsit")...)
+			require.Equal(t, exitFailed, code, "%v: %s", path, text)
+			require.Contains(t, text, `unknown command "lsit"`)
+		}
+	})
+	text, _ := command(t, "", "keys", "lsit")
+	require.Contains(t, text, "did you mean list?")
+	text, code := command(t, "", "keys")
+	require.Zero(t, code)
+	require.Contains(t, text, "Available Commands:")
+}
+
+func TestHelpGroupsTheCommands(t *testing.T) {
+	t.Parallel()
+	text, code := command(t, "", "--help")
+	require.Zero(t, code)
+	require.Regexp(t, `(?s)Try payonce:.* dev .*Install and run:.* serve .*Support and finance:.* orders .*Check and repair:.* doctor `, text)
+}
+
+// It is not parallel, because it signals the whole process, which would end if nothing caught the signal.
+func TestSIGHUPDoesNotEndAServer(t *testing.T) {
+	s := newShop(t, pspsim.BuyerWaits)
+	stop, err := s.serve()
+	require.NoError(t, err)
+	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	s.expect(201, "/v1/charges", "k", cardCharge("order1"))
+	require.NoError(t, stop())
+
+	_, err = s.proxy()
+	require.NoError(t, err)
+	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	s.expect(201, "/anything", "k", "{}")
+}

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/payments"
+)
+
+// shop is a database with an API key, and a simulator that sends no webhooks.
+type shop struct {
+	t         *testing.T
+	db        *pgtest.DB
+	simulator *pspsim.Simulator
+	providers map[string]string
+	address   string
+}
+
+func newShop(t *testing.T, buyer pspsim.Buyer) *shop {
+	t.Helper()
+	keys, err := pspsim.SharedKeys()
+	require.NoError(t, err)
+	s := &shop{t: t, db: pgtest.New(t), simulator: pspsim.New(pspsim.Options{Keys: keys, Quiet: true, Buyer: buyer})}
+	provider := httptest.NewServer(s.simulator.Handler())
+	t.Cleanup(provider.Close)
+	t.Cleanup(s.simulator.Close)
+	s.providers = keys.Environment(provider.URL, "https://pay.example")
+	require.NoError(t, payments.StoreAPIKey(t.Context(), s.db.Conn(t), "sk_test_shop", "shop", ""))
+	return s
+}
+
+// runUntilStopped calls run in the background, and returns when it is ready or has failed.
+func runUntilStopped(t *testing.T, run func(context.Context, func(_, address string) error) error) (address string, stop func() error, err error) {
+	ctx, cancel := context.WithCancel(t.Context())
+	ready, ended := make(chan string, 1), make(chan error, 1)
+	go func() {
+		ended <- run(ctx, func(_, address string) error {
+			ready <- address
+			return nil
+		})
+	}()
+	stop = sync.OnceValue(func() error {
+		cancel()
+		return <-ended
+	})
+	select {
+	case address = <-ready:
+		t.Cleanup(func() { _ = stop() })
+		return address, stop, nil
+	case err := <-ended:
+		cancel()
+		return "", nil, err
+	}
+}
+
+// serve runs payonce serve with these flags in this process.
+func (s *shop) serve(args ...string) (stop func() error, err error) {
+	settings := parseServerFlags(s.t, append([]string{"--database-url", s.db.AppURL}, args...)...)
+	source, err := settings.serverSource(lookupIn(s.providers))
+	require.NoError(s.t, err)
+	log := slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	s.address, stop, err = runUntilStopped(s.t, func(ctx context.Context, ready func(_, _ string) error) error {
+		return settings.serve(ctx, source.Load, log, ready)
+	})
+	return stop, err
+}
+
+// post returns status 0 if there was no response. It retries while a new server's connections open.
+func (s *shop) post(path, key, body string) (status int, text string) {
+	for range 30 {
+		request, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://"+s.address+path, strings.NewReader(body))
+		require.NoError(s.t, err)
+		request.Header = http.Header{"Authorization": {"Bearer sk_test_shop"}, "Idempotency-Key": {key}}
+		request.Close = true
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			return 0, err.Error()
+		}
+		content, _ := io.ReadAll(response.Body)
+		_ = response.Body.Close()
+		if status, text = response.StatusCode, string(content); !strings.Contains(text, `"server_busy"`) {
+			break
+		}
+	}
+	return status, text
+}
+
+func (s *shop) expect(want int, path, key, body string) string {
+	s.t.Helper()
+	status, text := s.post(path, key, body)
+	require.Equal(s.t, want, status, text)
+	return text
+}
+
+func cardCharge(order string) string {
+	return fmt.Sprintf(`{"order_id":%q,"provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"USD"}`, order)
+}
+
+func qrCharge(order string) string {
+	return fmt.Sprintf(`{"order_id":%q,"provider":"wechat","amount":1000,"currency":"CNY","subject":"Tea"}`, order)
+}
+
+func (s *shop) payAsBuyer(order string) {
+	s.t.Helper()
+	response := httptest.NewRecorder()
+	s.simulator.Handler().ServeHTTP(response, httptest.NewRequestWithContext(s.t.Context(), http.MethodPost, "/buyer",
+		strings.NewReader(fmt.Sprintf(`{"provider":"wechat","out_trade_no":%q,"action":"pay"}`, order))))
+	require.Equal(s.t, http.StatusOK, response.Code, response.Body)
+}
+
+func (s *shop) countLedger(kind string) (count int) {
+	for _, entry := range s.simulator.Ledger() {
+		if entry.Kind == kind {
+			count++
+		}
+	}
+	return count
+}
+
+// proxy runs payonce proxy with these flags in this process, in front of a service that responds 201.
+func (s *shop) proxy(args ...string) (stop func() error, err error) {
+	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusCreated) }))
+	s.t.Cleanup(upstream.Close)
+	settings, flags := new(proxySettings), pflag.NewFlagSet("proxy", pflag.ContinueOnError)
+	settings.proxyFlags(flags)
+	require.NoError(s.t, flags.Parse(append([]string{"--listen", "127.0.0.1:0", "--database-url", s.db.AppURL, "--upstream", upstream.URL}, args...)))
+	s.address, stop, err = runUntilStopped(s.t, func(ctx context.Context, ready func(_, _ string) error) error {
+		return settings.proxy(ctx, slog.New(slog.DiscardHandler), ready)
+	})
+	return stop, err
+}

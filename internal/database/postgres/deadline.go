@@ -1,0 +1,120 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/multitracer"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+const (
+	// defaultCallTimeout bounds a server's database call whose context has no deadline.
+	defaultCallTimeout = 10 * time.Second
+	// pingTimeout bounds the check of an idle connection after another one has timed out.
+	pingTimeout = 3 * time.Second
+)
+
+// OpenForServer is OpenConfig for a process that runs for a long time. When a primary loses power, its connections
+// stay open and silent, and afterwards its name may lead to a standby for a while. So every call has a deadline,
+// a timeout has the idle connections checked, and a server that takes no writes gets no connection.
+func OpenForServer(ctx context.Context, config *pgxpool.Config, statements ...string) (*pgxpool.Pool, error) {
+	RequirePrimary(config)
+	deadlines, tracing := new(deadlineTracer), config.ConnConfig.Tracer
+	config.ConnConfig.Tracer = deadlines
+	if tracing != nil {
+		config.ConnConfig.Tracer = multitracer.New(deadlines, tracing)
+	}
+	pool, err := OpenConfig(ctx, config, statements...)
+	deadlines.pool.Store(pool)
+	return pool, err
+}
+
+// RequirePrimary makes a pool refuse connections to a server that takes no writes.
+func RequirePrimary(config *pgxpool.Config) {
+	config.ConnConfig.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+}
+
+type callTimeoutKey struct{}
+
+// cancelKey finds a call's cancel function in its context. A query may prepare its statement, and the end
+// of that step must not cancel the query, so the two have a key each.
+type cancelKey int
+
+const (
+	queryCancel cancelKey = iota
+	prepareCancel
+)
+
+// WithCallTimeout replaces the default deadline of each call that is made with the returned context.
+func WithCallTimeout(ctx context.Context, timeout time.Duration) context.Context {
+	return context.WithValue(ctx, callTimeoutKey{}, timeout)
+}
+
+// deadlineTracer uses the tracing hooks because pgx runs each call with the context that they return.
+// No caller can therefore forget its deadline.
+type deadlineTracer struct {
+	pool     atomic.Pointer[pgxpool.Pool]
+	checking atomic.Bool
+}
+
+func (*deadlineTracer) start(ctx context.Context, key cancelKey) context.Context {
+	if _, bounded := ctx.Deadline(); bounded {
+		return ctx
+	}
+	timeout, set := ctx.Value(callTimeoutKey{}).(time.Duration)
+	if !set {
+		timeout = defaultCallTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	return context.WithValue(ctx, key, cancel)
+}
+
+func (d *deadlineTracer) end(ctx context.Context, key cancelKey, err error) {
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && d.checking.CompareAndSwap(false, true) {
+		go d.checkIdleConnections(context.WithoutCancel(ctx))
+	}
+	if cancel, ours := ctx.Value(key).(context.CancelFunc); ours {
+		cancel()
+	}
+}
+
+// checkIdleConnections closes the idle connections that do not respond. Otherwise each of them would cost another call its timeout.
+func (d *deadlineTracer) checkIdleConnections(ctx context.Context) {
+	defer d.checking.Store(false)
+	pool := d.pool.Load()
+	if pool == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	var pings sync.WaitGroup
+	for _, conn := range pool.AcquireAllIdle(ctx) {
+		pings.Go(func() {
+			defer conn.Release()
+			_ = conn.Ping(ctx) // A timeout closes the connection.
+		})
+	}
+	pings.Wait()
+}
+
+func (d *deadlineTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
+	return d.start(ctx, queryCancel)
+}
+
+func (d *deadlineTracer) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryEndData) {
+	d.end(ctx, queryCancel, data.Err)
+}
+
+func (d *deadlineTracer) TracePrepareStart(ctx context.Context, _ *pgx.Conn, _ pgx.TracePrepareStartData) context.Context {
+	return d.start(ctx, prepareCancel)
+}
+
+func (d *deadlineTracer) TracePrepareEnd(ctx context.Context, _ *pgx.Conn, data pgx.TracePrepareEndData) {
+	d.end(ctx, prepareCancel, data.Err)
+}

@@ -1,0 +1,159 @@
+package payments
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"regexp"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// Policy holds the settings that decide what happens to money. A server records it in the database,
+// so that commands act as the servers do. The JSON names are a stored format.
+type Policy struct {
+	// Lease is how long a claim is held. It must exceed Deadline.
+	Lease time.Duration `json:"lease_ns"`
+	// TTL is how long a stored response is replayed.
+	TTL time.Duration `json:"key_ttl_ns"`
+	// EventTTL is how long a provider webhook is remembered. It must exceed the time for which providers resend one.
+	EventTTL time.Duration `json:"event_ttl_ns"`
+	// Deadline bounds all provider calls for one charge or refund. The first call may take two thirds of it,
+	// which leaves time for a status query if that call gets no response.
+	Deadline time.Duration `json:"provider_deadline_ns"`
+	// Checkout is how long a buyer has to pay before the order closes and its stock is released. Zero means no limit.
+	Checkout time.Duration `json:"checkout_time_ns"`
+	// NumberPrefix begins each merchant reference on the shared accounts. It separates systems that share an account.
+	NumberPrefix string `json:"number_prefix"`
+	// AutoRefund refunds a payment for an order that is already paid or closed. Otherwise that payment opens a case.
+	AutoRefund bool `json:"auto_refund"`
+	// Simulated says that the providers are the simulator of payonce dev, so no real money moves.
+	Simulated bool `json:"simulated"`
+}
+
+// Config configures a Service. Start from DefaultConfig.
+type Config struct {
+	Policy
+
+	// BatchSize is the most database calls that share a transaction.
+	BatchSize int
+	// ListedOnly refuses charges of unlisted merchants, whose references a distributed database cannot keep apart.
+	ListedOnly bool
+	// Tracer traces background work. Nil turns that off.
+	Tracer trace.Tracer
+	// OnEvent, if set, is called after a commit that may have stored a merchant event. It must not block.
+	OnEvent func()
+
+	// isCommand leaves recovery to the servers. A command may lack some of their provider accounts,
+	// and would record an order as checked without having queried those.
+	isCommand bool
+}
+
+// DefaultConfig returns the settings of a server that was given no flags.
+func DefaultConfig() Config {
+	return Config{
+		Policy: Policy{
+			Lease: 60 * time.Second, TTL: 24 * time.Hour, EventTTL: 30 * 24 * time.Hour, Deadline: 30 * time.Second, Checkout: 24 * time.Hour,
+		},
+		BatchSize: postgres.DefaultBatchSize,
+	}
+}
+
+const (
+	// minCheckout exceeds the five minutes in which WeChat Pay refuses to close a new order
+	// (pay.weixin.qq.com/wiki/doc/api/native.php?chapter=9_3).
+	minCheckout = 10 * time.Minute
+	// The guard accepts no longer lease or TTL.
+	maxLease = 24 * time.Hour
+	maxTTL   = 3600 * 24 * time.Hour
+)
+
+// Validate names the flag whose value cannot work.
+func (p Policy) Validate() error {
+	switch {
+	case p.Deadline <= 0:
+		return fmt.Errorf("--provider-deadline is %s, but must be above 0", p.Deadline)
+	case p.Lease <= settleTime || p.Deadline > p.Lease-settleTime:
+		// The lease would expire while its holder still waits for the provider.
+		return fmt.Errorf("--lease is %s, but must be at least --provider-deadline (%s) plus %s: make the lease longer or the deadline shorter",
+			p.Lease, p.Deadline, settleTime)
+	case p.Checkout != 0 && p.Checkout < minCheckout:
+		return fmt.Errorf("--checkout-time is %s, but must be at least %s, or 0 for no limit", p.Checkout, minCheckout)
+	}
+	return nil
+}
+
+// Clamp moves the durations to the nearest ones that the guard accepts.
+func (p Policy) Clamp() Policy {
+	p.Lease = min(p.Lease, maxLease)
+	p.Deadline = min(p.Deadline, p.Lease-settleTime)
+	p.TTL = min(max(p.TTL, p.Lease), maxTTL)
+	p.EventTTL = min(max(p.EventTTL, time.Minute), maxTTL)
+	return p
+}
+
+var validPrefix = regexp.MustCompile(`^[A-Za-z0-9]{0,10}$`)
+
+// IsValidPrefix reports whether every provider accepts references that begin with prefix.
+func IsValidPrefix(prefix string) bool { return validPrefix.MatchString(prefix) }
+
+// StoredPolicy is what the database says about its policy.
+type StoredPolicy struct {
+	Policy
+
+	// Recorded is false until a server of schema 14 or later has started. Policy then has the defaults.
+	Recorded bool
+	// HasOrders is false if the installation certainly has no order.
+	HasOrders bool
+}
+
+// ReadPolicy returns the policy of the server that started last.
+func ReadPolicy(ctx context.Context, db guard.DB) (StoredPolicy, error) {
+	stored := StoredPolicy{Policy: DefaultConfig().Policy}
+	var document []byte
+	err := db.QueryRow(ctx, `SELECT p.policy::text, p.has_orders FROM payments.get_policy() AS p`).Scan(&document, &stored.HasOrders)
+	if stored.Recorded = document != nil; err == nil && stored.Recorded {
+		err = json.Unmarshal(document, &stored.Policy)
+	}
+	if err != nil {
+		return stored, fmt.Errorf("read the payment policy: %w", err)
+	}
+	return stored, nil
+}
+
+// RecordPolicy makes policy the one that commands follow.
+func RecordPolicy(ctx context.Context, db guard.DB, policy Policy) error {
+	document, err := json.Marshal(policy)
+	if err == nil {
+		err = db.QueryRow(ctx, `SELECT payments.record_policy(p_policy => $1::jsonb)`, string(document)).Scan(new(bool))
+	}
+	if err != nil {
+		return fmt.Errorf("record the payment policy: %w", err)
+	}
+	return nil
+}
+
+// NewForCommand creates a Service for a command. It follows the servers' policy, and leaves recovery to them.
+// Each adjustment changes the policy for this command alone, as a flag does.
+func NewForCommand(ctx context.Context, pool *pgxpool.Pool, providers []psp.Provider, log *slog.Logger, adjustments ...func(*Policy)) (*Service, error) {
+	stored, err := ReadPolicy(ctx, pool)
+	if err != nil {
+		return nil, err
+	}
+	config := DefaultConfig()
+	config.Policy, config.isCommand = stored.Policy, true
+	if !stored.Recorded {
+		config.Checkout = 0 // The servers may give buyers longer than the default.
+	}
+	for _, adjust := range adjustments {
+		adjust(&config.Policy)
+	}
+	return New(pool, providers, config, log)
+}

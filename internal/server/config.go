@@ -1,0 +1,72 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"time"
+
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/reconciliation"
+	"github.com/payonce/payonce/internal/telemetry/tracing"
+)
+
+// Config holds the settings of a server. Start from DefaultConfig.
+type Config struct {
+	payments.Policy
+
+	// BatchSize is the most database calls that share a transaction.
+	BatchSize int
+	// MaxConnections bounds the open client connections. Zero or less means no limit.
+	MaxConnections int
+	// PurgeEvery is the interval at which expired keys are deleted unless pg_cron does that. Zero turns it off.
+	PurgeEvery time.Duration
+	// DrainDelay is how long the server keeps serving after SIGTERM while /readyz fails.
+	DrainDelay time.Duration
+	// StopWithin is how long running requests may take after that.
+	StopWithin time.Duration
+	// Fees is the agreed fee schedule, in the syntax of --fees.
+	Fees string
+	// Tracing is nil if tracing is off.
+	Tracing *tracing.Tracing
+	// Webhooks sends the merchant webhooks. Nil is the default transport.
+	Webhooks http.RoundTripper
+}
+
+// DefaultConfig returns the settings of a server that was given no flags.
+func DefaultConfig() Config {
+	service := payments.DefaultConfig()
+	return Config{
+		Policy: service.Policy, BatchSize: service.BatchSize, MaxConnections: 4096, PurgeEvery: time.Hour, StopWithin: 45 * time.Second,
+	}
+}
+
+// Validate names each flag whose value cannot work. It needs no database.
+func (c Config) Validate() error {
+	_, errFees := c.ParseFees()
+	var errPurge error
+	if c.PurgeEvery < 0 {
+		errPurge = fmt.Errorf("--purge-every is %s, but must be above 0, or 0 to leave the purge to something else", c.PurgeEvery)
+	}
+	return errors.Join(c.Policy.Validate(), errFees, errPurge)
+}
+
+// ParseFees returns the fee schedule.
+func (c Config) ParseFees() (reconciliation.Terms, error) {
+	terms, err := reconciliation.ParseTerms(c.Fees)
+	if err != nil {
+		return nil, fmt.Errorf("--fees: %w", err)
+	}
+	return terms, nil
+}
+
+// MaxRequests bounds the requests for new work that run at once. It leaves a quarter of the connections
+// for provider webhooks, reads and refusals.
+func (c Config) MaxRequests() int { return c.MaxConnections - c.MaxConnections/4 }
+
+// HaltAfter is the time from SIGTERM until running provider calls are cancelled.
+func (c Config) HaltAfter() time.Duration {
+	drain, stop := max(c.DrainDelay, 0), max(c.StopWithin, 0)
+	return drain + min(stop, math.MaxInt64-drain)
+}

@@ -1,0 +1,196 @@
+// Package server assembles the payment server from one Config. The commands serve and dev, the simulation
+// and the tests all build it here, so the configuration that is tested is the one that ships.
+package server
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/console"
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/doctor"
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/internal/outbox"
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/payments/reconciler"
+	"github.com/payonce/payonce/internal/reconciliation"
+)
+
+// recordAgainAfter is the pause between attempts to record the policy.
+const recordAgainAfter = 10 * time.Second
+
+// Server is the payment API with its background work.
+type Server struct {
+	Service    *payments.Service
+	API        *api.API
+	Reconciler *reconciler.Reconciler
+	Sender     *outbox.Sender
+
+	config   Config
+	pool     *pgxpool.Pool
+	fees     reconciliation.Terms
+	books    atomic.Pointer[[]*reconciliation.Books]
+	recorded bool
+	log      *slog.Logger
+}
+
+// OpenPool opens the connections that New needs.
+func OpenPool(ctx context.Context, url string, config Config) (*pgxpool.Pool, error) {
+	pool, err := postgres.ParseServerConfig(url)
+	if err != nil {
+		return nil, err
+	}
+	pool.AfterConnect = postgres.Rehearse(payments.Rehearse)
+	config.Tracing.Pool(pool)
+	return postgres.OpenForServer(ctx, pool, append(guard.Statements(), payments.Statements()...)...)
+}
+
+// New checks the configuration against the database, records its policy there, and assembles a server.
+// Background work starts with Run.
+func New(ctx context.Context, pool *pgxpool.Pool, set merchants.Set, config Config, log *slog.Logger) (*Server, error) {
+	if err := config.Validate(); err != nil {
+		return nil, err
+	}
+	config.Policy = config.Clamp()
+	s := &Server{config: config, pool: pool, log: log}
+	s.fees, _ = config.ParseFees() // Validate has parsed them.
+	if err := set.CheckComplete(ctx, pool, nil); err != nil {
+		return nil, err
+	}
+	if err := s.checkPolicy(ctx); err != nil {
+		return nil, err
+	}
+	distributed, err := s.checkLayout(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.Service, err = payments.New(pool, set[""].Providers, payments.Config{
+		Policy: config.Policy, BatchSize: config.BatchSize, ListedOnly: distributed,
+		Tracer: config.Tracing.Tracer(), OnEvent: func() { s.Sender.Wake() },
+	}, log)
+	if err != nil {
+		return nil, err
+	}
+	s.Sender = outbox.NewSender(pool, nil, config.Webhooks, log)
+	s.Sender.SetBatcher(s.Service.Batcher())
+	s.API = api.New(s.Service, payments.NewAPIKeys(pool), log)
+	s.API.LimitRequests(config.MaxRequests())
+	s.Reconciler = reconciler.New(s.Service, api.Stored, log)
+	s.SetMerchants(set)
+	s.recordPolicy(ctx)
+	return s, nil
+}
+
+// SetMerchants switches all later requests, webhooks and statement imports to a new set of merchants.
+func (s *Server) SetMerchants(set merchants.Set) {
+	s.Sender.SetEndpoints(set.Endpoints())
+	s.books.Store(new(OpenBooks(s.pool, set, s.config.NumberPrefix, s.fees)))
+	s.Service.SetMerchants(set.Accounts())
+}
+
+// Books returns the statement reconciliation of each provider account.
+func (s *Server) Books() []*reconciliation.Books { return *s.books.Load() }
+
+// OpenBooks returns the statement reconciliation of each account in set, sorted by name.
+// prefix is that of the shared accounts.
+func OpenBooks(pool *pgxpool.Pool, set merchants.Set, prefix string, fees reconciliation.Terms) []*reconciliation.Books {
+	var all []*reconciliation.Books
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		books := &reconciliation.Books{DB: pool, Account: name, Providers: set[name].Providers, Prefix: set[name].NumberPrefix, Terms: fees}
+		if name == "" {
+			books.Prefix = prefix
+		}
+		all = append(all, books)
+	}
+	return all
+}
+
+// NewConsole creates the console of this server. pool must connect as the owner of the schemas.
+func (s *Server) NewConsole(ctx context.Context, pool *pgxpool.Pool, access console.Access) (*console.Console, error) {
+	return console.New(ctx, console.Options{
+		Access: access, Pool: pool, Reconciler: s.Reconciler, Refund: s.Service.RefundOrder, Respond: api.Stored,
+		Figures: s.API.Figures, Metrics: s.Service.Metrics(), Books: s.Books, Log: s.log,
+	})
+}
+
+// Run does the background work until ctx ends. deliver says whether any merchant may have a webhook endpoint.
+func (s *Server) Run(ctx context.Context, deliver bool) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { guard.Purge(ctx, s.pool, s.config.PurgeEvery, s.log) })
+	running.Go(func() { s.Reconciler.Run(ctx) })
+	if deliver {
+		running.Go(func() { s.Sender.Run(ctx) })
+	}
+	for !s.recorded {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(recordAgainAfter):
+			s.recordPolicy(ctx)
+		}
+	}
+}
+
+// recordPolicy only logs a failure: a server must be able to start while commits wait for an absent standby.
+func (s *Server) recordPolicy(ctx context.Context) {
+	err := payments.RecordPolicy(ctx, s.pool, s.config.Policy)
+	if s.recorded = err == nil; err != nil && ctx.Err() == nil {
+		s.log.WarnContext(ctx, "could not record the payment policy for commands, will retry", "error", err)
+	}
+}
+
+// checkPolicy compares the configuration with what the database has been used with.
+func (s *Server) checkPolicy(ctx context.Context) error {
+	stored, err := payments.ReadPolicy(ctx, s.pool)
+	if err != nil {
+		return err
+	}
+	prefix := s.config.NumberPrefix
+	if !payments.IsValidPrefix(prefix) {
+		// Earlier versions accepted any prefix, and an installation that has used one must keep it.
+		if !stored.HasOrders || stored.Recorded && stored.NumberPrefix != prefix {
+			return fmt.Errorf("--number-prefix is %q, but must be at most 10 ASCII letters and digits", prefix)
+		}
+		s.log.WarnContext(ctx, "providers may drop or refuse characters of --number-prefix; new installations need up to 10 ASCII letters and digits")
+	}
+	if stored.Recorded && (stored.NumberPrefix != prefix || stored.AutoRefund != s.config.AutoRefund) {
+		s.log.WarnContext(ctx, "--number-prefix or --second-payment differs from the server that started last; commands follow this server from now on")
+	}
+	if s.config.Simulated {
+		return nil
+	}
+	findings, err := doctor.CheckPublicKey(ctx, s.pool)
+	s.warn(ctx, "the public development key is valid", findings)
+	return err
+}
+
+// checkLayout reports whether Citus distributes the payments, and warns of an unsafe layout.
+func (s *Server) checkLayout(ctx context.Context) (distributed bool, err error) {
+	var role string
+	if err := s.pool.QueryRow(ctx, `SELECT payments.get_node_role()`).Scan(&role); err != nil {
+		return false, fmt.Errorf("read the database node's role: %w", err)
+	}
+	if role == "worker" {
+		s.log.InfoContext(ctx, "connected to a Citus worker: statements need a server on the coordinator")
+	}
+	findings, err := doctor.CheckLayout(ctx, s.pool)
+	s.warn(ctx, "unsafe Citus layout", findings)
+	return role != "single", err
+}
+
+func (s *Server) warn(ctx context.Context, message string, findings []doctor.Finding) {
+	for _, finding := range findings {
+		s.log.WarnContext(ctx, message, "detail", finding.What, "risk", finding.Why, "action", finding.Do)
+	}
+}
