@@ -4,6 +4,6 @@
 set -eu
 cd "$(dirname "$0")"
 version=$(TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format=v0.0.0-%cd-%h -- guard go.mod)
-for module in ../../examples/middleware/nethttp ../conformance/apps/go; do
+for module in ../../examples/middleware/nethttp ../conformance/apps/go ../conformance/released/go; do
     go mod edit -require "github.com/payonce/payonce/clients/go@$version" "$module/go.mod"
 done

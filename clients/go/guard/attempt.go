@@ -1,190 +1,125 @@
 package guard
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
+	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 )
 
-// ErrLeaseLost means that another attempt has taken the key over. Roll back.
-var ErrLeaseLost = errors.New("another attempt has taken over this idempotency key")
-
-// Claim is a handler's view of its idempotency key.
-type Claim struct {
-	Key string
-	// DownstreamKey is a UUID for a provider's idempotency key: the same for every attempt at this request.
-	DownstreamKey string
-	// Recovered means that an earlier attempt may have done the work: check before repeating it.
-	Recovered bool
-	// Tx is the transaction of a route with the Transaction option. Never call its Commit or Rollback.
-	Tx pgx.Tx
-
-	guard          *Guard
-	scope, fence   string
-	released, lost bool
-}
-
-type contextKey struct{}
-
-// Of returns the claim of a guarded request. It panics for any other request.
-func Of(r *http.Request) *Claim {
-	claim, ok := r.Context().Value(contextKey{}).(*Claim)
-	if !ok {
-		panic("payonce: this request is not guarded")
-	}
-	return claim
-}
-
-// Release declares that this attempt had no effect, so a retry runs the handler again.
-func (c *Claim) Release() { c.released = true }
-
-// Hold fences a transaction of your own: it returns ErrLeaseLost, or blocks takeovers until tx ends.
-func (c *Claim) Hold(ctx context.Context, tx pgx.Tx) error {
-	var held bool
-	if err := c.guard.query(ctx, tx, "hold", c.scope, c.Key, c.fence).Scan(&held); err != nil || held {
-		return err
-	}
-	c.lost = true
-	return ErrLeaseLost
-}
-
-// attempt takes one request from its claim to its stored response. PostgreSQL makes the decisions.
-type attempt struct {
-	*route
-	request
+// Attempt takes one request from its claim to its stored response. It is the handler's
+// http.ResponseWriter, and holds the response back until End. Only framework adapters use it directly.
+type Attempt struct {
+	recorder
+	route    *Route
+	request  request
+	incoming *http.Request
+	ctx      context.Context
 	claim    Claim
 	tookOver bool
-	tx       *transaction
+	tx       transaction
+
+	// failed means that the handler returned an error or panicked; responded, that it had written by then.
+	failed, responded bool
 
 	extending sync.Mutex
 	timer     *time.Timer // nil unless the lease is being extended
 }
 
-// begin claims the key, or returns what to send instead of running the handler.
-func (a *attempt) begin(ctx context.Context, w http.ResponseWriter) *outcome {
-	// guard.unclaim recognizes a claim by its unique TTL.
-	ttl := a.ttl.Seconds() - rand.Float64()*min(a.ttl, time.Hour).Minutes() //nolint:gosec // not a secret
-	var got outcome
-	unanswered, err := a.guard.call(ctx, claimTimeout, "begin",
-		[]any{a.claim.scope, a.key, a.target, a.hash[:], a.rawHash[:], a.recovers || a.transaction, a.lease.Seconds(), ttl, a.recovers, ttl},
-		got.targets(&a.claim.fence, &a.tookOver, &a.claim.DownstreamKey, &a.claim.Recovered)...)
-	if err != nil {
-		got = *reportFailure(ctx, err)
+// Run calls the handler with a request that carries the claim, and returns its error. After an
+// error or a panic, the framework's error handler may still write a response before End.
+func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
+	work := context.WithValue(a.ctx, contextKey{}, &a.claim)
+	if deadline, ok := a.incoming.Context().Deadline(); ok {
+		var cancel context.CancelFunc
+		work, cancel = context.WithDeadline(work, deadline)
+		defer cancel()
 	}
-	if got.name != "unavailable" {
-		unanswered--
-	}
-	if got.name != "claimed" {
-		if unanswered > 0 { // twice, because the claim may still be running
-			unclaim := func() { a.guard.tryCall(ctx, time.Minute, "unclaim", a.claim.scope, a.key, ttl) }
-			time.AfterFunc(500*time.Millisecond, unclaim)
-			time.AfterFunc(5*time.Second, unclaim)
+	returned := false
+	defer func() { //nolint:contextcheck // the attempt's context outlives the handler's
+		switch {
+		case returned:
+		case a.isComplete() && a.tx == nil:
+			slog.ErrorContext(a.ctx, "payonce: a handler panicked after its response", "panic", recover(), "stack", string(debug.Stack()))
+		default:
+			a.failed = true
+			a.reset()
 		}
-		return &got
+	}()
+	r := a.incoming.WithContext(work)
+	if a.request.body != nil {
+		r.Body = io.NopCloser(bytes.NewReader(a.request.body))
 	}
-	if !a.transaction {
-		a.keepLease(ctx)
-		return nil
+	err = handler(r)
+	returned, a.responded = true, a.status != 0
+	a.failed = err != nil && (a.tx != nil || !a.isComplete())
+	if err == nil && errors.Is(work.Err(), context.DeadlineExceeded) { // silence after a timeout is not a success
+		a.WriteHeader(http.StatusGatewayTimeout)
 	}
-	// No extensions here: above READ COMMITTED they would make the commit fail.
-	if a.tx, err = a.guard.begin(ctx, claimTimeout); err != nil {
-		a.claim.Release()
-		a.finish(ctx, &recorder{w: w, status: http.StatusServiceUnavailable})
-		return reportFailure(ctx, err)
-	}
-	a.claim.Tx = a.tx
-	return nil
+	return err
 }
 
-func reportFailure(ctx context.Context, err error) *outcome {
+// End records the response and sends it, or sends a replay or a problem in its place.
+// If the handler failed and nothing was written, it leaves the response to the caller.
+func (a *Attempt) End() {
+	if a.route.allowEmpty && !a.failed {
+		a.WriteHeader(http.StatusOK)
+	}
+	response, result := a.Response(), a.classify()
+	var instead *outcome
+	// Neither silence nor an error is a success, whatever status the client gets.
+	if response.Status == 0 || a.failed && isSuccess(result, response.Status) {
+		if !a.failed || a.responded {
+			slog.ErrorContext(a.ctx, "payonce: a handler wrote no response, or failed after a successful one; "+
+				"in Gin and Echo use guardgin and guardecho, and declare an empty 200 with guard.AllowEmpty")
+			instead = &outcome{name: "failed"}
+		}
+		response = Response{Status: http.StatusInternalServerError}
+		if result == Success {
+			result = ByStatus
+		}
+	}
+	instead = cmp.Or(a.close(a.ctx, response, result), instead)
+	switch bypassed, isGin := a.w.(ginWriter); {
+	case a.failed && a.status == 0:
+	case instead == nil:
+		a.send()
+	case isGin && bypassed.Written(): // the handler wrote past the guard, so keep that response from arriving
+		_ = a.SetWriteDeadline(time.Unix(1, 0))
+	default:
+		instead.send(a.w, a.incoming)
+	}
+}
+
+func (a *Attempt) classify() (result Result) {
 	switch {
-	case isKeyLocked(err):
-		return &outcome{name: "conflict"}
-	case isTransient(err):
-		slog.ErrorContext(ctx, "payonce: the database is unavailable, so the handler did not run", "error", err)
-		return &outcome{name: "unavailable"}
+	case atomic.LoadUint32(&a.claim.abandoned) != 0:
+		return Unknown
+	case atomic.LoadUint32(&a.claim.released) != 0:
+		return NoEffect
+	case a.route.classify == nil || a.status == 0:
+		return ByStatus
 	}
-	slog.ErrorContext(ctx, "payonce: the handler did not run; check the guard's options and that `payonce-guard install` has run", "error", err)
-	return &outcome{name: "failed"}
-}
-
-// keepLease extends the lease for ten times its length, so a hung handler cannot keep its key forever.
-func (a *attempt) keepLease(ctx context.Context) {
-	a.extending.Lock()
-	defer a.extending.Unlock()
-	until := time.Now().Add(10 * a.lease)
-	a.timer = time.AfterFunc(a.lease/3, func() {
-		a.extending.Lock()
-		defer a.extending.Unlock()
-		if a.timer != nil && time.Now().Before(until) {
-			a.guard.tryCall(ctx, claimTimeout, "extend", a.claim.scope, a.key, a.claim.fence, a.lease.Seconds())
-			a.timer.Reset(a.lease / 3)
+	defer func() {
+		switch reason := recover(); result {
+		case ByStatus, Success, Failure, NoEffect, Unknown:
+		default:
+			slog.ErrorContext(a.ctx, "payonce: the Classify function failed, so the result is unknown", "panic", reason, "result", result)
+			result = Unknown
 		}
-	})
+	}()
+	return cmp.Or(a.route.classify(a.Response()), ByStatus)
 }
 
-// finish records the handler's response, and returns what to send instead, if anything.
-func (a *attempt) finish(ctx context.Context, response *recorder) *outcome {
-	a.extending.Lock()
-	if a.timer != nil {
-		a.timer.Stop()
-		a.timer = nil
-	}
-	a.extending.Unlock()
-	if a.tx != nil && a.commit(ctx, response) {
-		return nil
-	}
-	state := "none"
-	if a.tx != nil || a.claim.lost {
-		state = "ended"
-	}
-	var got outcome
-	if _, err := a.guard.call(ctx, finishTimeout, "finish", a.describe(response, state), got.targets()...); err != nil {
-		slog.ErrorContext(ctx, "payonce: could not record a response; its idempotency key may be in doubt", "error", err)
-		return &outcome{name: "unconfirmed"}
-	}
-	if got.name == "completed" || got.name == "released" || got.name == "abandoned" {
-		return nil
-	}
-	return &got
-}
-
-// commit ends the handler's transaction and reports whether it certainly committed.
-func (a *attempt) commit(ctx context.Context, response *recorder) bool {
-	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
-	defer cancel()
-	defer a.tx.close(ctx)
-	if response.status >= http.StatusBadRequest {
-		return false
-	}
-	var got outcome
-	err := a.tx.unseal(ctx)
-	if err == nil {
-		err = a.guard.query(ctx, a.tx, "finish", a.describe(response, "open")...).Scan(got.targets()...)
-	}
-	if err == nil && got.name == "completed" {
-		err = a.tx.confirm(ctx)
-	}
-	if err != nil {
-		slog.ErrorContext(ctx, "payonce: could not commit the handler's transaction", "error", err)
-	}
-	return err == nil && got.name == "completed"
-}
-
-func (a *attempt) describe(response *recorder, transaction string) []any {
-	body := response.body
-	if int64(len(body)) > a.limit {
-		body = nil
-	}
-	return []any{
-		a.claim.scope, a.key, a.claim.fence, a.tookOver, a.target, a.hash[:],
-		response.status, response.encodeHeaders(a.store), body,
-		a.claim.released, transaction, a.recovers, a.legacy, a.ttl.Seconds(),
-	}
+// isSuccess says whether a commit is worth trying. For a request with a key, close_request has the last word.
+func isSuccess(result Result, status int) bool {
+	return result == Success ||
+		result == ByStatus && status < http.StatusBadRequest && status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect
 }

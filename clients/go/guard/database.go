@@ -3,7 +3,6 @@ package guard
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"regexp"
 	"slices"
@@ -18,11 +17,11 @@ const (
 	claimTimeout   = 2 * time.Second
 	finishTimeout  = 10 * time.Second
 	unconfirmedKey = "payonce.unconfirmed"
+	directKey      = "payonce.direct"
 )
 
 var (
 	errUnconfirmed = errors.New("the wait for a synchronous standby was cancelled, so a failover may lose the commit")
-	errManaged     = errors.New("the guard commits this transaction")
 	tupleID        = regexp.MustCompile(`\(\d+, ?\d+\)`)
 )
 
@@ -44,8 +43,8 @@ func confirmCommit(conn *pgxpool.Conn, commit func() error) error {
 }
 
 func isTransient(err error) bool {
-	var state *pgconn.PgError
-	return !errors.As(err, &state) || contract.Transient.MatchString(state.Code)
+	var state interface{ SQLState() string }
+	return !errors.As(err, &state) || contract.Transient.MatchString(state.SQLState())
 }
 
 // isKeyLocked tells a lock timeout on a row, whose context has a tuple ID, from one on the table.
@@ -70,70 +69,68 @@ func retry(ctx context.Context, timeout time.Duration, try func(context.Context)
 	}
 }
 
-type querier interface {
+type row interface{ Scan(into ...any) error }
+
+type queryFunc func(ctx context.Context, statement string, args ...any) row
+
+type pgxQuerier interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+	Conn() *pgx.Conn
 }
 
-// query sends an unnamed statement in one round trip, which is safe behind any PgBouncer.
-func (g *Guard) query(ctx context.Context, db querier, name string, args ...any) pgx.Row {
-	return db.QueryRow(ctx, g.statements[name], append([]any{pgx.QueryExecModeExec}, args...)...)
+// queryPgx prepares statements on a direct connection. Elsewhere it sends them unnamed in
+// one round trip, which is safe behind any PgBouncer.
+func queryPgx(db pgxQuerier) queryFunc {
+	return func(ctx context.Context, statement string, args ...any) row {
+		mode := pgx.QueryExecModeExec
+		if mayPrepare(ctx, db) {
+			mode = pgx.QueryExecModeCacheStatement
+		}
+		return db.QueryRow(ctx, statement, append([]any{mode}, args...)...)
+	}
+}
+
+// mayPrepare asks once per connection. A pooler makes up the process ID that it announces.
+func mayPrepare(ctx context.Context, db pgxQuerier) bool {
+	conn := db.Conn()
+	if conn == nil {
+		return false
+	}
+	direct, known := conn.PgConn().CustomData()[directKey].(bool)
+	if !known {
+		var backend int64
+		if db.QueryRow(ctx, "SELECT pg_catalog.pg_backend_pid()", pgx.QueryExecModeExec).Scan(&backend) != nil {
+			return false // the statement itself fails too
+		}
+		config := conn.Config()
+		direct = backend == int64(conn.PgConn().PID()) &&
+			config.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement && config.StatementCacheCapacity > 0
+		conn.PgConn().CustomData()[directKey] = direct
+	}
+	return direct
 }
 
 // call runs and commits one statement, and returns how often it was sent.
 func (g *Guard) call(ctx context.Context, timeout time.Duration, name string, args []any, into ...any) (sent int, err error) {
 	err = retry(ctx, timeout, func(ctx context.Context) error {
-		return g.claims.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
-			sent++
-			return confirmCommit(conn, func() error { return g.query(ctx, conn, name, args...).Scan(into...) })
-		})
+		conn, err := acquire(ctx, g.claims)
+		if err != nil {
+			return err
+		}
+		defer conn.Release()
+		sent++
+		err = confirmCommit(conn, func() error { return queryPgx(conn)(ctx, g.statements[name], args...).Scan(into...) })
+		// The guard's own pool does not ping. When one connection is lost, the idle ones probably are too.
+		if g.transactions != nil && conn.Conn().IsClosed() && ctx.Err() == nil {
+			g.claims.Reset()
+		}
+		return err
 	})
 	return sent, err
 }
 
 func (g *Guard) tryCall(ctx context.Context, timeout time.Duration, name string, args ...any) {
 	if _, err := g.call(ctx, timeout, name, args, new(bool)); err != nil {
-		slog.WarnContext(ctx, "payonce: could not "+name+" an idempotency key", "error", err)
+		slog.WarnContext(ctx, "payonce: could not update an idempotency key", "statement", name, "error", err)
 	}
-}
-
-// transaction is a pgx.Tx that only the guard can commit.
-type transaction struct {
-	pgx.Tx
-	conn *pgxpool.Conn
-}
-
-func (g *Guard) begin(ctx context.Context, timeout time.Duration) (tx *transaction, err error) {
-	err = retry(ctx, timeout, func(ctx context.Context) error {
-		conn, err := g.transactions.Acquire(ctx)
-		if err != nil {
-			return err
-		}
-		begun, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: "BEGIN; " + g.statements["seal"]})
-		if err != nil {
-			conn.Release()
-			return err
-		}
-		tx = &transaction{Tx: begun, conn: conn}
-		return nil
-	})
-	return tx, err
-}
-
-func (*transaction) Commit(context.Context) error { return errManaged }
-
-// unseal takes the transaction back from the application. It fails if that has ended it.
-func (t *transaction) unseal(ctx context.Context) error {
-	if _, err := t.Exec(ctx, contract.Statements["unseal"]); err != nil {
-		return fmt.Errorf("the transaction failed or was ended early; leave Commit and Rollback to the guard: %w", err)
-	}
-	return nil
-}
-
-func (t *transaction) confirm(ctx context.Context) error {
-	return confirmCommit(t.conn, func() error { return t.Tx.Commit(ctx) })
-}
-
-func (t *transaction) close(ctx context.Context) {
-	_ = t.Rollback(ctx) // on failure pgx closes the connection
-	t.conn.Release()
 }

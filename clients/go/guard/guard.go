@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -21,9 +22,14 @@ type Guard struct {
 	// Two pools, so that long transactions cannot starve claims and replays.
 	claims, transactions *pgxpool.Pool
 	statements           map[string]string
+	// closeInTransaction also returns whether the commit will wait for a synchronous standby.
+	closeInTransaction string
 }
 
+const defaultPoolSize = 10
+
 // New returns a guard for schema "guard" of a database. It connects on first use.
+// Unless the URL sets pool_max_conns, a pool has 10 connections, or one per CPU if that is more.
 func New(ctx context.Context, databaseURL string) (*Guard, error) {
 	if databaseURL == "" {
 		return nil, errors.New("the guard needs a database URL")
@@ -31,6 +37,9 @@ func New(ctx context.Context, databaseURL string) (*Guard, error) {
 	config, err := pgxpool.ParseConfig(databaseURL)
 	if err != nil {
 		return nil, err
+	}
+	if !strings.Contains(databaseURL, "pool_max_conns") {
+		config.MaxConns = max(config.MaxConns, defaultPoolSize)
 	}
 	return NewWithConfig(ctx, config, "guard")
 }
@@ -51,10 +60,14 @@ func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (
 	}
 	config = config.Copy()
 	config.ConnConfig.OnNotice = OnNotice
-	if g.claims, err = pgxpool.NewWithConfig(ctx, config); err != nil {
+	claims := config.Copy()
+	if claims.ShouldPing == nil { // a ping would add a round trip after every idle second
+		claims.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
+	}
+	if g.claims, err = pgxpool.NewWithConfig(ctx, claims); err != nil {
 		return nil, err
 	}
-	if g.transactions, err = pgxpool.NewWithConfig(ctx, config.Copy()); err != nil {
+	if g.transactions, err = pgxpool.NewWithConfig(ctx, config); err != nil {
 		g.claims.Close()
 		return nil, err
 	}
@@ -68,6 +81,8 @@ func newGuard(schema string) (g *Guard, err error) {
 			return nil, err
 		}
 	}
+	g.closeInTransaction = `SELECT *, current_setting('synchronous_standby_names') <> ''
+		AND current_setting('synchronous_commit') NOT IN ('off', 'local') FROM (` + g.statements["close"] + ") AS closed"
 	return g, nil
 }
 
@@ -79,27 +94,40 @@ func (g *Guard) Close() {
 
 // OnceIn reports whether a key is seen for the first time within ttl. Do the work in the same transaction.
 func (g *Guard) OnceIn(ctx context.Context, tx pgx.Tx, scope, key string, ttl time.Duration) (first bool, err error) {
-	err = g.query(ctx, tx, "once", scope, key, ttl.Seconds()).Scan(&first)
+	err = queryPgx(tx)(ctx, g.statements["once"], scope, key, ttl.Seconds()).Scan(&first)
+	return first, err
+}
+
+// OnceInSQL is OnceIn for database/sql.
+func (g *Guard) OnceInSQL(ctx context.Context, tx SQLTransaction, scope, key string, ttl time.Duration) (first bool, err error) {
+	err = tx.QueryRowContext(ctx, g.statements["once"], scope, key, ttl.Seconds()).Scan(&first)
 	return first, err
 }
 
 // Once runs work in a new transaction unless the key was seen within ttl, and reports
 // whether it ran. If work fails, the key is forgotten.
 func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, work func(pgx.Tx) error) (bool, error) {
-	tx, err := g.begin(ctx, finishTimeout)
+	var tx transaction
+	err := retry(ctx, finishTimeout, func(ctx context.Context) (err error) {
+		tx, err = beginPgx(g.transactions)(ctx)
+		return err
+	})
 	if err != nil {
 		return false, fmt.Errorf("begin a transaction: %w", err)
 	}
-	defer tx.close(ctx)
-	first, err := g.OnceIn(ctx, tx, scope, key, ttl)
+	defer tx.release(ctx)
+	defer tx.detach()
+	var lent Claim
+	tx.attach(&lent)
+	first, err := g.OnceIn(ctx, lent.Tx, scope, key, ttl)
 	if first {
-		err = work(tx)
+		err = work(lent.Tx)
 	}
 	if err == nil {
-		err = tx.unseal(ctx)
+		err = unseal(ctx, tx)
 	}
 	if err == nil {
-		err = tx.confirm(ctx) // a duplicate commits too, to wait for the standby
+		err = tx.commit(ctx) // a duplicate commits too, to wait for the standby
 	}
 	return first && err == nil, err
 }

@@ -31,20 +31,54 @@ type request struct {
 	hash, rawHash [sha256.Size]byte
 }
 
-// readRequest returns the request or a problem.
-func readRequest(w http.ResponseWriter, r *http.Request, limit int64, legacy bool) (request, *outcome) {
-	keys := r.Header.Values("Idempotency-Key")
-	if len(keys) == 0 {
-		return request{}, &outcome{name: "key_missing"}
+// readRequest returns the request or a problem. A request without a key has no body unless Key needed it.
+func (s *Route) readRequest(w http.ResponseWriter, r *http.Request) (read request, instead *outcome) {
+	if s.findKey == nil {
+		read.key, instead = readKeyHeader(r)
 	}
-	key := parseKey(keys[0])
+	if instead == nil && (s.findKey != nil || read.key != "") {
+		read.body, instead = readBody(w, r, s.limit)
+	}
+	if instead == nil && s.findKey != nil {
+		lent := r.WithContext(r.Context()) // a copy, so that the function may parse a form
+		lent.Body = io.NopCloser(bytes.NewReader(read.body))
+		read.key = s.findKey(lent, read.body)
+		if lent.MultipartForm != nil && lent.MultipartForm != r.MultipartForm {
+			_ = lent.MultipartForm.RemoveAll()
+		}
+		if read.key != "" && !validKey.MatchString(read.key) {
+			instead = &outcome{name: "key_invalid"}
+		}
+	}
 	switch {
-	case len(keys) > 1:
-		return request{}, &outcome{name: "key_repeated"}
-	case key == "":
-		return request{}, &outcome{name: "key_invalid"}
-	case r.ContentLength > limit:
-		return request{}, &outcome{name: "body_too_large"}
+	case instead != nil:
+		return request{}, instead
+	case read.key != "":
+		return fingerprint(r, read.key, read.body, s.legacy)
+	case s.findKey != nil && isConsumed(r, read.body):
+		return request{}, reportConsumed(r) // the key may have been in it
+	case s.optional:
+		return read, nil
+	}
+	return request{}, &outcome{name: "key_missing"}
+}
+
+func readKeyHeader(r *http.Request) (string, *outcome) {
+	switch keys := r.Header.Values("Idempotency-Key"); len(keys) {
+	case 0:
+		return "", nil
+	case 1:
+		if key := parseKey(keys[0]); key != "" {
+			return key, nil
+		}
+		return "", &outcome{name: "key_invalid"}
+	}
+	return "", &outcome{name: "key_repeated"}
+}
+
+func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, *outcome) {
+	if r.ContentLength > limit {
+		return nil, &outcome{name: "body_too_large"}
 	}
 	source := r.Body
 	if source == nil {
@@ -52,10 +86,25 @@ func readRequest(w http.ResponseWriter, r *http.Request, limit int64, legacy boo
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, source, limit))
 	if tooLarge := new(http.MaxBytesError); errors.As(err, &tooLarge) {
-		return request{}, &outcome{name: "body_too_large"}
+		return nil, &outcome{name: "body_too_large"}
 	} else if err != nil {
-		return request{}, &outcome{name: "body_malformed"}
+		return nil, &outcome{name: "body_malformed"}
 	}
+	return body, nil
+}
+
+func isParsed(r *http.Request) bool { return len(r.PostForm) > 0 || r.MultipartForm != nil }
+
+func isConsumed(r *http.Request, body []byte) bool {
+	return len(body) == 0 && r.ContentLength > 0 && !isParsed(r)
+}
+
+func reportConsumed(r *http.Request) *outcome {
+	slog.ErrorContext(r.Context(), "payonce: earlier middleware has consumed the body, so retries cannot be compared; restore r.Body")
+	return &outcome{name: "failed"}
+}
+
+func fingerprint(r *http.Request, key string, body []byte, legacy bool) (request, *outcome) {
 	target, query, _ := strings.Cut(cmp.Or(r.RequestURI, r.URL.RequestURI()), "?")
 	if query != "" {
 		target += "?" + query
@@ -66,16 +115,15 @@ func readRequest(w http.ResponseWriter, r *http.Request, limit int64, legacy boo
 	if err == nil && strings.HasPrefix(kind, "multipart/") {
 		read.hash = sha256.Sum256(bytes.ReplaceAll(body, []byte("--"+parameters["boundary"]), []byte("--")))
 	}
-	if len(r.PostForm) > 0 || r.MultipartForm != nil { // earlier middleware has parsed the body
+	if isParsed(r) { // by earlier middleware
 		if read.hash, err = hashForm(r); err != nil {
 			return request{}, &outcome{name: "body_malformed"}
 		}
 		if !legacy && len(body) == 0 { // only Legacy has stored such keys with the hash of nothing
 			read.rawHash = read.hash
 		}
-	} else if len(body) == 0 && r.ContentLength > 0 && !legacy {
-		slog.ErrorContext(r.Context(), "payonce: earlier middleware has consumed the body, so retries cannot be compared; restore r.Body")
-		return request{}, &outcome{name: "failed"}
+	} else if isConsumed(r, body) && !legacy {
+		return request{}, reportConsumed(r)
 	}
 	return read, nil
 }

@@ -15,6 +15,13 @@ import (
 	"time"
 )
 
+// Response is what a handler has written. Its Status is 0 if that is nothing.
+type Response struct {
+	Status int
+	Header http.Header
+	Body   []byte
+}
+
 // recorder holds back a handler's response until it is stored.
 type recorder struct {
 	w      http.ResponseWriter
@@ -22,6 +29,11 @@ type recorder struct {
 	header http.Header
 	body   []byte
 }
+
+// Response returns what has been written so far.
+func (c *recorder) Response() Response { return Response{c.status, c.header, c.body} }
+
+func (c *recorder) reset() { c.status, c.header, c.body = 0, c.w.Header().Clone(), nil }
 
 func (c *recorder) Header() http.Header { return c.header }
 

@@ -1,8 +1,15 @@
 package clientapps
 
-import "context"
+import (
+	"context"
+	"strings"
+)
 
-func buildGo(ctx context.Context, root, dir, _ string) ([]string, error) {
-	_, err := Run(ctx, root+"/clients/conformance/apps/go", "go", "build", "-buildvcs=false", "-o", dir+"/app", ".")
+func buildGo(ctx context.Context, root, dir, runtime string) ([]string, error) {
+	source := root + "/clients/conformance/apps/go"
+	if framework, ok := strings.CutPrefix(runtime, "go/"); ok {
+		source = root + "/clients/conformance/frameworks/go/" + framework
+	}
+	_, err := Run(ctx, source, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", dir+"/app", ".")
 	return []string{dir + "/app"}, err
 }

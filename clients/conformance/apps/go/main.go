@@ -64,7 +64,7 @@ func main() {
 		must(io.Copy(io.Discard, r.Body))
 		guarded.ServeHTTP(w, r)
 	})
-	router.Post("/unguarded", capture)
+	addBenchmarkRoutes(router, g, pool)
 	router.Post("/messages", func(w http.ResponseWriter, r *http.Request) {
 		ctx, id := r.Context(), readOrder(r).ID
 		must(g.Once(ctx, "queue", id, time.Hour, func(tx pgx.Tx) error {
@@ -160,7 +160,11 @@ func upload(w http.ResponseWriter, r *http.Request) {
 func capture(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }
 
 func insert(ctx context.Context, tx pgx.Tx, id string) error {
-	_, err := tx.Exec(ctx, "INSERT INTO orders VALUES ($1)", pgx.QueryExecModeExec, id)
+	mode := pgx.QueryExecModeCacheStatement
+	if os.Getenv("PGBOUNCER") != "" { // only for the app's own statement: the guard needs no setting
+		mode = pgx.QueryExecModeExec
+	}
+	_, err := tx.Exec(ctx, "INSERT INTO orders VALUES ($1)", mode, id)
 	return err
 }
 

@@ -1,0 +1,81 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// ErrLeaseLost means that another attempt has taken the key over. Roll back.
+var ErrLeaseLost = errors.New("another attempt has taken over this idempotency key")
+
+// Claim is a handler's view of its idempotency key.
+type Claim struct {
+	// Key is empty if the route is Optional and the request has no key.
+	Key string
+	// DownstreamKey is a UUID for a provider's idempotency key: the same for every attempt at this request.
+	DownstreamKey string
+	// Recovered means that an earlier attempt may have done the work: check before repeating it.
+	Recovered bool
+	// Tx is the transaction of a route with JoinPool or Transaction. Its Commit is optional,
+	// and takes effect when the response is stored.
+	Tx pgx.Tx
+	// SQL is the transaction of a route with JoinDB.
+	SQL *SQLTx
+
+	guard                     *Guard
+	scope, fence              string
+	released, abandoned, lost uint32 // atomic, because a handler's goroutines may set them
+}
+
+type contextKey struct{}
+
+// ClaimKey is the name under which an adapter stores the claim in a framework's own context.
+const ClaimKey = "payonce.claim"
+
+// FromContext returns the claim of a guarded request's context, and nil for any other context.
+func FromContext(ctx context.Context) *Claim {
+	claim, ok := ctx.Value(contextKey{}).(*Claim)
+	if !ok {
+		claim, _ = ctx.Value(ClaimKey).(*Claim)
+	}
+	return claim
+}
+
+// Of returns the claim of a guarded request. It panics for any other request.
+func Of(r *http.Request) *Claim {
+	claim := FromContext(r.Context())
+	if claim == nil {
+		panic("payonce: this request is not guarded")
+	}
+	return claim
+}
+
+// Release declares that this attempt had no effect, so a retry runs the handler again.
+func (c *Claim) Release() { atomic.StoreUint32(&c.released, 1) }
+
+// Abandon declares that the result is unknown, so the key is in doubt. It overrides Release.
+func (c *Claim) Abandon() { atomic.StoreUint32(&c.abandoned, 1) }
+
+// Hold fences a transaction of your own: it returns ErrLeaseLost, or blocks takeovers until tx ends.
+func (c *Claim) Hold(ctx context.Context, tx pgx.Tx) error { return c.hold(ctx, queryPgx(tx)) }
+
+// HoldSQL is Hold for database/sql.
+func (c *Claim) HoldSQL(ctx context.Context, tx SQLTransaction) error {
+	return c.hold(ctx, querySQL(tx))
+}
+
+func (c *Claim) hold(ctx context.Context, query queryFunc) error {
+	if c.Key == "" {
+		return nil
+	}
+	var held bool
+	if err := query(ctx, c.guard.statements["hold_request"], c.scope, c.Key, c.fence).Scan(&held); err != nil || held {
+		return err
+	}
+	atomic.StoreUint32(&c.lost, 1)
+	return ErrLeaseLost
+}

@@ -1,0 +1,84 @@
+package guard
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// Route holds the options of a guarded route. Only framework adapters use it directly.
+type Route struct {
+	guard    *Guard
+	begin    beginFunc // nil without a transaction
+	findKey  func(*http.Request, []byte) string
+	classify func(Response) Result
+
+	recovers, optional, allowEmpty, legacy bool
+	// strict withdraws the implicit 200 of net/http.
+	strict     bool
+	lease, ttl time.Duration
+	limit      int64
+	store      []string
+	warned     sync.Once
+}
+
+// Route applies options. Invalid options panic.
+func (g *Guard) Route(options ...Option) *Route {
+	const day = 24 * time.Hour
+	s := &Route{guard: g}
+	for _, apply := range options {
+		apply(s)
+	}
+	s.lease, s.ttl, s.limit = cmp.Or(s.lease, time.Minute), cmp.Or(s.ttl, day), cmp.Or(s.limit, 1<<20)
+	if s.lease < time.Millisecond || s.lease > day || s.ttl < s.lease || s.ttl > 3650*day {
+		panic("payonce: the lease must be a millisecond to a day; the TTL at least the lease and at most 3650 days")
+	}
+	return s
+}
+
+// Begin claims the key of a request. The caller must End the attempt. Without an attempt, proceed
+// says whether the handler runs unguarded; otherwise Begin has sent a replay or a problem.
+func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() string) (attempt *Attempt, proceed bool) {
+	switch r.Method {
+	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
+		return nil, true
+	}
+	ctx, scope := context.WithoutCancel(r.Context()), findScope()
+	if scope == "" && s.legacy {
+		s.warned.Do(func() {
+			slog.Warn("payonce: a request without a scope is not guarded; Guard.Middleware rejects such requests")
+		})
+		return nil, true
+	}
+	var read request
+	var instead *outcome
+	if scope != "" || s.optional {
+		read, instead = s.readRequest(w, r)
+	}
+	if scope == "" && (!s.optional || read.key != "") {
+		slog.ErrorContext(ctx, "payonce: the scope is empty; does the guard run after authentication?")
+		instead = &outcome{name: "scope_missing"}
+	}
+	if outer := FromContext(ctx); outer != nil && instead == nil && outer.scope == scope && outer.Key == read.key {
+		outer.Release()
+		panic("payonce: this request is guarded twice")
+	}
+	attempt = &Attempt{
+		recorder: recorder{w: w, header: w.Header().Clone()},
+		route:    s, request: read, incoming: r, ctx: ctx, claim: Claim{Key: read.key, guard: s.guard, scope: scope},
+	}
+	if instead == nil {
+		instead = attempt.open(ctx)
+	}
+	if instead == nil && s.begin != nil {
+		instead = attempt.join(ctx)
+	}
+	if instead != nil {
+		instead.send(w, r)
+		return nil, false
+	}
+	return attempt, true
+}

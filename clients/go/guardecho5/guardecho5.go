@@ -1,0 +1,51 @@
+// Package guardecho5 runs Echo 5 handlers once per idempotency key.
+//
+//	e.POST("/charges", charge, authenticate, guardecho5.Middleware(g, userID))
+package guardecho5
+
+import (
+	"net/http"
+
+	"github.com/labstack/echo/v5"
+
+	"github.com/payonce/payonce/clients/go/guard"
+)
+
+// Middleware runs a handler once per key. Put it after authentication and authorization: scope
+// identifies the caller, and a request with the scope "" is rejected. The handler gets its claim
+// from guard.Of(c.Request()). Invalid options panic.
+//
+// It passes a handler's error to the HTTPErrorHandler itself, to store the response, so outer
+// middleware does not get that error.
+func Middleware(g *guard.Guard, scope func(*echo.Context) string, options ...guard.Option) echo.MiddlewareFunc {
+	if scope == nil {
+		panic("payonce: scope is required: it keeps one caller's responses from another")
+	}
+	route := g.Route(options...)
+	return func(next echo.HandlerFunc) echo.HandlerFunc {
+		return func(c *echo.Context) error {
+			response, request := c.Response(), c.Request()
+			attempt, proceed := route.Begin(response, request, func() string { return scope(c) })
+			if attempt == nil {
+				if proceed {
+					return next(c)
+				}
+				return nil
+			}
+			defer attempt.End()
+			defer c.SetResponse(response)
+			defer c.SetRequest(request)
+			c.SetResponse(echo.NewResponse(attempt, c.Logger()))
+			err := attempt.Run(func(r *http.Request) error {
+				c.SetRequest(r)
+				return next(c)
+			})
+			if err != nil && attempt.Response().Status == 0 {
+				c.Echo().HTTPErrorHandler(c, err)
+				attempt.WriteHeader(http.StatusInternalServerError) // if the error handler wrote nothing
+				return nil
+			}
+			return err
+		}
+	}
+}

@@ -1,0 +1,150 @@
+// Package guardgin runs Gin handlers once per idempotency key.
+//
+//	router.Use(guardgin.Record, handleErrors)
+//	router.POST("/charges", authenticate, guardgin.Middleware(g, userID), charge)
+package guardgin
+
+import (
+	"bufio"
+	"log/slog"
+	"net"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/payonce/payonce/clients/go/guard"
+)
+
+const recordingKey = "payonce.recording"
+
+// recording is what Record leaves for a guard further down the chain.
+type recording struct {
+	writer gin.ResponseWriter
+	end    func()
+}
+
+// Record lets guarded routes store what an error middleware renders for c.Error. Register it
+// just before that middleware, and after any that replaces c.Writer, such as compression.
+// It does nothing on other routes.
+func Record(c *gin.Context) {
+	pending := &recording{writer: c.Writer}
+	c.Set(recordingKey, pending)
+	defer func() {
+		if pending.end != nil {
+			pending.end()
+		}
+	}()
+	c.Next()
+}
+
+// Middleware runs the rest of the chain once per key. Put it after authentication and
+// authorization: scope identifies the caller, and a request with the scope "" is rejected.
+// The handler gets its claim from guard.Of(c.Request). Invalid options panic.
+func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guard.Option) gin.HandlerFunc {
+	if scope == nil {
+		panic("payonce: scope is required: it keeps one caller's responses from another")
+	}
+	route := g.Route(options...)
+	return func(c *gin.Context) {
+		attempt, proceed := route.Begin(c.Writer, c.Request, func() string { return scope(c) })
+		if !proceed {
+			c.Abort()
+		}
+		if attempt == nil {
+			return
+		}
+		w, request, earlierErrors := &writer{ResponseWriter: c.Writer, attempt: attempt}, c.Request, len(c.Errors)
+		end := func() {
+			w.flushStatus()
+			c.Writer = w.ResponseWriter
+			if !w.Written() { // Gin would send 200 if no error middleware writes either
+				c.Status(http.StatusInternalServerError)
+			}
+			attempt.End()
+		}
+		value, _ := c.Get(recordingKey)
+		pending, _ := value.(*recording)
+		recorded := pending != nil && pending.end == nil && pending.writer == c.Writer
+		if recorded {
+			pending.end = end
+		} else {
+			defer end()
+		}
+		c.Writer = w
+		err := attempt.Run(func(r *http.Request) error {
+			succeeded := false
+			defer func() {
+				c.Request = request
+				if !succeeded && w.status < http.StatusBadRequest {
+					w.status = 0
+				}
+			}()
+			c.Request = r
+			c.Set(guard.ClaimKey, guard.Of(r))
+			c.Next()
+			if len(c.Errors) > earlierErrors {
+				return c.Errors.Last()
+			}
+			succeeded = true
+			w.flushStatus()
+			return nil
+		})
+		c.Abort() // if a panic after a complete response was recovered, the rest of the chain must not run
+		if err != nil && !recorded && !w.Written() {
+			slog.WarnContext(request.Context(), "payonce: the response to c.Error cannot be stored; register guardgin.Record just before the error middleware")
+		}
+	}
+}
+
+// writer is a gin.ResponseWriter for an attempt. As in Gin, the status can change until the first write.
+type writer struct {
+	gin.ResponseWriter
+	attempt *guard.Attempt
+	status  int
+}
+
+func (w *writer) flushStatus() {
+	if w.status != 0 {
+		w.WriteHeaderNow()
+	}
+}
+
+func (w *writer) Header() http.Header { return w.attempt.Header() }
+func (w *writer) Written() bool       { return w.attempt.Response().Status != 0 }
+func (w *writer) WriteHeaderNow()     { w.attempt.WriteHeader(w.Status()) }
+func (w *writer) Flush()              { w.WriteHeaderNow() }
+
+// Unwrap lets http.ResponseController set deadlines.
+func (w *writer) Unwrap() http.ResponseWriter { return w.attempt }
+
+func (w *writer) WriteHeader(status int) {
+	if status >= http.StatusOK {
+		w.status = status
+	}
+}
+
+func (w *writer) Status() int {
+	switch {
+	case w.Written():
+		return w.attempt.Response().Status
+	case w.status != 0:
+		return w.status
+	}
+	return http.StatusOK
+}
+
+func (w *writer) Size() int {
+	if !w.Written() {
+		return -1
+	}
+	return len(w.attempt.Response().Body)
+}
+
+func (w *writer) Write(part []byte) (int, error) {
+	w.WriteHeaderNow()
+	return w.attempt.Write(part)
+}
+
+func (w *writer) WriteString(part string) (int, error) { return w.Write([]byte(part)) }
+
+func (*writer) Hijack() (net.Conn, *bufio.ReadWriter, error) { return nil, nil, http.ErrNotSupported }

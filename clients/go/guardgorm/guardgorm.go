@@ -1,0 +1,147 @@
+// Package guardgorm joins GORM to the guard's transaction.
+//
+//	guarded := guardgin.Middleware(g, userID, guardgorm.Join(db))
+//	db.WithContext(c).Create(&order) // in the handler: commits with the response
+package guardgorm
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"time"
+
+	"gorm.io/gorm"
+
+	"github.com/payonce/payonce/clients/go/guard"
+)
+
+// Join is guard.JoinDB for GORM: whatever runs on db.WithContext with the request's context is
+// part of the route's transaction, and its own transactions become savepoints. Statements without
+// that context are not. Pass the result of gorm.Open at startup, before deriving sessions from it.
+func Join(db *gorm.DB) guard.Option {
+	base, err := db.DB()
+	if err == nil {
+		err = db.Use(&router{ConnPool: db.ConnPool, base: base})
+	}
+	if err != nil && !errors.Is(err, gorm.ErrRegistered) {
+		panic("payonce: cannot join GORM: " + err.Error())
+	}
+	return guard.JoinDB(base)
+}
+
+// Hold is Claim.Hold for a GORM transaction.
+func Hold(tx *gorm.DB, claim *guard.Claim) error {
+	inner, err := findTransaction(tx)
+	if err != nil {
+		return err
+	}
+	return claim.HoldSQL(tx.Statement.Context, inner)
+}
+
+// OnceIn is Guard.OnceIn for a GORM transaction.
+func OnceIn(tx *gorm.DB, g *guard.Guard, scope, key string, ttl time.Duration) (first bool, err error) {
+	inner, err := findTransaction(tx)
+	if err != nil {
+		return false, err
+	}
+	return g.OnceInSQL(tx.Statement.Context, inner, scope, key, ttl)
+}
+
+func findTransaction(tx *gorm.DB) (guard.SQLTransaction, error) {
+	pool := findPool(tx)
+	if r, ok := pool.(*router); ok {
+		pool = r.choose(tx.Statement.Context)
+	}
+	if inner, ok := pool.(guard.SQLTransaction); ok {
+		return inner, nil
+	}
+	return nil, errors.Join(tx.Error, errors.New("this call needs a transaction: use it inside db.Transaction"))
+}
+
+// findPool skips the statement cache of a session with PrepareStmt in a joined request.
+// Cached statements belong to the pool, so they would run outside the transaction.
+func findPool(db *gorm.DB) gorm.ConnPool {
+	switch cache := db.Statement.ConnPool.(type) {
+	case *gorm.PreparedStmtDB:
+		if r, ok := cache.ConnPool.(*router); ok && r.findJoined(db.Statement.Context) != nil {
+			return r
+		}
+	case *gorm.PreparedStmtTX:
+		if nested, ok := cache.Tx.(*savepoint); ok {
+			return nested
+		}
+	}
+	return db.Statement.ConnPool
+}
+
+// router is a GORM plugin and pool that sends each statement to the transaction of its context, if there is one.
+type router struct {
+	gorm.ConnPool
+	base *sql.DB
+}
+
+func (*router) Name() string { return "payonce" }
+
+func (r *router) Initialize(db *gorm.DB) error {
+	db.ConnPool, db.Statement.ConnPool = r, r
+	bypassCache := func(db *gorm.DB) { db.Statement.ConnPool = findPool(db) }
+	const name = "payonce:join"
+	on := db.Callback()
+	return errors.Join(
+		on.Create().Before("*").Register(name, bypassCache), on.Update().Before("*").Register(name, bypassCache),
+		on.Delete().Before("*").Register(name, bypassCache), on.Query().Before("*").Register(name, bypassCache),
+		on.Row().Before("*").Register(name, bypassCache), on.Raw().Before("*").Register(name, bypassCache))
+}
+
+func (r *router) GetDBConn() (*sql.DB, error) { return r.base, nil }
+
+func (r *router) findJoined(ctx context.Context) *guard.SQLTx {
+	if claim := guard.FromContext(ctx); claim != nil && claim.SQL != nil && claim.SQL.DB() == r.base {
+		return claim.SQL
+	}
+	return nil
+}
+
+func (r *router) choose(ctx context.Context) gorm.ConnPool {
+	if tx := r.findJoined(ctx); tx != nil {
+		return tx
+	}
+	return r.ConnPool
+}
+
+func (r *router) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
+	return r.choose(ctx).ExecContext(ctx, query, args...)
+}
+
+func (r *router) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
+	return r.choose(ctx).QueryContext(ctx, query, args...) //nolint:sqlclosecheck // GORM closes them
+}
+
+func (r *router) QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row {
+	return r.choose(ctx).QueryRowContext(ctx, query, args...)
+}
+
+func (r *router) BeginTx(ctx context.Context, options *sql.TxOptions) (gorm.ConnPool, error) {
+	if tx := r.findJoined(ctx); tx != nil {
+		nested, err := tx.BeginTx(ctx, options)
+		if err != nil {
+			return nil, err
+		}
+		return &savepoint{nested, nested}, nil
+	}
+	if prepared, ok := r.ConnPool.(gorm.ConnPoolBeginner); ok {
+		return prepared.BeginTx(ctx, options)
+	}
+	return r.base.BeginTx(ctx, options)
+}
+
+// savepoint hides BeginTx, so that GORM treats it like a *sql.Tx and does not nest each write again.
+type savepoint struct {
+	gorm.ConnPool
+	gorm.TxCommitter
+}
+
+// StmtContext makes a savepoint acceptable to a session with PrepareStmt. findPool keeps GORM from calling it.
+func (*savepoint) StmtContext(context.Context, *sql.Stmt) *sql.Stmt {
+	panic("payonce: a statement that was prepared on the pool cannot join the request's transaction")
+}

@@ -1,0 +1,3 @@
+// Package integration tests the guard and its adapters against PostgreSQL. The conformance
+// suite runs it with a DATABASE_URL whose database has the guard and the table orders.
+package integration

@@ -1,0 +1,124 @@
+package integration
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	_ "github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/payonce/payonce/clients/go/guard"
+)
+
+const insertOrder = "INSERT INTO orders VALUES ($1)"
+
+// fixture has one key, which is also the ID of its order.
+type fixture struct {
+	t     *testing.T
+	guard *guard.Guard
+	db    *sql.DB
+	key   string
+}
+
+func newFixture(t *testing.T) *fixture {
+	g, err := guard.New(t.Context(), os.Getenv("DATABASE_URL"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(g.Close)
+	db, err := sql.Open("pgx", os.Getenv("DATABASE_URL"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = db.Close() })
+	return &fixture{t: t, guard: g, db: db, key: rand.Text()}
+}
+
+func alice(*http.Request) string { return "alice" }
+
+func (f *fixture) wrap(handler http.HandlerFunc, options ...guard.Option) http.Handler {
+	return f.guard.Middleware(alice, options...)(handler)
+}
+
+func (f *fixture) check(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Error(err)
+	}
+}
+
+// insert writes the order in whichever transaction the route has.
+func (f *fixture) insert(ctx context.Context) {
+	f.t.Helper()
+	var err error
+	if claim := guard.FromContext(ctx); claim.SQL != nil {
+		_, err = claim.SQL.ExecContext(ctx, insertOrder, f.key)
+	} else {
+		_, err = claim.Tx.Exec(ctx, insertOrder, f.key)
+	}
+	f.check(err)
+}
+
+// sendOnce returns the status, the problem code and whether it is a replay: "201 replay".
+func (f *fixture) sendOnce(handler http.Handler, key string) string {
+	server := httptest.NewServer(handler)
+	defer server.Close()
+	request, err := http.NewRequestWithContext(f.t.Context(), http.MethodPost, server.URL, strings.NewReader("request_no="+f.key))
+	f.check(err)
+	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	if key != "" {
+		request.Header.Set("Idempotency-Key", key)
+	}
+	response, err := server.Client().Do(request)
+	if err != nil {
+		return "disconnected"
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, err := io.ReadAll(response.Body)
+	f.check(err)
+	var problem struct{ Code string }
+	_ = json.Unmarshal(body, &problem)
+	summary := strings.TrimSpace(fmt.Sprint(response.StatusCode, " ", problem.Code))
+	if response.Header.Get("Idempotency-Replayed") != "" {
+		summary += " replay"
+	}
+	return summary
+}
+
+// send retries as a client should: on a busy machine any claim may time out.
+func (f *fixture) send(handler http.Handler, key string) string {
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		got := f.sendOnce(handler, key)
+		if got != "503 database_unavailable" && got != "409 key_in_progress" || time.Now().After(deadline) {
+			return got
+		}
+	}
+}
+
+// expect sends the request once for each summary, and then counts the orders.
+func (f *fixture) expect(handler http.Handler, orders int, summaries ...string) {
+	f.t.Helper()
+	for i, want := range summaries {
+		if got := f.send(handler, f.key); got != want {
+			f.t.Fatalf("response %d is %q, want %q", i+1, got, want)
+		}
+	}
+	var got int
+	f.check(f.db.QueryRowContext(f.t.Context(), "SELECT count(*) FROM orders WHERE order_id = $1", f.key).Scan(&got))
+	if got != orders {
+		f.t.Fatalf("%d orders, want %d", got, orders)
+	}
+}
+
+func run(t *testing.T, name string, test func(*fixture)) {
+	t.Run(name, func(t *testing.T) { test(newFixture(t)) })
+}

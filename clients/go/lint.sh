@@ -1,0 +1,11 @@
+#!/bin/sh
+# Lints the Go modules of the conformance apps and examples. The Makefile lints this one.
+set -eu
+cd "$(dirname "$0")/../.."
+root=$PWD
+version=$(sed -n 's/^GOLANGCI_LINT_VERSION := //p' Makefile)
+failed=0
+for module in $(git ls-files 'clients/conformance/*/go.mod' 'examples/*/go.mod'); do
+    (cd "$(dirname "$module")" && "$root/scripts/golangci-lint.sh" "$version" run --allow-parallel-runners ./...) || failed=1
+done
+exit $failed
