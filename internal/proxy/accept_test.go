@@ -83,9 +83,9 @@ func TestUnpackAnything(t *testing.T) {
 			packed = buffer.Bytes()
 		}
 		header := http.Header{"Content-Encoding": {strings.Join(codings, " , ")}}
-		require.Equal(t, fmt.Sprintf("%x", content), fmt.Sprintf("%x", plainBody(header, packed, 1000)))
+		require.Equal(t, fmt.Sprintf("%x", content), fmt.Sprintf("%x", decodeRequestBody(header, packed, 1000)))
 		// The same bytes under a wrong name.
 		header.Set("Content-Encoding", rapid.SampledFrom([]string{"gzip", "br", "zstd", "deflate", "x, gzip", ",,"}).Draw(t, "wrong"))
-		require.LessOrEqual(t, len(plainBody(header, packed, 1000)), max(1000, len(packed)))
+		require.LessOrEqual(t, len(decodeRequestBody(header, packed, 1000)), max(1000, len(packed)))
 	})
 }

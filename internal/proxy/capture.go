@@ -17,23 +17,23 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 )
 
-// alwaysStored are the headers that a replay has besides the configured ones.
-// Without those of CORS a browser hides the answer from the page that asked.
+// alwaysStored are the headers that every replay has. Without the CORS headers, a browser hides the response from
+// the page.
 var alwaysStored = []string{
 	"Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range",
 	"Location", "Etag", "Last-Modified", "Link", "Allow", "Vary",
 	"Access-Control-Allow-Origin", "Access-Control-Allow-Credentials", "Access-Control-Expose-Headers",
 }
 
-// neverStored are the headers that belong to one exchange or one connection:
-// cookies, the clock, what the server computes, hop by hop (RFC 9110, section 7.6.1).
+// neverStored are the headers that belong to one exchange or connection, such as cookies, the date and hop-by-hop
+// headers (RFC 9110, section 7.6.1).
 var neverStored = []string{
 	"Set-Cookie", "Set-Cookie2", "Date", "Content-Length", "Connection", "Proxy-Connection", "Keep-Alive",
 	"Proxy-Authenticate", "Proxy-Authorization", "Proxy-Authentication-Info", "Te", "Trailer", "Transfer-Encoding",
 	"Upgrade", "Idempotency-Replayed", "X-Request-Id",
 }
 
-// capture reads a body to its end, or to limit bytes. whole tells which.
+// capture reads a body up to limit bytes, and reports whether that was all of it.
 func capture(body io.Reader, expected, limit int64) (read []byte, whole bool, err error) {
 	if expected > limit {
 		return nil, false, nil
@@ -48,9 +48,9 @@ func capture(body io.Reader, expected, limit int64) (read []byte, whole bool, er
 	return buffer.Bytes(), int64(buffer.Len()) <= limit, nil
 }
 
-// cutShort finds the end missing in an answer whose only end is that of its
-// connection: in JSON, or in what is compressed. Nobody can tell of other content.
-func cutShort(response *http.Response, body []byte) bool {
+// isTruncated detects truncation in a response that ends only when its connection closes. That is possible only for
+// JSON and compressed content.
+func isTruncated(response *http.Response, body []byte) bool {
 	if response.ContentLength >= 0 || len(response.TransferEncoding) > 0 || len(body) == 0 {
 		return false
 	}
@@ -66,9 +66,8 @@ func cutShort(response *http.Response, body []byte) bool {
 	return errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// putBack makes a response read from its beginning again: first what capture
-// has read, then the rest.
-func putBack(response *http.Response, read []byte, whole bool) {
+// restoreBody restores the part of a response's body that capture has read.
+func restoreBody(response *http.Response, read []byte, whole bool) {
 	rest := response.Body
 	if !whole {
 		response.Body = struct {
@@ -87,8 +86,7 @@ func putBack(response *http.Response, read []byte, whole bool) {
 	}
 }
 
-// stored is what a retry of the request gets: status, body, and the headers
-// that are as true then as now.
+// stored returns the part of a response that is replayed.
 func (r *Rule) stored(response *http.Response, body []byte) guard.Response {
 	headers := map[string]string{}
 	for _, name := range slices.Concat(alwaysStored, r.StoreHeaders) {
@@ -99,7 +97,7 @@ func (r *Rule) stored(response *http.Response, body []byte) guard.Response {
 	return guard.Response{Status: response.StatusCode, Headers: headers, Body: body}
 }
 
-// tombstone is what a retry gets when the answer was too large to be stored.
+// tombstone returns what a retry gets if the response was too large to store.
 func (r *Rule) tombstone(response *http.Response) (guard.Response, error) {
 	gone := answerNotStored.Detail(fmt.Sprintf("The work was done, and the service responded with status %d. The response was larger "+
 		"than %d bytes, so that only the first caller got it. Ask the service for the result.",
@@ -119,12 +117,12 @@ func (r *Rule) tombstone(response *http.Response) (guard.Response, error) {
 	return guard.Response{Status: gone.Status, Headers: headers, Body: body}, nil
 }
 
-// replay answers with a stored response, in a form that the client can read.
+// replay sends a stored response in a coding that the client accepts.
 func replay(w http.ResponseWriter, r *http.Request, response guard.Response) {
 	for name, value := range response.Headers {
 		response.Headers[name] = fromText(value)
 	}
-	noSniffing(w.Header())
+	disableSniffing(w.Header())
 	content := unpacked(r.Header, response)
 	if content == nil {
 		httpserver.WriteReplay(w, response)
@@ -133,20 +131,19 @@ func replay(w http.ResponseWriter, r *http.Request, response guard.Response) {
 	response.Body = nil
 	httpserver.WriteReplay(w, response)
 	if _, err := io.Copy(w, content); err != nil {
-		panic(http.ErrAbortHandler) // the client must not take what it has for the whole
+		panic(http.ErrAbortHandler) // the client must not mistake a partial body for a complete one
 	}
 }
 
-// noSniffing keeps net/http from guessing a Content-Type that the upstream did
+// disableSniffing keeps net/http from guessing a Content-Type that the upstream did
 // not send.
-func noSniffing(header http.Header) {
+func disableSniffing(header http.Header) {
 	if _, ok := header["Content-Type"]; !ok {
 		header["Content-Type"] = nil
 	}
 }
 
-// toText makes a header's bytes storable as JSON text, each byte one character
-// (ISO 8859-1, which RFC 9110, section 5.5, has them in); fromText undoes it.
+// toText converts a header's bytes to JSON text as ISO 8859-1 (RFC 9110, section 5.5). fromText reverses it.
 func toText(value string) string {
 	text, err := charmap.ISO8859_1.NewDecoder().String(value)
 	if err != nil {

@@ -23,8 +23,8 @@ import (
 // maxCodings bounds the memory that a header can demand: each coding needs a decoder with its own buffers.
 const maxCodings = 3
 
-// unpack reads content that was compressed for its way (RFC 9110, section 8.4).
-// codings are named in the order in which they were applied.
+// unpack decodes content codings, which are listed in the order in which they were applied (RFC 9110, section
+// 8.4).
 func unpack(codings string, body []byte) (io.Reader, error) {
 	var content io.Reader = bytes.NewReader(body)
 	names := strings.SplitN(codings, ",", maxCodings+1)
@@ -55,8 +55,7 @@ func unpack(codings string, body []byte) (io.Reader, error) {
 	return content, nil
 }
 
-// inflate reads deflate: the zlib format, or without its header, as some
-// services send it.
+// inflate decodes deflate in the zlib format, or without the zlib header, as some services send it.
 func inflate(packed *bufio.Reader) (io.Reader, error) {
 	const method, window = 0x0f, 8 // of the first byte, in a zlib header
 	if head, err := packed.Peek(2); err == nil && head[0]&method == window && (int(head[0])<<8|int(head[1]))%31 == 0 {
@@ -65,14 +64,14 @@ func inflate(packed *bufio.Reader) (io.Reader, error) {
 	return flate.NewReader(packed), nil
 }
 
-// codingName is a coding's usual name.
+// codingName normalizes the name of a content coding.
 func codingName(name string) string {
 	name = strings.ToLower(strings.TrimSpace(name))
 	return strings.TrimPrefix(name, "x-") // x-gzip is gzip
 }
 
-// accepts reports whether a client says that it reads all of these codings. One
-// that says nothing gets none: few such clients would unpack an answer.
+// accepts reports whether a client accepts all of these codings. A client without Accept-Encoding accepts none,
+// because few such clients decompress.
 func accepts(header http.Header, codings string) bool {
 	weights := map[string]float64{"identity": 1, "": 1}
 	for element := range strings.SplitSeq(strings.Join(header.Values("Accept-Encoding"), ","), ",") {
@@ -98,11 +97,11 @@ func accepts(header http.Header, codings string) bool {
 	return true
 }
 
-// ofPacked are the headers that are true of the compressed answer only.
-var ofPacked = []string{"Content-Encoding", "Content-Md5", "Digest", "Content-Digest", "Repr-Digest"}
+// encodedHeaders are the headers that describe only the compressed body.
+var encodedHeaders = []string{"Content-Encoding", "Content-Md5", "Digest", "Content-Digest", "Repr-Digest"}
 
-// unpacked is a stored answer as a client reads it that does not take its
-// content coding; nil: it takes it, or nobody can read it.
+// unpacked decodes a stored body for a client that does not accept its coding. It returns nil if the client
+// accepts the coding or the body cannot be decoded.
 func unpacked(header http.Header, response guard.Response) io.Reader {
 	codings := response.Headers["Content-Encoding"]
 	if codings == "" || accepts(header, codings) {
@@ -116,19 +115,18 @@ func unpacked(header http.Header, response guard.Response) io.Reader {
 	if _, err := buffered.Peek(1); err != nil {
 		return nil
 	}
-	for _, name := range ofPacked {
+	for _, name := range encodedHeaders {
 		delete(response.Headers, name)
 	}
 	if tag := response.Headers["Etag"]; strings.HasPrefix(tag, `"`) {
-		response.Headers["Etag"] = "W/" + tag // another sequence of bytes now
+		response.Headers["Etag"] = "W/" + tag // the bytes differ now, so the tag is weak
 	}
 	return buffered
 }
 
-// plainBody is a request's body as the service reads it: a client that sends it
-// again may compress it anew, to other bytes. One that grows past limit, or
-// cannot be read, counts as it came.
-func plainBody(header http.Header, body []byte, limit int64) []byte {
+// decodeRequestBody decompresses a request body for its fingerprint, because a retry may compress it to different bytes.
+// It returns the body unchanged if decoding fails or exceeds limit.
+func decodeRequestBody(header http.Header, body []byte, limit int64) []byte {
 	codings := strings.Join(header.Values("Content-Encoding"), ",")
 	if codings == "" {
 		return body

@@ -27,6 +27,6 @@ func TestCodingsAreLimited(t *testing.T) {
 		if layers > maxCodings {
 			want = body
 		}
-		require.Equal(t, want, plainBody(header, body, 1<<10), "%d layers", layers)
+		require.Equal(t, want, decodeRequestBody(header, body, 1<<10), "%d layers", layers)
 	}
 }

@@ -21,38 +21,37 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 )
 
-// Mode says whether a route asks for a key.
+// Mode says whether a route requires a key.
 type Mode string
 
 const (
 	// Required refuses a request without a key.
 	Required Mode = "required"
-	// Optional guards a request that has a key and passes on any other.
+	// Optional guards requests that have a key and forwards the others unguarded.
 	Optional Mode = "optional"
-	// Off passes everything on.
+	// Off forwards every request unguarded.
 	Off Mode = "off"
 )
 
-// UnmarshalYAML reads one of the three words.
+// UnmarshalYAML accepts required, optional or off.
 func (m *Mode) UnmarshalYAML(node *yaml.Node) error {
 	*m = Mode(node.Value)
 	return oneOf(node, "guard", *m, Required, Optional, Off)
 }
 
-// Fingerprint says what of a body has to be the same on a retry.
+// Fingerprint selects the part of a body that a retry must repeat.
 type Fingerprint string
 
 const (
-	// Raw takes every byte of the body.
+	// Raw compares every byte of the body.
 	Raw Fingerprint = "raw"
-	// CanonicalJSON takes the body in the form of RFC 8785, so that spaces and
-	// the order of members do not count.
+	// CanonicalJSON compares the body in the form of RFC 8785, which ignores whitespace and member order.
 	CanonicalJSON Fingerprint = "json"
-	// JSONFields takes the members that fingerprint_fields names, in the form of RFC 8785.
+	// JSONFields compares the members that fingerprint_fields names, in the form of RFC 8785.
 	JSONFields Fingerprint = "fields"
 )
 
-// UnmarshalYAML reads one of the three words.
+// UnmarshalYAML accepts raw, json or fields.
 func (f *Fingerprint) UnmarshalYAML(node *yaml.Node) error {
 	*f = Fingerprint(node.Value)
 	return oneOf(node, "fingerprint", *f, Raw, CanonicalJSON, JSONFields)
@@ -68,13 +67,11 @@ func oneOf[T ~string](node *yaml.Node, name string, got T, words ...T) error {
 // Rule is how the requests of a route are guarded.
 type Rule struct {
 	Guard Mode `yaml:"guard"`
-	// KeyTTL is how long an answer is replayed; at least Lease, at most 3650 days.
+	// KeyTTL is how long a response is replayed. It is at least Lease and at most 3650 days.
 	KeyTTL time.Duration `yaml:"key_ttl"`
-	// Lease is how long a claim outlives a proxy that died; above 0, at most a
-	// day. It is extended for as long as the upstream works.
+	// Lease is how long a claim outlives a dead proxy, at most one day. It is extended while the upstream works.
 	Lease time.Duration `yaml:"lease"`
-	// Timeout bounds the upstream's work, to the end of its answer or to the
-	// limit up to which answers are stored.
+	// Timeout bounds the upstream request until its response is complete or exceeds AnswerLimit.
 	Timeout time.Duration `yaml:"timeout"`
 
 	Fingerprint       Fingerprint `yaml:"fingerprint"`
@@ -85,46 +82,44 @@ type Rule struct {
 	// one scope.
 	Anonymous bool `yaml:"anonymous"`
 
-	// StoreHeaders are stored besides the usual ones.
+	// StoreHeaders are stored in addition to the default headers.
 	StoreHeaders []string `yaml:"store_headers"`
 	// AnswerLimit is the largest body, in bytes, that is stored.
 	AnswerLimit int64 `yaml:"answer_limit"`
-	// RequestLimit is the largest request body, in bytes, that is taken.
+	// RequestLimit is the largest request body, in bytes, that is accepted.
 	RequestLimit int64 `yaml:"request_limit"`
 
-	// UpstreamIdempotent promises that the upstream itself does the work of one
-	// key once, so that work in doubt may be sent to it again.
+	// UpstreamIdempotent declares that the upstream de-duplicates keys itself, so a request in doubt may be sent
+	// again.
 	UpstreamIdempotent bool `yaml:"upstream_idempotent"`
-	// Ends changes what an end of the upstream's work means: a status ("500"),
-	// a class ("5xx"), "cut" or "timeout".
-	Ends map[string]Meaning `yaml:"ends"`
+	// Ends overrides the action for an upstream result: a status ("500"), a class ("5xx"), "cut" or "timeout".
+	Ends map[string]Action `yaml:"ends"`
 }
 
-// Route is the rule for some methods of some paths.
+// Route applies a Rule to the requests that match its path and methods.
 type Route struct {
 	// Path is a pattern such as /v1/charges/{id} or /v1/{rest:.*}.
 	Path string `yaml:"path"`
-	// Methods that the route is for; none means every method.
+	// Methods restricts the route. An empty list matches every method.
 	Methods []string `yaml:"methods"`
 	Rule    `yaml:",inline"`
 }
 
-// Config is what a routes file says.
+// Config is the content of a routes file.
 type Config struct {
 	// Service keeps the keys of several proxied services in one database apart.
 	Service string `yaml:"service"`
-	// PreserveHost passes on the Host that the client named.
+	// PreserveHost forwards the client's Host header.
 	PreserveHost bool `yaml:"preserve_host"`
-	// TrustForwarded passes on the X-Forwarded headers of a gateway in front.
+	// TrustForwarded forwards the X-Forwarded headers of a gateway.
 	TrustForwarded bool `yaml:"trust_forwarded"`
-	// Defaults apply to what no route matches, and fill what a route leaves out.
+	// Defaults apply to unmatched requests, and to settings that a route omits.
 	Defaults Rule `yaml:"defaults"`
-	// Routes are tried in this order; the first that matches counts.
+	// Routes are tried in order, and the first match applies.
 	Routes []Route `yaml:"routes"`
 }
 
-// DefaultConfig guards every request that may change something. A caller's
-// keys are told from another's by the credential that it sends.
+// DefaultConfig guards every request with an unsafe method, and scopes keys by the caller's credential.
 func DefaultConfig() Config {
 	return Config{
 		Service: "upstream",
@@ -136,8 +131,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// ParseConfig reads a routes file, YAML. An unknown name or a wrong value is
-// an error that tells its line.
+// ParseConfig parses a routes file. The error for an unknown setting or an invalid value includes its line.
 func ParseConfig(content []byte) (Config, error) {
 	text, err := textfile.Decode(content)
 	if err != nil {
@@ -147,18 +141,17 @@ func ParseConfig(content []byte) (Config, error) {
 	if foreign == nil {
 		return parse(text)
 	}
-	// Where all that is not ASCII stands in comments, the file says the same
-	// whatever it is taken for.
-	config, err := parse(standIn(text, 'x'))
-	other, otherErr := parse(standIn(text, 'y'))
+	// If non-ASCII bytes occur only in comments, the file means the same in any encoding.
+	config, err := parse(replaceNonASCII(text, 'x'))
+	other, otherErr := parse(replaceNonASCII(text, 'y'))
 	if fmt.Sprint(err) != fmt.Sprint(otherErr) || !reflect.DeepEqual(config, other) {
 		return Config{}, fmt.Errorf("read the routes file: %w", foreign)
 	}
 	return config, err
 }
 
-// standIn puts a letter for each byte that is not ASCII.
-func standIn(text []byte, letter byte) []byte {
+// replaceNonASCII replaces each non-ASCII byte with a letter.
+func replaceNonASCII(text []byte, letter byte) []byte {
 	text = bytes.Clone(text)
 	for i, each := range text {
 		if each >= utf8.RuneSelf {
@@ -176,15 +169,14 @@ func parse(text []byte) (Config, error) {
 		return Config{}, fmt.Errorf("read the routes file: %w", err)
 	}
 	if known == nil {
-		// A deployment that failed leaves such a file, and with other scopes than
-		// before every client that retries would pay again.
+		// A failed deployment can leave an empty file. Using the defaults would change the scopes, so retries would pay
+		// again.
 		return Config{}, errors.New("read the routes file: it is empty; write {} to use the defaults")
 	}
 	if err := strict.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		return Config{}, errors.New("read the routes file: it has more than one YAML document")
 	}
-	// Every name is known. Read once more, over the defaults: a route begins as
-	// a copy of them.
+	// All names are valid. Decode again on top of the defaults, so that each route inherits them.
 	var lines struct {
 		Defaults yaml.Node   `yaml:"defaults"`
 		Routes   []yaml.Node `yaml:"routes"`
@@ -240,8 +232,7 @@ func (r *Route) check() error {
 	return r.Rule.check()
 }
 
-// pathPattern is the regular expression of a path. mux panics over one that has
-// groups of its own.
+// pathPattern returns the regular expression for a path. mux panics if the path has capturing groups of its own.
 func pathPattern(path string) (pattern string, err error) {
 	defer func() {
 		if wrong := recover(); wrong != nil {
@@ -284,8 +275,8 @@ func (r *Rule) check() error {
 			return fmt.Errorf("store_headers: %q cannot be replayed", name)
 		}
 	}
-	for end, meaning := range r.Ends {
-		if err := checkEnd(end, meaning); err != nil {
+	for end, action := range r.Ends {
+		if err := checkEnd(end, action); err != nil {
 			return err
 		}
 	}

@@ -63,14 +63,14 @@ routes:
 	a, b := config.Routes[0], config.Routes[1]
 	require.Equal(t, 2*time.Minute, a.Lease)
 	require.Equal(t, 48*time.Hour, a.KeyTTL)
-	require.Equal(t, map[string]proxy.Meaning{"500": proxy.InDoubt, "404": proxy.Release}, a.Ends)
+	require.Equal(t, map[string]proxy.Action{"500": proxy.InDoubt, "404": proxy.Release}, a.Ends)
 	require.Equal(t, []string{"X-Name"}, a.StoreHeaders)
 	require.Equal(t, time.Minute, b.Lease)
-	require.Equal(t, map[string]proxy.Meaning{"500": proxy.InDoubt}, b.Ends)
+	require.Equal(t, map[string]proxy.Action{"500": proxy.InDoubt}, b.Ends)
 	require.Equal(t, []string{"X-Cost"}, b.StoreHeaders)
 	require.Equal(t, []string{"PATCH", "POST"}, b.Methods)
 	require.Equal(t, proxy.Required, b.Guard)
-	require.Equal(t, map[string]proxy.Meaning{"500": proxy.InDoubt}, config.Defaults.Ends)
+	require.Equal(t, map[string]proxy.Action{"500": proxy.InDoubt}, config.Defaults.Ends)
 }
 
 // Each mistake is told with where it stands.

@@ -21,18 +21,18 @@ func manual(t *testing.T) string {
 func TestDocumentedEnds(t *testing.T) {
 	t.Parallel()
 	row := regexp.MustCompile("(?m)^\\| `([^|]+)` \\| (store|release|in_doubt) \\|")
-	documented := map[string]Meaning{}
+	documented := map[string]Action{}
 	for _, cells := range row.FindAllStringSubmatch(manual(t), -1) {
 		for name := range strings.SplitSeq(cells[1], "`, `") {
-			documented[name] = Meaning(cells[2])
+			documented[name] = Action(cells[2])
 		}
 	}
-	decides := map[string]Meaning{}
+	decides := map[string]Action{}
 	for _, each := range ends {
-		decides[each.name] = each.meaning
+		decides[each.name] = each.action
 	}
-	for name, meaning := range brokenEnds {
-		decides[name] = meaning
+	for name, action := range brokenEnds {
+		decides[name] = action
 	}
 	require.Equal(t, decides, documented)
 }

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// errNotExact means that two readers of a JSON text may see different values.
+// errNotExact means that two JSON parsers may read different values from a text.
 var errNotExact = errors.New("ambiguous JSON: a name is there twice, or a number has too many digits")
 
 const (
@@ -22,11 +22,9 @@ const (
 	leastNormal = 0x1p-1022
 )
 
-// exactJSON reads a JSON text. It refuses what I-JSON (RFC 7493) advises
-// against and what a reader may round or drop, since two such texts that mean
-// different amounts would have one canonical form: a name that stands twice, a
-// number of more than 15 digits, text that is not UTF-8.
-func exactJSON(body []byte) (any, error) {
+// parseExactJSON parses JSON, but rejects what parsers may round or drop (RFC 7493): a duplicate name, a number of more
+// than 15 digits, and invalid UTF-8. Otherwise two different amounts could share a canonical form.
+func parseExactJSON(body []byte) (any, error) {
 	if !utf8.Valid(body) {
 		return nil, errNotExact
 	}
@@ -54,9 +52,9 @@ func exactValue(decoder *json.Decoder, depth int) (any, error) {
 		}
 		return exactObject(decoder, depth)
 	case json.Number:
-		return token, exactNumber(token)
+		return token, checkExactNumber(token)
 	case string:
-		return token, exactText(token)
+		return token, checkExactText(token)
 	default:
 		return token, nil
 	}
@@ -82,7 +80,7 @@ func exactObject(decoder *json.Decoder, depth int) (any, error) {
 		if err != nil || !ok {
 			return nil, errNotExact
 		}
-		if _, twice := values[name]; twice || exactText(name) != nil {
+		if _, twice := values[name]; twice || checkExactText(name) != nil {
 			return nil, errNotExact
 		}
 		if values[name], err = exactValue(decoder, depth+1); err != nil {
@@ -99,16 +97,15 @@ func closed(decoder *json.Decoder) error {
 	return nil
 }
 
-// exactText refuses a text in which the decoder had to put something else for
-// half of a surrogate pair.
-func exactText(text string) error {
+// checkExactText rejects a string in which the decoder replaced an unpaired surrogate.
+func checkExactText(text string) error {
 	if strings.ContainsRune(text, utf8.RuneError) {
 		return errNotExact
 	}
 	return nil
 }
 
-func exactNumber(number json.Number) error {
+func checkExactNumber(number json.Number) error {
 	mantissa, _, _ := strings.Cut(strings.ToLower(number.String()), "e")
 	digits := strings.TrimLeft(strings.NewReplacer("-", "", ".", "").Replace(mantissa), "0")
 	if len(digits) > maxDigits {

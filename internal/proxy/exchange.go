@@ -19,7 +19,7 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 )
 
-// exchange is one claimed request on its way to the upstream and back.
+// exchange is one claimed request and the upstream's response to it.
 type exchange struct {
 	proxy   *Proxy
 	rule    *Rule
@@ -29,28 +29,28 @@ type exchange struct {
 	r       *http.Request
 	info    *httpserver.RequestInfo
 
-	ctx   context.Context // ends at the timeout, not when the client hangs up
+	ctx   context.Context // ends at the timeout, not when the client disconnects
 	stop  context.CancelCauseFunc
 	timer *time.Timer
 	sent  sentWatch
 }
 
-// Why an exchange was ended from this side.
+// These are the causes for which the proxy cancels an exchange.
 var (
 	errTimeout = errors.New("the upstream did not respond in time")
 	errHalted  = errors.New("the proxy is stopping")
 )
 
-var errCutShort = errors.New("the connection ended before the response did")
+var errTruncated = errors.New("the connection ended before the response did")
 
-// instead is an answer to write instead of the upstream's.
-type instead struct {
+// replacementResponse is sent in place of the upstream's response.
+type replacementResponse struct {
 	write func(w http.ResponseWriter)
 }
 
-func (instead) Error() string { return "another response than the upstream's" }
+func (replacementResponse) Error() string { return "another response than the upstream's" }
 
-// run passes the request on and ends the claim as the answer means.
+// run forwards the request and ends the claim according to the result.
 func (x *exchange) run(body []byte) {
 	ctx, stop := context.WithCancelCause(context.WithoutCancel(x.r.Context()))
 	defer stop(nil)
@@ -64,15 +64,15 @@ func (x *exchange) run(body []byte) {
 		Transport:      x.proxy.transport,
 		ErrorLog:       x.proxy.reverseLog,
 		BufferPool:     &x.proxy.buffers,
-		ModifyResponse: x.answered,
-		ErrorHandler:   x.failed,
+		ModifyResponse: x.handleResponse,
+		ErrorHandler:   x.handleError,
 	}
-	noSniffing(x.w.Header())
+	disableSniffing(x.w.Header())
 	reverse.ServeHTTP(x.w, withBody(x.r.WithContext(x.sent.watch(ctx)), body))
 }
 
-// withBody gives the request its body back, in one piece. What an upgrade to
-// HTTP/2 or an expectation asked for was between client and proxy.
+// withBody restores the buffered body. It drops the headers for an HTTP/2 upgrade or an expectation, which concern
+// only the client and the proxy.
 func withBody(r *http.Request, body []byte) *http.Request {
 	r.Header = r.Header.Clone()
 	for _, name := range []string{"Upgrade", "Http2-Settings", "Expect"} {
@@ -96,18 +96,16 @@ func (x *exchange) rewrite(pr *httputil.ProxyRequest) {
 	}
 }
 
-// downstreamKey is a key for the calls that the upstream makes for this
-// request: the same on every retry, another for every other scope, key or
-// request. It is a UUID, since every payment provider takes one.
+// downstreamKey returns a UUID for the upstream's own calls to providers. It is the same for every retry of a
+// request and differs for any other request. Providers remember it, so the formula must never change.
 func downstreamKey(request guard.Request) string {
 	name := digest(request.Scope, request.Key, request.Path, hex.EncodeToString(request.Hash))
 	return uuid.NewHash(sha256.New(), uuid.Nil, []byte(name), 8).String()
 }
 
-// answered is told the upstream's answer before anything of it goes to the
-// client, and ends the claim.
-func (x *exchange) answered(response *http.Response) error {
-	ownRequestID(x.w, response)
+// handleResponse ends the claim before any part of the upstream's response reaches the client.
+func (x *exchange) handleResponse(response *http.Response) error {
+	keepOwnRequestID(x.w, response)
 	if response.StatusCode < http.StatusOK || response.StatusCode > 599 {
 		return fmt.Errorf("the upstream responded with status %d", response.StatusCode)
 	}
@@ -115,26 +113,25 @@ func (x *exchange) answered(response *http.Response) error {
 	if err != nil {
 		return err
 	}
-	if whole && cutShort(response, body) {
-		return errCutShort
+	if whole && isTruncated(response, body) {
+		return errTruncated
 	}
-	switch x.rule.answerMeans(response.StatusCode, response.Header) {
+	switch x.rule.classifyResponse(response.StatusCode, response.Header) {
 	case Store:
 		err = x.store(response, body, whole)
 	case Release:
 		x.release()
 	case InDoubt:
 		x.abandon()
-		return instead{x.unknown(response.StatusCode == http.StatusGatewayTimeout)}
+		return replacementResponse{x.unknown(response.StatusCode == http.StatusGatewayTimeout)}
 	}
 	if err != nil {
 		return err
 	}
-	putBack(response, body, whole)
+	restoreBody(response, body, whole)
 	if !whole {
-		// The claim has ended; from here on it is the client's download, of which it
-		// gets all that came, should it break off: ReverseProxy flushes at once what
-		// has no length. The header keeps it.
+		// The claim has ended, and the rest is the client's download. ReverseProxy flushes a body of unknown length at
+		// once, so the client gets everything that arrived if it breaks off. The Content-Length header stays.
 		response.ContentLength = -1
 		x.timer.Stop()
 		context.AfterFunc(x.r.Context(), func() { x.stop(x.r.Context().Err()) })
@@ -142,8 +139,7 @@ func (x *exchange) answered(response *http.Response) error {
 	return nil
 }
 
-// store completes the key with the answer, or with a tombstone for one that is
-// too large.
+// store stores the response, or a tombstone if it is too large.
 func (x *exchange) store(response *http.Response, body []byte, whole bool) error {
 	stored := x.rule.stored(response, body)
 	if !whole {
@@ -154,21 +150,21 @@ func (x *exchange) store(response *http.Response, body []byte, whole bool) error
 	}
 	result, err := x.complete(stored)
 	if err != nil {
-		// The answer is true all the same. The key stays in doubt.
+		// The response is still valid, so the client gets it.
 		x.log(slog.LevelError, "could not store the response yet, will retry; until then its key is in doubt", err)
 		x.info.Outcome = "not_stored"
 		return nil
 	}
 	x.info.Outcome = string(result.Outcome)
 	if result.Outcome != guard.Completed {
-		return instead{func(w http.ResponseWriter) { respondWithoutClaim(w, x.r, result) }}
+		return replacementResponse{func(w http.ResponseWriter) { respondWithoutClaim(w, x.r, result) }}
 	}
 	return nil
 }
 
-// failed is told that there is no answer to pass on.
-func (x *exchange) failed(w http.ResponseWriter, _ *http.Request, err error) {
-	var other instead
+// handleError ends the claim if there is no response to forward.
+func (x *exchange) handleError(w http.ResponseWriter, _ *http.Request, err error) {
+	var other replacementResponse
 	if errors.As(err, &other) {
 		other.write(w)
 		return
@@ -177,12 +173,12 @@ func (x *exchange) failed(w http.ResponseWriter, _ *http.Request, err error) {
 	name := cut
 	late := errors.Is(context.Cause(x.ctx), errTimeout)
 	switch {
-	case x.sent.surelyNot(x.ctx.Err() == nil):
+	case x.sent.isUnsent(x.ctx.Err() == nil):
 		name = notSent
 	case late:
 		name = timeout
 	}
-	if x.rule.breakMeans(name) == Release && !x.attempt.Recovered {
+	if x.rule.classifyFailure(name) == Release && !x.attempt.Recovered {
 		x.release()
 		httpserver.RetryAfter(w, time.Second)
 		httpserver.WriteProblem(w, upstreamUnavailable.Problem())
@@ -192,7 +188,7 @@ func (x *exchange) failed(w http.ResponseWriter, _ *http.Request, err error) {
 	x.unknown(late)(w)
 }
 
-// unknown answers the caller whose work is in doubt.
+// unknown returns the response for a request whose result is unknown.
 func (x *exchange) unknown(late bool) func(w http.ResponseWriter) {
 	kind := outcomeUnknownBroke
 	if late {

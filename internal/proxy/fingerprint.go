@@ -17,8 +17,7 @@ import (
 // maxPath is the longest request path, in characters, that guard.claim takes.
 const maxPath = 2048
 
-// requestPath is method and path as guard.claim takes them. One that is too
-// long goes by its hash.
+// requestPath returns the method and path to store with the key, or their hash if they are too long.
 func requestPath(r *http.Request) string {
 	path := r.Method + " " + r.URL.EscapedPath()
 	if len(path) > maxPath {
@@ -27,14 +26,12 @@ func requestPath(r *http.Request) string {
 	return path
 }
 
-// fingerprint is what has to be the same on every retry, besides method and
-// path: the query and the body, or what the rule takes of it. With no query
-// and Raw it is the SHA-256 of the body. A body that is not JSON, or whose
-// meaning readers of JSON do not agree on, or that has none of the chosen fields,
-// counts byte by byte in each mode.
+// fingerprint hashes what a retry must repeat: the query, and the body or the part that the rule selects. With Raw
+// and no query it is the SHA-256 of the body. A body is always compared as Raw if it is not JSON, is ambiguous
+// JSON, or has none of the selected fields.
 func (r *Rule) fingerprint(request *http.Request, body []byte) []byte {
 	form, query := "", request.URL.RawQuery
-	body = withoutBoundary(request.Header.Get("Content-Type"), body)
+	body = removeBoundary(request.Header.Get("Content-Type"), body)
 	if r.Fingerprint != Raw {
 		if canonical, err := r.canonical(body); err == nil {
 			form, body = string(r.Fingerprint), canonical
@@ -49,9 +46,8 @@ func (r *Rule) fingerprint(request *http.Request, body []byte) []byte {
 	return both.Sum(nil)
 }
 
-// withoutBoundary leaves out the text between the parts of a multipart form:
-// clients make up another one for each try.
-func withoutBoundary(contentType string, body []byte) []byte {
+// removeBoundary removes the boundary from a multipart body, because clients generate a new one for each attempt.
+func removeBoundary(contentType string, body []byte) []byte {
 	kind, parameters, err := mime.ParseMediaType(contentType)
 	if err != nil || !strings.HasPrefix(kind, "multipart/") || parameters["boundary"] == "" {
 		return body
@@ -59,14 +55,14 @@ func withoutBoundary(contentType string, body []byte) []byte {
 	return bytes.ReplaceAll(body, []byte("--"+parameters["boundary"]), []byte("--"))
 }
 
-// canonical is the body, or the chosen fields of it, in the form of RFC 8785.
+// canonical returns the body, or its selected fields, in the form of RFC 8785.
 func (r *Rule) canonical(body []byte) ([]byte, error) {
-	value, err := exactJSON(body)
+	value, err := parseExactJSON(body)
 	if err != nil {
 		return nil, err
 	}
 	if r.Fingerprint == JSONFields {
-		if body, err = chosen(value, r.FingerprintFields); err != nil {
+		if body, err = selectFields(value, r.FingerprintFields); err != nil {
 			return nil, err
 		}
 	}
@@ -77,12 +73,12 @@ func (r *Rule) canonical(body []byte) ([]byte, error) {
 	return canonical, nil
 }
 
-// errNoField: by the chosen fields alone, every such body would be the same.
+// errNoField prevents all bodies without the selected fields from sharing one fingerprint.
 var errNoField = errors.New("the body has none of the fingerprint_fields")
 
-// chosen is an object of the fields that are there, named by their pointers. A
-// field that is not there differs from one that is null.
-func chosen(value any, pointers []string) ([]byte, error) {
+// selectFields returns an object of the fields that are present, keyed by their pointers. A missing field differs from a
+// null one.
+func selectFields(value any, pointers []string) ([]byte, error) {
 	fields := map[string]any{}
 	for _, text := range pointers {
 		pointer, err := jsonpointer.New(text)

@@ -13,7 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// guarded claims the key of a request and does what the claim says.
+// guarded claims a request's key, and forwards the request if the claim succeeds.
 func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	request, body, refused := p.read(w, r, rule)
 	if refused != nil {
@@ -23,7 +23,7 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	info := httpserver.InfoOf(r.Context())
 	info.Scope, info.KeyHash = request.Scope, httpserver.ShortHash(request.Key)
 
-	// A client that hangs up must not leave a claim behind that nobody holds.
+	// A client's disconnect must not cancel the call and leave a claim that nobody holds.
 	ctx := context.WithoutCancel(r.Context())
 	bounded, cancel := context.WithTimeout(ctx, claimWithin)
 	defer cancel()
@@ -76,8 +76,7 @@ func respondWithoutClaim(w http.ResponseWriter, r *http.Request, claim guard.Res
 	}
 }
 
-// read reads what a claim needs; whatever is wrong with a request is told
-// before its key is claimed.
+// read validates a request and reads its body. An invalid request never claims its key.
 func (p *Proxy) read(w http.ResponseWriter, r *http.Request, rule *Rule) (guard.Request, []byte, *httpserver.Problem) {
 	if refused := refuseStream(r); refused != nil {
 		return guard.Request{}, nil, refused
@@ -98,18 +97,18 @@ func (p *Proxy) read(w http.ResponseWriter, r *http.Request, rule *Rule) (guard.
 	if refused != nil {
 		return guard.Request{}, nil, refused
 	}
-	hash := rule.fingerprint(r, plainBody(r.Header, body, rule.RequestLimit))
+	hash := rule.fingerprint(r, decodeRequestBody(r.Header, body, rule.RequestLimit))
 	return guard.Request{Scope: scope, Key: key, Path: requestPath(r), Hash: hash}, body, nil
 }
 
-// refuseStream refuses what could never be replayed as what it is.
+// refuseStream rejects streaming protocols, which cannot be replayed.
 func refuseStream(r *http.Request) *httpserver.Problem {
 	var detail string
 	upgrade := r.Header.Get("Upgrade")
 	switch {
 	case httpguts.HeaderValuesContainsToken(r.Header["Connection"], "Upgrade") && !strings.EqualFold(upgrade, "h2c"):
 		detail = "This path is guarded, and cannot change to another protocol."
-	case onlyEventStream(r.Header.Values("Accept")):
+	case acceptsOnlyEventStream(r.Header.Values("Accept")):
 		detail = "This path is guarded, and cannot send an event stream."
 	case strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc"):
 		detail = "This path is guarded, and cannot take gRPC calls."
@@ -120,10 +119,9 @@ func refuseStream(r *http.Request) *httpserver.Problem {
 	return &refused
 }
 
-// onlyEventStream reports whether a client accepts server-sent events and
-// nothing else. One that would also take a plain answer is served; should the
-// upstream stream all the same, the stream is stored whole or not at all.
-func onlyEventStream(accept []string) bool {
+// acceptsOnlyEventStream reports whether a client accepts only server-sent events. Other clients are served, and if the
+// upstream streams to them, the stream is stored whole or not at all.
+func acceptsOnlyEventStream(accept []string) bool {
 	streams := 0
 	types := strings.Split(strings.Join(accept, ","), ",")
 	for _, one := range types {

@@ -10,42 +10,41 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Meaning is what an end of the upstream's work means for the key.
-type Meaning string
+// Action is what the proxy does with a key after an upstream result.
+type Action string
 
 const (
-	// Store keeps the answer: a retry gets it again.
-	Store Meaning = "store"
-	// Release frees the key: the work was surely not done, a retry does it.
-	Release Meaning = "release"
-	// InDoubt keeps the key without an answer: the work may have been done.
-	InDoubt Meaning = "in_doubt"
+	// Store stores the response for retries.
+	Store Action = "store"
+	// Release frees the key, because the work was certainly not done.
+	Release Action = "release"
+	// InDoubt keeps the key without a response, because the work may have been done.
+	InDoubt Action = "in_doubt"
 )
 
-// UnmarshalYAML reads one of the three words.
-func (m *Meaning) UnmarshalYAML(node *yaml.Node) error {
-	*m = Meaning(node.Value)
+// UnmarshalYAML accepts store, release or in_doubt.
+func (m *Action) UnmarshalYAML(node *yaml.Node) error {
+	*m = Action(node.Value)
 	return oneOf(node, "an end", *m, Store, Release, InDoubt)
 }
 
-// The ends that are not a whole answer.
+// These are the results without a complete response.
 const (
-	// notSent: not one byte of the request left, so no route can change it.
+	// notSent means that no byte of the request was sent. Routes cannot override its action.
 	notSent = "not sent"
 	cut     = "cut"
 	timeout = "timeout"
 )
 
-// end is one row of the table: how the upstream's work can end.
+// end is one row of the table of upstream results.
 type end struct {
 	name    string
 	matches func(status int, header http.Header) bool
-	meaning Meaning
+	action  Action
 }
 
-// ends is the one table of what each end means; the first row that matches
-// counts. What counts is whether the work can have been done, which a status
-// class alone does not tell.
+// ends maps each response to its action, and the first match applies. The question is whether the work may have
+// been done, which the status class alone does not settle.
 var ends = []end{
 	{"307", is(http.StatusTemporaryRedirect), Release},
 	{"308", is(http.StatusPermanentRedirect), Release},
@@ -57,12 +56,12 @@ var ends = []end{
 	{"3xx", class(3), Store},
 	{"4xx", class(4), Store},
 	{"500", is(http.StatusInternalServerError), Store},
-	{"503 with Retry-After", busy, Release},
+	{"503 with Retry-After", isBusy, Release},
 	{"5xx", class(5), InDoubt},
 }
 
-// brokenEnds are the ends without a whole answer.
-var brokenEnds = map[string]Meaning{notSent: Release, cut: InDoubt, timeout: InDoubt}
+// brokenEnds maps the results without a complete response to their actions.
+var brokenEnds = map[string]Action{notSent: Release, cut: InDoubt, timeout: InDoubt}
 
 func is(status int) func(int, http.Header) bool {
 	return func(got int, _ http.Header) bool { return got == status }
@@ -72,48 +71,47 @@ func class(hundreds int) func(int, http.Header) bool {
 	return func(got int, _ http.Header) bool { return got/100 == hundreds }
 }
 
-func busy(status int, header http.Header) bool {
+func isBusy(status int, header http.Header) bool {
 	return status == http.StatusServiceUnavailable && header.Get("Retry-After") != ""
 }
 
-// answerMeans tells what a whole answer means: what the route says of the
-// status, else of its class, else the table. No final answer has a status
-// outside 200 to 599, so such a one leaves the work in doubt.
-func (r *Rule) answerMeans(status int, header http.Header) Meaning {
+// classifyResponse returns the action for a complete response: the route's setting for the status, then for its
+// class, then the default. A status outside 200 to 599 leaves the key in doubt.
+func (r *Rule) classifyResponse(status int, header http.Header) Action {
 	for _, name := range []string{strconv.Itoa(status), strconv.Itoa(status/100) + "xx"} {
-		if meaning, ok := r.Ends[name]; ok {
-			return meaning
+		if action, ok := r.Ends[name]; ok {
+			return action
 		}
 	}
 	if r.UpstreamIdempotent && status == http.StatusConflict {
-		return Release // it may be at work on an earlier request with this key
+		return Release // the upstream may still be processing an earlier request with this key
 	}
 	for _, row := range ends {
 		if row.matches(status, header) {
-			return row.meaning
+			return row.action
 		}
 	}
 	return InDoubt
 }
 
-// breakMeans tells what an end without a whole answer means.
-func (r *Rule) breakMeans(name string) Meaning {
-	if meaning, ok := r.Ends[name]; ok {
-		return meaning
+// classifyFailure returns the action for a result without a complete response.
+func (r *Rule) classifyFailure(name string) Action {
+	if action, ok := r.Ends[name]; ok {
+		return action
 	}
 	return brokenEnds[name]
 }
 
-var answerEnd = regexp.MustCompile(`^[2-5](xx|[0-9][0-9])$`)
+var statusPattern = regexp.MustCompile(`^[2-5](xx|[0-9][0-9])$`)
 
-func checkEnd(name string, meaning Meaning) error {
-	if answerEnd.MatchString(name) {
+func checkEnd(name string, action Action) error {
+	if statusPattern.MatchString(name) {
 		return nil
 	}
 	if name != cut && name != timeout {
 		return fmt.Errorf("ends: %q is not a status, a class such as 5xx, %s or %s", name, cut, timeout)
 	}
-	if meaning == Store {
+	if action == Store {
 		return errors.New("ends: there is no response to store for " + name)
 	}
 	return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 )
 
-// pass passes a request on without a guard: streams, upgrades and trailers too.
-func (p *Proxy) pass(w http.ResponseWriter, r *http.Request) {
+// forward sends a request to the upstream unguarded. It supports streams, upgrades and trailers.
+func (p *Proxy) forward(w http.ResponseWriter, r *http.Request) {
 	var sent sentWatch
 	info := httpserver.InfoOf(r.Context())
 	info.Outcome, info.Route = "unguarded", "unguarded"
@@ -25,12 +25,12 @@ func (p *Proxy) pass(w http.ResponseWriter, r *http.Request) {
 		ErrorLog:   p.reverseLog,
 		BufferPool: &p.buffers,
 		ModifyResponse: func(response *http.Response) error {
-			ownRequestID(w, response)
+			keepOwnRequestID(w, response)
 			return nil
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			p.log.WarnContext(r.Context(), "upstream failed", "error", err)
-			if sent.surelyNot(r.Context().Err() == nil) {
+			if sent.isUnsent(r.Context().Err() == nil) {
 				httpserver.RetryAfter(w, time.Second)
 				httpserver.WriteProblem(w, upstreamUnavailable.Problem())
 				return
@@ -38,10 +38,10 @@ func (p *Proxy) pass(w http.ResponseWriter, r *http.Request) {
 			httpserver.WriteProblem(w, upstreamBroke.Detail("This request was not guarded: send it again only if doing it twice is harmless."))
 		},
 	}
-	noSniffing(w.Header())
+	disableSniffing(w.Header())
 	ctx, cancel := context.WithCancel(sent.watch(r.Context()))
 	defer cancel()
-	defer context.AfterFunc(p.halted, cancel)() // a stream has no other end
+	defer context.AfterFunc(p.halted, cancel)() // otherwise a stream would never end
 	reverse.ServeHTTP(w, r.WithContext(ctx))
 }
 
@@ -49,7 +49,7 @@ func (p *Proxy) pass(w http.ResponseWriter, r *http.Request) {
 func (p *Proxy) rewrite(pr *httputil.ProxyRequest) {
 	in, out := pr.In, pr.Out
 	pr.SetURL(p.upstream)
-	out.URL.RawQuery = in.URL.RawQuery // to the byte: nothing was decided by it
+	out.URL.RawQuery = in.URL.RawQuery // byte for byte, because the proxy does not interpret it
 	if p.config.PreserveHost {
 		out.Host = in.Host
 	}
@@ -68,11 +68,11 @@ func (p *Proxy) rewrite(pr *httputil.ProxyRequest) {
 	out.Header.Del(recoveredHeader)
 	out.Header.Del(downstreamHeader)
 	dropLookalikes(out.Header)
-	passKey(in.Header, out.Header)
+	forwardKey(in.Header, out.Header)
 }
 
-// dropLookalikes drops what a client named like a header of the proxy's but with
-// an underscore: WSGI, Rack and CGI hand both to the service as one.
+// dropLookalikes removes client headers that spell one of the proxy's headers with underscores. WSGI, Rack and CGI
+// would merge the two.
 func dropLookalikes(header http.Header) {
 	for name := range header {
 		if !strings.Contains(name, "_") {
@@ -85,12 +85,10 @@ func dropLookalikes(header http.Header) {
 	}
 }
 
-// passKey passes the key on as it came, whatever the client's Connection header
-// says. The name goes out in small letters: net/http takes a request with
-// Idempotency-Key or X-Idempotency-Key for one that it may itself send again
-// when a connection breaks, but looks for these spellings only. An upstream
-// does not care, since names of headers have no case.
-func passKey(in, out http.Header) {
+// forwardKey forwards the key unchanged, even if the Connection header lists it. The name is sent in lower case,
+// because net/http resends a request on a broken connection if it finds the exact spelling Idempotency-Key or
+// X-Idempotency-Key. Header names are case-insensitive for the upstream.
+func forwardKey(in, out http.Header) {
 	for _, name := range []string{keyHeader, "X-Idempotency-Key"} {
 		out.Del(name)
 		if values, ok := in[name]; ok {
@@ -99,8 +97,8 @@ func passKey(in, out http.Header) {
 	}
 }
 
-// ownRequestID answers with the id that the access log has, once.
-func ownRequestID(w http.ResponseWriter, response *http.Response) {
+// keepOwnRequestID makes the response carry exactly one request ID, the one in the access log.
+func keepOwnRequestID(w http.ResponseWriter, response *http.Response) {
 	id := httpserver.InfoOf(response.Request.Context()).ID
 	w.Header().Del("X-Request-Id")
 	response.Header.Set("X-Request-Id", id)

@@ -6,14 +6,14 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 )
 
-// The problems that only the proxy answers with.
+// These problems occur only in the proxy.
 var (
 	scopeMissing        = httpserver.NewKind("scope_missing", http.StatusBadRequest, "The request does not tell whose key it has", httpserver.RetryChanged)
 	streamRefused       = httpserver.NewKind("stream_refused", http.StatusBadRequest, "A guarded path takes no upgrade, event stream or gRPC call", httpserver.RetryNever)
 	upstreamUnavailable = httpserver.NewKind("upstream_unavailable", http.StatusServiceUnavailable, "The service cannot be reached, so nothing was done", httpserver.RetrySameKey).
 				Says("Retry with the same key in a moment.")
 	upstreamBroke = httpserver.NewKind("upstream_broke", http.StatusBadGateway, "The service did not answer to the end", httpserver.RetryNever)
-	// The first caller is told with the status that fits, each later one with 409.
+	// The first caller gets 502 or 504, and later callers get 409.
 	outcomeUnknownBroke   = httpserver.NewKind(codeOutcomeUnknown, http.StatusBadGateway, titleOutcomeUnknown, httpserver.RetrySameKey)
 	outcomeUnknownTimeout = httpserver.NewKind(codeOutcomeUnknown, http.StatusGatewayTimeout, titleOutcomeUnknown, httpserver.RetrySameKey)
 	outcomeUnknown        = httpserver.NewKind(codeOutcomeUnknown, http.StatusConflict, titleOutcomeUnknown, httpserver.RetrySameKey)

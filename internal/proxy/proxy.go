@@ -1,6 +1,5 @@
-// Package proxy is the guard in front of any HTTP service: a reverse proxy
-// that claims a request's idempotency key before it passes the request on, and
-// stores what the service answered.
+// Package proxy is a reverse proxy that guards any HTTP service. It claims a request's idempotency key, forwards
+// the request and stores the response.
 package proxy
 
 import (
@@ -25,17 +24,17 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
-// The headers that the upstream gets besides the client's.
+// The upstream gets these headers in addition to the client's.
 const (
 	keyHeader = "Idempotency-Key"
-	// recoveredHeader: an earlier request with this key may have done the work.
+	// recoveredHeader means that an earlier attempt may have done the work.
 	recoveredHeader = "Idempotency-Recovered"
-	// downstreamHeader is a key for the calls that the upstream makes in turn.
+	// downstreamHeader is an idempotency key for the upstream's own calls.
 	downstreamHeader = "Idempotency-Downstream-Key"
 )
 
 const (
-	// claimWithin bounds a claim, which holds up a client.
+	// claimWithin bounds how long a client waits for a claim.
 	claimWithin = 5 * time.Second
 	// busyWait bounds the wait for a free connection before anything has begun.
 	busyWait = time.Second
@@ -43,15 +42,13 @@ const (
 	bodyWithin = 30 * time.Second
 	// closeWithin bounds what Close waits for.
 	closeWithin = 10 * time.Second
-	// resolveAfter is when a client should ask again for what an operator has to
-	// find out first.
+	// resolveAfter is the Retry-After for a key that an operator must resolve.
 	resolveAfter = time.Minute
 )
 
-// Options are what a proxy is made of.
+// Options configure a Proxy.
 type Options struct {
-	// Upstream is the service: scheme, host and perhaps a path that is put in
-	// front of each request's.
+	// Upstream is the service's scheme and host, with an optional path prefix.
 	Upstream    *url.URL
 	Config      Config
 	Connections Connections
@@ -69,8 +66,7 @@ type Options struct {
 type Proxy struct {
 	upstream *url.URL
 	config   Config
-	// claims fail early when every connection is in use; what has begun may wait
-	// for one.
+	// Claims fail early if every connection is in use. The results of started work wait longer.
 	claims, ends postgres.Queue
 	probes       *postgres.Bounded
 	metrics      *metrics.Metrics
@@ -119,30 +115,27 @@ func New(options Options) (*Proxy, error) {
 		if err != nil {
 			return nil, fmt.Errorf("route %s: %w", route.Path, err)
 		}
-		matched := p.routes.MatcherFunc(matches).Handler(p.under(route.Path, &route.Rule))
+		matched := p.routes.MatcherFunc(matches).Handler(p.newRuleHandler(route.Path, &route.Rule))
 		if len(route.Methods) > 0 {
 			matched.Methods(route.Methods...)
 		}
 	}
-	p.routes.NotFoundHandler = p.under("default", &p.config.Defaults)
+	p.routes.NotFoundHandler = p.newRuleHandler("default", &p.config.Defaults)
 	p.routes.MethodNotAllowedHandler = p.routes.NotFoundHandler
 	p.handler = httpserver.Observed(p.log, p.metrics, http.HandlerFunc(p.route))
 	return p, nil
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP implements http.Handler.
 func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) { p.handler.ServeHTTP(w, r) }
 
-// Drain makes /readyz of Probes say no, so that no new requests are sent here;
-// those that come all the same are answered.
+// Drain makes /readyz fail, so that load balancers send no new requests. Requests that still arrive are served.
 func (p *Proxy) Drain() { p.draining.Store(true) }
 
-// Halt ends what still runs, so that the proxy can stop without waiting for it:
-// the work of a guarded request is left in doubt, a stream breaks off.
+// Halt cancels all running requests. Guarded ones are left in doubt, and streams break off.
 func (p *Proxy) Halt() { p.halt() }
 
-// Close waits for a moment until nothing is left to be told to the database. The
-// pool can be closed then.
+// Close waits briefly for the database calls in the background. The pool can be closed afterwards.
 func (p *Proxy) Close() {
 	done := make(chan struct{})
 	go func() {
@@ -155,8 +148,8 @@ func (p *Proxy) Close() {
 	}
 }
 
-// Probes answers /healthz, /readyz and /metrics, on an address of its own: every path of
-// the proxy's own address belongs to the upstream.
+// Probes serves /healthz, /readyz and /metrics. It needs its own address, because every path of the proxy's
+// address belongs to the upstream.
 func (p *Proxy) Probes() http.Handler {
 	probes := http.NewServeMux()
 	probes.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })

@@ -13,9 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 )
 
-// matcher matches the path of a route; that of a guarded one also in capitals
-// and with or without a slash at its end, which many servers take for the same
-// path.
+// matcher matches a route's path. A guarded route ignores case and a trailing slash, because many servers do.
 func matcher(route *Route) (mux.MatcherFunc, error) {
 	pattern, err := pathPattern(route.Path)
 	if err != nil {
@@ -36,22 +34,20 @@ func (p *Proxy) route(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Method == http.MethodConnect:
 		httpserver.WriteProblem(w, httpserver.MethodNotAllowed.Problem())
-	case safe(r.Method):
-		p.pass(w, r)
-	case !plain(r.URL):
-		// The upstream may take it for a path that has a route, so that the
-		// weakest guard must not count.
+	case isSafeMethod(r.Method):
+		p.forward(w, r)
+	case !isUnambiguousPath(r.URL):
+		// The upstream may normalize this path to a guarded one, so a weaker rule must not apply.
 		strict := p.config.Defaults
 		strict.Guard = Required
-		p.under("default", &strict).ServeHTTP(w, r)
+		p.newRuleHandler("default", &strict).ServeHTTP(w, r)
 	default:
 		p.routes.ServeHTTP(w, r)
 	}
 }
 
-// safe reports whether a method asks for no effect (RFC 9110, section 9.2.1).
-// Such requests are never guarded.
-func safe(method string) bool {
+// isSafeMethod reports whether a method is safe (RFC 9110, section 9.2.1). Such requests are never guarded.
+func isSafeMethod(method string) bool {
 	switch method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
 		return true
@@ -59,10 +55,10 @@ func safe(method string) bool {
 	return false
 }
 
-// plain reports whether servers agree on what a path means: it has no empty or
+// isUnambiguousPath reports whether servers agree on what a path means: it has no empty or
 // dot segments, no path parameters, no backslash, and no slash, dot or
 // backslash that is percent-encoded.
-func plain(u *url.URL) bool {
+func isUnambiguousPath(u *url.URL) bool {
 	cleaned := path.Clean(u.Path)
 	if cleaned != "/" && strings.HasSuffix(u.Path, "/") {
 		cleaned += "/"
@@ -74,21 +70,21 @@ func plain(u *url.URL) bool {
 	return !strings.Contains(escaped, "%2f") && !strings.Contains(escaped, "%2e")
 }
 
-// under handles the requests of one rule; the metrics name it by its path.
-func (p *Proxy) under(path string, rule *Rule) http.Handler {
+// newRuleHandler returns the handler for one rule. The path is its label in the metrics.
+func (p *Proxy) newRuleHandler(path string, rule *Rule) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		httpserver.InfoOf(r.Context()).Route = path
-		if rule.Guard == Off || (rule.Guard == Optional && !rule.concerns(r.Header)) {
-			p.pass(w, r)
+		if rule.Guard == Off || (rule.Guard == Optional && !rule.hasKeyAndScope(r.Header)) {
+			p.forward(w, r)
 			return
 		}
 		p.admission.Admit(func(w http.ResponseWriter, r *http.Request) { p.guarded(w, r, rule) })(w, r)
 	})
 }
 
-// concerns reports whether a request asks for a guard that is optional: it has a
-// key and tells whose. Browsers send some services keys of their own kind.
-func (r *Rule) concerns(header http.Header) bool {
+// hasKeyAndScope reports whether a request has both a key and a scope, which an optional guard needs. A key alone is not
+// enough, because browsers send some services keys of their own.
+func (r *Rule) hasKeyAndScope(header http.Header) bool {
 	_, err := r.scope("", header)
 	return len(header[keyHeader]) > 0 && !errors.Is(err, errNoScope)
 }

@@ -17,24 +17,22 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 )
 
-// ScopeSource says where a request tells whose key it has.
+// ScopeSource is the part of a request that identifies the caller.
 type ScopeSource string
 
 const (
 	// FromHeader takes the hash of a header's value.
 	FromHeader ScopeSource = "header"
-	// FromOptionalHeader is FromHeader where the header is there; requests without
-	// it are one more caller's.
+	// FromOptionalHeader is like FromHeader, but requests without the header count as one more caller.
 	FromOptionalHeader ScopeSource = "optional-header"
-	// FromJWT takes the hash of issuer and subject of a JWT that the gateway in
-	// front has verified.
+	// FromJWT takes the hash of the issuer and subject of a JWT that a gateway has verified.
 	FromJWT ScopeSource = "jwt"
 	// FromFixed takes one scope for all requests.
 	FromFixed ScopeSource = "fixed"
 )
 
-// Source is one of the things that tell whose key it is: "header:X-Merchant-Id",
-// "jwt:Authorization" or "fixed:shop". Credentials are stored as hashes only.
+// Source is one part of a scope: "header:X-Merchant-Id", "jwt:Authorization" or "fixed:shop". Credentials are
+// stored only as hashes.
 type Source struct {
 	From ScopeSource
 	// Name is the header, or the fixed scope itself.
@@ -44,7 +42,7 @@ type Source struct {
 // maxFixed bounds a fixed scope, in characters.
 const maxFixed = 128
 
-// UnmarshalYAML reads source and name with a colon between them.
+// UnmarshalYAML parses SOURCE:NAME.
 func (s *Source) UnmarshalYAML(node *yaml.Node) error {
 	from, name, _ := strings.Cut(node.Value, ":")
 	*s = Source{From: ScopeSource(from), Name: name}
@@ -62,7 +60,7 @@ func (s *Source) UnmarshalYAML(node *yaml.Node) error {
 	return fmt.Errorf("line %d: scope must be header:NAME, optional-header:NAME, jwt:HEADER or fixed:VALUE, not %q", node.Line, node.Value)
 }
 
-// Scope is what a key's scope is made of: all of its sources together.
+// Scope lists the sources that together identify a caller.
 type Scope struct{ Sources []Source }
 
 // UnmarshalYAML reads one source, or a list of them.
@@ -85,18 +83,18 @@ func (s *Scope) UnmarshalYAML(node *yaml.Node) error {
 }
 
 var (
-	// errNoScope means that a request does not tell whose key it has.
+	// errNoScope means that a request does not identify its caller.
 	errNoScope = errors.New("the key's scope cannot be determined")
-	// errTwoScopes means that it tells more than one.
+	// errTwoScopes means that a request identifies more than one caller.
 	errTwoScopes = errors.New("the request names more than one owner of the key")
 )
 
-// scope tells whose key the request has.
+// scope returns the scope of the request's key.
 func (r *Rule) scope(service string, header http.Header) (string, error) {
 	prefix := "proxy/" + service + "/"
 	var parts []string
 	for _, source := range r.Scope.Sources {
-		part, err := source.of(header, r.Anonymous)
+		part, err := source.extract(header, r.Anonymous)
 		if err != nil {
 			return "", err
 		}
@@ -105,13 +103,13 @@ func (r *Rule) scope(service string, header http.Header) (string, error) {
 		}
 	}
 	if len(parts) == 1 {
-		return prefix + parts[0], nil // as without the sources that this request lacks
+		return prefix + parts[0], nil // the same scope as if the missing optional sources were not configured
 	}
 	return prefix + "several/" + digest(parts...), nil
 }
 
-// of is what the source tells of a request; empty: it may be missing, and is.
-func (s Source) of(header http.Header, anonymous bool) (string, error) {
+// extract returns the source's value in a request. It is empty if an optional source is missing.
+func (s Source) extract(header http.Header, anonymous bool) (string, error) {
 	if s.From == FromFixed {
 		return "fixed/" + s.Name, nil
 	}
@@ -123,7 +121,7 @@ func (s Source) of(header http.Header, anonymous bool) (string, error) {
 	case s.From == FromOptionalHeader:
 		return "", nil
 	case len(header.Values("Cookie")) > 0:
-		// Its sender is known to the upstream, and is not to get another's answers.
+		// The upstream identifies this caller, who must not get another caller's responses.
 		return "", fmt.Errorf("%w: the header %s is missing, and a cookie does not count", errNoScope, s.Name)
 	case anonymous:
 		return "anonymous", nil
@@ -140,8 +138,7 @@ func (s Source) of(header http.Header, anonymous bool) (string, error) {
 	return "jwt/" + digest(issuer, subject), nil
 }
 
-// principal reads issuer and subject of a JWT. Its signature is not looked at:
-// the gateway that passed it on has done that.
+// principal returns the issuer and subject of a JWT. It does not verify the signature; the gateway has done that.
 func principal(value string) (string, string, error) {
 	token := value
 	if scheme, rest, found := strings.Cut(value, " "); found && strings.EqualFold(scheme, "Bearer") {
@@ -157,7 +154,7 @@ func principal(value string) (string, string, error) {
 	return claims.Issuer, claims.Subject, nil
 }
 
-// digest hashes texts so that no two lists of texts give the same.
+// digest hashes a list of texts with an unambiguous encoding.
 func digest(texts ...string) string {
 	sum := sha256.New()
 	for _, text := range texts {

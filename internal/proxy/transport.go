@@ -17,21 +17,19 @@ import (
 type Connections struct {
 	// Dial bounds connecting.
 	Dial time.Duration
-	// Idle is how long an unused connection is kept. Shorter than the
-	// upstream's own limit, so that it never hangs up on a request.
+	// Idle is how long an unused connection is kept. It must be shorter than the upstream's limit, or the upstream may
+	// close a connection just as a request is sent.
 	Idle time.Duration
 }
 
-// DefaultConnections stays below the 2 seconds after which gunicorn hangs up,
-// the shortest limit of the usual servers; Node.js waits for 5.
+// DefaultConnections keeps idle connections for less than gunicorn's 2 seconds, the shortest limit among common
+// servers.
 func DefaultConnections() Connections {
 	return Connections{Dial: 5 * time.Second, Idle: time.Second}
 }
 
-// newTransport speaks HTTP/1.1 with the upstream and leaves bodies as they
-// are. HTTP/2 is left out since net/http sends a request again on its own
-// there, and one connection carries many requests, so that nobody can tell
-// whether this one left.
+// newTransport uses HTTP/1.1 and does not decompress bodies. With HTTP/2, net/http resends requests by itself, and
+// a shared connection hides whether a given request was sent.
 func newTransport(limits Connections) *http.Transport {
 	dialer := &net.Dialer{Timeout: limits.Dial, KeepAlive: 30 * time.Second}
 	return &http.Transport{
@@ -52,8 +50,8 @@ func newTransport(limits Connections) *http.Transport {
 	}
 }
 
-// newGRPCTransport speaks HTTP/2 with the upstream, which gRPC needs; without TLS
-// it does so from the first byte. No guarded request goes through it.
+// newGRPCTransport uses HTTP/2, which gRPC needs, with prior knowledge if there is no TLS. It carries no guarded
+// requests.
 func newGRPCTransport(limits Connections) *http.Transport {
 	transport := newTransport(limits)
 	transport.Protocols = new(http.Protocols)
@@ -62,14 +60,13 @@ func newGRPCTransport(limits Connections) *http.Transport {
 	return transport
 }
 
-// isGRPC tells a gRPC call from one of gRPC-Web, which any HTTP carries.
+// isGRPC reports whether a request is gRPC. gRPC-Web does not count, because it needs no HTTP/2.
 func isGRPC(r *http.Request) bool {
 	kind := r.Header.Get("Content-Type")
 	return r.ProtoMajor == 2 && strings.HasPrefix(kind, "application/grpc") && !strings.HasPrefix(kind, "application/grpc-web")
 }
 
-// buffers keeps those through which answers are copied. httputil.ReverseProxy would make
-// one of 32 KB for each answer, however short.
+// buffers is a pool of copy buffers. Without it, httputil.ReverseProxy allocates 32 KB for every response.
 type buffers struct{ pool sync.Pool }
 
 // Get implements httputil.BufferPool.
@@ -83,20 +80,19 @@ func (b *buffers) Get() []byte {
 // Put implements httputil.BufferPool.
 func (b *buffers) Put(buffer []byte) { b.pool.Put((*[32 << 10]byte)(buffer)) }
 
-// countedConn counts what was written, so that a failed request is known to
-// have been sent or not.
+// countedConn counts written bytes, which shows whether a failed request was sent.
 type countedConn struct {
 	net.Conn
 	written atomic.Int64
 }
 
 func (c *countedConn) Write(p []byte) (int, error) {
-	// Counted before: what the kernel took in part was sent, too.
+	// Count first, because a partial write also reaches the upstream.
 	c.written.Add(int64(len(p)))
 	return c.Conn.Write(p)
 }
 
-// CloseWrite passes on that a client of an upgraded connection sends no more.
+// CloseWrite forwards a half-close on an upgraded connection.
 func (c *countedConn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
@@ -104,14 +100,13 @@ func (c *countedConn) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-// sentWatch tells whether a request left for the upstream.
+// sentWatch tracks whether a request was sent to the upstream.
 type sentWatch struct {
 	mu   sync.Mutex
 	uses []use
 }
 
-// use is a connection that the request was given, and what had been written
-// to it before.
+// use is a connection that the request was given, with its byte count at that time.
 type use struct {
 	conn   *countedConn
 	before int64
@@ -133,10 +128,9 @@ func (s *sentWatch) watch(ctx context.Context) context.Context {
 	}})
 }
 
-// surelyNot reports that not one byte of the request was written. ended tells
-// that the transport gave up by itself: then it writes no more. When it was
-// stopped, it may be about to write on a connection that it has.
-func (s *sentWatch) surelyNot(ended bool) bool {
+// isUnsent reports that no byte of the request was written. ended means that the transport gave up by itself and
+// will write no more. A cancelled transport may still write to a connection that it holds.
+func (s *sentWatch) isUnsent(ended bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, use := range s.uses {
