@@ -14,3 +14,14 @@ COMMENT ON COLUMN guard.idempotency_keys.claim_token IS
     'The 16 random bytes that the newest claim passed to open_request, by which cancel_request finds it; otherwise null.';
 COMMENT ON COLUMN guard.idempotency_keys.has_effects IS
     'True if an attempt committed rows, or may have done work that no rollback undoes; otherwise null. A takeover keeps it.';
+
+-- These settings replace those of migration 1, which also runs again with every guard-only install.
+-- Completing a key changes indexed columns, so free space in a page cannot spare the index writes.
+-- Each vacuum rewrites nearly the whole primary key when keys are random, so it should be rare. A key
+-- leaves two dead rows, so both factors mean one vacuum whenever a quarter of the keys have been replaced.
+DO $do$
+BEGIN
+    EXECUTE 'ALTER TABLE guard.idempotency_keys SET '
+            '(fillfactor = 100, autovacuum_vacuum_scale_factor = 0.5, autovacuum_vacuum_insert_scale_factor = 0.25)';
+END;
+$do$;

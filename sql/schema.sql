@@ -59,7 +59,7 @@ CREATE TABLE guard.idempotency_keys (
     -- True if an attempt committed rows, or may have done work that no rollback undoes; otherwise null. A takeover keeps it.
     has_effects boolean,
     CONSTRAINT idempotency_keys_pkey PRIMARY KEY (scope, key)
-) WITH (fillfactor=70, autovacuum_vacuum_scale_factor=0.02);
+) WITH (fillfactor=100, autovacuum_vacuum_scale_factor=0.5, autovacuum_vacuum_insert_scale_factor=0.25);
 CREATE INDEX idempotency_keys_expiry ON guard.idempotency_keys USING btree (expires_at) WHERE response_status IS NOT NULL;
 CREATE INDEX idempotency_keys_newest ON guard.idempotency_keys USING btree (created_at, scope COLLATE "POSIX");
 CREATE INDEX idempotency_keys_open ON guard.idempotency_keys USING btree (created_at) WHERE response_status IS NULL;

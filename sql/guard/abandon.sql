@@ -1,5 +1,4 @@
--- Leaves the work in doubt: the lease ends, the key stays.
--- Locks: the key's row. A stale fence changes nothing.
+-- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.abandon(p_scope text, p_key text, p_fence bigint)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -31,6 +30,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
-'Ends the lease now and keeps the key: the work is in doubt, and the next equal request claims it with
-recovered = true. Returns false, and changes nothing, when the fence is stale or the key is completed or gone.
-Raises IK001, IK002, IK007 for arguments out of range.';
+'Ends the lease now and leaves the key in doubt. The next identical request claims it with recovered = true.
+Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+Raises IK001, IK002 and IK007 for invalid arguments.';

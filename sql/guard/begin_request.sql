@@ -45,7 +45,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval) IS
-'claim for HTTP middleware; end the request with finish_request. p_target is method, path and query, of any length.
-p_previous_hash also matches a stored key, for callers whose fingerprint has changed. The outcomes of claim, and:
-  in_doubt  an earlier attempt may have done the work, and p_recovers is false: respond with 409.
-downstream_key is a UUID that is the same for every attempt of this request. Raises 55P03 after 250 ms behind a lock.';
+'An earlier form of open_request, with the same outcomes. It takes no claim token, and claims an unfinished key again only if
+p_recovers is set. End the request with finish_request.';

@@ -1,5 +1,4 @@
--- Says which argument of a claim is out of range. Called when one may be, so that
--- the usual arguments cost one expression.
+-- Callers first test the usual arguments with one expression, and call this only if that test fails.
 CREATE OR REPLACE FUNCTION guard.check_claim(
     p_scope        text,
     p_key          text,
@@ -30,7 +29,7 @@ BEGIN
     IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
         RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
     END IF;
-    -- PostgreSQL compares a month as 30 days, and adds a real one.
+    -- PostgreSQL counts a month as 30 days in a comparison, but adds a calendar month.
     IF p_ttl IS NULL OR p_ttl < p_lease OR p_ttl > interval '3650 days'
         OR timestamp 'epoch' + p_ttl > timestamp 'epoch' + interval '10 years'
     THEN
@@ -40,4 +39,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.check_claim(text, text, text, bytea, interval, interval) IS
-'Internal: raises IK001 to IK006 for arguments that claim does not take.';
+'Internal: raises IK001 to IK006 for invalid arguments of a claim.';

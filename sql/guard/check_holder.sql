@@ -1,5 +1,3 @@
--- The argument checks that complete, release, extend, abandon and hold share;
--- complete calls it only when one has failed, to save the call.
 CREATE OR REPLACE FUNCTION guard.check_holder(p_scope text, p_key text, p_fence bigint)
 RETURNS void
 LANGUAGE plpgsql
@@ -21,4 +19,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.check_holder(text, text, bigint) IS
-'Internal: raises IK001, IK002 or IK007 when the arguments cannot name a claim.';
+'Internal: raises IK001, IK002 or IK007 for an invalid scope, key or fencing token.';

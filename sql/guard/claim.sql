@@ -1,17 +1,10 @@
--- Takes a key before the work is done, or tells why not.
---
--- Outcomes: claimed (do the work, then complete, release or abandon with this
--- fence), replay (answer with the stored response), conflict (another holder
--- is at work), mismatch (the key belongs to another request).
--- Locks: the key's row, only with outcome claimed. The others write nothing.
--- Standbys: a commit whose wait for the synchronous standby was cancelled can be
--- read here and is lost by a failover. Where there is such a standby, what only
--- reads leaves an empty message in the WAL, whose commit waits for all before it.
--- So does every function here that answers by a row which it does not write.
--- Waits: only for a caller that claims this key inside its own open
--- transaction; bound that with lock_timeout.
--- Plans: a session keeps the plan that it made when the table was small, hence
--- enable_seqscan, here as in every function that looks for one key.
+-- Locks: the key's row, only if the outcome is claimed. The other outcomes write nothing.
+-- Waits: only for another open transaction that has claimed or changed this key. Bound that with lock_timeout.
+-- Standbys: a commit whose wait for the synchronous standby was cancelled is visible here, but a failover
+-- can lose it. So a function that bases its result on a row that it does not write emits an empty WAL
+-- message. The commit of that message waits until the standby has everything before it.
+-- Plans: a session keeps a plan that it made while the table was small. Every function that looks up
+-- one key therefore turns enable_seqscan off.
 CREATE OR REPLACE FUNCTION guard.claim(
     p_scope        text,
     p_key          text,
@@ -34,8 +27,8 @@ DECLARE
     v_same    boolean;
     v_fence   bigint;
     v_result  guard.result;
-    -- A look-up takes a predicate lock on a whole index page, so that under
-    -- SERIALIZABLE two new keys would collide; there the insert goes first.
+    -- Under SERIALIZABLE a lookup locks a whole index page, which would make two new keys
+    -- collide. There the insert comes first.
     v_look    boolean := current_setting('transaction_isolation') <> 'serializable';
 BEGIN
     IF (p_lease > interval '0' AND p_lease <= interval '1 day' AND p_ttl >= p_lease AND p_ttl <= interval '3600 days') IS NOT TRUE THEN
@@ -43,8 +36,7 @@ BEGIN
                                   p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
     END IF;
 
-    -- Each turn without a result means that another transaction changed the
-    -- key between two statements of this one; the bound is never met in practice.
+    -- The loop repeats only if another transaction changed the key between two statements.
     FOR v_turn IN 1..100 LOOP
         v_now := clock_timestamp();
 
@@ -83,8 +75,7 @@ BEGIN
                     RETURN v_result;
                 END IF;
 
-                -- The lease or the life is over: take the row over, unless it
-                -- changed since it was read.
+                -- The lease or the TTL has expired. Take the row over, unless it changed since it was read.
                 UPDATE guard.idempotency_keys AS k
                    SET request_path = p_request_path,
                        request_hash = p_request_hash,
@@ -114,8 +105,8 @@ BEGIN
             END IF;
         END IF;
 
-        -- The request of a key that is there was checked then. Short texts are short in
-        -- characters, too; check_claim knows the limits.
+        -- Only a new key needs validation. A text that is short in bytes is also short in
+        -- characters, so the usual arguments skip the call.
         IF ('' NOT IN (p_scope, p_key, p_request_path) AND octet_length(p_scope || p_key || p_request_path) <= 255
             AND octet_length(p_request_hash) = 32) IS NOT TRUE
         THEN
@@ -141,8 +132,7 @@ BEGIN
     IF v_fence IS NULL THEN
         RAISE EXCEPTION 'the key changed hands 100 times during one claim; try again' USING ERRCODE = 'IK010';
     END IF;
-    -- A write that waited for another transaction comes late, with part of the
-    -- lease gone: it counts from now on.
+    -- If the write waited for another transaction, part of the lease has passed. Start it again.
     IF clock_timestamp() > v_now + p_lease / 10 THEN
         PERFORM guard.extend(p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_lease => p_lease);
     END IF;
@@ -153,11 +143,12 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.claim(text, text, text, bytea, interval, interval) IS
-'Takes an idempotency key before the work is done. Exactly one row:
-  claimed   do the work, then call complete, release or abandon with this fence. recovered = true: an earlier holder
-            never completed; its work is in doubt, so ask (the payment provider, say) before doing it again.
-  replay    already done: answer with response_status, response_headers, response_body.
-  conflict  another holder is at work: answer 409 and let the client come back after retry_after_ms.
-  mismatch  the key was used with another path or body: answer 422.
-p_lease (60 seconds; above 0, at most 1 day): how long the claim is held. p_ttl (24 hours; at least p_lease, at most 3650
-days): life of the key. Raises IK001 to IK006 for arguments out of range, IK010 under impossible contention.';
+'Claims an idempotency key before the work is done. The outcome is one of:
+  claimed   Do the work, then call complete, release or abandon with fence, the fencing token. If recovered is true, an
+            earlier attempt did not finish: check what it did, for example at the provider, before repeating the work.
+  replay    The work is done. Send response_status, response_headers and response_body.
+  conflict  Another attempt is running. Respond with 409; the client may retry after retry_after_ms.
+  mismatch  The key was used with another path or body. Respond with 422.
+p_lease is how long the claim is held: 60 seconds by default, more than 0 and at most 1 day. p_ttl is how long the key is
+kept: 24 hours by default, at least p_lease and at most 3650 days.
+Raises IK001 to IK006 for invalid arguments, and IK010 if other transactions change the key 100 times during the call.';

@@ -82,8 +82,8 @@ p_transaction is one of:
          commit fails, roll back and call again with ended.
   ended  The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
          p_recovers is set.
-  none   The handler used no transaction of the guard. An error is treated as unknown. With p_recovers, a 408, 503 or
-         504 keeps the lease until it expires, because the handler may still be running.
+  none   The handler used no transaction of the guard. An error is treated as unknown.
+With p_recovers, an error with status 408, 503 or 504 keeps the lease until it expires, because the handler may still be running.
 The outcome is one of:
   completed, released, abandoned  Send the handler''s response.
   replay                          Send the status, headers and body of this result.

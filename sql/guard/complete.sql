@@ -1,8 +1,3 @@
--- Stores the response of the work; only the newest holder can.
---
--- Outcomes: completed; with a stale fence replay (the winner's response, or
--- the holder's own when it completes twice), conflict (the new holder is still
--- at work), gone (the key was released or purged).
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.complete(
     p_scope   text,
@@ -33,10 +28,8 @@ BEGIN
         RAISE EXCEPTION 'p_headers must be a JSON object or null' USING ERRCODE = 'IK009';
     END IF;
 
-    -- The response lives for the key's full time to live from now on: work
-    -- that outlasted the key must still be replayed to its client's retry. In UTC,
-    -- since in local time a day may have 25 hours, for which Citus refuses to add to
-    -- a column.
+    -- The TTL starts again, so that even work that outlasted it is replayed. The sum is computed in
+    -- UTC, because Citus rejects arithmetic on a column that depends on the session's time zone.
     IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
         PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
@@ -100,10 +93,10 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.complete(text, text, bigint, int, jsonb, bytea) IS
-'Stores the response under the key and ends the claim. p_fence is the number that claim gave. Exactly one row:
-  completed  stored; every retry gets this response.
-  replay     somebody else completed (or you did before): answer with the response in this row, not with your own.
-  conflict   your lease ran out and a new holder is at work: answer 409, do not answer with your own result.
-  gone       the key was released or purged after your lease: nothing is stored.
-p_headers is a JSON object or null, p_body any bytes or null (empty). The response lives for the claim''s p_ttl from
-now. Raises IK001, IK002, IK007, IK008, IK009 for arguments out of range.';
+'Stores the response and ends the claim. p_fence is the fencing token that claim returned. The outcome is one of:
+  completed  The response is stored, and every retry gets it.
+  replay     A response was stored earlier. Send the one in this result instead of your own.
+  conflict   Another attempt took the key over. Respond with 409 instead of your own result.
+  gone       The key was released or purged after your lease expired. Nothing is stored.
+p_headers is a JSON object or null. A null p_body is stored as empty. The claim''s TTL starts again.
+Raises IK001, IK002 and IK007 to IK009 for invalid arguments.';

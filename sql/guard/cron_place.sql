@@ -1,7 +1,4 @@
--- Tells where pg_cron is, seen from this database.
---
--- pg_cron lives in one database of a cluster, the one that its setting
--- cron.database_name names:
+-- pg_cron lives in the one database that cron.database_name names:
 -- https://github.com/citusdata/pg_cron#setting-up-pg_cron
 CREATE OR REPLACE FUNCTION guard.cron_place(OUT place text, OUT database text)
 LANGUAGE plpgsql
@@ -15,16 +12,14 @@ BEGIN
         database := current_database()::text;
         RETURN;
     END IF;
-    -- A setting that stands in postgresql.conf while pg_cron is not loaded is
-    -- not in this view.
-    -- Nor is it for a role that may not read it (as pg_read_all_settings may),
-    -- but everybody sees where pg_cron's own process is. The user who made the
-    -- cluster, 10, runs it: nobody else's session can pass for it.
+    -- This view hides the setting if pg_cron is not loaded, or if the role lacks pg_read_all_settings.
+    -- But every role can see pg_cron's process. It runs as the bootstrap superuser, OID 10, so no
+    -- other user's session can imitate it.
     database := coalesce(
         (SELECT s.setting FROM pg_settings AS s WHERE s.name = 'cron.database_name'),
         (SELECT a.datname FROM pg_stat_activity AS a
           WHERE a.application_name = 'pg_cron scheduler' AND a.usesysid = 10 LIMIT 1));
-    -- While that process starts, to be refused tells that pg_cron is loaded.
+    -- While that process starts, a permission error shows that pg_cron is loaded.
     IF database IS NULL THEN
         BEGIN
             PERFORM current_setting('cron.database_name', true);
@@ -43,6 +38,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.cron_place() IS
-'Internal: place of pg_cron: here, elsewhere (in another database; the database is null while pg_cron starts and the owner
-of this schema may not read the setting, and may then be this one too), not_created (its database is this one, but CREATE
-EXTENSION has not run) or not_loaded (not in shared_preload_libraries).';
+'Internal: returns where pg_cron is: here, elsewhere (in another database), not_created (CREATE EXTENSION has not run) or
+not_loaded (not in shared_preload_libraries). While pg_cron starts, an owner who may not read its setting gets elsewhere
+and a null database, even if it is this one.';

@@ -1,6 +1,4 @@
--- Spreads the keys over the workers of a Citus cluster, and runs each call on
--- the worker that holds its key. Citus: create_distributed_table and
--- create_distributed_function in
+-- See create_distributed_table and create_distributed_function in
 -- https://docs.citusdata.com/en/stable/develop/api_udf.html
 CREATE OR REPLACE FUNCTION guard.distribute(p_by text DEFAULT NULL)
 RETURNS void
@@ -24,8 +22,7 @@ BEGIN
                          'restart, and run in this database, on every node: CREATE EXTENSION citus;';
     END IF;
 
-    -- Citus distributes functions after a table in one transaction only when
-    -- all of it goes over one connection to each worker.
+    -- To distribute a table and then functions in one transaction, Citus must use one connection per worker.
     PERFORM set_config('citus.multi_shard_modify_mode', 'sequential', true);
 
     EXECUTE format('SELECT column_to_column_name(d.logicalrelid, d.partkey) FROM pg_dist_partition AS d'
@@ -47,7 +44,7 @@ BEGIN
          WHERE p.pronamespace = 'guard'::regnamespace
            AND p.prokind = 'f'
            AND ('p_key' = ANY (p.proargnames) OR p.provolatile = 'i')
-           -- A person's calls can run on the coordinator, where their log is.
+           -- The operators' functions stay on the coordinator, where their log is.
            AND p.proname NOT LIKE 'operator\_%'
            -- This one reads the continuity row, which is on the coordinator too.
            AND p.proname <> 'open_request'
@@ -65,7 +62,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.distribute(text) IS
-'On a Citus cluster, to be called on the coordinator: distributes the table by p_by (key or scope; null: as it is, at first by
-key) and the functions likewise, so that claim and complete run on the worker that holds the key. Safe to call again. For the guard
-alone: payonce migrate --distribute distributes the payment service. Raises IK013 where Citus (11 or newer) is not installed in this database, IK014 for
-another p_by than key, scope or what it is distributed by.';
+'Distributes the keys and the functions over a Citus cluster, so that a call runs on the worker that holds its key. Call it on
+the coordinator; it is safe to repeat. p_by is key or scope. Null keeps the current choice, and means key the first time.
+This is for the guard alone: payonce migrate --distribute distributes the payment service.
+Raises IK013 if Citus 11 or newer is not installed, and IK014 if p_by is invalid or differs from the current choice.';

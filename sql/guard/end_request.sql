@@ -91,7 +91,7 @@ BEGIN
             PERFORM guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
             v_result.outcome := 'released';
         -- A timeout middleware may have responded while the handler still runs. Keep its lease, or a retry would run beside it.
-        ELSIF (p_recovers AND p_transaction = 'none' AND v_meaning = 'error' AND p_status IN (408, 503, 504)) IS NOT TRUE THEN
+        ELSIF (p_recovers AND v_meaning = 'error' AND p_status IN (408, 503, 504)) IS NOT TRUE THEN
             PERFORM guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         END IF;
     END IF;

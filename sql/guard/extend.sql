@@ -1,5 +1,4 @@
--- Holds a claim longer.
--- Locks: the key's row. A stale fence changes nothing.
+-- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.extend(p_scope text, p_key text, p_fence bigint, p_lease interval)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -16,7 +15,7 @@ BEGIN
     IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
         RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
     END IF;
-    -- Whatever there is to wait for, wait first: the lease counts from now on.
+    -- Wait for the lock before reading the clock, so that the wait does not shorten the lease.
     IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         v_now := clock_timestamp();
@@ -38,6 +37,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
-'Makes the claim''s lease end p_lease (above 0, at most 1 day) from now. Also after the lease ran out, as long as nobody
-took the key over. Returns false, and changes nothing, when the fence is stale or the key is completed or gone: stop
-working then. Raises IK001, IK002, IK005, IK007 for arguments out of range.';
+'Makes the lease end p_lease from now (more than 0, at most 1 day). This also works after the lease has expired, unless the key
+was taken over. Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+Stop working in that case. Raises IK001, IK002, IK005 and IK007 for invalid arguments.';

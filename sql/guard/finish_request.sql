@@ -29,19 +29,12 @@ BEGIN
         p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
         p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
         p_result => CASE WHEN p_no_effect THEN 'no_effect'
-                         WHEN p_transaction = 'none' AND (p_status IN (503, 504) OR p_status = 408 AND p_store_408 IS NOT TRUE) THEN 'unknown'
+                         WHEN p_recovers AND (p_status IN (503, 504) OR p_status = 408 AND p_store_408 IS NOT TRUE) THEN 'unknown'
                          ELSE 'by_status' END,
         p_transaction => p_transaction, p_recovers => p_recovers, p_store_408 => p_store_408, p_ttl => p_ttl);
 END;
 $function$;
 
 COMMENT ON FUNCTION guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval) IS
-'Ends a request that begin_request claimed. Safe to repeat. 307, 308, 401, 425, 429 and p_no_effect release the key; 5xx and
-408 (unless p_store_408) leave it in doubt; any other response is stored. A null p_body means too large to store. Outcomes:
-  completed, released, abandoned  send the handler''s response.
-  replay                          send the response in this row.
-  conflict                        another attempt took the key over: respond with 409.
-  failed                          the handler''s transaction did not commit: respond with 500.
-If the handler has a transaction, call this inside it with p_transaction = open, and commit only on completed. Otherwise, or
-if the commit fails, roll back and call again with ended. That releases the key after a failure, unless p_recovers is set.
-Raises IK016 for another p_transaction, and the errors of complete.';
+'An earlier form of close_request, with the same outcomes. The result is no_effect if p_no_effect is set, and by_status
+otherwise. It never keeps the lease after a 408, 503 or 504.';

@@ -1,4 +1,4 @@
--- What the server calls, as a member of payonce_app. It may do nothing else here.
+-- The functions that members of payonce_app may call. They have no other rights in this schema.
 GRANT USAGE ON SCHEMA guard TO payonce_app;
 DO $do$
 DECLARE

@@ -1,6 +1,4 @@
--- Fences a holder's own writes: call it first in the transaction that makes them.
--- Locks: the key's row until the transaction ends, so that no takeover can
--- slip in between the check and the writes.
+-- Locks: the key's row until the transaction ends, so no takeover can come between this check and the caller's writes.
 CREATE OR REPLACE FUNCTION guard.hold(p_scope text, p_key text, p_fence bigint)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -29,6 +27,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.hold(text, text, bigint) IS
-'True when the fence is the newest and the key is not completed; nobody can take the key over until the calling
-transaction ends. Call it before writing own results in the transaction that will complete, release or abandon.
-Returns false when the fence is stale or the key is completed or gone. Raises IK001, IK002, IK007.';
+'Checks that the caller still holds the key, and blocks takeovers until the current transaction ends. Call it first in a
+transaction that writes results. Returns false if the fencing token is stale or the key is completed or deleted.
+Raises IK001, IK002 and IK007 for invalid arguments.';

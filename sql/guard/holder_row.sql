@@ -1,11 +1,8 @@
--- Locks a holder's row and tells its address, for transactions above READ
--- COMMITTED; complete, release, extend, abandon and hold use it only there.
+-- Finds the lease holder's row in transactions above READ COMMITTED.
 --
--- SERIALIZABLE notes a look-up for the whole index page it fell on, so that
--- transactions on different keys would fail each other with 40001. A unique
--- check notes nothing, and an address names one row. It also sees the newest
--- row: a claim committed after the transaction's snapshot is error 40001,
--- where a look-up would report the key as gone.
+-- Under SERIALIZABLE a lookup locks a whole index page, so transactions on different keys would fail
+-- each other with 40001. A unique check takes no such lock, and a ctid names one row. The unique check
+-- also sees a claim that committed after the snapshot and raises 40001, where a lookup would miss the key.
 CREATE OR REPLACE FUNCTION guard.holder_row(p_scope text, p_key text, p_fence bigint)
 RETURNS tid
 LANGUAGE plpgsql
@@ -29,7 +26,7 @@ BEGIN
        AND k.completed_at IS NULL
     RETURNING k.ctid, k.created_at INTO v_address, v_created;
 
-    -- There was no such key: take back the row that stood for the question.
+    -- The key did not exist, so delete the placeholder row.
     IF v_created = '-infinity' THEN
         DELETE FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key
@@ -41,4 +38,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.holder_row(text, text, bigint) IS
-'Internal: address of the uncompleted row with this fence, locked; null when there is another row, (0,0) when none.';
+'Internal: locks the uncompleted row with this fencing token and returns its ctid. Returns null for another row, and (0,0) for none.';

@@ -1,4 +1,3 @@
--- Shows one key to an operator, without the stored body.
 CREATE OR REPLACE FUNCTION guard.inspect(p_scope text, p_key text)
 RETURNS TABLE (
     scope            text,
@@ -37,5 +36,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.inspect(text, text) IS
-'Shows one key, or no row: its state (held: a claim is running; in_doubt: the lease ended without a response;
-completed; expired: completed and past its life), claim, lease and the stored response without its body.';
+'Returns one key without its stored body, or no row. The state is held (an attempt is running), in_doubt (the lease ended
+without a response), completed, or expired (completed and past its TTL).';

@@ -1,4 +1,3 @@
--- Tells whether somebody is at work under a key.
 CREATE OR REPLACE FUNCTION guard.is_held(p_scope text, p_key text)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -19,4 +18,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.is_held(text, text) IS
-'True while a claim of the key is running: not completed and within its lease.';
+'Returns true if the key is claimed, not completed and within its lease.';

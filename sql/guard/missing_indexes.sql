@@ -1,13 +1,11 @@
--- Tells how to make the indexes that are not there. Claims need none of them:
--- purge, stats and operator_list do, to be fast in a large table.
+-- Claims need none of these indexes. They keep purge, stats and operator_list fast in a large table.
 --
--- An index that is being made keeps claims waiting unless it is made
--- CONCURRENTLY, which no function can do. So an install makes them where the table
--- is small, and `payonce migrate` or a person makes them elsewhere.
+-- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. So an
+-- install builds them only in a small table, and `payonce migrate` or an operator does so otherwise.
 --
--- The planner must take none of them in place of the primary key: the functions of one
--- key never say response_status, which tells the same as completed_at, nor POSIX, which
--- is another name of "C". They have no expressions, which PostgreSQL plans anew for each row.
+-- The planner must not prefer them to the primary key. Lookups of one key therefore test completed_at
+-- instead of response_status, and never use the collation POSIX, which is equivalent to "C". The
+-- indexes have no expressions, which PostgreSQL would plan again for each row.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()
 RETURNS SETOF text
 LANGUAGE plpgsql
@@ -27,7 +25,7 @@ BEGIN
                               FROM pg_index AS x
                              WHERE x.indexrelid = to_regclass(format('guard.%I', i.name))) AS valid) AS v,
            LATERAL (VALUES
-               -- One that could not be finished is in the way.
+               -- A failed build leaves an invalid index with the same name.
                (v.valid IS FALSE, format('DROP INDEX CONCURRENTLY guard.%I', i.name)),
                (v.valid IS NOT TRUE, format('CREATE INDEX CONCURRENTLY %I ON guard.idempotency_keys %s', i.name, i.of))
            ) AS s (due, statement)
@@ -36,5 +34,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.missing_indexes() IS
-'The statements, in order, that make the indexes of a large table which are not there yet. Each has to run outside a
-transaction, as the owner of the schema; claims go on meanwhile. No row when there is nothing to do.';
+'Returns the statements that build any missing indexes, in order. Run each outside a transaction, as the owner of the schema.
+They do not block claims.';

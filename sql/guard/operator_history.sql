@@ -1,4 +1,3 @@
--- What people did to a key, oldest first.
 CREATE OR REPLACE FUNCTION guard.operator_history(p_scope text, p_key text)
 RETURNS TABLE (
     at     timestamptz,
@@ -24,4 +23,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.operator_history(text, text) IS
-'For operators: who took this key over by hand, when and why, also after the key was released or purged.';
+'Lists which operators took this key over, when and why, oldest first. The entries outlive the key.';

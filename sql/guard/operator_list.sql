@@ -1,4 +1,4 @@
--- Lists keys for a person, newest first, through the indexes of missing_indexes.
+-- This relies on the indexes of missing_indexes. See stats for enable_bitmapscan.
 CREATE OR REPLACE FUNCTION guard.operator_list(
     p_scope      text DEFAULT NULL,
     p_prefix     text DEFAULT NULL,
@@ -23,12 +23,12 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET jit = off
+SET enable_bitmapscan = off
 AS $function$
--- The conditions are put together, so that each question gets a plan of its own.
+-- The query is dynamic, so that each combination of filters gets its own plan.
 -- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
 DECLARE
-    -- So many keys of a scope or with a prefix are sorted; more are common enough to
-    -- be met soon among the newest.
+    -- Up to this many matching keys are sorted. If more match, a scan of the newest keys finds them quickly.
     c_few   CONSTANT int := 10000;
     v_now   timestamptz := clock_timestamp();
     v_where text := 'true';
@@ -47,7 +47,7 @@ BEGIN
     IF p_older_than IS NOT NULL THEN
         v_where := v_where || format(' AND k.created_at <= %L', v_now - p_older_than);
     END IF;
-    -- As guard.state has it, in terms that an index can answer.
+    -- The conditions of guard.state, in a form that can use an index.
     v_where := v_where || CASE p_state
         WHEN 'held' THEN format(' AND k.response_status IS NULL AND k.lease_until > %L', v_now)
         WHEN 'in_doubt' THEN format(' AND k.response_status IS NULL AND k.lease_until <= %L', v_now)
@@ -55,14 +55,14 @@ BEGIN
         WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L', v_now)
         ELSE '' END;
     IF p_prefix <> '' THEN
-        -- The primary key would be read from end to end for it.
+        -- The concatenation stops the planner from scanning the whole primary key for the prefix.
         v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
     END IF;
     IF guard.is_distributed() THEN
         -- Citus has no recursive queries across shards. The plain comparison selects the scope's shard.
         v_where := v_where || coalesce(' AND k.scope = ' || quote_literal(p_scope), '');
     ELSIF p_scope IS NOT NULL OR p_prefix <> '' THEN
-        -- The primary key has them together in each scope, so it is asked scope by scope.
+        -- Keys with one prefix are adjacent within each scope, so look them up scope by scope.
         v_few := format($query$
             WITH RECURSIVE scopes (scope) AS (
                 SELECT coalesce(%1$L, (SELECT min(k.scope) FROM guard.idempotency_keys AS k))
@@ -92,6 +92,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.operator_list(text, text, text, interval, int) IS
-'For operators: the newest p_limit keys (1 to 100000) of a scope, with a prefix, in a state (held, in_doubt, completed,
-expired: then those that expired last) and claimed longer ago than p_older_than; null is no condition. Raises IK014 for
-arguments out of range.';
+'Lists the newest p_limit keys (1 to 100000) for an operator. It filters by scope, key prefix, state (held, in_doubt, completed
+or expired) and minimum age; a null filter matches every key. For the state expired, it returns the keys that expired last.
+Raises IK014 for invalid arguments.';

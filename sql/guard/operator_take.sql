@@ -1,7 +1,4 @@
--- Takes an open key over for a person, who says how its work ended, and writes
--- down who and why. Its holder's fence is stale from then on.
--- Locks: the key's row, also when it only tells how that ended. Waits for a
--- transaction that has it changed.
+-- Locks: the key's row, whatever the outcome. Waits for a transaction that has changed it.
 CREATE OR REPLACE FUNCTION guard.operator_take(
     p_scope     text,
     p_key       text,
@@ -58,7 +55,7 @@ BEGIN
         RETURN;
     END IF;
 
-    -- The response that is to come lives as long as the claim wanted.
+    -- Keep the TTL that the claim asked for.
     UPDATE guard.idempotency_keys AS k
        SET fence = k.fence + 1,
            claim_token = NULL,
@@ -74,9 +71,10 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.operator_take(text, text, text, text, text, boolean, interval) IS
-'For operators: takes an open key over, to end it by hand with release, complete or abandon and this fence. One row:
-  taken      written to guard.operator_log with p_action (release or resolve), p_actor and p_reason.
-  held       somebody is at work and p_force is not true; nothing changed.
-  completed  it has its response already, which is what every retry gets; nothing changed.
-  gone       there is no such key.
-Raises IK001, IK002, IK005 or IK014 for arguments out of range.';
+'Takes an unfinished key over for an operator, who then calls release, complete or abandon with the returned fence. The
+earlier holder''s fencing token becomes stale. The outcome is one of:
+  taken      p_action (release or resolve), p_actor and p_reason are recorded in guard.operator_log.
+  held       An attempt is running and p_force is not set. Nothing changed.
+  completed  The key already has a response. Nothing changed.
+  gone       The key does not exist.
+Raises IK001, IK002, IK005 and IK014 for invalid arguments.';

@@ -1,8 +1,5 @@
--- Deletes keys past their life, a commit per batch.
---
--- A procedure that commits can be neither SECURITY DEFINER nor pin its
--- search_path: it runs as its caller, names everything in full and leaves all
--- that touches the table to purge_batch.
+-- A procedure that commits can be neither SECURITY DEFINER nor set its search_path. So it runs as
+-- its caller, qualifies every name, and leaves all access to the table to purge_batch.
 CREATE OR REPLACE PROCEDURE guard.purge(
     p_batch          int DEFAULT 100,
     p_max_batches    int DEFAULT NULL,
@@ -13,8 +10,7 @@ LANGUAGE plpgsql
 SECURITY INVOKER
 AS $procedure$
 DECLARE
-    -- It is behind when it would take longer than this to catch up by a share of
-    -- the time; then it works all the time, in batches of this size.
+    -- If catching up with pauses would take longer than this, it works without pauses, in batches of this size.
     c_behind CONSTANT pg_catalog.interval := '1 minute'::pg_catalog.interval;
     c_large  CONSTANT pg_catalog.int4 := 5000;
     c_share  CONSTANT pg_catalog.float8 := 0.05::pg_catalog.float8;
@@ -24,10 +20,10 @@ DECLARE
     v_from   pg_catalog.timestamptz := '-infinity'::pg_catalog.timestamptz;
     v_batch  record;
     v_began  pg_catalog.timestamptz := pg_catalog.clock_timestamp();
-    -- Where it was, and when, to tell how fast it comes nearer to the present.
+    -- An earlier position and its time, to measure progress.
     v_mark   pg_catalog.timestamptz;
     v_marked pg_catalog.timestamptz;
-    -- Whoever has a statement_timeout loses the statement, not what was committed: it ends in time by itself.
+    -- Stop before the caller's statement_timeout would raise an error.
     v_limit  pg_catalog.interval := pg_catalog.current_setting('statement_timeout')::pg_catalog.interval;
     v_end    pg_catalog.timestamptz := pg_catalog.statement_timestamp() OPERATOR(pg_catalog.+) (CASE
         WHEN v_limit OPERATOR(pg_catalog.>) '0'::pg_catalog.interval THEN v_limit OPERATOR(pg_catalog.*) 0.6::pg_catalog.float8
@@ -46,8 +42,7 @@ BEGIN
     IF NOT (p_share OPERATOR(pg_catalog.>) 0.0::pg_catalog.float8 AND p_share OPERATOR(pg_catalog.<=) 1.0::pg_catalog.float8) THEN
         RAISE EXCEPTION 'p_share must be above 0 and at most 1, or null to let it choose' USING ERRCODE = 'IK011';
     END IF;
-    -- Whatever the caller's default is: above READ COMMITTED a key that is
-    -- claimed at the wrong moment would end the purge with 40001.
+    -- Override the default isolation level. Above READ COMMITTED a concurrent claim could end the purge with 40001.
     COMMIT;
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     LOOP
@@ -63,9 +58,8 @@ BEGIN
             EXIT;
         END IF;
 
-        -- Claims share the disk and the cores with this: it works for a share of
-        -- the time and rests for what is left, so that it is felt by few of them. A batch
-        -- that waited for the disk took long without work: no rest is above 5 seconds.
+        -- Pause, because claims need the same disk and CPU. A batch that waited for the disk took
+        -- long without doing much, so a pause is at most 5 seconds.
         v_share := COALESCE(p_share, CASE WHEN v_behind THEN 1.0::pg_catalog.float8 ELSE c_share END);
         IF v_share OPERATOR(pg_catalog.<) 1.0::pg_catalog.float8 THEN
             PERFORM pg_catalog.pg_sleep(LEAST(
@@ -84,7 +78,7 @@ BEGIN
             v_mark := v_from;
             v_marked := v_began;
         ELSIF p_share IS NULL AND v_began OPERATOR(pg_catalog.>) (v_marked OPERATOR(pg_catalog.+) '0.5 s'::pg_catalog.interval) THEN
-            -- What is left, against what a minute at this pace wins.
+            -- Compare the backlog with a minute of progress at this rate.
             v_behind := (v_began OPERATOR(pg_catalog.-) v_from) OPERATOR(pg_catalog.>) (
                 c_behind OPERATOR(pg_catalog.*) (
                     pg_catalog.date_part('epoch', v_from OPERATOR(pg_catalog.-) v_mark) OPERATOR(pg_catalog./)
@@ -97,9 +91,9 @@ END;
 $procedure$;
 
 COMMENT ON PROCEDURE guard.purge(int, int, interval, float8) IS
-'Deletes keys past their life: completed ones at once, never-completed ones (evidence of work in doubt) only after a
-further p_in_doubt_grace, and never one whose lease is running. Commits after each batch of p_batch rows (100; 1 to 100000),
-skips rows that others have locked, so call it outside a transaction. p_max_batches bounds one call; null means all.
-p_share (above 0, at most 1): the share of the time that it works; it rests after each batch, for the sake of claims. null:
-a twentieth, and all the time, in batches of 5000, while that is not enough to catch up within a minute.
-Ends before a statement_timeout does. Housekeeping only: no answer of claim depends on it. Raises IK011 for arguments out of range.';
+'Deletes expired keys. A key in doubt stays for a further p_in_doubt_grace, and a key within its lease is never deleted.
+Call it outside a transaction: it commits after every p_batch rows (100 by default, 1 to 100000). It skips locked rows and
+stops before a statement_timeout. p_max_batches limits one call; null means no limit.
+p_share is the fraction of the time that it works (more than 0, at most 1); it pauses after each batch to make room for
+claims. With null it works a twentieth of the time, or without pause and in batches of 5000 if that would not catch up
+within a minute. No result of claim depends on whether it has run. Raises IK011 for invalid arguments.';

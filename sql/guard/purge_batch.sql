@@ -1,9 +1,6 @@
--- Deletes keys past their life, the ones that expired first.
---
--- Each batch goes on from where the last one ended: the rows that it deleted are
--- in the index still, and would have to be passed again.
--- Locks: the deleted rows, until the caller commits; rows that somebody else
--- has locked are skipped.
+-- Each batch continues where the last one ended, because the deleted rows are still in the index.
+-- See stats for enable_bitmapscan.
+-- Locks: the deleted rows, until the caller commits. It skips locked rows.
 CREATE OR REPLACE FUNCTION guard.purge_batch(
     p_batch          int,
     p_from           timestamptz,
@@ -16,6 +13,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_bitmapscan = off
 AS $function$
 -- @plpgsql_check_options: other_warnings = off, extra_warnings = off
 DECLARE
@@ -58,7 +56,7 @@ BEGIN
     )
     SELECT coalesce(array_agg(due.address), '{}'), max(due.expires_at) INTO v_rows, last
       FROM due;
-    -- Work that nobody answered for is evidence, and is few.
+    -- Keys in doubt are evidence, so they get a grace period. There are few of them.
     IF cardinality(v_rows) < p_batch THEN
         v_rows := v_rows || ARRAY(
             SELECT k.ctid
@@ -75,5 +73,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.purge_batch(int, timestamptz, interval) IS
-'Internal: one batch of the procedure purge. Deletes at most p_batch keys that expired at p_from or later, and says how many
-it deleted and when the last of them expired. On Citus, p_batch is per shard.';
+'Internal: deletes at most p_batch keys that expired at p_from or later, oldest first, for the procedure purge. Returns how many
+it deleted and when the last of them expired. On Citus, p_batch applies to each shard.';

@@ -1,5 +1,4 @@
--- Tells how the scheduled purge fares. Reads pg_cron's whole run log: for
--- operators and a once-a-minute metric, not for requests.
+-- This reads pg_cron's whole run log, so it is too slow to call for each request.
 CREATE OR REPLACE FUNCTION guard.purge_job()
 RETURNS TABLE (
     extension    text,
@@ -41,8 +40,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.purge_job() IS
-'One row about the job of schedule_purge. extension: here, elsewhere (pg_cron is in another database, where the job has
-to be looked for; database is null when the owner of this schema may not know which), not_created or not_loaded. schedule
-is null when there is no such job; active tells whether pg_cron runs it. last_status (succeeded or failed), last_message
-and last_run_at are of the newest finished run; before 1.6.3 pg_cron notes no time when it cannot connect. log_rows counts
-the rows that the two jobs have in pg_cron''s run log.';
+'Reports on the job that schedule_purge created. extension is here, elsewhere, not_created or not_loaded. With elsewhere,
+look for the job in the returned database, which is null if the owner of this schema may not read that setting.
+schedule is null if there is no job, and active shows whether pg_cron runs it. last_status (succeeded or failed),
+last_message and last_run_at describe the newest finished run; pg_cron before 1.6.3 records no time if it cannot connect.
+log_rows counts the rows that both jobs have in pg_cron''s run log.';

@@ -1,5 +1,4 @@
--- Gives an uncompleted key back: the work surely had no effect.
--- Locks: the key's row. A stale fence changes nothing.
+-- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.release(p_scope text, p_key text, p_fence bigint)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -28,6 +27,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.release(text, text, bigint) IS
-'Deletes the key, so that a retry starts anew. Only for work that surely had no effect; when in doubt call abandon.
-Returns false, and changes nothing, when the fence is stale or the key is completed or gone.
-Raises IK001, IK002, IK007 for arguments out of range.';
+'Deletes the key, so that a retry runs as a new request. Call it only if the work certainly had no effect; otherwise call abandon.
+Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+Raises IK001, IK002 and IK007 for invalid arguments.';

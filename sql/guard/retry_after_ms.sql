@@ -1,5 +1,4 @@
--- A holder usually ends long before its lease does, so a client is asked to
--- come back after a second at the latest.
+-- An attempt usually ends long before its lease does, so a client should retry after a second at most.
 CREATE OR REPLACE FUNCTION guard.retry_after_ms(p_lease_left interval)
 RETURNS int
 LANGUAGE plpgsql
@@ -13,4 +12,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.retry_after_ms(interval) IS
-'Internal: milliseconds after which a client in conflict should ask again, 1 to 1000, given what is left of the lease.';
+'Internal: how many milliseconds a client should wait after a conflict, from 1 to 1000.';

@@ -1,7 +1,5 @@
--- Lets pg_cron run purge, and trim its own log of those runs.
---
--- The job belongs to the owner of this schema, whoever calls. Statements about
--- schema cron are dynamic: the extension may come later, or never.
+-- The job belongs to the owner of this schema, whoever calls. Statements on schema cron are
+-- dynamic, because the extension may be missing.
 CREATE OR REPLACE FUNCTION guard.schedule_purge(p_schedule text DEFAULT '0 3 * * *')
 RETURNS bigint
 LANGUAGE plpgsql
@@ -9,12 +7,11 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
--- It cannot tell that the dynamic statements write.
+-- plpgsql_check cannot see that the dynamic statements write.
 -- @plpgsql_check_options: performance_warnings = off
 DECLARE
-    -- Two jobs, since purge commits and so has to be a statement of its own.
-    -- Before 1.6.3 pg_cron noted no time for a run that could not connect;
-    -- those rows are bounded by their number.
+    -- There are two jobs, because purge commits and must be a statement of its own. pg_cron before
+    -- 1.6.3 records no time for a run that could not connect, so such rows are limited by count.
     c_trim     CONSTANT text :=
         'DELETE FROM cron.job_run_details AS d USING cron.job AS j '
         'WHERE j.jobid = d.jobid AND j.jobname LIKE ''payonce-purge%'' '
@@ -33,10 +30,9 @@ BEGIN
     SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
     CASE v_place
         WHEN 'elsewhere' THEN
-            -- Job names are unique for each user of the whole cluster, so the
-            -- name tells databases apart. Only a superuser may schedule for
-            -- another role, and a job of a superuser's own would run the owner's
-            -- code as a superuser: whoever it is becomes the owner first.
+            -- Job names are unique per user across the cluster, so the name includes the database. Only a
+            -- superuser may schedule for another role, and a superuser's job would run the owner's code
+            -- with its rights. So the caller switches to the owner first.
             RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
                 USING ERRCODE = 'IK012',
                       HINT = concat_ws(E'\n',
@@ -78,7 +74,7 @@ BEGIN
                   HINT = format('Run as an administrator: ALTER ROLE %I LOGIN;', current_user);
     END IF;
 
-    -- Scheduled again under its name, an inactive job would stay inactive.
+    -- Scheduling an inactive job again does not reactivate it.
     EXECUTE format('SELECT count(cron.unschedule(j.jobid)) FROM cron.job AS j'
                    ' WHERE j.jobname IN (%L, %L) AND j.username = current_user AND NOT j.active',
                    'payonce-purge', 'payonce-purge-log');
@@ -89,8 +85,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.schedule_purge(text) IS
-'Lets pg_cron call guard.purge() on p_schedule (every night at 3:00; ''* * * * *'' is every minute; pg_cron reads it as
-GMT unless cron.timezone is set) as the owner of this schema, and delete that job''s run log after 7 days. Calling it
-again changes the schedule. Returns the id of the job payonce-purge. Raises IK011 for a null or empty schedule, and IK012
-where pg_cron is not in this database: the hint then holds the exact statements to run, and where. A schedule that
-pg_cron cannot read is its error 22023. The owner needs LOGIN and USAGE on schema cron.';
+'Makes pg_cron call guard.purge() as the owner of this schema, and delete that job''s run log after 7 days. p_schedule is a
+cron expression, in GMT unless cron.timezone is set; the default is 03:00 every night. Call it again to change the schedule.
+Returns the ID of the job payonce-purge. The owner needs LOGIN, and USAGE on schema cron.
+Raises IK011 for an empty schedule, 22023 for an invalid one, and IK012 if pg_cron is not in this database. The hint of
+IK012 has the statements to run.';

@@ -1,5 +1,4 @@
--- The registry of the errors that payonce's functions raise. Outcomes of
--- business are data and never stand here.
+-- Business outcomes are returned as data and never appear here.
 CREATE OR REPLACE FUNCTION guard.sqlstates()
 RETURNS TABLE (sqlstate text, name text, meaning text)
 LANGUAGE plpgsql
@@ -18,7 +17,7 @@ BEGIN
         ('IK007', 'invalid_fence', 'the fence is null'),
         ('IK008', 'invalid_status', 'the response status is not 100 to 599'),
         ('IK009', 'invalid_headers', 'the response headers are not a JSON object'),
-        ('IK010', 'contention', 'the key changed hands too often during one claim; try again'),
+        ('IK010', 'contention', 'other transactions changed the key too often during one claim; try again'),
         ('IK011', 'invalid_purge', 'a parameter of purge or schedule_purge is out of range'),
         ('IK012', 'pg_cron_missing', 'pg_cron is not in this database; the hint says what to do'),
         ('IK013', 'citus_missing', 'Citus is not in this database; the hint says what to do'),
@@ -35,4 +34,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.sqlstates() IS
-'The SQLSTATEs (class IK) that these functions raise, with name and meaning.';
+'Lists the SQLSTATEs of class IK that payonce''s functions raise, each with its name and meaning.';

@@ -1,4 +1,3 @@
--- The one place that names the state of a key for people.
 CREATE OR REPLACE FUNCTION guard.state(
     p_completed_at timestamptz,
     p_lease_until  timestamptz,

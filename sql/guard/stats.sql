@@ -1,8 +1,7 @@
--- Counts the keys by state, fast in a table of any size.
---
--- Open keys, whose work is running or in doubt, are counted one by one through
--- their index. The others are counted up to c_pages pages of table and c_expired
--- expired keys, and estimated beyond.
+-- Unfinished keys are always counted, through their index. The others are counted up to c_pages pages
+-- and c_expired expired keys, and estimated beyond that.
+-- Between vacuums that index has a dead entry for every completed request. A plain index scan marks
+-- each as dead once, whereas a bitmap scan would read all their rows on every call.
 CREATE OR REPLACE FUNCTION guard.stats()
 RETURNS TABLE (
     total                 bigint,
@@ -19,6 +18,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET jit = off
+SET enable_bitmapscan = off
 AS $function$
 DECLARE
     c_pages   CONSTANT int := 4096;
@@ -30,7 +30,7 @@ BEGIN
     SELECT count(*) FILTER (WHERE k.lease_until > v_now),
            count(*) FILTER (WHERE k.lease_until <= v_now),
            min(k.lease_until) FILTER (WHERE k.lease_until <= v_now),
-           -- Who asks what became of the work holds the key: it is in doubt still.
+           -- A key that was taken over is still in doubt while the new attempt runs.
            min(k.created_at) FILTER (WHERE k.lease_until <= v_now OR k.locked_at > k.created_at)
       INTO held, in_doubt, oldest_lease_past_due, in_doubt_since
       FROM guard.idempotency_keys AS k
@@ -40,7 +40,7 @@ BEGIN
       FROM guard.idempotency_keys AS k
      WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now;
 
-    -- Keys a page, as the last VACUUM or ANALYZE found; null before the first one.
+    -- Keys per page at the last VACUUM or ANALYZE; null before the first one.
     SELECT c.reltuples / c.relpages INTO v_density
       FROM pg_class AS c
      WHERE c.oid = 'guard.idempotency_keys'::regclass AND c.relpages > 0 AND c.reltuples > 0;
@@ -69,7 +69,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.stats() IS
-'One row: how many keys there are in all and by state (held, in_doubt, completed, expired and waiting for purge), when
-the oldest expired one expired, when the oldest lease ended without a response, and since when work has been in doubt, also
-while somebody asks about it. held and in_doubt are always counted. In a table above 32 MB completed and total are
-estimates, and so is expired above 20,000.';
+'Counts the keys, in total and by state. It also returns when the oldest expired key expired, when the oldest lease ended
+without a response, and since when a key has been in doubt, even if a retry now holds it. held and in_doubt are exact.
+completed and total are estimates if the table exceeds 32 MB, and so is expired above 20,000.';

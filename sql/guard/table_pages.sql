@@ -1,4 +1,4 @@
--- How far purge has to walk; its caller has no right to ask the table itself.
+-- The caller of purge may not read the table itself.
 CREATE OR REPLACE FUNCTION guard.table_pages()
 RETURNS bigint
 LANGUAGE plpgsql

@@ -18,6 +18,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
-'For a caller that got no answer from claim and did nothing: takes that claim back, so that a retry starts at once. p_ttl is
-that of the call, which needs random microseconds, since by it alone the claim is told from somebody else''s. Returns false,
-and changes nothing, when there is no such claim. Raises IK001, IK002, and IK006 for a life of whole seconds.';
+'Undoes a claim whose result was lost, so that a retry can start at once. New code should use cancel_request. The claim is
+identified by its p_ttl alone, which must therefore have random microseconds. Returns false, and changes nothing, if there
+is no such claim. Raises IK001, IK002, and IK006 for a TTL of whole seconds.';

@@ -1,4 +1,3 @@
--- Takes back what schedule_purge did.
 CREATE OR REPLACE FUNCTION guard.unschedule_purge()
 RETURNS boolean
 LANGUAGE plpgsql
@@ -6,7 +5,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
--- It cannot tell that the dynamic statements write.
+-- plpgsql_check cannot see that the dynamic statements write.
 -- @plpgsql_check_options: performance_warnings = off
 DECLARE
     v_place    text;
@@ -39,5 +38,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.unschedule_purge() IS
-'Removes the jobs of schedule_purge and the log of their runs. Returns false when there were none. Raises IK012 where
-pg_cron is in another database: the hint then holds the exact statement to run, and where.';
+'Removes the jobs of schedule_purge and their run log. Returns false if there were none. Raises IK012 if pg_cron is in
+another database; the hint has the statement to run there.';

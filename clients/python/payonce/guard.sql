@@ -304,9 +304,19 @@ COMMENT ON COLUMN guard.idempotency_keys.claim_token IS
     'The 16 random bytes that the newest claim passed to open_request, by which cancel_request finds it; otherwise null.';
 COMMENT ON COLUMN guard.idempotency_keys.has_effects IS
     'True if an attempt committed rows, or may have done work that no rollback undoes; otherwise null. A takeover keeps it.';
+
+-- These settings replace those of migration 1, which also runs again with every guard-only install.
+-- Completing a key changes indexed columns, so free space in a page cannot spare the index writes.
+-- Each vacuum rewrites nearly the whole primary key when keys are random, so it should be rare. A key
+-- leaves two dead rows, so both factors mean one vacuum whenever a quarter of the keys have been replaced.
+DO $do$
+BEGIN
+    EXECUTE 'ALTER TABLE guard.idempotency_keys SET '
+            '(fillfactor = 100, autovacuum_vacuum_scale_factor = 0.5, autovacuum_vacuum_insert_scale_factor = 0.25)';
+END;
+$do$;
 SET LOCAL check_function_bodies = off;
--- Leaves the work in doubt: the lease ends, the key stays.
--- Locks: the key's row. A stale fence changes nothing.
+-- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.abandon(p_scope text, p_key text, p_fence bigint)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -338,9 +348,9 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
-'Ends the lease now and keeps the key: the work is in doubt, and the next equal request claims it with
-recovered = true. Returns false, and changes nothing, when the fence is stale or the key is completed or gone.
-Raises IK001, IK002, IK007 for arguments out of range.';
+'Ends the lease now and leaves the key in doubt. The next identical request claims it with recovered = true.
+Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+Raises IK001, IK002 and IK007 for invalid arguments.';
 
 -- Earlier releases of the packages call this.
 -- Locks: as open_request.
@@ -389,10 +399,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval) IS
-'claim for HTTP middleware; end the request with finish_request. p_target is method, path and query, of any length.
-p_previous_hash also matches a stored key, for callers whose fingerprint has changed. The outcomes of claim, and:
-  in_doubt  an earlier attempt may have done the work, and p_recovers is false: respond with 409.
-downstream_key is a UUID that is the same for every attempt of this request. Raises 55P03 after 250 ms behind a lock.';
+'An earlier form of open_request, with the same outcomes. It takes no claim token, and claims an unfinished key again only if
+p_recovers is set. End the request with finish_request.';
 
 -- Locks: the key's row. Waits for a claim that is still being committed.
 CREATE OR REPLACE FUNCTION guard.cancel_request(p_scope text, p_key text, p_token bytea, OUT ok boolean)
@@ -415,8 +423,7 @@ COMMENT ON FUNCTION guard.cancel_request(text, text, bytea) IS
 open_request was lost and the handler did not run. A key that was in doubt before the claim stays in doubt.
 Returns false, and changes nothing, if there is no such claim. Raises IK001, IK002 and IK017.';
 
--- Says which argument of a claim is out of range. Called when one may be, so that
--- the usual arguments cost one expression.
+-- Callers first test the usual arguments with one expression, and call this only if that test fails.
 CREATE OR REPLACE FUNCTION guard.check_claim(
     p_scope        text,
     p_key          text,
@@ -447,7 +454,7 @@ BEGIN
     IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
         RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
     END IF;
-    -- PostgreSQL compares a month as 30 days, and adds a real one.
+    -- PostgreSQL counts a month as 30 days in a comparison, but adds a calendar month.
     IF p_ttl IS NULL OR p_ttl < p_lease OR p_ttl > interval '3650 days'
         OR timestamp 'epoch' + p_ttl > timestamp 'epoch' + interval '10 years'
     THEN
@@ -457,10 +464,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.check_claim(text, text, text, bytea, interval, interval) IS
-'Internal: raises IK001 to IK006 for arguments that claim does not take.';
+'Internal: raises IK001 to IK006 for invalid arguments of a claim.';
 
--- The argument checks that complete, release, extend, abandon and hold share;
--- complete calls it only when one has failed, to save the call.
 CREATE OR REPLACE FUNCTION guard.check_holder(p_scope text, p_key text, p_fence bigint)
 RETURNS void
 LANGUAGE plpgsql
@@ -482,22 +487,15 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.check_holder(text, text, bigint) IS
-'Internal: raises IK001, IK002 or IK007 when the arguments cannot name a claim.';
+'Internal: raises IK001, IK002 or IK007 for an invalid scope, key or fencing token.';
 
--- Takes a key before the work is done, or tells why not.
---
--- Outcomes: claimed (do the work, then complete, release or abandon with this
--- fence), replay (answer with the stored response), conflict (another holder
--- is at work), mismatch (the key belongs to another request).
--- Locks: the key's row, only with outcome claimed. The others write nothing.
--- Standbys: a commit whose wait for the synchronous standby was cancelled can be
--- read here and is lost by a failover. Where there is such a standby, what only
--- reads leaves an empty message in the WAL, whose commit waits for all before it.
--- So does every function here that answers by a row which it does not write.
--- Waits: only for a caller that claims this key inside its own open
--- transaction; bound that with lock_timeout.
--- Plans: a session keeps the plan that it made when the table was small, hence
--- enable_seqscan, here as in every function that looks for one key.
+-- Locks: the key's row, only if the outcome is claimed. The other outcomes write nothing.
+-- Waits: only for another open transaction that has claimed or changed this key. Bound that with lock_timeout.
+-- Standbys: a commit whose wait for the synchronous standby was cancelled is visible here, but a failover
+-- can lose it. So a function that bases its result on a row that it does not write emits an empty WAL
+-- message. The commit of that message waits until the standby has everything before it.
+-- Plans: a session keeps a plan that it made while the table was small. Every function that looks up
+-- one key therefore turns enable_seqscan off.
 CREATE OR REPLACE FUNCTION guard.claim(
     p_scope        text,
     p_key          text,
@@ -520,8 +518,8 @@ DECLARE
     v_same    boolean;
     v_fence   bigint;
     v_result  guard.result;
-    -- A look-up takes a predicate lock on a whole index page, so that under
-    -- SERIALIZABLE two new keys would collide; there the insert goes first.
+    -- Under SERIALIZABLE a lookup locks a whole index page, which would make two new keys
+    -- collide. There the insert comes first.
     v_look    boolean := current_setting('transaction_isolation') <> 'serializable';
 BEGIN
     IF (p_lease > interval '0' AND p_lease <= interval '1 day' AND p_ttl >= p_lease AND p_ttl <= interval '3600 days') IS NOT TRUE THEN
@@ -529,8 +527,7 @@ BEGIN
                                   p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
     END IF;
 
-    -- Each turn without a result means that another transaction changed the
-    -- key between two statements of this one; the bound is never met in practice.
+    -- The loop repeats only if another transaction changed the key between two statements.
     FOR v_turn IN 1..100 LOOP
         v_now := clock_timestamp();
 
@@ -569,8 +566,7 @@ BEGIN
                     RETURN v_result;
                 END IF;
 
-                -- The lease or the life is over: take the row over, unless it
-                -- changed since it was read.
+                -- The lease or the TTL has expired. Take the row over, unless it changed since it was read.
                 UPDATE guard.idempotency_keys AS k
                    SET request_path = p_request_path,
                        request_hash = p_request_hash,
@@ -600,8 +596,8 @@ BEGIN
             END IF;
         END IF;
 
-        -- The request of a key that is there was checked then. Short texts are short in
-        -- characters, too; check_claim knows the limits.
+        -- Only a new key needs validation. A text that is short in bytes is also short in
+        -- characters, so the usual arguments skip the call.
         IF ('' NOT IN (p_scope, p_key, p_request_path) AND octet_length(p_scope || p_key || p_request_path) <= 255
             AND octet_length(p_request_hash) = 32) IS NOT TRUE
         THEN
@@ -627,8 +623,7 @@ BEGIN
     IF v_fence IS NULL THEN
         RAISE EXCEPTION 'the key changed hands 100 times during one claim; try again' USING ERRCODE = 'IK010';
     END IF;
-    -- A write that waited for another transaction comes late, with part of the
-    -- lease gone: it counts from now on.
+    -- If the write waited for another transaction, part of the lease has passed. Start it again.
     IF clock_timestamp() > v_now + p_lease / 10 THEN
         PERFORM guard.extend(p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_lease => p_lease);
     END IF;
@@ -639,14 +634,15 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.claim(text, text, text, bytea, interval, interval) IS
-'Takes an idempotency key before the work is done. Exactly one row:
-  claimed   do the work, then call complete, release or abandon with this fence. recovered = true: an earlier holder
-            never completed; its work is in doubt, so ask (the payment provider, say) before doing it again.
-  replay    already done: answer with response_status, response_headers, response_body.
-  conflict  another holder is at work: answer 409 and let the client come back after retry_after_ms.
-  mismatch  the key was used with another path or body: answer 422.
-p_lease (60 seconds; above 0, at most 1 day): how long the claim is held. p_ttl (24 hours; at least p_lease, at most 3650
-days): life of the key. Raises IK001 to IK006 for arguments out of range, IK010 under impossible contention.';
+'Claims an idempotency key before the work is done. The outcome is one of:
+  claimed   Do the work, then call complete, release or abandon with fence, the fencing token. If recovered is true, an
+            earlier attempt did not finish: check what it did, for example at the provider, before repeating the work.
+  replay    The work is done. Send response_status, response_headers and response_body.
+  conflict  Another attempt is running. Respond with 409; the client may retry after retry_after_ms.
+  mismatch  The key was used with another path or body. Respond with 422.
+p_lease is how long the claim is held: 60 seconds by default, more than 0 and at most 1 day. p_ttl is how long the key is
+kept: 24 hours by default, at least p_lease and at most 3650 days.
+Raises IK001 to IK006 for invalid arguments, and IK010 if other transactions change the key 100 times during the call.';
 
 -- Decides whether a request may run. open_request and begin_request both call this.
 -- Locks: as claim.
@@ -803,8 +799,8 @@ p_transaction is one of:
          commit fails, roll back and call again with ended.
   ended  The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
          p_recovers is set.
-  none   The handler used no transaction of the guard. An error is treated as unknown. With p_recovers, a 408, 503 or
-         504 keeps the lease until it expires, because the handler may still be running.
+  none   The handler used no transaction of the guard. An error is treated as unknown.
+With p_recovers, an error with status 408, 503 or 504 keeps the lease until it expires, because the handler may still be running.
 The outcome is one of:
   completed, released, abandoned  Send the handler''s response.
   replay                          Send the status, headers and body of this result.
@@ -866,11 +862,6 @@ element per request, and member is the position of a request in them, from 1. A 
 its fencing token is stale, its arguments are invalid, or the table is distributed: call close_request for it after this
 transaction has ended.';
 
--- Stores the response of the work; only the newest holder can.
---
--- Outcomes: completed; with a stale fence replay (the winner's response, or
--- the holder's own when it completes twice), conflict (the new holder is still
--- at work), gone (the key was released or purged).
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.complete(
     p_scope   text,
@@ -901,10 +892,8 @@ BEGIN
         RAISE EXCEPTION 'p_headers must be a JSON object or null' USING ERRCODE = 'IK009';
     END IF;
 
-    -- The response lives for the key's full time to live from now on: work
-    -- that outlasted the key must still be replayed to its client's retry. In UTC,
-    -- since in local time a day may have 25 hours, for which Citus refuses to add to
-    -- a column.
+    -- The TTL starts again, so that even work that outlasted it is replayed. The sum is computed in
+    -- UTC, because Citus rejects arithmetic on a column that depends on the session's time zone.
     IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
         PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
@@ -968,18 +957,15 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.complete(text, text, bigint, int, jsonb, bytea) IS
-'Stores the response under the key and ends the claim. p_fence is the number that claim gave. Exactly one row:
-  completed  stored; every retry gets this response.
-  replay     somebody else completed (or you did before): answer with the response in this row, not with your own.
-  conflict   your lease ran out and a new holder is at work: answer 409, do not answer with your own result.
-  gone       the key was released or purged after your lease: nothing is stored.
-p_headers is a JSON object or null, p_body any bytes or null (empty). The response lives for the claim''s p_ttl from
-now. Raises IK001, IK002, IK007, IK008, IK009 for arguments out of range.';
+'Stores the response and ends the claim. p_fence is the fencing token that claim returned. The outcome is one of:
+  completed  The response is stored, and every retry gets it.
+  replay     A response was stored earlier. Send the one in this result instead of your own.
+  conflict   Another attempt took the key over. Respond with 409 instead of your own result.
+  gone       The key was released or purged after your lease expired. Nothing is stored.
+p_headers is a JSON object or null. A null p_body is stored as empty. The claim''s TTL starts again.
+Raises IK001, IK002 and IK007 to IK009 for invalid arguments.';
 
--- Tells where pg_cron is, seen from this database.
---
--- pg_cron lives in one database of a cluster, the one that its setting
--- cron.database_name names:
+-- pg_cron lives in the one database that cron.database_name names:
 -- https://github.com/citusdata/pg_cron#setting-up-pg_cron
 CREATE OR REPLACE FUNCTION guard.cron_place(OUT place text, OUT database text)
 LANGUAGE plpgsql
@@ -993,16 +979,14 @@ BEGIN
         database := current_database()::text;
         RETURN;
     END IF;
-    -- A setting that stands in postgresql.conf while pg_cron is not loaded is
-    -- not in this view.
-    -- Nor is it for a role that may not read it (as pg_read_all_settings may),
-    -- but everybody sees where pg_cron's own process is. The user who made the
-    -- cluster, 10, runs it: nobody else's session can pass for it.
+    -- This view hides the setting if pg_cron is not loaded, or if the role lacks pg_read_all_settings.
+    -- But every role can see pg_cron's process. It runs as the bootstrap superuser, OID 10, so no
+    -- other user's session can imitate it.
     database := coalesce(
         (SELECT s.setting FROM pg_settings AS s WHERE s.name = 'cron.database_name'),
         (SELECT a.datname FROM pg_stat_activity AS a
           WHERE a.application_name = 'pg_cron scheduler' AND a.usesysid = 10 LIMIT 1));
-    -- While that process starts, to be refused tells that pg_cron is loaded.
+    -- While that process starts, a permission error shows that pg_cron is loaded.
     IF database IS NULL THEN
         BEGIN
             PERFORM current_setting('cron.database_name', true);
@@ -1021,9 +1005,9 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.cron_place() IS
-'Internal: place of pg_cron: here, elsewhere (in another database; the database is null while pg_cron starts and the owner
-of this schema may not read the setting, and may then be this one too), not_created (its database is this one, but CREATE
-EXTENSION has not run) or not_loaded (not in shared_preload_libraries).';
+'Internal: returns where pg_cron is: here, elsewhere (in another database), not_created (CREATE EXTENSION has not run) or
+not_loaded (not in shared_preload_libraries). While pg_cron starts, an owner who may not read its setting gets elsewhere
+and a null database, even if it is this one.';
 
 -- Locks: the continuity row, only for a new loss. Concurrent callers get the same time.
 CREATE OR REPLACE FUNCTION guard.detect_loss()
@@ -1052,9 +1036,7 @@ $function$;
 COMMENT ON FUNCTION guard.detect_loss() IS
 'Returns when a possible loss of commits (a promotion, restore or crash) was first detected, or null. Records a new one.';
 
--- Spreads the keys over the workers of a Citus cluster, and runs each call on
--- the worker that holds its key. Citus: create_distributed_table and
--- create_distributed_function in
+-- See create_distributed_table and create_distributed_function in
 -- https://docs.citusdata.com/en/stable/develop/api_udf.html
 CREATE OR REPLACE FUNCTION guard.distribute(p_by text DEFAULT NULL)
 RETURNS void
@@ -1078,8 +1060,7 @@ BEGIN
                          'restart, and run in this database, on every node: CREATE EXTENSION citus;';
     END IF;
 
-    -- Citus distributes functions after a table in one transaction only when
-    -- all of it goes over one connection to each worker.
+    -- To distribute a table and then functions in one transaction, Citus must use one connection per worker.
     PERFORM set_config('citus.multi_shard_modify_mode', 'sequential', true);
 
     EXECUTE format('SELECT column_to_column_name(d.logicalrelid, d.partkey) FROM pg_dist_partition AS d'
@@ -1101,7 +1082,7 @@ BEGIN
          WHERE p.pronamespace = 'guard'::regnamespace
            AND p.prokind = 'f'
            AND ('p_key' = ANY (p.proargnames) OR p.provolatile = 'i')
-           -- A person's calls can run on the coordinator, where their log is.
+           -- The operators' functions stay on the coordinator, where their log is.
            AND p.proname NOT LIKE 'operator\_%'
            -- This one reads the continuity row, which is on the coordinator too.
            AND p.proname <> 'open_request'
@@ -1119,10 +1100,10 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.distribute(text) IS
-'On a Citus cluster, to be called on the coordinator: distributes the table by p_by (key or scope; null: as it is, at first by
-key) and the functions likewise, so that claim and complete run on the worker that holds the key. Safe to call again. For the guard
-alone: payonce migrate --distribute distributes the payment service. Raises IK013 where Citus (11 or newer) is not installed in this database, IK014 for
-another p_by than key, scope or what it is distributed by.';
+'Distributes the keys and the functions over a Citus cluster, so that a call runs on the worker that holds its key. Call it on
+the coordinator; it is safe to repeat. p_by is key or scope. Null keeps the current choice, and means key the first time.
+This is for the guard alone: payonce migrate --distribute distributes the payment service.
+Raises IK013 if Citus 11 or newer is not installed, and IK014 if p_by is invalid or differs from the current choice.';
 
 -- Providers remember this value, so the formula must never change.
 CREATE OR REPLACE FUNCTION guard.downstream_key(p_scope text, p_key text, p_request_path text, p_request_hash bytea)
@@ -1236,7 +1217,7 @@ BEGIN
             PERFORM guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
             v_result.outcome := 'released';
         -- A timeout middleware may have responded while the handler still runs. Keep its lease, or a retry would run beside it.
-        ELSIF (p_recovers AND p_transaction = 'none' AND v_meaning = 'error' AND p_status IN (408, 503, 504)) IS NOT TRUE THEN
+        ELSIF (p_recovers AND v_meaning = 'error' AND p_status IN (408, 503, 504)) IS NOT TRUE THEN
             PERFORM guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         END IF;
     END IF;
@@ -1266,8 +1247,7 @@ $function$;
 COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, text, text, boolean, boolean, interval) IS
 'Internal: the rules of close_request.';
 
--- Holds a claim longer.
--- Locks: the key's row. A stale fence changes nothing.
+-- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.extend(p_scope text, p_key text, p_fence bigint, p_lease interval)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -1284,7 +1264,7 @@ BEGIN
     IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
         RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
     END IF;
-    -- Whatever there is to wait for, wait first: the lease counts from now on.
+    -- Wait for the lock before reading the clock, so that the wait does not shorten the lease.
     IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         v_now := clock_timestamp();
@@ -1306,9 +1286,9 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
-'Makes the claim''s lease end p_lease (above 0, at most 1 day) from now. Also after the lease ran out, as long as nobody
-took the key over. Returns false, and changes nothing, when the fence is stale or the key is completed or gone: stop
-working then. Raises IK001, IK002, IK005, IK007 for arguments out of range.';
+'Makes the lease end p_lease from now (more than 0, at most 1 day). This also works after the lease has expired, unless the key
+was taken over. Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+Stop working in that case. Raises IK001, IK002, IK005 and IK007 for invalid arguments.';
 
 -- Locks: as extend.
 CREATE OR REPLACE FUNCTION guard.extend_request(p_scope text, p_key text, p_fence text, p_lease_seconds double precision, OUT ok boolean)
@@ -1357,26 +1337,17 @@ BEGIN
         p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
         p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
         p_result => CASE WHEN p_no_effect THEN 'no_effect'
-                         WHEN p_transaction = 'none' AND (p_status IN (503, 504) OR p_status = 408 AND p_store_408 IS NOT TRUE) THEN 'unknown'
+                         WHEN p_recovers AND (p_status IN (503, 504) OR p_status = 408 AND p_store_408 IS NOT TRUE) THEN 'unknown'
                          ELSE 'by_status' END,
         p_transaction => p_transaction, p_recovers => p_recovers, p_store_408 => p_store_408, p_ttl => p_ttl);
 END;
 $function$;
 
 COMMENT ON FUNCTION guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval) IS
-'Ends a request that begin_request claimed. Safe to repeat. 307, 308, 401, 425, 429 and p_no_effect release the key; 5xx and
-408 (unless p_store_408) leave it in doubt; any other response is stored. A null p_body means too large to store. Outcomes:
-  completed, released, abandoned  send the handler''s response.
-  replay                          send the response in this row.
-  conflict                        another attempt took the key over: respond with 409.
-  failed                          the handler''s transaction did not commit: respond with 500.
-If the handler has a transaction, call this inside it with p_transaction = open, and commit only on completed. Otherwise, or
-if the commit fails, roll back and call again with ended. That releases the key after a failure, unless p_recovers is set.
-Raises IK016 for another p_transaction, and the errors of complete.';
+'An earlier form of close_request, with the same outcomes. The result is no_effect if p_no_effect is set, and by_status
+otherwise. It never keeps the lease after a 408, 503 or 504.';
 
--- Fences a holder's own writes: call it first in the transaction that makes them.
--- Locks: the key's row until the transaction ends, so that no takeover can
--- slip in between the check and the writes.
+-- Locks: the key's row until the transaction ends, so no takeover can come between this check and the caller's writes.
 CREATE OR REPLACE FUNCTION guard.hold(p_scope text, p_key text, p_fence bigint)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -1405,9 +1376,9 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.hold(text, text, bigint) IS
-'True when the fence is the newest and the key is not completed; nobody can take the key over until the calling
-transaction ends. Call it before writing own results in the transaction that will complete, release or abandon.
-Returns false when the fence is stale or the key is completed or gone. Raises IK001, IK002, IK007.';
+'Checks that the caller still holds the key, and blocks takeovers until the current transaction ends. Call it first in a
+transaction that writes results. Returns false if the fencing token is stale or the key is completed or deleted.
+Raises IK001, IK002 and IK007 for invalid arguments.';
 
 -- Locks: as hold.
 CREATE OR REPLACE FUNCTION guard.hold_request(p_scope text, p_key text, p_fence text, OUT ok boolean)
@@ -1425,14 +1396,11 @@ $function$;
 COMMENT ON FUNCTION guard.hold_request(text, text, text) IS
 'The same as hold, for a claim that open_request made.';
 
--- Locks a holder's row and tells its address, for transactions above READ
--- COMMITTED; complete, release, extend, abandon and hold use it only there.
+-- Finds the lease holder's row in transactions above READ COMMITTED.
 --
--- SERIALIZABLE notes a look-up for the whole index page it fell on, so that
--- transactions on different keys would fail each other with 40001. A unique
--- check notes nothing, and an address names one row. It also sees the newest
--- row: a claim committed after the transaction's snapshot is error 40001,
--- where a look-up would report the key as gone.
+-- Under SERIALIZABLE a lookup locks a whole index page, so transactions on different keys would fail
+-- each other with 40001. A unique check takes no such lock, and a ctid names one row. The unique check
+-- also sees a claim that committed after the snapshot and raises 40001, where a lookup would miss the key.
 CREATE OR REPLACE FUNCTION guard.holder_row(p_scope text, p_key text, p_fence bigint)
 RETURNS tid
 LANGUAGE plpgsql
@@ -1456,7 +1424,7 @@ BEGIN
        AND k.completed_at IS NULL
     RETURNING k.ctid, k.created_at INTO v_address, v_created;
 
-    -- There was no such key: take back the row that stood for the question.
+    -- The key did not exist, so delete the placeholder row.
     IF v_created = '-infinity' THEN
         DELETE FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key
@@ -1468,9 +1436,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.holder_row(text, text, bigint) IS
-'Internal: address of the uncompleted row with this fence, locked; null when there is another row, (0,0) when none.';
+'Internal: locks the uncompleted row with this fencing token and returns its ctid. Returns null for another row, and (0,0) for none.';
 
--- Shows one key to an operator, without the stored body.
 CREATE OR REPLACE FUNCTION guard.inspect(p_scope text, p_key text)
 RETURNS TABLE (
     scope            text,
@@ -1509,8 +1476,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.inspect(text, text) IS
-'Shows one key, or no row: its state (held: a claim is running; in_doubt: the lease ended without a response;
-completed; expired: completed and past its life), claim, lease and the stored response without its body.';
+'Returns one key without its stored body, or no row. The state is held (an attempt is running), in_doubt (the lease ended
+without a response), completed, or expired (completed and past its TTL).';
 
 -- Citus runs a call on the key's worker only if it is a transaction of its own, so callers
 -- must know when not to combine calls.
@@ -1534,7 +1501,6 @@ $function$;
 COMMENT ON FUNCTION guard.is_distributed IS
 'True if Citus has distributed the keys.';
 
--- Tells whether somebody is at work under a key.
 CREATE OR REPLACE FUNCTION guard.is_held(p_scope text, p_key text)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -1555,7 +1521,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.is_held(text, text) IS
-'True while a claim of the key is running: not completed and within its lease.';
+'Returns true if the key is claimed, not completed and within its lease.';
 
 -- Separate from claim: callers opt in, and on Citus the row is on the coordinator.
 CREATE OR REPLACE FUNCTION guard.is_recovering(p_ttl interval DEFAULT '24 hours')
@@ -1592,16 +1558,14 @@ $function$;
 COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
 'For the owner: records a loss of commits that cannot be detected, or ends the recovery window if p_at is null.';
 
--- Tells how to make the indexes that are not there. Claims need none of them:
--- purge, stats and operator_list do, to be fast in a large table.
+-- Claims need none of these indexes. They keep purge, stats and operator_list fast in a large table.
 --
--- An index that is being made keeps claims waiting unless it is made
--- CONCURRENTLY, which no function can do. So an install makes them where the table
--- is small, and `payonce migrate` or a person makes them elsewhere.
+-- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. So an
+-- install builds them only in a small table, and `payonce migrate` or an operator does so otherwise.
 --
--- The planner must take none of them in place of the primary key: the functions of one
--- key never say response_status, which tells the same as completed_at, nor POSIX, which
--- is another name of "C". They have no expressions, which PostgreSQL plans anew for each row.
+-- The planner must not prefer them to the primary key. Lookups of one key therefore test completed_at
+-- instead of response_status, and never use the collation POSIX, which is equivalent to "C". The
+-- indexes have no expressions, which PostgreSQL would plan again for each row.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()
 RETURNS SETOF text
 LANGUAGE plpgsql
@@ -1621,7 +1585,7 @@ BEGIN
                               FROM pg_index AS x
                              WHERE x.indexrelid = to_regclass(format('guard.%I', i.name))) AS valid) AS v,
            LATERAL (VALUES
-               -- One that could not be finished is in the way.
+               -- A failed build leaves an invalid index with the same name.
                (v.valid IS FALSE, format('DROP INDEX CONCURRENTLY guard.%I', i.name)),
                (v.valid IS NOT TRUE, format('CREATE INDEX CONCURRENTLY %I ON guard.idempotency_keys %s', i.name, i.of))
            ) AS s (due, statement)
@@ -1630,8 +1594,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.missing_indexes() IS
-'The statements, in order, that make the indexes of a large table which are not there yet. Each has to run outside a
-transaction, as the owner of the schema; claims go on meanwhile. No row when there is nothing to do.';
+'Returns the statements that build any missing indexes, in order. Run each outside a transaction, as the owner of the schema.
+They do not block claims.';
 
 -- De-duplicates a webhook, queue message or job inside the caller's transaction.
 -- Locks: the key's row, if the result is true. A concurrent duplicate waits for it.
@@ -1896,7 +1860,6 @@ request in them, from 1. The same key may occur more than once. A request gets n
 or invalid arguments, or the table is distributed: call open_request for it after this transaction has ended.
 Raises 55P03 after waiting 250 ms for a transaction that is inserting one of the keys.';
 
--- What people did to a key, oldest first.
 CREATE OR REPLACE FUNCTION guard.operator_history(p_scope text, p_key text)
 RETURNS TABLE (
     at     timestamptz,
@@ -1922,9 +1885,9 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.operator_history(text, text) IS
-'For operators: who took this key over by hand, when and why, also after the key was released or purged.';
+'Lists which operators took this key over, when and why, oldest first. The entries outlive the key.';
 
--- Lists keys for a person, newest first, through the indexes of missing_indexes.
+-- This relies on the indexes of missing_indexes. See stats for enable_bitmapscan.
 CREATE OR REPLACE FUNCTION guard.operator_list(
     p_scope      text DEFAULT NULL,
     p_prefix     text DEFAULT NULL,
@@ -1949,12 +1912,12 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET jit = off
+SET enable_bitmapscan = off
 AS $function$
--- The conditions are put together, so that each question gets a plan of its own.
+-- The query is dynamic, so that each combination of filters gets its own plan.
 -- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
 DECLARE
-    -- So many keys of a scope or with a prefix are sorted; more are common enough to
-    -- be met soon among the newest.
+    -- Up to this many matching keys are sorted. If more match, a scan of the newest keys finds them quickly.
     c_few   CONSTANT int := 10000;
     v_now   timestamptz := clock_timestamp();
     v_where text := 'true';
@@ -1973,7 +1936,7 @@ BEGIN
     IF p_older_than IS NOT NULL THEN
         v_where := v_where || format(' AND k.created_at <= %L', v_now - p_older_than);
     END IF;
-    -- As guard.state has it, in terms that an index can answer.
+    -- The conditions of guard.state, in a form that can use an index.
     v_where := v_where || CASE p_state
         WHEN 'held' THEN format(' AND k.response_status IS NULL AND k.lease_until > %L', v_now)
         WHEN 'in_doubt' THEN format(' AND k.response_status IS NULL AND k.lease_until <= %L', v_now)
@@ -1981,14 +1944,14 @@ BEGIN
         WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L', v_now)
         ELSE '' END;
     IF p_prefix <> '' THEN
-        -- The primary key would be read from end to end for it.
+        -- The concatenation stops the planner from scanning the whole primary key for the prefix.
         v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
     END IF;
     IF guard.is_distributed() THEN
         -- Citus has no recursive queries across shards. The plain comparison selects the scope's shard.
         v_where := v_where || coalesce(' AND k.scope = ' || quote_literal(p_scope), '');
     ELSIF p_scope IS NOT NULL OR p_prefix <> '' THEN
-        -- The primary key has them together in each scope, so it is asked scope by scope.
+        -- Keys with one prefix are adjacent within each scope, so look them up scope by scope.
         v_few := format($query$
             WITH RECURSIVE scopes (scope) AS (
                 SELECT coalesce(%1$L, (SELECT min(k.scope) FROM guard.idempotency_keys AS k))
@@ -2018,14 +1981,11 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.operator_list(text, text, text, interval, int) IS
-'For operators: the newest p_limit keys (1 to 100000) of a scope, with a prefix, in a state (held, in_doubt, completed,
-expired: then those that expired last) and claimed longer ago than p_older_than; null is no condition. Raises IK014 for
-arguments out of range.';
+'Lists the newest p_limit keys (1 to 100000) for an operator. It filters by scope, key prefix, state (held, in_doubt, completed
+or expired) and minimum age; a null filter matches every key. For the state expired, it returns the keys that expired last.
+Raises IK014 for invalid arguments.';
 
--- Takes an open key over for a person, who says how its work ended, and writes
--- down who and why. Its holder's fence is stale from then on.
--- Locks: the key's row, also when it only tells how that ended. Waits for a
--- transaction that has it changed.
+-- Locks: the key's row, whatever the outcome. Waits for a transaction that has changed it.
 CREATE OR REPLACE FUNCTION guard.operator_take(
     p_scope     text,
     p_key       text,
@@ -2082,7 +2042,7 @@ BEGIN
         RETURN;
     END IF;
 
-    -- The response that is to come lives as long as the claim wanted.
+    -- Keep the TTL that the claim asked for.
     UPDATE guard.idempotency_keys AS k
        SET fence = k.fence + 1,
            claim_token = NULL,
@@ -2098,18 +2058,16 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.operator_take(text, text, text, text, text, boolean, interval) IS
-'For operators: takes an open key over, to end it by hand with release, complete or abandon and this fence. One row:
-  taken      written to guard.operator_log with p_action (release or resolve), p_actor and p_reason.
-  held       somebody is at work and p_force is not true; nothing changed.
-  completed  it has its response already, which is what every retry gets; nothing changed.
-  gone       there is no such key.
-Raises IK001, IK002, IK005 or IK014 for arguments out of range.';
+'Takes an unfinished key over for an operator, who then calls release, complete or abandon with the returned fence. The
+earlier holder''s fencing token becomes stale. The outcome is one of:
+  taken      p_action (release or resolve), p_actor and p_reason are recorded in guard.operator_log.
+  held       An attempt is running and p_force is not set. Nothing changed.
+  completed  The key already has a response. Nothing changed.
+  gone       The key does not exist.
+Raises IK001, IK002, IK005 and IK014 for invalid arguments.';
 
--- Deletes keys past their life, a commit per batch.
---
--- A procedure that commits can be neither SECURITY DEFINER nor pin its
--- search_path: it runs as its caller, names everything in full and leaves all
--- that touches the table to purge_batch.
+-- A procedure that commits can be neither SECURITY DEFINER nor set its search_path. So it runs as
+-- its caller, qualifies every name, and leaves all access to the table to purge_batch.
 CREATE OR REPLACE PROCEDURE guard.purge(
     p_batch          int DEFAULT 100,
     p_max_batches    int DEFAULT NULL,
@@ -2120,8 +2078,7 @@ LANGUAGE plpgsql
 SECURITY INVOKER
 AS $procedure$
 DECLARE
-    -- It is behind when it would take longer than this to catch up by a share of
-    -- the time; then it works all the time, in batches of this size.
+    -- If catching up with pauses would take longer than this, it works without pauses, in batches of this size.
     c_behind CONSTANT pg_catalog.interval := '1 minute'::pg_catalog.interval;
     c_large  CONSTANT pg_catalog.int4 := 5000;
     c_share  CONSTANT pg_catalog.float8 := 0.05::pg_catalog.float8;
@@ -2131,10 +2088,10 @@ DECLARE
     v_from   pg_catalog.timestamptz := '-infinity'::pg_catalog.timestamptz;
     v_batch  record;
     v_began  pg_catalog.timestamptz := pg_catalog.clock_timestamp();
-    -- Where it was, and when, to tell how fast it comes nearer to the present.
+    -- An earlier position and its time, to measure progress.
     v_mark   pg_catalog.timestamptz;
     v_marked pg_catalog.timestamptz;
-    -- Whoever has a statement_timeout loses the statement, not what was committed: it ends in time by itself.
+    -- Stop before the caller's statement_timeout would raise an error.
     v_limit  pg_catalog.interval := pg_catalog.current_setting('statement_timeout')::pg_catalog.interval;
     v_end    pg_catalog.timestamptz := pg_catalog.statement_timestamp() OPERATOR(pg_catalog.+) (CASE
         WHEN v_limit OPERATOR(pg_catalog.>) '0'::pg_catalog.interval THEN v_limit OPERATOR(pg_catalog.*) 0.6::pg_catalog.float8
@@ -2153,8 +2110,7 @@ BEGIN
     IF NOT (p_share OPERATOR(pg_catalog.>) 0.0::pg_catalog.float8 AND p_share OPERATOR(pg_catalog.<=) 1.0::pg_catalog.float8) THEN
         RAISE EXCEPTION 'p_share must be above 0 and at most 1, or null to let it choose' USING ERRCODE = 'IK011';
     END IF;
-    -- Whatever the caller's default is: above READ COMMITTED a key that is
-    -- claimed at the wrong moment would end the purge with 40001.
+    -- Override the default isolation level. Above READ COMMITTED a concurrent claim could end the purge with 40001.
     COMMIT;
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     LOOP
@@ -2170,9 +2126,8 @@ BEGIN
             EXIT;
         END IF;
 
-        -- Claims share the disk and the cores with this: it works for a share of
-        -- the time and rests for what is left, so that it is felt by few of them. A batch
-        -- that waited for the disk took long without work: no rest is above 5 seconds.
+        -- Pause, because claims need the same disk and CPU. A batch that waited for the disk took
+        -- long without doing much, so a pause is at most 5 seconds.
         v_share := COALESCE(p_share, CASE WHEN v_behind THEN 1.0::pg_catalog.float8 ELSE c_share END);
         IF v_share OPERATOR(pg_catalog.<) 1.0::pg_catalog.float8 THEN
             PERFORM pg_catalog.pg_sleep(LEAST(
@@ -2191,7 +2146,7 @@ BEGIN
             v_mark := v_from;
             v_marked := v_began;
         ELSIF p_share IS NULL AND v_began OPERATOR(pg_catalog.>) (v_marked OPERATOR(pg_catalog.+) '0.5 s'::pg_catalog.interval) THEN
-            -- What is left, against what a minute at this pace wins.
+            -- Compare the backlog with a minute of progress at this rate.
             v_behind := (v_began OPERATOR(pg_catalog.-) v_from) OPERATOR(pg_catalog.>) (
                 c_behind OPERATOR(pg_catalog.*) (
                     pg_catalog.date_part('epoch', v_from OPERATOR(pg_catalog.-) v_mark) OPERATOR(pg_catalog./)
@@ -2204,19 +2159,16 @@ END;
 $procedure$;
 
 COMMENT ON PROCEDURE guard.purge(int, int, interval, float8) IS
-'Deletes keys past their life: completed ones at once, never-completed ones (evidence of work in doubt) only after a
-further p_in_doubt_grace, and never one whose lease is running. Commits after each batch of p_batch rows (100; 1 to 100000),
-skips rows that others have locked, so call it outside a transaction. p_max_batches bounds one call; null means all.
-p_share (above 0, at most 1): the share of the time that it works; it rests after each batch, for the sake of claims. null:
-a twentieth, and all the time, in batches of 5000, while that is not enough to catch up within a minute.
-Ends before a statement_timeout does. Housekeeping only: no answer of claim depends on it. Raises IK011 for arguments out of range.';
+'Deletes expired keys. A key in doubt stays for a further p_in_doubt_grace, and a key within its lease is never deleted.
+Call it outside a transaction: it commits after every p_batch rows (100 by default, 1 to 100000). It skips locked rows and
+stops before a statement_timeout. p_max_batches limits one call; null means no limit.
+p_share is the fraction of the time that it works (more than 0, at most 1); it pauses after each batch to make room for
+claims. With null it works a twentieth of the time, or without pause and in batches of 5000 if that would not catch up
+within a minute. No result of claim depends on whether it has run. Raises IK011 for invalid arguments.';
 
--- Deletes keys past their life, the ones that expired first.
---
--- Each batch goes on from where the last one ended: the rows that it deleted are
--- in the index still, and would have to be passed again.
--- Locks: the deleted rows, until the caller commits; rows that somebody else
--- has locked are skipped.
+-- Each batch continues where the last one ended, because the deleted rows are still in the index.
+-- See stats for enable_bitmapscan.
+-- Locks: the deleted rows, until the caller commits. It skips locked rows.
 CREATE OR REPLACE FUNCTION guard.purge_batch(
     p_batch          int,
     p_from           timestamptz,
@@ -2229,6 +2181,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_bitmapscan = off
 AS $function$
 -- @plpgsql_check_options: other_warnings = off, extra_warnings = off
 DECLARE
@@ -2271,7 +2224,7 @@ BEGIN
     )
     SELECT coalesce(array_agg(due.address), '{}'), max(due.expires_at) INTO v_rows, last
       FROM due;
-    -- Work that nobody answered for is evidence, and is few.
+    -- Keys in doubt are evidence, so they get a grace period. There are few of them.
     IF cardinality(v_rows) < p_batch THEN
         v_rows := v_rows || ARRAY(
             SELECT k.ctid
@@ -2288,11 +2241,10 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.purge_batch(int, timestamptz, interval) IS
-'Internal: one batch of the procedure purge. Deletes at most p_batch keys that expired at p_from or later, and says how many
-it deleted and when the last of them expired. On Citus, p_batch is per shard.';
+'Internal: deletes at most p_batch keys that expired at p_from or later, oldest first, for the procedure purge. Returns how many
+it deleted and when the last of them expired. On Citus, p_batch applies to each shard.';
 
--- Tells how the scheduled purge fares. Reads pg_cron's whole run log: for
--- operators and a once-a-minute metric, not for requests.
+-- This reads pg_cron's whole run log, so it is too slow to call for each request.
 CREATE OR REPLACE FUNCTION guard.purge_job()
 RETURNS TABLE (
     extension    text,
@@ -2334,11 +2286,11 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.purge_job() IS
-'One row about the job of schedule_purge. extension: here, elsewhere (pg_cron is in another database, where the job has
-to be looked for; database is null when the owner of this schema may not know which), not_created or not_loaded. schedule
-is null when there is no such job; active tells whether pg_cron runs it. last_status (succeeded or failed), last_message
-and last_run_at are of the newest finished run; before 1.6.3 pg_cron notes no time when it cannot connect. log_rows counts
-the rows that the two jobs have in pg_cron''s run log.';
+'Reports on the job that schedule_purge created. extension is here, elsewhere, not_created or not_loaded. With elsewhere,
+look for the job in the returned database, which is null if the owner of this schema may not read that setting.
+schedule is null if there is no job, and active shows whether pg_cron runs it. last_status (succeeded or failed),
+last_message and last_run_at describe the newest finished run; pg_cron before 1.6.3 records no time if it cannot connect.
+log_rows counts the rows that both jobs have in pg_cron''s run log.';
 
 -- Locks: the key's row until the transaction ends, so a takeover either comes first or sees the mark.
 CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
@@ -2375,8 +2327,7 @@ COMMENT ON FUNCTION guard.record_commit(text, text, text) IS
 response. After that commit, a failure or crash leaves the key in doubt instead of running the handler again.
 Returns false if the key was taken over, completed or deleted: roll back in that case. Raises IK001, IK002 and IK007.';
 
--- Gives an uncompleted key back: the work surely had no effect.
--- Locks: the key's row. A stale fence changes nothing.
+-- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.release(p_scope text, p_key text, p_fence bigint)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -2405,9 +2356,9 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.release(text, text, bigint) IS
-'Deletes the key, so that a retry starts anew. Only for work that surely had no effect; when in doubt call abandon.
-Returns false, and changes nothing, when the fence is stale or the key is completed or gone.
-Raises IK001, IK002, IK007 for arguments out of range.';
+'Deletes the key, so that a retry runs as a new request. Call it only if the work certainly had no effect; otherwise call abandon.
+Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+Raises IK001, IK002 and IK007 for invalid arguments.';
 
 -- Fits a request's method, path and query into the key's row.
 CREATE OR REPLACE FUNCTION guard.request_path(p_target text)
@@ -2429,8 +2380,7 @@ $function$;
 COMMENT ON FUNCTION guard.request_path(text) IS
 'Internal: the target itself, or its hash if it is longer than claim accepts.';
 
--- A holder usually ends long before its lease does, so a client is asked to
--- come back after a second at the latest.
+-- An attempt usually ends long before its lease does, so a client should retry after a second at most.
 CREATE OR REPLACE FUNCTION guard.retry_after_ms(p_lease_left interval)
 RETURNS int
 LANGUAGE plpgsql
@@ -2444,12 +2394,10 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.retry_after_ms(interval) IS
-'Internal: milliseconds after which a client in conflict should ask again, 1 to 1000, given what is left of the lease.';
+'Internal: how many milliseconds a client should wait after a conflict, from 1 to 1000.';
 
--- Lets pg_cron run purge, and trim its own log of those runs.
---
--- The job belongs to the owner of this schema, whoever calls. Statements about
--- schema cron are dynamic: the extension may come later, or never.
+-- The job belongs to the owner of this schema, whoever calls. Statements on schema cron are
+-- dynamic, because the extension may be missing.
 CREATE OR REPLACE FUNCTION guard.schedule_purge(p_schedule text DEFAULT '0 3 * * *')
 RETURNS bigint
 LANGUAGE plpgsql
@@ -2457,12 +2405,11 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
--- It cannot tell that the dynamic statements write.
+-- plpgsql_check cannot see that the dynamic statements write.
 -- @plpgsql_check_options: performance_warnings = off
 DECLARE
-    -- Two jobs, since purge commits and so has to be a statement of its own.
-    -- Before 1.6.3 pg_cron noted no time for a run that could not connect;
-    -- those rows are bounded by their number.
+    -- There are two jobs, because purge commits and must be a statement of its own. pg_cron before
+    -- 1.6.3 records no time for a run that could not connect, so such rows are limited by count.
     c_trim     CONSTANT text :=
         'DELETE FROM cron.job_run_details AS d USING cron.job AS j '
         'WHERE j.jobid = d.jobid AND j.jobname LIKE ''payonce-purge%'' '
@@ -2481,10 +2428,9 @@ BEGIN
     SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
     CASE v_place
         WHEN 'elsewhere' THEN
-            -- Job names are unique for each user of the whole cluster, so the
-            -- name tells databases apart. Only a superuser may schedule for
-            -- another role, and a job of a superuser's own would run the owner's
-            -- code as a superuser: whoever it is becomes the owner first.
+            -- Job names are unique per user across the cluster, so the name includes the database. Only a
+            -- superuser may schedule for another role, and a superuser's job would run the owner's code
+            -- with its rights. So the caller switches to the owner first.
             RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
                 USING ERRCODE = 'IK012',
                       HINT = concat_ws(E'\n',
@@ -2526,7 +2472,7 @@ BEGIN
                   HINT = format('Run as an administrator: ALTER ROLE %I LOGIN;', current_user);
     END IF;
 
-    -- Scheduled again under its name, an inactive job would stay inactive.
+    -- Scheduling an inactive job again does not reactivate it.
     EXECUTE format('SELECT count(cron.unschedule(j.jobid)) FROM cron.job AS j'
                    ' WHERE j.jobname IN (%L, %L) AND j.username = current_user AND NOT j.active',
                    'payonce-purge', 'payonce-purge-log');
@@ -2537,14 +2483,13 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.schedule_purge(text) IS
-'Lets pg_cron call guard.purge() on p_schedule (every night at 3:00; ''* * * * *'' is every minute; pg_cron reads it as
-GMT unless cron.timezone is set) as the owner of this schema, and delete that job''s run log after 7 days. Calling it
-again changes the schedule. Returns the id of the job payonce-purge. Raises IK011 for a null or empty schedule, and IK012
-where pg_cron is not in this database: the hint then holds the exact statements to run, and where. A schedule that
-pg_cron cannot read is its error 22023. The owner needs LOGIN and USAGE on schema cron.';
+'Makes pg_cron call guard.purge() as the owner of this schema, and delete that job''s run log after 7 days. p_schedule is a
+cron expression, in GMT unless cron.timezone is set; the default is 03:00 every night. Call it again to change the schedule.
+Returns the ID of the job payonce-purge. The owner needs LOGIN, and USAGE on schema cron.
+Raises IK011 for an empty schedule, 22023 for an invalid one, and IK012 if pg_cron is not in this database. The hint of
+IK012 has the statements to run.';
 
--- The registry of the errors that payonce's functions raise. Outcomes of
--- business are data and never stand here.
+-- Business outcomes are returned as data and never appear here.
 CREATE OR REPLACE FUNCTION guard.sqlstates()
 RETURNS TABLE (sqlstate text, name text, meaning text)
 LANGUAGE plpgsql
@@ -2563,7 +2508,7 @@ BEGIN
         ('IK007', 'invalid_fence', 'the fence is null'),
         ('IK008', 'invalid_status', 'the response status is not 100 to 599'),
         ('IK009', 'invalid_headers', 'the response headers are not a JSON object'),
-        ('IK010', 'contention', 'the key changed hands too often during one claim; try again'),
+        ('IK010', 'contention', 'other transactions changed the key too often during one claim; try again'),
         ('IK011', 'invalid_purge', 'a parameter of purge or schedule_purge is out of range'),
         ('IK012', 'pg_cron_missing', 'pg_cron is not in this database; the hint says what to do'),
         ('IK013', 'citus_missing', 'Citus is not in this database; the hint says what to do'),
@@ -2580,9 +2525,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.sqlstates() IS
-'The SQLSTATEs (class IK) that these functions raise, with name and meaning.';
+'Lists the SQLSTATEs of class IK that payonce''s functions raise, each with its name and meaning.';
 
--- The one place that names the state of a key for people.
 CREATE OR REPLACE FUNCTION guard.state(
     p_completed_at timestamptz,
     p_lease_until  timestamptz,
@@ -2606,11 +2550,10 @@ $function$;
 COMMENT ON FUNCTION guard.state(timestamptz, timestamptz, timestamptz, timestamptz) IS
 'Internal: held, in_doubt, completed or expired, as inspect and stats report it.';
 
--- Counts the keys by state, fast in a table of any size.
---
--- Open keys, whose work is running or in doubt, are counted one by one through
--- their index. The others are counted up to c_pages pages of table and c_expired
--- expired keys, and estimated beyond.
+-- Unfinished keys are always counted, through their index. The others are counted up to c_pages pages
+-- and c_expired expired keys, and estimated beyond that.
+-- Between vacuums that index has a dead entry for every completed request. A plain index scan marks
+-- each as dead once, whereas a bitmap scan would read all their rows on every call.
 CREATE OR REPLACE FUNCTION guard.stats()
 RETURNS TABLE (
     total                 bigint,
@@ -2627,6 +2570,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET jit = off
+SET enable_bitmapscan = off
 AS $function$
 DECLARE
     c_pages   CONSTANT int := 4096;
@@ -2638,7 +2582,7 @@ BEGIN
     SELECT count(*) FILTER (WHERE k.lease_until > v_now),
            count(*) FILTER (WHERE k.lease_until <= v_now),
            min(k.lease_until) FILTER (WHERE k.lease_until <= v_now),
-           -- Who asks what became of the work holds the key: it is in doubt still.
+           -- A key that was taken over is still in doubt while the new attempt runs.
            min(k.created_at) FILTER (WHERE k.lease_until <= v_now OR k.locked_at > k.created_at)
       INTO held, in_doubt, oldest_lease_past_due, in_doubt_since
       FROM guard.idempotency_keys AS k
@@ -2648,7 +2592,7 @@ BEGIN
       FROM guard.idempotency_keys AS k
      WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now;
 
-    -- Keys a page, as the last VACUUM or ANALYZE found; null before the first one.
+    -- Keys per page at the last VACUUM or ANALYZE; null before the first one.
     SELECT c.reltuples / c.relpages INTO v_density
       FROM pg_class AS c
      WHERE c.oid = 'guard.idempotency_keys'::regclass AND c.relpages > 0 AND c.reltuples > 0;
@@ -2677,12 +2621,11 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.stats() IS
-'One row: how many keys there are in all and by state (held, in_doubt, completed, expired and waiting for purge), when
-the oldest expired one expired, when the oldest lease ended without a response, and since when work has been in doubt, also
-while somebody asks about it. held and in_doubt are always counted. In a table above 32 MB completed and total are
-estimates, and so is expired above 20,000.';
+'Counts the keys, in total and by state. It also returns when the oldest expired key expired, when the oldest lease ended
+without a response, and since when a key has been in doubt, even if a retry now holds it. held and in_doubt are exact.
+completed and total are estimates if the table exceeds 32 MB, and so is expired above 20,000.';
 
--- How far purge has to walk; its caller has no right to ask the table itself.
+-- The caller of purge may not read the table itself.
 CREATE OR REPLACE FUNCTION guard.table_pages()
 RETURNS bigint
 LANGUAGE plpgsql
@@ -2718,9 +2661,9 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
-'For a caller that got no answer from claim and did nothing: takes that claim back, so that a retry starts at once. p_ttl is
-that of the call, which needs random microseconds, since by it alone the claim is told from somebody else''s. Returns false,
-and changes nothing, when there is no such claim. Raises IK001, IK002, and IK006 for a life of whole seconds.';
+'Undoes a claim whose result was lost, so that a retry can start at once. New code should use cancel_request. The claim is
+identified by its p_ttl alone, which must therefore have random microseconds. Returns false, and changes nothing, if there
+is no such claim. Raises IK001, IK002, and IK006 for a TTL of whole seconds.';
 
 -- The caller never saw the fencing token. cancel_request identifies the claim by its token, and unclaim by its TTL.
 -- Locks: the key's row. Waits for a claim that is still being committed.
@@ -2756,7 +2699,6 @@ $function$;
 COMMENT ON FUNCTION guard.undo_claim(text, text, bytea, interval) IS
 'Internal: the rules of cancel_request and unclaim.';
 
--- Takes back what schedule_purge did.
 CREATE OR REPLACE FUNCTION guard.unschedule_purge()
 RETURNS boolean
 LANGUAGE plpgsql
@@ -2764,7 +2706,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
--- It cannot tell that the dynamic statements write.
+-- plpgsql_check cannot see that the dynamic statements write.
 -- @plpgsql_check_options: performance_warnings = off
 DECLARE
     v_place    text;
@@ -2797,8 +2739,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.unschedule_purge() IS
-'Removes the jobs of schedule_purge and the log of their runs. Returns false when there were none. Raises IK012 where
-pg_cron is in another database: the hint then holds the exact statement to run, and where.';
+'Removes the jobs of schedule_purge and their run log. Returns false if there were none. Raises IK012 if pg_cron is in
+another database; the hint has the statement to run there.';
 
 -- The number is GuardVersion in sql/sql.go.
 CREATE OR REPLACE FUNCTION guard.version()
@@ -2943,7 +2885,7 @@ BEGIN
 END;
 $do$;
 
--- What the server calls, as a member of payonce_app. It may do nothing else here.
+-- The functions that members of payonce_app may call. They have no other rights in this schema.
 GRANT USAGE ON SCHEMA guard TO payonce_app;
 DO $do$
 DECLARE

@@ -25,7 +25,7 @@ SELECT is(close_key(c::text, (claim(c::text)).fence, status, result, tx, options
     (500, 'by_status', 'none', '', 'abandoned in_doubt effects'), (503, 'by_status', 'none', '', 'abandoned in_doubt effects'),
     (500, 'by_status', 'none', 'recovers', 'abandoned in_doubt effects'), (503, 'by_status', 'none', 'recovers', 'abandoned held effects'),
     (504, 'by_status', 'none', 'recovers', 'abandoned held effects'), (408, 'by_status', 'none', 'recovers', 'abandoned held effects'),
-    (408, 'by_status', 'none', 'recovers, store 408', 'completed completed'), (503, 'by_status', 'ended', 'recovers', 'abandoned in_doubt'),
+    (408, 'by_status', 'none', 'recovers, store 408', 'completed completed'), (503, 'by_status', 'ended', 'recovers', 'abandoned held'),
     (503, 'unknown', 'none', 'recovers', 'abandoned in_doubt effects'), (503, 'no_effect', 'none', 'recovers', 'released absent'),
     (200, 'unknown', 'none', '', 'abandoned in_doubt effects'), (502, 'unknown', 'ended', '', 'abandoned in_doubt effects'),
     (200, 'no_effect', 'none', '', 'released absent'), (200, 'no_effect', 'none', 'recovered', 'abandoned in_doubt'),

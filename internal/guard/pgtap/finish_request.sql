@@ -1,6 +1,6 @@
 -- guard.finish_request
 BEGIN;
-SELECT plan(25);
+SELECT plan(28);
 
 -- The outcome, and the key's state afterwards.
 CREATE FUNCTION respond(p_key text, p_fence bigint, p_status int, p_transaction text DEFAULT 'none', p_flag text DEFAULT '')
@@ -18,7 +18,8 @@ SELECT is(respond(c::text, (claim(c::text)).fence, status, tx, flag), expected, 
     (408, 'none', '', 'abandoned in_doubt'), (408, 'none', 'store 408', 'completed completed'),
     (201, 'open', '', 'completed completed'), (402, 'open', '', 'failed held'), (201, 'open', 'no effect', 'failed held'),
     (201, 'ended', '', 'failed absent'), (402, 'ended', '', 'completed completed'),
-    (500, 'ended', 'recovered', 'released absent'), (500, 'ended', 'recovers', 'abandoned in_doubt')
+    (500, 'ended', 'recovered', 'released absent'), (500, 'ended', 'recovers', 'abandoned in_doubt'),
+    (503, 'none', 'recovers', 'abandoned in_doubt'), (503, 'ended', 'recovers', 'abandoned in_doubt'), (503, 'ended', '', 'released absent')
   ) AS c (status, tx, flag, expected);
 
 SELECT fence AS stale FROM claim() \gset
