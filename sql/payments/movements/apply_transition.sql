@@ -1,7 +1,6 @@
--- Moves an attempt by the transition table. No other function changes a movement's status,
--- except the fast path of finish_attempt, which a test compares with this one.
+-- Stores a transition that needs no weighing: a takeover, a resend, or a dispute's result.
 --
--- The caller has locked the order and the attempt, and has weighed the evidence.
+-- The caller has locked the order and the attempt.
 CREATE OR REPLACE FUNCTION payments.apply_transition(p_attempt payments.movements, p_evidence payments.evidence)
 RETURNS payments.movements
 LANGUAGE plpgsql
@@ -10,41 +9,18 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_now   timestamptz := clock_timestamp();
-    v_state text := coalesce(p_attempt.failure_kind, p_attempt.status);
-    v_next  text;
-    v_row   payments.movements := p_attempt;
+    v_row payments.movements := payments.decide_transition(p_attempt => p_attempt, p_evidence => p_evidence, p_now => clock_timestamp());
 BEGIN
-    IF v_state = 'returned' AND p_attempt.direct IS NULL AND p_attempt.kind = 'refund' AND p_evidence.source = 'query'
-        AND p_evidence.result IN ('pending', 'succeeded')
-    THEN
-        -- A released version may have applied the failure of an earlier try to this row.
-        v_state := 'refused';
+    IF (v_row.status, v_row.failure_kind) IS DISTINCT FROM (p_attempt.status, p_attempt.failure_kind) THEN
+        UPDATE payments.movements AS m
+           SET status = v_row.status, failure_kind = v_row.failure_kind, failure_code = v_row.failure_code,
+               failure_message = v_row.failure_message, updated_at = v_row.updated_at
+         WHERE m.merchant = p_attempt.merchant AND m.movement_id = p_attempt.movement_id
+        RETURNING m.* INTO v_row;
     END IF;
-    SELECT t.next_state INTO v_next
-      FROM payments.list_transitions() AS t
-     WHERE p_attempt.kind = ANY (t.kinds) AND v_state = ANY (t.states) AND t.evidence = p_evidence.result;
-    IF NOT FOUND THEN
-        RETURN p_attempt;
-    END IF;
-
-    v_row.failure_kind := CASE WHEN v_next IN ('unsent', 'refused', 'closed', 'returned') THEN v_next END;
-    v_row.status := CASE WHEN v_row.failure_kind IS NULL THEN v_next ELSE 'failed' END;
-    IF v_next IN ('pending', 'succeeded') OR p_evidence.result = 'resent' OR p_attempt.kind = 'dispute' THEN
-        v_row.failure_code := NULL;
-        v_row.failure_message := NULL;
-    ELSIF p_evidence.code IS NOT NULL OR v_next IN ('refused', 'closed', 'returned') THEN
-        v_row.failure_code := p_evidence.code;
-        v_row.failure_message := p_evidence.message;
-    END IF;
-    UPDATE payments.movements AS m
-       SET status = v_row.status, failure_kind = v_row.failure_kind, failure_code = v_row.failure_code,
-           failure_message = v_row.failure_message, updated_at = v_now
-     WHERE m.merchant = p_attempt.merchant AND m.movement_id = p_attempt.movement_id
-    RETURNING m.* INTO v_row;
     RETURN v_row;
 END;
 $function$;
 
 COMMENT ON FUNCTION payments.apply_transition(payments.movements, payments.evidence) IS
-'Internal: returns the attempt after p_evidence.result, unchanged if the transition table has no row for it.';
+'Internal: stores the result of decide_transition, and returns the attempt.';

@@ -32,4 +32,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.list_transitions() IS
-'Internal: which evidence moves which state where. apply_transition is its only reader.';
+'Internal: which evidence moves which state where. decide_transition is its only reader.';

@@ -1,5 +1,5 @@
 -- Hands an attempt to a new holder, which may send the same reference again. The time is
--- recorded first; apply_evidence takes it back if the holder leaves nothing in flight.
+-- recorded first; decide_attempt takes it back if the holder leaves nothing in flight.
 --
 -- The caller holds the key, if there is one, and has locked the order.
 CREATE OR REPLACE FUNCTION payments.resume_movement(

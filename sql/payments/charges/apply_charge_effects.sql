@@ -1,0 +1,45 @@
+-- Carries out what a charge's new state means for its order, its stock, cases and events.
+--
+-- Locks: stock. The caller has locked the order.
+CREATE OR REPLACE FUNCTION payments.apply_charge_effects(
+    p_before      payments.movements,
+    p_after       payments.movements,
+    p_evidence    payments.evidence,
+    p_auto_refund boolean
+)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_moved    boolean := (p_after.status, p_after.failure_kind) IS DISTINCT FROM (p_before.status, p_before.failure_kind);
+    v_evidence payments.evidence := p_evidence;
+BEGIN
+    IF p_after.status <> 'succeeded' THEN
+        IF v_moved OR p_before.debiting AND NOT p_after.debiting THEN
+            PERFORM payments.settle_order(p_merchant => p_after.merchant, p_order_id => p_after.order_id);
+        END IF;
+        RETURN;
+    END IF;
+    IF v_moved THEN
+        -- Without a time from the provider, a debit that was unresolved counts from when it was sent.
+        v_evidence.paid_at := coalesce(
+            p_evidence.paid_at, CASE WHEN p_before.direct AND payments.blocks_order(p_charge => p_before) THEN p_before.created_at END);
+        PERFORM payments.credit_payment(p_charge => p_after, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
+    END IF;
+    -- A partial total may include refunds that are pending or lost. Those are recorded when the provider names them.
+    IF p_evidence.source <> 'webhook' AND p_evidence.refunded_total >= p_after.amount THEN
+        PERFORM 1 FROM payments.orders AS o
+          WHERE o.merchant = p_after.merchant AND o.order_id = p_after.order_id AND o.paid_charge_id = p_after.movement_id AND o.refunded = 0;
+        IF FOUND AND NOT v_moved AND p_after.direct THEN
+            PERFORM payments.open_payment_case(p_charge => p_after, p_kind => 'refunded_at_provider');
+        END IF;
+        PERFORM payments.record_refunded_total(p_charge => p_after, p_total => p_evidence.refunded_total);
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.apply_charge_effects(payments.movements, payments.movements, payments.evidence, boolean) IS
+'Internal: the effects of evidence on a charge, which apply_evidence has stored as p_after.';

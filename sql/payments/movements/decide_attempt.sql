@@ -1,0 +1,76 @@
+-- Decides what one report of a provider does to one attempt. It reads and writes no table, so it is tested as a
+-- table of examples. apply_evidence stores the result and carries out its effects.
+CREATE OR REPLACE FUNCTION payments.decide_attempt(
+    p_attempt         payments.movements,
+    p_evidence        payments.evidence,
+    p_fence           bigint,
+    p_now             timestamptz,
+    OUT attempt       payments.movements,
+    OUT evidence      payments.evidence,
+    OUT ignored       boolean,
+    OUT journal_event text,
+    OUT reschedule    boolean
+)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    c_rechecks   CONSTANT int := 3;
+    v_is_holder  boolean := p_attempt.status = 'processing' AND p_attempt.fence = p_fence IS TRUE;
+    v_unresolved boolean := p_attempt.status IN ('processing', 'in_doubt');
+    v_moved      boolean;
+    v_trade_no   text;
+BEGIN
+    attempt := p_attempt;
+    IF v_is_holder AND p_evidence.in_flight IS NOT TRUE THEN
+        -- This holder left nothing in flight, but an earlier one may have.
+        attempt.sent_at := coalesce(p_attempt.earlier_sent_at, '-infinity');
+    END IF;
+    evidence := payments.weigh_evidence(p_attempt => attempt, p_evidence => p_evidence, p_now => p_now);
+    ignored := CASE
+        -- Only the holder knows whether it is about to send.
+        WHEN v_unresolved AND NOT v_is_holder AND evidence.result IN ('unknown', 'not_applied') THEN true
+        -- The holder may have cancelled the debit to end its doubt, which is no decline. Its result, or a query, decides.
+        WHEN evidence.source = 'webhook' AND evidence.result = 'closed' AND p_attempt.status = 'processing' AND p_attempt.direct
+            AND p_attempt.earlier_sent_at IS NOT NULL THEN true
+        ELSE false END;
+    reschedule := false;
+    IF ignored THEN
+        RETURN;
+    END IF;
+
+    attempt := payments.decide_transition(p_attempt => attempt, p_evidence => evidence, p_now => p_now);
+    v_moved := (attempt.status, attempt.failure_kind) IS DISTINCT FROM (p_attempt.status, p_attempt.failure_kind);
+    IF v_moved THEN
+        journal_event := attempt.kind || '_' || CASE WHEN attempt.failure_kind = 'unsent' THEN 'released' ELSE attempt.status END;
+        IF attempt.status IN ('pending', 'succeeded') OR evidence.conclusive THEN
+            attempt.sent_at := '-infinity';
+        END IF;
+        attempt.rechecks := CASE
+            WHEN payments.needs_rechecks(p_before => p_attempt, p_after => attempt, p_evidence => evidence, p_now => p_now) THEN c_rechecks
+            ELSE 0 END;
+        attempt.unmarked := attempt.kind = 'charge' AND attempt.status = 'succeeded' AND attempt.number = attempt.order_id IS TRUE;
+        attempt.debiting := false;
+    END IF;
+
+    -- Only a report that agrees with the attempt's state contributes details, so a late one overwrites nothing.
+    IF attempt.status = evidence.result OR v_moved AND evidence.result NOT IN ('unknown', 'not_applied') THEN
+        v_trade_no := CASE WHEN attempt.kind = 'charge' THEN evidence.trade_no ELSE evidence.refund_trade_no END;
+        attempt.trade_no := CASE WHEN v_moved THEN coalesce(v_trade_no, attempt.trade_no) ELSE coalesce(attempt.trade_no, v_trade_no) END;
+        attempt.next_action := coalesce(nullif(attempt.next_action, '{}'), evidence.next_action, '{}');
+        attempt.payable_until := coalesce(evidence.payable_until, attempt.payable_until);
+        attempt.debiting := attempt.status = 'pending' AND evidence.debiting IS TRUE;
+        attempt.unmarked := attempt.unmarked AND evidence.mark IS NULL AND evidence.source <> 'operator';
+    END IF;
+    attempt.spent := attempt.spent OR evidence.spent IS TRUE;
+
+    -- An attempt that a webhook decided stays due until its key has a response.
+    reschedule := v_moved AND (v_is_holder OR NOT v_unresolved OR p_attempt.idempotency_key = '') OR attempt.debiting AND NOT p_attempt.debiting;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.decide_attempt(payments.movements, payments.evidence, bigint, timestamptz) IS
+'Internal: the attempt after p_evidence, and the evidence as weighed. p_fence: the caller holds the attempt under this fencing token.
+ignored: nothing is stored. journal_event: null unless the state changes. reschedule: the next status query is planned anew.';

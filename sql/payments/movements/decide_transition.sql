@@ -1,0 +1,43 @@
+-- Looks up an attempt's next state in the transition table. No other function decides a movement's status,
+-- except the fast path of finish_attempt, which a test compares with this one. It reads and writes no table.
+CREATE OR REPLACE FUNCTION payments.decide_transition(p_attempt payments.movements, p_evidence payments.evidence, p_now timestamptz)
+RETURNS payments.movements
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_state text := coalesce(p_attempt.failure_kind, p_attempt.status);
+    v_next  text;
+    v_row   payments.movements := p_attempt;
+BEGIN
+    IF v_state = 'returned' AND p_attempt.direct IS NULL AND p_attempt.kind = 'refund' AND p_evidence.source = 'query'
+        AND p_evidence.result IN ('pending', 'succeeded')
+    THEN
+        -- A version before schema 9 may have applied the failure of an earlier try to this row.
+        v_state := 'refused';
+    END IF;
+    SELECT t.next_state INTO v_next
+      FROM payments.list_transitions() AS t
+     WHERE p_attempt.kind = ANY (t.kinds) AND v_state = ANY (t.states) AND t.evidence = p_evidence.result;
+    IF NOT FOUND THEN
+        RETURN p_attempt;
+    END IF;
+
+    v_row.failure_kind := CASE WHEN v_next IN ('unsent', 'refused', 'closed', 'returned') THEN v_next END;
+    v_row.status := CASE WHEN v_row.failure_kind IS NULL THEN v_next ELSE 'failed' END;
+    v_row.updated_at := p_now;
+    IF v_next IN ('pending', 'succeeded') OR p_evidence.result = 'resent' OR p_attempt.kind = 'dispute' THEN
+        v_row.failure_code := NULL;
+        v_row.failure_message := NULL;
+    ELSIF p_evidence.code IS NOT NULL OR v_next IN ('refused', 'closed', 'returned') THEN
+        v_row.failure_code := p_evidence.code;
+        v_row.failure_message := p_evidence.message;
+    END IF;
+    RETURN v_row;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.decide_transition(payments.movements, payments.evidence, timestamptz) IS
+'Internal: returns the attempt after p_evidence.result, unchanged if the transition table has no row for it.';

@@ -1,0 +1,29 @@
+-- A final state can still be overturned in three situations. It reads and writes no table.
+CREATE OR REPLACE FUNCTION payments.needs_rechecks(
+    p_before   payments.movements,
+    p_after    payments.movements,
+    p_evidence payments.evidence,
+    p_now      timestamptz
+)
+RETURNS boolean
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN CASE
+        -- Only the end of the in-flight window proved this failure, so the request may still succeed late.
+        WHEN p_after.status = 'failed' AND isfinite(p_after.sent_at) AND p_evidence.in_flight_window > interval '0' THEN true
+        -- The buyer may still pay the page of an attempt that a failover lost.
+        WHEN p_after.status = 'failed' AND p_evidence.in_use THEN true
+        -- A debit that took this long may have a cancel in flight, which would reverse it.
+        WHEN p_after.status = 'succeeded' AND p_after.kind = 'charge' AND p_before.direct
+            AND (p_before.status = 'failed' OR payments.blocks_order(p_charge => p_before))
+            AND p_before.created_at < p_now - interval '1 minute' THEN true
+        ELSE false END;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.needs_rechecks(payments.movements, payments.movements, payments.evidence, timestamptz) IS
+'Internal: whether the reconciler keeps querying an attempt that has just reached a final state.';

@@ -1,0 +1,55 @@
+-- Checks that a report is about this attempt's money. A report about other money must give the attempt none of
+-- its facts, and opens a case if that money has moved.
+--
+-- The caller has locked the order.
+CREATE OR REPLACE FUNCTION payments.screen_evidence(p_attempt payments.movements, p_evidence payments.evidence)
+RETURNS payments.evidence
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_outcome  text := (payments.match_attempt(p_evidence => p_evidence, p_attempt => p_attempt)).outcome;
+    v_case_key text := coalesce(p_evidence.refund_trade_no, p_evidence.trade_no, p_attempt.movement_id);
+    v_evidence payments.evidence;
+    v_detail   jsonb;
+BEGIN
+    IF v_outcome = 'matched' THEN
+        RETURN p_evidence;
+    END IF;
+    v_evidence.source := p_evidence.source;
+    v_evidence.result := 'unknown';
+    v_evidence.code := v_outcome;
+    v_detail := payments.describe_evidence(p_evidence => p_evidence)
+                || jsonb_build_object('provider', p_attempt.provider, 'number', coalesce(p_attempt.number, p_attempt.order_id));
+    IF v_outcome = 'foreign' THEN
+        v_evidence.result := 'declined';
+        v_evidence.code := 'number_in_use';
+        v_evidence.message := 'another system on this provider account uses the reference ' || (v_detail ->> 'number');
+        IF p_attempt.unmarked THEN
+            PERFORM payments.open_case(p_merchant => p_attempt.merchant, p_kind => 'unverified_payment', p_order_id => p_attempt.order_id,
+                                       p_charge_id => p_attempt.movement_id, p_event_key => p_attempt.movement_id, p_detail => v_detail);
+        END IF;
+    ELSIF v_outcome IN ('amount_mismatch', 'earlier_payment') AND p_evidence.result IN ('succeeded', 'returned') THEN
+        -- The advice for amount_mismatch is about a payment, so a refund gets another kind of case.
+        v_outcome := CASE WHEN p_attempt.kind = 'refund' THEN 'refunded_twice' ELSE v_outcome END;
+        PERFORM payments.open_case(
+            p_merchant => p_attempt.merchant, p_kind => v_outcome, p_order_id => p_attempt.order_id,
+            p_charge_id => coalesce(p_attempt.of_id, p_attempt.movement_id), p_event_key => v_case_key, p_detail => v_detail);
+        -- The reference is used up. The attempt ends once an operator has dealt with that money.
+        IF EXISTS (SELECT 1 FROM payments.cases AS c
+                    WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.kind = v_outcome
+                      AND c.event_key = v_case_key AND c.resolved_at IS NOT NULL)
+        THEN
+            v_evidence.result := 'declined';
+            v_evidence.spent := true;
+        END IF;
+    END IF;
+    v_evidence.conclusive := v_evidence.result = 'declined';
+    RETURN v_evidence;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.screen_evidence(payments.movements, payments.evidence) IS
+'Internal: returns p_evidence if it passes the checks of match_attempt, and otherwise only what the mismatch proves.';

@@ -1,0 +1,29 @@
+-- Carries out what a refund's new state means for its order, cases and events.
+--
+-- The caller has locked the order.
+CREATE OR REPLACE FUNCTION payments.apply_refund_effects(p_before payments.movements, p_after payments.movements, p_evidence payments.evidence)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_before text := p_before.status;
+BEGIN
+    IF (p_after.status, p_after.failure_kind) IS DISTINCT FROM (p_before.status, p_before.failure_kind) AND p_after.status <> 'in_doubt' THEN
+        IF p_before.status = 'failed' AND p_after.status <> 'failed' AND p_before.direct AND NOT isfinite(p_before.sent_at) THEN
+            -- Nothing was in flight, so after lost commits this is the client's own retry and not a late success.
+            PERFORM 1 FROM payments.recoveries AS r WHERE r.detected_at > p_before.updated_at;
+            v_before := CASE WHEN FOUND THEN 'processing' ELSE 'failed' END;
+        END IF;
+        PERFORM payments.settle_refund(p_refund => p_after, p_before => v_before);
+    END IF;
+    IF p_evidence.undelivered AND p_after.status = 'pending' THEN
+        PERFORM payments.open_refund_case(p_refund => p_after, p_kind => 'refund_undelivered', p_code => p_evidence.code);
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.apply_refund_effects(payments.movements, payments.movements, payments.evidence) IS
+'Internal: the effects of evidence on a refund, which apply_evidence has stored as p_after.';
