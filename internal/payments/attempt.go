@@ -18,7 +18,7 @@ type attempt struct {
 	movement Movement
 	holder   guard.Holder
 	respond  Respond
-	// send asks the provider to move the money. Nil: this holder may only query.
+	// send asks the provider to move the money. If it is nil, this holder may only query.
 	send func(context.Context) psp.Result
 	// claimedAt is before the claim, so that it also bounds a server that was paused and does
 	// not know that its lease has ended.
@@ -26,7 +26,7 @@ type attempt struct {
 	lease     *guard.Lease
 
 	sent bool
-	// inFlight: this holder sent a request whose result is unknown.
+	// inFlight says that this holder sent a request whose result is unknown.
 	inFlight bool
 }
 
@@ -104,7 +104,7 @@ func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
 	return found
 }
 
-// mayResend tells whether the same reference can be sent again without moving money twice.
+// mayResend reports whether the same reference can be sent again without moving money twice.
 func (a *attempt) mayResend(found report) bool {
 	m, policy := a.movement, a.policyOf(a.movement)
 	switch {

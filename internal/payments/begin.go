@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/payonce/payonce/internal/database/postgres"
@@ -12,73 +11,19 @@ import (
 )
 
 const (
-	// callTime bounds one call of the database, so that a connection that went
-	// silent leaves time to ask through another.
+	// callTime bounds one database call, so that a silent connection leaves time to retry on another.
 	callTime = 2 * time.Second
-	// settleTime bounds all that is tried to end a charge in the database. It
-	// rides out a restart or a failover; what is left of the lease covers it.
+	// settleTime bounds all tries to store an attempt's result. It outlasts a restart or a failover, and the lease covers it.
 	settleTime = 10 * time.Second
-	// busyWait bounds the wait for a free connection, and for a turn at an order, before
-	// anything has begun.
+	// busyWait bounds the wait for a connection, and for an order, before a request has started.
 	busyWait = time.Second
-	// beginTime bounds all that is tried to begin one.
+	// beginTime bounds all tries to start an attempt.
 	beginTime = 5 * time.Second
-	// maxCrowd is how many requests may begin something on one order at a time: they
-	// wait for each other in the database, each with a connection that others need.
-	maxCrowd = 3
 )
 
-// crowds lets few at each order at a time.
-type crowds struct {
-	mu sync.Mutex
-	at map[string]*crowd
-}
-
-type crowd struct {
-	inside chan struct{}
-	number int // inside or waiting
-}
-
-// enter waits for its turn at an order, but not for long.
-func (c *crowds) enter(ctx context.Context, order string) (leave func(), entered bool) {
-	c.mu.Lock()
-	here := c.at[order]
-	if here == nil {
-		here = &crowd{inside: make(chan struct{}, maxCrowd)}
-		if c.at == nil {
-			c.at = map[string]*crowd{}
-		}
-		c.at[order] = here
-	}
-	here.number++
-	c.mu.Unlock()
-	gone := func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if here.number--; here.number == 0 {
-			delete(c.at, order)
-		}
-	}
-	leave = func() { <-here.inside; gone() }
-	select {
-	case here.inside <- struct{}{}:
-		return leave, true
-	default:
-	}
-	wait, cancel := context.WithTimeout(ctx, busyWait)
-	defer cancel()
-	select {
-	case here.inside <- struct{}{}:
-		return leave, true
-	case <-wait.Done():
-		gone()
-		return nil, false
-	}
-}
-
-// begin calls once, and again only when the call reached the database and its
-// answer was lost: the caller may hold the key then. The client hanging up must
-// not make that happen. busy: the order is locked, and nothing was begun.
+// begin makes the call that starts an attempt. It repeats the call only if the response was lost, because this
+// server may then hold the key. A client's disconnect must not cause that, so it cancels nothing.
+// busy reports that the order is locked and nothing was started.
 func (s *Service) begin(
 	ctx context.Context, merchant, orderID string, call func(ctx context.Context, db guard.DB, again bool) error,
 ) (busy bool, err error) {
@@ -101,12 +46,12 @@ func (s *Service) begin(
 	return false, err
 }
 
-// errNotEnded: the first call itself may have the order locked, such as while its commit
-// waits for a standby, so that nobody can say that nothing was begun.
+// errNotEnded is for a lock that the first call itself may hold, such as while its commit waits for a standby.
+// The attempt may therefore have started.
 var errNotEnded = errors.New("the database is still busy with an earlier call")
 
-// busyOr is the Result of a begin that failed. A lock may also be that of a commit which
-// waits for a standby that is away: then a commit of our own does not end either.
+// busyOr returns OrderBusy for a locked order, and otherwise the error. The lock may belong to a commit that waits
+// for an absent standby, which is an outage. A commit of our own then waits too, which tells the two apart.
 func (s *Service) busyOr(ctx context.Context, err error, merchant, doing string) (Result, error) {
 	if err == nil || postgres.Locked(err) {
 		ctx, cancel := context.WithTimeout(ctx, callTime)

@@ -28,9 +28,8 @@ type ChargeRequest struct {
 	Metadata map[string]string
 }
 
-// terms is a hash of what the provider is told besides: with the same terms, a buyer
-// goes on with the same trade.
-func (r ChargeRequest) terms() string {
+// hashParameters hashes the provider's own fields. A request with the same hash continues the buyer's open charge.
+func (r ChargeRequest) hashParameters() string {
 	if len(r.Fields) == 0 {
 		return ""
 	}
@@ -43,8 +42,7 @@ func (r ChargeRequest) terms() string {
 
 // ChargeOrder claims the key and, when it is claimed, charges the order.
 //
-// An error means that the database did not answer: nothing was charged, or
-// what was charged is in doubt and its key is still held.
+// An error means that the database failed. Either nothing was charged, or the charge is in doubt and its key is still held.
 func (s *Service) ChargeOrder(ctx context.Context, request ChargeRequest, respond Respond) (result Result, err error) {
 	for range maxReferences {
 		result, err = s.lookUpFirst(ctx, request.Guard.Scope, request.OrderID, request.Money, func() (Result, error) {
@@ -75,7 +73,7 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, respond
 	params := startChargeParams{
 		Merchant: request.Guard.Scope, Key: request.Guard.Key, Path: request.Guard.Path, Hash: request.Guard.Hash,
 		OrderID: request.OrderID, ChargeID: newChargeID(installation, account.NumberPrefix, request),
-		Provider: request.Provider, Account: accountName, Method: request.Method, Terms: request.terms(), Direct: provider.DebitsDirectly(toSend),
+		Provider: request.Provider, Account: accountName, Method: request.Method, Terms: request.hashParameters(), Direct: provider.DebitsDirectly(toSend),
 		Amount: request.Money.Amount, Currency: request.Money.Currency, Metadata: encodeStrings(request.Metadata),
 		Lease: s.config.Lease, TTL: s.config.TTL, Checkout: s.config.Checkout,
 	}

@@ -8,11 +8,11 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// ErrNoOtherAccount means that a refund's provider cannot be told where else to send it.
+// ErrNoOtherAccount means that a refund's provider cannot redirect it to another account.
 var ErrNoOtherAccount = errors.New("this provider cannot send a refund to another account")
 
-// Deliver tells a refund's provider where to send money that it could not give to the
-// buyer; fields are the provider's own. What becomes of it the provider tells later.
+// Deliver redirects a refund that could not reach the buyer. fields are the provider's own, and the provider
+// reports the result later.
 func (s *Service) Deliver(ctx context.Context, merchant, refundID string, fields map[string]string) (psp.Result, error) {
 	refund, err := s.Movement(ctx, merchant, Refund, refundID)
 	if err != nil {

@@ -83,7 +83,7 @@ const (
 	sendCall call = iota
 	queryCall
 	closeCall
-	operatorCall // a person looked it up
+	operatorCall // An operator looked it up.
 )
 
 // report is a provider's result with the call that returned it.
@@ -93,7 +93,7 @@ type report struct {
 	call call
 }
 
-// decisive tells whether the provider knows the attempt and said where it stands.
+// decisive reports whether the provider knows the attempt and returned its state.
 func (r report) decisive() bool {
 	return r.Verdict == psp.Succeeded || r.Verdict == psp.Pending || r.Verdict == psp.Terminal
 }

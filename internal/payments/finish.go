@@ -105,8 +105,7 @@ func (a *attempt) store(ctx context.Context, e *evidence) (Result, error) {
 	return result, nil
 }
 
-// endOf names how claimed work ended, for the metrics: where it stands when its
-// response is stored, else what became of its key.
+// endOf returns the metrics label of finished work: its status if a response is stored, and otherwise the outcome for its key.
 func endOf(outcome guard.Outcome, status Status) string {
 	switch outcome {
 	case guard.Completed, guard.Replay, "":

@@ -2,7 +2,7 @@ package payments
 
 import "github.com/payonce/payonce/internal/telemetry/metrics"
 
-// BacklogMetrics tells what waits in schema payments.
+// BacklogMetrics reads the amount of waiting work from schema payments.
 var BacklogMetrics = metrics.Reading{
 	Name: "backlog",
 	SQL: `SELECT b.due_charges::double precision, b.due_refunds::double precision,

@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Kind tells charges from refunds.
+// Kind distinguishes charges, refunds and disputes.
 type Kind string
 
 // The kinds of a movement.
@@ -19,7 +19,7 @@ const (
 	Refund Kind = "refund"
 )
 
-// Status is where a movement stands.
+// Status is the state of a movement.
 type Status string
 
 // The statuses of a movement.
@@ -31,15 +31,15 @@ const (
 	InDoubt    Status = "in_doubt"
 )
 
-// Movement is one trade or one refund at a provider, as its merchant may see it.
+// Movement is a charge, refund or dispute at a provider.
 type Movement struct {
 	ID      string
 	Kind    Kind
 	OrderID string
-	// ChargeID is the charge whose money goes back; empty for a charge.
+	// ChargeID is the charge that is refunded or disputed. It is empty for a charge.
 	ChargeID string
 	Provider string
-	// Number is ours at the provider.
+	// Number is our merchant reference at the provider.
 	Number         string
 	Method         string
 	Money          money.Money
@@ -60,15 +60,14 @@ type Movement struct {
 	merchant, account, key string
 	fence                  int64
 	direct                 *bool
-	// sentBefore: an earlier holder sent a request whose result is unknown.
+	// sentBefore says that an earlier holder sent a request whose result is unknown.
 	sentBefore bool
 	sentAt     time.Time
 	// charge is what a refund's provider needs to find its charge.
 	charge *Movement
 }
 
-// Respond writes the response to be stored for a charge or refund that has ended:
-// pending, succeeded or failed.
+// Respond builds the response to store for a charge or refund that is pending, succeeded or failed.
 type Respond func(Movement) (guard.Response, error)
 
 // Movement returns a charge or refund of the merchant in its present state.
@@ -84,7 +83,7 @@ func (s *Service) Movement(ctx context.Context, merchant string, kind Kind, id s
 	return movement, nil
 }
 
-// trade names the trade of a charge.
+// trade identifies a charge to its provider.
 func (m Movement) trade() psp.Trade {
 	return psp.Trade{
 		Number: m.Number, Mark: psp.Mark{ChargeID: m.ID, OrderID: m.OrderID}, Money: m.Money, Method: m.Method,
@@ -104,7 +103,7 @@ func (m Movement) refund(reason string) psp.RefundRequest {
 	return request
 }
 
-// movesMoney tells whether our request alone can move the money. For an attempt of a released
+// movesMoney reports whether our request alone can move the money. For an attempt of a released
 // version that is unknown, and so assumed.
 func (m Movement) movesMoney() bool { return m.direct == nil || *m.direct }
 

@@ -8,23 +8,22 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Effect is what a notification did.
+// Effect is what a provider webhook did.
 type Effect string
 
-// The effects of payments.apply_webhook. Only the first four are to be
-// acknowledged; anything else the provider shall send again.
+// The effects of payments.apply_webhook. Only the first four are acknowledged, so the provider resends all others.
 const (
 	Applied   Effect = "applied"
 	Duplicate Effect = "duplicate"
-	// Recorded: not applied, but put before a person where money moved.
+	// Recorded means that the webhook was not applied. If money moved, a case is open.
 	Recorded Effect = "recorded"
-	// Foreign: it is about another program's trade, which shares our merchant account.
+	// Foreign means that the payment belongs to another system on our provider account.
 	Foreign Effect = "foreign"
-	// Unclear: nothing happened, since another request still works on this order.
+	// Unclear means that nothing changed, because another request is still working on the order.
 	Unclear Effect = "conflict"
 )
 
-// Acknowledged tells whether the provider may forget the notification.
+// Acknowledged reports whether the provider may stop resending the webhook.
 func (e Effect) Acknowledged() bool {
 	return e == Applied || e == Duplicate || e == Recorded || e == Foreign
 }

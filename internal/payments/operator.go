@@ -10,11 +10,9 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// errNothingToEnd is an error of the caller.
 var errNothingToEnd = errors.New("this key started no charge and no refund")
 
-// ByHand is a key that a person has taken over, with the charge or refund that
-// it started and that nobody has ended.
+// ByHand is a key that an operator has taken over, with its unresolved charge or refund.
 type ByHand struct {
 	// Outcome is taken, held, completed or gone; sql/guard/operator_take.sql
 	// says what each means. The rest is set for taken only.
@@ -23,7 +21,7 @@ type ByHand struct {
 	Movement Movement
 }
 
-// TakeByHand takes an open key over for a person.
+// TakeByHand takes an open key over for an operator.
 func (s *Service) TakeByHand(ctx context.Context, o guard.Operation) (ByHand, error) {
 	var row resultRow
 	err := s.db.QueryRow(ctx, operatorTake.SQL, operatorTake.Args(operatorTakeParams{
@@ -38,15 +36,13 @@ func (s *Service) TakeByHand(ctx context.Context, o guard.Operation) (ByHand, er
 	}, nil
 }
 
-// EndByHand ends the charge or refund of a taken key as a person found it to be
-// at the provider: Succeeded, Terminal (refused for good) or NotFound (the money
-// surely did not move, the key is free again). What a notification has decided
-// already stays as it is and gets its response.
+// EndByHand records what an operator found at the provider: Succeeded, Terminal (declined) or NotFound
+// (no money moved, which frees the key). A result that a webhook has already decided stays, and gets its response.
 func (s *Service) EndByHand(ctx context.Context, taken ByHand, verdict psp.Result, respond Respond) (Result, error) {
 	if taken.Movement.ID == "" {
 		return Result{}, errNothingToEnd
 	}
-	// Once it is begun it is ended, whatever becomes of the person's terminal.
+	// The operator's disconnect must not leave the key half resolved.
 	ctx = context.WithoutCancel(ctx)
 	a := attempt{
 		Service: s, movement: taken.Movement, holder: taken.Holder, respond: respond, claimedAt: time.Now(),

@@ -23,7 +23,7 @@ type OrderRequest struct {
 	OrderID string
 	Money   money.Money
 	Items   []OrderItem
-	// ExpiresAt is when the order closes if it is not paid; zero: never.
+	// ExpiresAt is when the order closes unless it is paid. Zero means never.
 	ExpiresAt time.Time
 	Metadata  map[string]string
 }
@@ -151,7 +151,7 @@ func (s *Service) Orders(ctx context.Context, merchant string, f OrderFilter) ([
 	return found, nil
 }
 
-// CancelOrder ends an order for its merchant: Closed, Closing, OrderPaid, OrderUnknown or
+// CancelOrder cancels an order and returns Closed, Closing, OrderPaid, OrderUnknown or
 // OrderBusy. Repeating it is harmless.
 func (s *Service) CancelOrder(ctx context.Context, merchant, orderID string) (guard.Outcome, error) {
 	var outcome guard.Outcome
@@ -163,8 +163,7 @@ func (s *Service) CancelOrder(ctx context.Context, merchant, orderID string) (gu
 	return outcome, nil
 }
 
-// NewOrderID makes an order number that every provider takes: 27 letters and
-// digits, growing with time.
+// NewOrderID makes an order ID that every provider accepts: 27 letters and digits, ordered by time.
 func NewOrderID() (string, error) {
 	id, err := uuid.NewV7()
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package payments charges orders: it begins a charge in SQL, asks a provider,
-// and ends the charge in SQL. What a key or an order permits is decided by the
-// functions of schema payments; what a provider's answer means, by its adapter.
+// Package payments charges and refunds orders. It starts an attempt in SQL, calls the provider, and finishes the
+// attempt in SQL. The functions of schema payments decide what a key or an order permits, and each provider's
+// adapter decides what that provider's response means.
 package payments
 
 import (
@@ -38,7 +38,7 @@ const (
 	RefundInProgress     guard.Outcome = "refund_in_progress"
 	ChargeDisputed       guard.Outcome = "charge_disputed"
 
-	// Recovering: commits may be lost, and the provider has not been asked about the order yet.
+	// Recovering means that commits may be lost, and that the providers have not been queried about the order yet.
 	Recovering guard.Outcome = "look_first"
 
 	superseded guard.Outcome = "superseded"
@@ -47,22 +47,21 @@ const (
 )
 
 const (
-	// OrderBusy says that others are at work on the order, so that nothing was begun.
+	// OrderBusy means that other requests have the order locked, so this one was not started.
 	OrderBusy guard.Outcome = "order_busy"
-	// Closed is an order that was cancelled.
+	// Closed means that the order was cancelled.
 	Closed guard.Outcome = "closed"
-	// Closing is one whose charges are being closed at their providers first.
+	// Closing means that the order's charges must first be closed at their providers.
 	Closing guard.Outcome = "closing"
 )
 
-// How a claimed charge ended when no response was stored.
+// The outcomes of a claimed charge or refund for which no response was stored.
 const (
-	// Released: the money surely did not move; the provider could not be used.
+	// Released means that the provider could not be used, and that no money moved.
 	Released guard.Outcome = "released"
-	// Rejected: as Released, but the provider answered and would not take the
-	// request, which is for the operator to mend.
+	// Rejected is Released for a request that the provider refused to accept. An operator has to fix the cause.
 	Rejected guard.Outcome = "rejected"
-	// LeftInDoubt: nobody knows yet whether the money moved.
+	// LeftInDoubt means that it is not yet known whether the money moved.
 	LeftInDoubt guard.Outcome = "left_in_doubt"
 )
 
@@ -86,23 +85,22 @@ type Order struct {
 	Status       string
 	PaidChargeID string
 	OpenChargeID string
-	// Refunded is how much of the payment went back, in minor units.
+	// Refunded is the refunded amount, in minor units.
 	Refunded int64
-	// Disputed is how much the buyer's bank took back, in minor units, but for what was won.
+	// Disputed is the amount of open and lost disputes, in minor units.
 	Disputed int64
-	// ExpiresAt is when the order closes if it is not paid; zero: never.
+	// ExpiresAt is when the order closes unless it is paid. Zero means never.
 	ExpiresAt time.Time
-	// CancelledAt is when its merchant cancelled it; zero: not.
+	// CancelledAt is zero unless the merchant has cancelled the order.
 	CancelledAt time.Time
 	CreatedAt   time.Time
 	UpdatedAt   time.Time
 	Metadata    map[string]string
 }
 
-// Service charges orders.
+// Service charges and refunds orders.
 type Service struct {
-	// begins and reads fail early when every connection is in use; what has
-	// begun may wait for one.
+	// db fails early when every connection is in use. settling is for work that has started, and waits longer.
 	db, settling guard.DB
 	pool         *pgxpool.Pool // for lists
 	batcher      *postgres.Batcher
@@ -114,7 +112,7 @@ type Service struct {
 	installation atomic.Pointer[string]
 	metrics      *metrics.Metrics
 	config       Config
-	orders       crowds
+	orders       orderLimiter
 	log          *slog.Logger
 	halted       context.Context
 	halt         context.CancelFunc
@@ -159,15 +157,13 @@ func (s *Service) finishing(orderID string, wait time.Duration) guard.DB {
 	return postgres.Storing{DB: s.batcher.Queue(postgres.Finishing, wait).For(orderID)}
 }
 
-// Metrics is what the service counts; the server adds its requests.
+// Metrics returns the service's metrics, to which the server adds those of its requests.
 func (s *Service) Metrics() *metrics.Metrics { return s.metrics }
 
-// Halt ends what is still asked of providers: those charges and refunds are
-// left in doubt at once, so that a server can stop without waiting for them.
+// Halt cancels the running provider calls, so that a server can stop. Their charges and refunds are left in doubt.
 func (s *Service) Halt() { s.halt() }
 
-// Ready tells whether the database can do what a charge needs: it has to run a
-// function of the guard, since PL/pgSQL may be missing where SQL works.
+// Ready checks that the database can serve a charge. It calls a guard function, because plain SQL may work where PL/pgSQL does not.
 func (s *Service) Ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()

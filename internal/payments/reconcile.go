@@ -38,11 +38,11 @@ const (
 // dueAtOnce is how many due attempts are listed, since other workers may claim the first ones.
 const dueAtOnce = 20
 
-// Due names an attempt, or an order, whose time has come.
+// Due identifies an attempt or an order that background work has to process.
 type Due struct{ Merchant, OrderID, MovementID string }
 
 // Inquire claims the attempt that is next in line at one of the providers, or the merchant's
-// attempt with id if that is not empty, and does its task. False: none is due.
+// attempt with id if that is not empty, and does its task. It returns false if none is due.
 func (s *Service) Inquire(ctx context.Context, providers []string, merchant, id string, respond Respond) (Inquiry, bool, error) {
 	var failed error
 	for progress := true; progress; {

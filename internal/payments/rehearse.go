@@ -11,8 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Rehearse begins a charge on an order that nobody has and finishes it, without
-// a provider; to be rolled back.
+// Rehearse warms up a connection with a charge on a new order, without a provider. The caller rolls it back.
 func Rehearse(ctx context.Context, tx pgx.Tx) error {
 	const merchant, path = "rehearsal", "POST /v1/charges"
 	id, hash := rand.Text(), sha256.Sum256(nil)

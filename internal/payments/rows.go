@@ -10,8 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// movementColumns are a movement, and the charge that a refund is of, as they are stored;
-// null where a result has none.
+// movementColumns hold a stored movement and, for a refund, its charge. Either may be null.
 type movementColumns struct{ row, charge *movementRow }
 
 // movementRow is a row of payments.movements.
@@ -55,7 +54,7 @@ func (c *movementColumns) movement() Movement {
 	return m
 }
 
-// movement has no ID where there is none: PostgreSQL has a null for that, and a row of nulls.
+// movement returns the zero Movement for a null, and for a row of nulls.
 func (r *movementRow) movement() Movement {
 	if r == nil || r.ID == "" {
 		return Movement{}
@@ -75,8 +74,7 @@ func (r *movementRow) movement() Movement {
 	}
 }
 
-// numberOf is our number at the provider. A charge of schema version 3 has none of its
-// own: the order's, and at Stripe the attempt with it.
+// numberOf returns the merchant reference. Schema version 3 stored none: it used the order ID, at Stripe with the attempt's number.
 func numberOf(number *string, provider, orderID string, attempt *int32) string {
 	switch {
 	case number != nil:
@@ -131,8 +129,8 @@ func (r *taskRow) targets() []any {
 	return append([]any{&r.task, &r.fence}, r.movement.targets()...)
 }
 
-func resultOf(answer guard.Result) Result {
-	return Result{Outcome: answer.Outcome, Response: answer.Response, RetryAfter: answer.RetryAfter}
+func resultOf(result guard.Result) Result {
+	return Result{Outcome: result.Outcome, Response: result.Response, RetryAfter: result.RetryAfter}
 }
 
 // encodeStrings returns JSON for a parameter of type jsonb; empty for an empty map.

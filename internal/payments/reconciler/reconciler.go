@@ -1,7 +1,5 @@
-// Package reconciler ends what nobody has ended: charges and refunds whose
-// holder died, whose provider did not answer, or whose notification was lost.
-// It asks their providers by our number, closes what nobody shall pay any more, and
-// gives back what an order could not take.
+// Package reconciler resolves charges and refunds whose server died, whose provider did not respond, or whose
+// webhook was lost. It queries their providers, closes charges that must no longer be paid, and sends automatic refunds.
 package reconciler
 
 import (
@@ -21,7 +19,7 @@ const (
 	// pollEvery is how often a server looks for due attempts, in one call for all providers.
 	// It varies by half, so that servers that started together do not look together.
 	pollEvery = time.Second
-	// expireEvery is how often the orders' timers are looked at.
+	// expireEvery is how often expired orders are closed.
 	expireEvery = 2 * time.Second
 	// settleEvery is how often cases whose cause is gone are resolved.
 	settleEvery = 10 * time.Second
@@ -29,23 +27,21 @@ const (
 	recoverEvery = 10 * time.Second
 )
 
-// Reconciler asks about what is due. Several may run at once, in one server or
-// in many.
+// Reconciler does the work that is due. Any number may run at once, in one server or in many.
 type Reconciler struct {
 	service *payments.Service
 	respond payments.Respond
 	log     *slog.Logger
 }
 
-// New makes a Reconciler that stores the responses which the API would have
-// stored.
+// New creates a Reconciler. respond builds the responses that the API would have stored.
 func New(service *payments.Service, respond payments.Respond, log *slog.Logger) *Reconciler {
 	return &Reconciler{service: service, respond: respond, log: log}
 }
 
 // Run reconciles until ctx ends.
 func (r *Reconciler) Run(ctx context.Context) {
-	r.tellUnasked(ctx)
+	r.warnOfMissingProviders(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { repeat(ctx, expireEvery, func() { r.expire(ctx, expiryWorkers) }) })
 	running.Go(func() { repeat(ctx, recoverEvery, func() { r.recoverLost(ctx) }) })
@@ -77,7 +73,6 @@ func (r *Reconciler) settleCases(ctx context.Context) {
 	}
 }
 
-// expire closes the orders whose time is over.
 func (r *Reconciler) expire(ctx context.Context, workers int) {
 	closed, err := r.service.Expire(ctx, workers)
 	if err != nil && ctx.Err() == nil {
@@ -88,10 +83,9 @@ func (r *Reconciler) expire(ctx context.Context, workers int) {
 	}
 }
 
-// Once asks about everything that is due now and returns what it found, the
-// error of the first inquiry that could not be recorded with it.
+// Once does all work that is due now. It stops at the first result that cannot be recorded, and returns those before it.
 func (r *Reconciler) Once(ctx context.Context) ([]payments.Inquiry, error) {
-	r.tellUnasked(ctx)
+	r.warnOfMissingProviders(ctx)
 	r.recoverLost(ctx)
 	found, err := r.drain(ctx)
 	r.settleCases(ctx)
@@ -99,9 +93,8 @@ func (r *Reconciler) Once(ctx context.Context) ([]payments.Inquiry, error) {
 	return found, err
 }
 
-// tellUnasked warns of work that has no end because its provider was taken out of
-// the settings.
-func (r *Reconciler) tellUnasked(ctx context.Context) {
+// warnOfMissingProviders reports attempts that cannot be resolved because their provider is no longer configured.
+func (r *Reconciler) warnOfMissingProviders(ctx context.Context) {
 	unasked, err := r.service.Unasked(ctx)
 	if err != nil {
 		r.log.WarnContext(ctx, "could not count the charges and refunds whose provider is not configured", "error", err)
@@ -125,8 +118,7 @@ func (r *Reconciler) drain(ctx context.Context) (found []payments.Inquiry, err e
 	return found, ctx.Err()
 }
 
-// Ask asks about one charge or refund, for a person; false: it is not due, because
-// it has ended or because somebody asks about it right now.
+// Ask queries one charge or refund for an operator. It returns false if that has a final state, or is being queried already.
 func (r *Reconciler) Ask(ctx context.Context, merchant, id string) (payments.Inquiry, bool, error) {
 	inquiry, due, err := r.service.Inquire(ctx, r.service.Providers(), merchant, id, r.respond)
 	if due && err == nil {

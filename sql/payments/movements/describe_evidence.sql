@@ -14,4 +14,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.describe_evidence(payments.evidence) IS
-'Internal: what a person needs to find a reported payment at the provider.';
+'Internal: what an operator needs to find a reported payment at the provider.';

@@ -1,4 +1,4 @@
--- Journals that a provider did not tell what became of a request to move money,
+-- Journals that a provider did not report the result of a request to move money,
 -- which it is now asked about.
 CREATE OR REPLACE FUNCTION payments.journal_unanswered(p_merchant text, p_charge_id text, p_refund_id text, p_code text)
 RETURNS boolean
@@ -21,5 +21,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.journal_unanswered(text, text, text, text) IS
-'Journals charge_unanswered, or refund_unanswered where p_refund_id is not null: the provider did not answer, or answered
+'Journals charge_unanswered, or refund_unanswered where p_refund_id is not null: the provider did not respond, or responded
 p_code and no verdict. Changes nothing else. Returns false for an unknown charge.';

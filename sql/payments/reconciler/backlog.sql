@@ -1,4 +1,4 @@
--- Counts what waits: for the reconciler, for the outbox's delivery, for a person.
+-- Counts the work that waits for the reconciler, for webhook delivery and for review.
 CREATE OR REPLACE FUNCTION payments.backlog()
 RETURNS TABLE (
     due_charges       bigint,

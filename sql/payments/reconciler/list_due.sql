@@ -1,4 +1,4 @@
--- Lists the movements whose end nobody has recorded. Without a lock: whoever takes one looks again.
+-- Lists the attempts that the reconciler has to query. It takes no lock, because claim_due_movement checks each again.
 -- At a peak more is due than a provider's rate limit allows, so money that may be moving goes first,
 -- then expired charges, which hold stock, then charges that only wait for their buyer.
 CREATE OR REPLACE FUNCTION payments.list_due(
