@@ -7,9 +7,8 @@ import (
 	"github.com/cenkalti/backoff/v5"
 )
 
-// Again calls until the database answers, for as long as within, and gives each
-// call no longer than each. An error that the call itself caused ends it.
-// Repeating a call must change nothing when the call took effect before.
+// Again repeats call after a retryable error, for up to within in all and up to each per call.
+// The call must be idempotent, because an earlier one may have taken effect.
 func Again(ctx context.Context, within, each time.Duration, call func(context.Context) error) error {
 	until := time.Now().Add(within)
 	last := bounded(ctx, min(within, each), call)

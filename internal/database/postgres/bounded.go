@@ -16,9 +16,9 @@ import (
 // sent to the database.
 var ErrBusy = errors.New("all database connections are in use")
 
-// answerWithin bounds a call that its caller gave more time: a database that waits
-// for a lock, or for a standby that is away, must not keep clients and connections.
-const answerWithin = 5 * time.Second
+// maxCallTime bounds a call whatever its context allows. A database that waits for a lock or for an absent standby
+// must not tie up clients and connections.
+const maxCallTime = 5 * time.Second
 
 // Bounded calls through a pool and waits for a free connection no longer than
 // a bound, so that a database that is slow makes requests fail early instead
@@ -28,7 +28,7 @@ type Bounded struct {
 	wait time.Duration
 }
 
-// NewBounded makes a Bounded; wait is above 0.
+// NewBounded creates a Bounded. wait must be above 0.
 func NewBounded(pool *pgxpool.Pool, wait time.Duration) *Bounded {
 	return &Bounded{pool: pool, wait: wait}
 }
@@ -40,7 +40,7 @@ func (b *Bounded) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	if err != nil {
 		return failed{err}
 	}
-	ctx, done := atMost(ctx, answerWithin)
+	ctx, done := atMost(ctx, maxCallTime)
 	return &releasing{conn: conn, row: conn.QueryRow(ctx, sql, args...), done: done}
 }
 
@@ -57,8 +57,7 @@ func (b *Bounded) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	return conn, nil
 }
 
-// atMost is context.WithTimeout, which makes a timer and a watch of ctx, for where ctx
-// may end as early by itself.
+// atMost is context.WithTimeout, but saves the timer if ctx already ends early enough.
 func atMost(ctx context.Context, wait time.Duration) (context.Context, context.CancelFunc) {
 	if ends, ok := ctx.Deadline(); ok && time.Until(ends) <= wait {
 		return ctx, func() {}
@@ -66,7 +65,7 @@ func atMost(ctx context.Context, wait time.Duration) (context.Context, context.C
 	return context.WithTimeout(ctx, wait)
 }
 
-// full tells a pool without a free connection from one that cannot connect.
+// full distinguishes a pool without a free connection from one that cannot connect.
 func (b *Bounded) full() bool {
 	stat := b.pool.Stat()
 	return stat.AcquiredConns()+stat.IdleConns() > 0 // under load, opening one more may take longer than the wait
@@ -94,37 +93,35 @@ func (r *releasing) Scan(into ...any) error {
 	return r.row.Scan(into...)
 }
 
-// Unsent tells that a failed call never reached the database: nothing happened.
+// Unsent reports whether a failed call never reached the database.
 func Unsent(err error) bool {
 	return errors.Is(err, ErrBusy) || pgconn.SafeToRetry(err)
 }
 
-// Locked tells that a call gave up waiting for a row that others are at work on:
-// nothing happened.
+// Locked reports whether a call was rolled back because it waited too long for a lock.
 func Locked(err error) bool {
 	var reported *pgconn.PgError
 	return errors.As(err, &reported) && reported.Code == "55P03"
 }
 
-// Taken tells that a row was refused because another has its value in a unique index.
+// Taken reports whether err is a violation of the named unique index.
 func Taken(err error, index string) bool {
 	var reported *pgconn.PgError
 	return errors.As(err, &reported) && reported.Code == "23505" && strings.Contains(reported.Message, index) // Citus drops ConstraintName
 }
 
-// Unanswered tells that nobody knows whether a failed call took effect, or that it
-// did not because the server was going away, two transactions met or a migration
-// overtook it: worth asking again. An error that the call itself caused is not.
+// Unanswered reports whether a failed call is worth repeating: its result is unknown, the server is unavailable,
+// it conflicted with another transaction, or a migration changed the schema during the call.
 func Unanswered(err error) bool {
 	var reported *pgconn.PgError
 	var unconnected *pgconn.ConnectError
 	if !errors.As(err, &reported) || errors.As(err, &unconnected) {
-		return err != nil // nor did the call cause that a server refuses the role, or is a standby that does not know it yet
+		return err != nil // A refused login is retryable too: a standby may not know the role yet.
 	}
 	switch reported.Code {
 	case "57P01", "57P02", "57P03", // shutting down, crashed, starting up
 		"55P03", "57014", // lock_timeout, statement_timeout
-		"40001", "40P01", // met another transaction
+		"40001", "40P01", // serialization failure, deadlock
 		"25006",      // read only: a standby that has not been promoted yet
 		unreplicated: // committed here, but perhaps not on the standby
 		return true

@@ -6,9 +6,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// overtaken tells that a call waited for a migration, or had read the catalogue before
-// it, and then missed what it knew. PostgreSQL rolled it back, as after every error;
-// made again it finds what is there.
+// overtaken reports whether a migration changed the schema during a call. PostgreSQL has rolled the call back,
+// and a retry sees the new schema.
 func overtaken(reported *pgconn.PgError) bool {
 	switch reported.Code {
 	case "42703", "42883", "42P01", "42704": // no such column, function, table, type
@@ -21,8 +20,7 @@ func overtaken(reported *pgconn.PgError) bool {
 	return outdated(reported)
 }
 
-// outdated tells that a prepared statement would return something else than when it was
-// prepared: it fails for as long as its connection lives.
+// outdated reports whether a prepared statement's result type has changed. It then fails for as long as its connection lives.
 func outdated(reported *pgconn.PgError) bool {
 	return reported.Code == "0A000" && reported.Routine == "RevalidateCachedQuery"
 }

@@ -1,5 +1,4 @@
-// Package postgres opens the pool of connections that the server's calls go
-// through: one round trip a call, statements prepared when a connection is made.
+// Package postgres opens connection pools on which each call takes one round trip, and batches concurrent calls.
 package postgres
 
 import (
@@ -43,9 +42,8 @@ func ParseServerConfig(url string) (*pgxpool.Config, error) {
 	return config, nil
 }
 
-// OpenConfig is Open for a configuration made by pgxpool.ParseConfig. Its
-// AfterConnect comes after the statements are prepared, and where none are it is
-// left out: behind a transaction pooler the connection is another for each call.
+// OpenConfig is Open for a configuration made by pgxpool.ParseConfig. Its AfterConnect runs after
+// the statements are prepared. Behind a transaction pooler it is skipped, since each call may get another session.
 func OpenConfig(ctx context.Context, config *pgxpool.Config, statements ...string) (*pgxpool.Pool, error) {
 	afterConnect := config.AfterConnect
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {

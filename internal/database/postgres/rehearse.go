@@ -11,17 +11,15 @@ import (
 	"github.com/payonce/payonce/internal/database/citus"
 )
 
-// rehearsals is how often a call is made before PostgreSQL settles on one plan
-// for each of its statements: five times it plans anew (plan_cache_mode = auto).
+// rehearsals exceeds the five executions after which PostgreSQL may cache a statement's plan (plan_cache_mode = auto).
 const rehearsals = 6
 
-// Rehearse makes a new connection do its work before a customer waits for it,
-// and rolls that back. PostgreSQL compiles a function and plans its statements in
+// Rehearse warms up a new connection with a call that it rolls back.
+// PostgreSQL compiles a function and plans its statements in
 // each session anew, which makes a session's first call take ten times as long.
 //
-// Set it as AfterConnect of a configuration for OpenConfig. A database that is not
-// fit for work right now, such as a standby, is left for the first real call to
-// report; one that cannot do the work at all gets no connection.
+// Set it as AfterConnect of a configuration for OpenConfig. A temporary failure, such as on a standby,
+// is left for the first real call to report. A permanent one fails the connection.
 func Rehearse(call func(context.Context, pgx.Tx) error) func(context.Context, *pgx.Conn) error {
 	return func(ctx context.Context, conn *pgx.Conn) error {
 		// Citus delegates no call inside a transaction, and one worker's failure must not block connections.

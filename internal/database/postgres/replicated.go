@@ -13,12 +13,11 @@ import (
 )
 
 // PostgreSQL keeps a commit whose wait for the synchronous standby was cancelled,
-// and reports success with a warning. Such a commit is lost by a failover, so
-// that no money may move on it: each connection reads that warning as an error,
-// which Unanswered takes for an answer that was lost. Done where the messages
-// arrive, it holds for calls, batches, COMMIT and all that pgx will ever offer.
+// and reports success with a warning. A failover would lose such a commit, so no money
+// may move on it. Each connection therefore turns that warning into a retryable error.
+// Doing so in the protocol stream covers calls, batches and COMMIT alike.
 
-// unreplicated is the code of that error: PostgreSQL's for a warning.
+// unreplicated is the code of that error, which is PostgreSQL's code for a warning.
 const unreplicated = "01000"
 
 // cancelledWaits are the routines that such a warning comes from: PostgreSQL's
@@ -67,11 +66,9 @@ func isCancelledWait(body []byte) bool {
 	return notice.Decode(body) == nil && notice.SeverityUnlocalized == "WARNING" && cancelledWaits[notice.Routine]
 }
 
-// ErrWarningsHidden says that this connection would not be told of a commit that
-// did not reach the standby.
+// ErrWarningsHidden says that this connection would not be warned of a commit that did not reach the standby.
 var ErrWarningsHidden = errors.New("client_min_messages hides warnings: PostgreSQL could not report that a payment did not reach its standby")
 
-// hearsWarnings refuses a connection that is not told of warnings.
 func hearsWarnings(ctx context.Context, conn *pgx.Conn) error {
 	var lowest, role string
 	err := conn.QueryRow(ctx, "SELECT pg_catalog.current_setting('client_min_messages'), current_user").Scan(&lowest, &role)

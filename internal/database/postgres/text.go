@@ -8,21 +8,20 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Text is a text as PostgreSQL stores it: U+0000 and bytes that are not UTF-8,
-// which it refuses (22P05, 22021), become U+FFFD. Nothing is left out, so that no
-// text from outside becomes equal to an id, which is ASCII.
+// Text replaces U+0000 and invalid UTF-8, which PostgreSQL refuses, with U+FFFD. Dropping them instead
+// could make outside text equal to an ID.
 func Text(text string) string {
 	return strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", "\uFFFD"), "\uFFFD")
 }
 
-// Storing calls a database with every text as the database stores it.
+// Storing applies Text to every string argument.
 type Storing struct {
 	DB interface {
 		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	}
 }
 
-// QueryRow is that of DB.
+// QueryRow calls DB.
 func (s Storing) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	for i, arg := range args {
 		if text, ok := arg.(string); ok {
