@@ -82,10 +82,10 @@ func TestCommandsWithExtremeSettings(t *testing.T) {
 	require.NoError(t, err)
 	s.expect(http.StatusCreated, "/v1/charges", "k", cardCharge("order1"))
 	arguments := map[string][]string{
-		"healthcheck": {"http://" + s.address + "/readyz"}, "orders find": {"order1"}, "stock adjust": {"tea"},
+		"healthcheck": {"http://" + s.address + "/readyz"}, "orders find": {"order1"},
 	}
-	// Their numbers are an HTTP status and an import's ID, which their own tests cover.
-	others := []string{"serve", "dev", "proxy", "keys resolve", "statement import"}
+	// The servers have the test above. The numbers of the others are data and not settings.
+	others := []string{"serve", "dev", "proxy", "keys resolve", "statement import", "stock adjust"}
 	visitCommands(newRoot(), func(cmd *cobra.Command, path []string) {
 		name := strings.Join(path, " ")
 		forEachExtreme(cmd, func(flag, value string) {

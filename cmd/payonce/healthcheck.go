@@ -28,6 +28,9 @@ certificate.`,
 			if len(args) == 1 {
 				url = args[0]
 			}
+			if within <= 0 {
+				return fmt.Errorf("--within is %s, but must be above 0", within)
+			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), within)
 			defer cancel()
 			return healthcheck(ctx, url)

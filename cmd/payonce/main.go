@@ -5,13 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"os/signal"
+	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/version"
@@ -48,7 +51,10 @@ PAYONCE_DATABASE_URL_FILE. Choose --json, --csv or --format on the command line.
 			if err := resolveFormat(cmd); err != nil {
 				return err
 			}
-			return fromEnvironment(cmd)
+			if err := fromEnvironment(cmd); err != nil {
+				return err
+			}
+			return clampLimit(cmd.Flags())
 		},
 	}
 	addGroup(root, "Try payonce:", newDev(), newDemo(), newUnguarded())
@@ -62,6 +68,14 @@ PAYONCE_DATABASE_URL_FILE. Choose --json, --csv or --format on the command line.
 	})
 	explainInput(root)
 	return root
+}
+
+// clampLimit keeps --limit within PostgreSQL's integer, so that SQL can refuse it by name or accept it.
+func clampLimit(flags *pflag.FlagSet) error {
+	if limit, err := flags.GetInt("limit"); err == nil && int(int32(limit)) != limit { //nolint:gosec // this is the overflow check
+		return flags.Set("limit", strconv.Itoa(min(max(limit, math.MinInt32), math.MaxInt32)))
+	}
+	return nil
 }
 
 // addGroup adds commands that the help lists under one title.

@@ -45,7 +45,7 @@ func TestAllWorkResumesAfterConnectionsGoSilent(t *testing.T) {
 	link.Silence()
 	silenced := time.Now()
 	s.payAsBuyer("polled")
-	run(t, conn, `UPDATE payments.orders SET expires_at = now() WHERE order_id = 'expiring';
+	run(t, conn, `UPDATE payments.orders SET expires_at = now(), due_at = now() WHERE order_id = 'expiring';
 		UPDATE payments.movements SET due_at = now();
 		UPDATE guard.idempotency_keys SET expires_at = now() WHERE key = 'expiring'`)
 	waiting := map[string]func() bool{

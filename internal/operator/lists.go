@@ -135,11 +135,13 @@ func fill[T any](ctx context.Context, d *Desk, doing, sql string, q Query, more 
 }
 
 func ask[T any](ctx context.Context, d *Desk, sql string, q Query, more ...any) (rows []T, next string, err error) {
-	var after []byte
+	var after *string // Bytes would be sent as bytea with default_query_exec_mode=exec.
 	if q.After != "" {
-		if after, err = base64.RawURLEncoding.DecodeString(q.After); err != nil || !json.Valid(after) {
+		cursor, err := base64.RawURLEncoding.DecodeString(q.After)
+		if err != nil || !json.Valid(cursor) {
 			return nil, "", ErrCursor
 		}
+		after = new(string(cursor))
 	}
 	args := append([]any{q.Merchant, q.State, q.Provider, bound(q.From), bound(q.Until), after, q.Limit}, more...)
 	var document []byte
