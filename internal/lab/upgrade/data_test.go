@@ -57,7 +57,8 @@ func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 	if release.Schema >= 7 {
 		more = `UNION SELECT concat_ws(' ', kind, status, failure_kind) FROM payments.movements
 			UNION SELECT concat_ws(' ', provider, kind, status) FROM payments.movements
-			UNION SELECT provider || ' statement' FROM payments.statement_lines`
+			UNION SELECT provider || ' statement' FROM payments.statement_lines
+			UNION SELECT 'case ' || kind FROM payments.cases`
 		want = append(want, "charge failed closed", "stripe dispute pending", "stripe dispute succeeded", "stripe dispute failed")
 		want = append(want, queryStrings(t, conn, "SELECT 'case ' || k FROM unnest(payments.case_kinds()) AS k WHERE k <> 'refund_failed'")...)
 		for provider := range currencies {

@@ -25,7 +25,7 @@ func TestWorkInDoubt(t *testing.T) {
 		resend := r.capture2C2P()
 		var unfinished []call
 		failed := map[string]call{}
-		want := map[string]int64{}
+		want, refundIDs := map[string]int64{}, map[string]string{}
 		for provider := range currencies {
 			// Schema 3's refund query does not work at 2C2P, so it never concludes "failed" there.
 			// Schema 12 keeps such a refund in doubt instead.
@@ -38,16 +38,23 @@ func TestWorkInDoubt(t *testing.T) {
 				}
 				want["charge "+late], want["refund "+late] = 1000, 300
 			}
-			refundID := "paid" + provider + "1"
+			refundIDs[provider] = "paid" + provider + "1"
 			if chargeID := s.pay("paid"+provider, provider); release.Schema == 3 {
-				refundID = chargeID // the two had separate tables, so their ids could collide
+				refundIDs[provider] = chargeID // the two had separate tables, so their ids could collide
 			}
+		}
+		acceptWebhooks := func() {}
+		if release.Schema >= 12 {
+			acceptWebhooks = failWebhooks(t, r.db.Conn(t))
+		}
+		for provider, refundID := range refundIDs {
 			unfinished = append(unfinished, s.leaveInDoubt(provider, "paid"+provider, refundID)...)
 			want["charge paid"+provider], want["refund paid"+provider], want["charge unclear"+provider] = 1000, 300, 1000
 		}
 		for _, server := range r.running {
 			server.Kill()
 		}
+		acceptWebhooks()
 		require.Equal(t, want, r.sumLedger(), "before the upgrade")
 		runCommand(t, r.db, r.newer, "migrate")
 		r.simulator.Disarm()

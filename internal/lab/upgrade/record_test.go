@@ -259,9 +259,7 @@ func (r *recorder) crashWithWorkInFlight(server *stage.Server) {
 	}
 	r.pay("refunding", "wechat")
 	r.pay("given-back", "wechat")
-	// From here on webhooks fail, so that none resolves what is in doubt.
-	r.exec("ALTER FUNCTION payments.apply_event RENAME TO apply_event_off")
-	defer r.exec("ALTER FUNCTION payments.apply_event_off RENAME TO apply_event")
+	defer failWebhooks(r.t, r.conn)()
 	r.send(refundCall("refunding", "pending-1", 300), http.StatusCreated)
 	for provider := range currencies {
 		for _, op := range []string{"charge", "refund"} {

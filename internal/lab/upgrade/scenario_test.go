@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/lab/stage"
@@ -119,4 +120,14 @@ func (s *scenario) leaveInDoubt(provider, paidOrder, refundID string) []call {
 		s.send(refundCall(paidOrder, refundID, 300), http.StatusGatewayTimeout),
 		s.send(chargeCall("unclear"+provider, provider), http.StatusGatewayTimeout),
 	}
+}
+
+// failWebhooks keeps provider webhooks from resolving what is in doubt, until restore is called.
+func failWebhooks(t *testing.T, conn *pgx.Conn) (restore func()) {
+	rename := func(from, to string) {
+		_, err := conn.Exec(t.Context(), "ALTER FUNCTION payments."+from+" RENAME TO "+to)
+		require.NoError(t, err)
+	}
+	rename("apply_event", "apply_event_off")
+	return func() { rename("apply_event_off", "apply_event") }
 }
