@@ -84,7 +84,7 @@ func (b *Batcher) commitBatch(l *lane) (scanErrors []error, err error) {
 // combineLimits returns the most patient members' wait for a connection and time for a response.
 func combineLimits(calls []*call) (wait, timeout time.Duration) {
 	for _, c := range calls {
-		left := answerWithin
+		left := maxCallTime
 		if deadline, ok := c.ctx.Deadline(); ok {
 			left = min(left, time.Until(deadline))
 		}

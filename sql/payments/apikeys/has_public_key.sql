@@ -8,7 +8,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 BEGIN
-    RETURN EXISTS (SELECT FROM payments.api_keys AS k WHERE k.key_hash = sha256('sk_dev_payonce') AND k.revoked_at IS NULL);
+    RETURN EXISTS (SELECT 1 FROM payments.api_keys AS k WHERE k.key_hash = sha256('sk_dev_payonce') AND k.revoked_at IS NULL);
 END;
 $function$;
 

@@ -4,13 +4,14 @@ LANGUAGE plpgsql
 STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
 AS $function$
 BEGIN
     SELECT i.policy INTO policy FROM payments.installation AS i WHERE i.only_row;
     -- A Citus worker that is down must not keep a server from starting.
     has_orders := true;
     IF payments.get_node_role() = 'single' THEN
-        has_orders := EXISTS (SELECT FROM payments.orders);
+        has_orders := EXISTS (SELECT 1 FROM payments.orders);
     END IF;
 END;
 $function$;

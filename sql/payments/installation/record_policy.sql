@@ -7,6 +7,7 @@ LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
 AS $function$
 BEGIN
     UPDATE payments.installation AS i SET policy = p_policy WHERE i.only_row AND i.policy IS DISTINCT FROM p_policy;

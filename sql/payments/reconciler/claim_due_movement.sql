@@ -7,6 +7,7 @@ CREATE OR REPLACE FUNCTION payments.claim_due_movement(
     p_order_id    text,
     p_movement_id text,
     p_lease       interval DEFAULT '60 seconds',
+    p_ttl         interval DEFAULT NULL,
     p_checkout    interval DEFAULT NULL
 )
 RETURNS payments.task
@@ -23,6 +24,7 @@ DECLARE
     v_key   guard.idempotency_keys;
     v_task  payments.task;
 BEGIN
+    PERFORM p_ttl; -- Only servers of schema 12 pass it, and they cannot connect unless the call resolves.
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE SKIP LOCKED;
     IF NOT FOUND THEN
         RETURN NULL;
@@ -99,6 +101,6 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.claim_due_movement(text, text, text, interval, interval) IS
+COMMENT ON FUNCTION payments.claim_due_movement(text, text, text, interval, interval, interval) IS
 'Claims an attempt that list_due named; null if another transaction has it. With a fence, end the task with finish_attempt; otherwise
-with record_evidence. p_checkout: the lifetime of an order that has no expiry.';
+with record_evidence. p_checkout: the lifetime of an order that has no expiry. p_ttl is ignored.';
