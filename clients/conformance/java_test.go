@@ -64,6 +64,19 @@ func checkServletFullPool(t *testing.T, s *target) {
 	})
 	finish().expect(t, "201")
 	s.expect(t, r, "201")
+
+	// Each claim now keeps the guard's only connection until it times out, so most never get it.
+	defer s.lock(t, "LOCK guard.idempotency_keys")()
+	await(t, "the guard's own pool is reported as full", func() bool {
+		results, busy := make(chan response, 30), false
+		for range cap(results) {
+			go func() { results <- s.sendOnce(t.Context(), newRequest("/one-claim")) }()
+		}
+		for range cap(results) {
+			busy = (<-results).expect(t, "503 server_busy", "503 database_unavailable").problem.Code == "server_busy" || busy
+		}
+		return busy
+	})
 }
 
 // checkReleasedJava runs one program on the released file and on today's, as during a rolling deployment.

@@ -99,6 +99,7 @@ public class App {
 
     static void addOptionRoutes() {
         post("/one-connection", App::charge).transaction = newPool(1, 2000, false);
+        post("/one-claim", newPool(1, 2000, true), App::charge);
         IdempotencyGuard enveloped = post("/enveloped", (request, response) -> {
             String body = request.getReader().readLine();
             insert(IdempotencyGuard.Claim.of(request).tx(), field(body, "order_id"));
@@ -200,8 +201,12 @@ public class App {
     }
 
     static IdempotencyGuard post(String path, Handler handler) {
+        return post(path, CLAIMS, handler);
+    }
+
+    static IdempotencyGuard post(String path, DataSource pool, Handler handler) {
         Function<HttpServletRequest, String> scope = request -> path.equals("/unscoped") ? null : request.getHeader("Authorization");
-        IdempotencyGuard guard = LEGACY ? new IdempotencyGuard(CLAIMS, scope) : IdempotencyGuard.scoped(CLAIMS, scope);
+        IdempotencyGuard guard = LEGACY ? new IdempotencyGuard(pool, scope) : IdempotencyGuard.scoped(pool, scope);
         guard.schema = System.getenv("SCHEMA");
         filter(path, guard);
         serve(path, handler);

@@ -15,9 +15,18 @@ public class ShopApplication {
     public static void configureDatabase() {
         URI database = URI.create(System.getenv("DATABASE_URL"));
         String[] account = database.getUserInfo().split(":");
-        System.setProperty("spring.datasource.url", "jdbc:postgresql://" + database.getHost() + ":" + database.getPort() + database.getPath()
-            + (System.getenv("POOLED") == null ? "" : "?prepareThreshold=0"));
-        System.setProperty("spring.datasource.username", account[0]);
-        System.setProperty("spring.datasource.password", account[1]);
+        String url = "jdbc:postgresql://" + database.getHost() + ":" + database.getPort() + database.getPath();
+        if (System.getenv("POOLED") == null) {
+            setAccount("spring.datasource", url, account);
+        } else {
+            setAccount("spring.datasource", url + "?prepareThreshold=0", account);
+            setAccount("payonce", url, account); // The guard detects the pooler by itself.
+        }
+    }
+
+    private static void setAccount(String prefix, String url, String[] account) {
+        System.setProperty(prefix + ".url", url);
+        System.setProperty(prefix + ".username", account[0]);
+        System.setProperty(prefix + ".password", account[1]);
     }
 }

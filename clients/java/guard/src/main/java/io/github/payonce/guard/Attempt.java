@@ -148,6 +148,9 @@ final class Attempt {
                 if (!String.valueOf(e.getSQLState()).matches("08...|57P0.") || System.nanoTime() - deadline > 0) {
                     throw e;
                 }
+            } catch (RuntimeException e) {
+                endTransaction(); // A transaction that stays bound to this thread would swallow a later request's writes.
+                throw new SQLException(e.toString(), "XX000", e);
             }
         }
     }
@@ -164,7 +167,7 @@ final class Attempt {
             transaction.commit();
             endTransaction();
             return true;
-        } catch (SQLException e) {
+        } catch (SQLException | RuntimeException e) {
             Guard.LOG.log(Level.SEVERE, "could not commit the handler's transaction", e);
             return false;
         }
