@@ -135,8 +135,9 @@ class Guard:
         if _is_joined(transaction):
             from ._sqlalchemy import SessionTransaction
 
-            is_injected = _is_dependency(transaction)
-            return SessionTransaction(context["session"] if is_injected else await call_with_request(transaction.get_session, request))
+            if _is_dependency(transaction):
+                return SessionTransaction(context["session"], is_dependency=True)
+            return SessionTransaction(await call_with_request(transaction.get_session, request), is_dependency=False)
         database = self._transactions
         if transaction is True:
             return ManagedTransaction(database, database.supplied.begin) if database.supplied else PooledTransaction(database)

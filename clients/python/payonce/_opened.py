@@ -30,9 +30,13 @@ class _Loan:
         return self._payonce_class
 
     def _get_connection(self) -> Any:
-        if self._payonce_connection is None:
+        connection = self._payonce_connection
+        if connection is None:
             raise RuntimeError("claim.tx has ended with its request; a background task needs its own connection")
-        return self._payonce_connection
+        # Outside the transaction, each statement would commit by itself, and a retry would repeat it.
+        if not (connection.pgconn.transaction_status if hasattr(connection, "pgconn") else connection.is_in_transaction()):
+            raise RuntimeError("claim.tx has ended: only the guard may commit it or roll it back")
+        return connection
 
     def __getattr__(self, name: str) -> Any:
         connection = self._get_connection()

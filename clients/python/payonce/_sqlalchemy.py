@@ -19,8 +19,8 @@ class SessionTransaction(Transaction):
     _claim: Claim
     _session: Session
 
-    def __init__(self, session: Any) -> None:
-        self._given = unwrap_session(session)
+    def __init__(self, session: Any, is_dependency: bool) -> None:
+        self._given, self._is_dependency = unwrap_session(session), is_dependency
         self._listeners, self._postponements = ExitStack(), ExitStack()
         self._pending_before: set[int] = set()
         self._final: Any = None  # the transaction that was open when the handler returned
@@ -81,6 +81,8 @@ class SessionTransaction(Transaction):
             connection.exec_driver_sql(CONTRACT["statements"]["seal"])
 
     def leave(self, raised: bool) -> None:
+        # The dependency is about to close the session. Unlike a rollback, that leaves its objects readable for error handlers.
+        self._must_close |= raised and self._is_dependency
         if self._has_left:
             return
         self._has_left = True
@@ -123,9 +125,7 @@ class SessionTransaction(Transaction):
 
     def _end(self) -> None:
         self._listeners.close()
-        try:
-            while self._session.in_transaction():  # SQLAlchemy 1.4 rolls back one savepoint at a time
-                self._session.rollback()
-        finally:
-            if self._must_close:
-                self._session.close()
+        if self._must_close:
+            self._session.close()
+        while self._session.in_transaction():  # SQLAlchemy 1.4 rolls back one savepoint at a time
+            self._session.rollback()

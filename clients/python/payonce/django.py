@@ -75,12 +75,14 @@ class Middleware:
             return self._get_response(request)
         exchange = _Exchange({db.alias for db in connections.all(initialized_only=True) if db.in_atomic_block})
         vars(request)["_payonce"] = exchange
-        if _read_length(request) <= _body_limits["with header" if "HTTP_IDEMPOTENCY_KEY" in request.META else "without header"]:
+        limit = _body_limits["with header" if "HTTP_IDEMPOTENCY_KEY" in request.META else "without header"]
+        if limit and _read_length(request) <= limit:
             with suppress(Exception):  # a guarded view reports it, and others may not need the body
                 _ = request.body  # before a parser consumes the stream
         try:
             response = self._get_response(request)
             if exchange.attempt:
+                exchange.attempt.leave_handler(raised=getattr(response, "exception", False))  # REST framework's mark
                 recorded = _buffer(response)
                 attempt, exchange.attempt = exchange.attempt, None
                 if other := drive(attempt.finish(recorded)):

@@ -13,7 +13,7 @@ from fastapi import FastAPI
 
 URL = os.environ["DATABASE_URL"]
 RETRYABLE = (b"database_unavailable", b"key_in_progress", b"server_busy")
-logging.getLogger("payonce").addHandler(logging.NullHandler())
+logging.getLogger().addHandler(logging.NullHandler())
 admin = psycopg.connect(URL, autocommit=True)
 admin.execute("CREATE TABLE IF NOT EXISTS writes (id serial PRIMARY KEY, key text)")
 

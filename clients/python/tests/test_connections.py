@@ -1,6 +1,7 @@
 """The guard's own pools and transactions, with each driver."""
 
 import asyncio
+from contextlib import suppress
 from typing import Any
 from unittest.mock import patch
 
@@ -53,12 +54,15 @@ class PsycopgTest(AppTest):
         @self.route(transaction=True)
         async def charge(claim: payonce.Claim) -> None:
             await claim.tx.execute(self.build_insert())
-            await claim.tx.execute(statement)
+            with suppress(Exception):
+                await claim.tx.execute(statement)
+            with suppress(RuntimeError):
+                await claim.tx.execute(self.build_insert())
 
-        for statement in ("ROLLBACK", "ROLLBACK; BEGIN"):  # noqa: B007
+        for statement in ("COMMIT", "ROLLBACK", "ROLLBACK; BEGIN"):  # noqa: B007
             await self.expect("500 internal_error", writes=0)
         statement = "SELECT"
-        await self.expect("201", writes=1)
+        await self.expect("201", writes=2)
 
     async def test_failure_without_using_the_transaction_is_in_doubt(self) -> None:
         @self.route(transaction=True)

@@ -131,6 +131,17 @@ class SessionTest(AppTest):
 
         await self.expect("500", "409 outcome_unknown", writes=1)
 
+    async def test_error_handler_can_read_the_models(self) -> None:
+        [row] = admin.execute("INSERT INTO writes (key) VALUES ('sold out') RETURNING id").fetchone()
+        self.app.exception_handler(LookupError)(lambda request, error: Response(error.args[0].key, 410))
+
+        @self.route(transaction=self.list_dependencies()[-1])
+        async def charge(claim: payonce.Claim) -> None:
+            raise LookupError(await claim.tx.get(Write, row))
+
+        await self.expect("410", "410 replay")
+        self.assertEqual(self.body, b"sold out")
+
     async def test_login_and_handler_update_one_row(self) -> None:
         [row] = admin.execute("INSERT INTO writes DEFAULT VALUES RETURNING id").fetchone()
         dependency = self.list_dependencies()[-1]
