@@ -49,15 +49,23 @@ func checkFastAPI(t *testing.T, s *target) {
 func TestPythonRoundTrips(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t)
-	for _, driver := range []string{"psycopg", "asyncpg"} {
-		t.Run(driver, func(t *testing.T) {
-			s := &target{runtime: "python", trips: promisedTrips, env: []string{"DRIVER=" + driver}}
+	asyncpg := []string{"DRIVER=asyncpg"}
+	for _, s := range []*target{
+		{name: "psycopg", runtime: "python", trips: promisedTrips},
+		{name: "asyncpg", runtime: "python", trips: promisedTrips, env: asyncpg},
+		// Before 0.30, asyncpg parses an unnamed statement in a round trip of its own.
+		{name: "debian-asyncpg-pooled", runtime: "debian-python", pooled: true, trips: &tripBudget{newKey: 4, replay: 2, transaction: 4}, env: asyncpg},
+	} {
+		t.Run(s.name, func(t *testing.T) {
 			s.setUp(t, server, func(runtime string) []string {
 				command, err := clientapps.Build(t.Context(), findRoot(t), t.TempDir(), runtime)
 				require.NoError(t, err)
 				return command
 			})
 			checkRoundTrips(t, s)
+			if s.pooled {
+				checkParallel(t, s)
+			}
 		})
 	}
 }

@@ -104,7 +104,8 @@ class APITest(AppTest):
         self.app.build_middleware_stack = lambda: stacks.append(build()) or stacks[0]
         self.app.exception_handler(Exception)(lambda request, error: Response(status_code=402))
         self.route()(fail)
-        await self.app({"type": "lifespan"}, AsyncMock(side_effect=[{"type": "lifespan.startup"}, {"type": "lifespan.shutdown"}]), AsyncMock())
+        events = [{"type": "lifespan.startup"}, {"type": "lifespan.shutdown"}]
+        await self.app({"type": "lifespan"}, AsyncMock(side_effect=events), AsyncMock())
         await self.expect("402", "402 replay")
         self.assertIsInstance(stacks[0], ServerErrorMiddleware)
 
