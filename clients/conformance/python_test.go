@@ -54,7 +54,7 @@ func TestPythonRoundTrips(t *testing.T) {
 		{name: "psycopg", runtime: "python", trips: promisedTrips},
 		{name: "asyncpg", runtime: "python", trips: promisedTrips, env: asyncpg},
 		// Before 0.30, asyncpg parses an unnamed statement in a round trip of its own.
-		{name: "debian-asyncpg-pooled", runtime: "debian-python", pooled: true, trips: &tripBudget{newKey: 4, replay: 2, transaction: 4}, env: asyncpg},
+		{name: "debian-asyncpg-pooled", runtime: "debian-python", pooled: true, trips: &tripBudget{newKey: 4, replay: 2, transaction: 3}, env: asyncpg},
 	} {
 		t.Run(s.name, func(t *testing.T) {
 			s.setUp(t, server, func(runtime string) []string {

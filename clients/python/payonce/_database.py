@@ -8,7 +8,7 @@ from time import monotonic
 from typing import Any
 
 from ._contract import CONTRACT, get_statements
-from ._drivers import choose_driver
+from ._drivers import Connection, choose_driver
 from ._errors import UnconfirmedError, is_key_locked, is_transient, log
 from ._pool import POOL_TIMEOUT, Pool
 from ._transaction import Row, T, fetch
@@ -114,8 +114,8 @@ class Database:
         if hasattr(source, "render_as_string"):  # SQLAlchemy's URL
             source = source.render_as_string(hide_password=False)
         if isinstance(source, str) and source:
-            choose_driver(source)  # a missing driver fails at startup
-            self.find_url: Callable[[], str] = lambda: source
+            server = choose_driver(source)
+            self.find_server: Callable[[], tuple[type[Connection], str]] = lambda: server
         else:
             self.supplied = SuppliedPool(source)
 
@@ -127,7 +127,7 @@ class Database:
         loop = asyncio.get_running_loop()
         if loop not in self._pools:  # test clients start a loop for each request
             self._pools = {other: pool for other, pool in self._pools.items() if not other.is_closed()}
-            self._pools[loop] = Pool(*choose_driver(self.find_url()), self._size)
+            self._pools[loop] = Pool(*self.find_server(), self._size)
         return self._pools[loop]
 
     async def close(self) -> None:

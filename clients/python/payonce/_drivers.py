@@ -139,11 +139,10 @@ class Asyncpg(Connection):
 
 def choose_driver(url: str) -> tuple[type[Connection], str]:
     """Returns the driver, and the URL in its form. The URL may be in SQLAlchemy's form."""
-    wants_asyncpg = re.match(r"\w+\+asyncpg:", url)
     # The type of claim.tx follows from this order, so it must not change.
-    if find_spec("psycopg_pool") and not wants_asyncpg:
+    if find_spec("psycopg_pool") and not re.match(r"\w+\+asyncpg:", url):
         return Psycopg, _translate_url(url, _CLIENT_OPTIONS)
-    if find_spec("asyncpg") and not (re.match(r"\w+\+psycopg:", url) and find_spec("psycopg")):
+    if find_spec("asyncpg"):
         return Asyncpg, _translate_url(url, (*_CLIENT_OPTIONS, "connect_timeout"))
     if find_spec("psycopg"):
         return Psycopg, _translate_url(url, _CLIENT_OPTIONS)

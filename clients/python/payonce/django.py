@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
+from importlib.util import find_spec
 from typing import Any, TypeVar, cast
 from urllib.parse import quote, urlencode
 
@@ -20,6 +21,7 @@ from ._attempt import Attempt, Options
 from ._blocking import BlockingDatabase, drive
 from ._claim import Claim
 from ._decorators import Handler, check_handler, require_scope
+from ._drivers import Connection, Psycopg, choose_driver
 from ._http import (
     BODY_ERRORS,
     SAFE_METHODS,
@@ -113,7 +115,7 @@ class Guard:
         self._using = using
         self._database = BlockingDatabase(url or "postgresql://", schema, pool_size)
         if not url:  # the test runner changes the database's name after the views are imported
-            self._database.find_url = lambda: _build_url(connections.settings[using])
+            self._database.find_server = lambda: _find_server(connections.settings[using])
 
     def close(self) -> None:
         """Closes the guard's own connections. They open again when needed."""
@@ -165,7 +167,7 @@ class Guard:
             try:
                 response = view(*args, **kwargs)
                 if not isinstance(response, HttpResponseBase):  # REST framework would hide this from process_exception
-                    raise TypeError(f"{view.__name__} returned {type(response).__name__}, not a response")
+                    raise TypeError(f"the view returned {type(response).__name__}, not a response")
             except BaseException:
                 drive(attempt.abort())
                 raise
@@ -179,7 +181,7 @@ def _check_view(view: Handler) -> None:
     check_handler(view)
     if inspect.iscoroutinefunction(view):
         raise TypeError("a guarded Django view must be synchronous")
-    if inspect.isclass(view) or hasattr(view, "view_class") or hasattr(view, "cls") or view.__name__ == "dispatch":
+    if inspect.isclass(view) or hasattr(view, "view_class") or hasattr(view, "cls") or getattr(view, "__name__", "") == "dispatch":
         raise TypeError("a replay would skip the view's permissions: put @guard.route below @api_view, or on a method such as post")
     if settings.configured and "payonce.django.Middleware" not in settings.MIDDLEWARE:
         raise ImproperlyConfigured(_MISSING_MIDDLEWARE)
@@ -260,7 +262,7 @@ def _to_django(response: Response) -> HttpResponse:
     return converted
 
 
-def _build_url(database: dict[str, Any]) -> str:
+def _find_server(database: dict[str, Any]) -> tuple[type[Connection], str]:
     options = database.get("OPTIONS", {})
     parameters = {name: value for name, value in options.items() if name not in _DJANGO_OPTIONS}
     for name, setting in {"dbname": "NAME", "user": "USER", "password": "PASSWORD", "host": "HOST", "port": "PORT"}.items():
@@ -268,4 +270,5 @@ def _build_url(database: dict[str, Any]) -> str:
             parameters[name] = database[setting]
     if role := options.get("assume_role"):
         parameters["options"] = f"{parameters.get('options', '')} -c role={role}"
-    return "postgresql://?" + urlencode(parameters, quote_via=quote)
+    url = "postgresql://?" + urlencode(parameters, quote_via=quote)
+    return (Psycopg, url) if find_spec("psycopg") else choose_driver(url)  # only psycopg knows all of libpq's options

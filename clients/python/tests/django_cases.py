@@ -108,6 +108,11 @@ class ViewTest(unittest.TestCase):
         self.serve(lambda request: 1 / 0)
         self.expect("500", "409 outcome_unknown", writes=1)
 
+    def test_success_without_using_the_transaction_is_stored(self) -> None:
+        self.write = lambda: None
+        self.serve(lambda request: HttpResponse(status=201))
+        self.expect("201", "201 replay", writes=0)
+
     def test_stream_is_stored(self) -> None:
         self.serve(lambda request: StreamingHttpResponse([b"a", b"b"]))
         for summary in ("200", "200 replay"):

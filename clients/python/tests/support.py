@@ -19,7 +19,8 @@ admin.execute("CREATE TABLE IF NOT EXISTS writes (id serial PRIMARY KEY, key tex
 
 
 def with_driver(driver: str) -> str:
-    return f"postgresql+{driver}:" + URL.split(":", 1)[1]
+    """Returns the URL as SQLAlchemy takes it."""
+    return f"postgresql+{driver}:" + URL.split(":", 1)[1].replace("sslmode=", "ssl=" if driver == "asyncpg" else "sslmode=")
 
 
 def count_writes(key: str) -> int:

@@ -108,7 +108,7 @@ class PsycopgTest(AppTest):
 
     async def test_sqlalchemy_url_parameters(self) -> None:
         for parameters in ("ssl=prefer", "ssl=false", "prepared_statement_cache_size=0&timeout=60&connect_timeout=60"):
-            self.start(with_driver(self.driver).replace("sslmode=disable", "") + ("&" if "?" in URL else "?") + parameters)
+            self.start(with_driver(self.driver) + ("&" if "?" in URL else "?") + parameters)
             self.route()(lambda: None)
             await self.expect("201", "201 replay")
 

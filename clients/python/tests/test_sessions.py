@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Any
 
 import payonce
+from anyio import to_thread
 from fastapi import Depends, HTTPException, Request, Response, exceptions
 from fastapi.responses import JSONResponse
 from pydantic import BaseModel
@@ -130,6 +131,25 @@ class SessionTest(AppTest):
             raise RuntimeError("unexpected")
 
         await self.expect("500", "409 outcome_unknown", writes=1)
+
+    async def test_success_without_using_the_session_is_stored(self) -> None:
+        for dependency in self.list_dependencies():
+            self.start()
+            self.route(transaction=dependency)(lambda: None)
+            await self.expect("201", "201 replay")
+
+    async def test_burst_leaves_a_thread_for_each_connection(self) -> None:
+        """Without the admission limit, this deadlocks until the engine's pool times out."""
+        to_thread.current_default_thread_limiter().total_tokens = 4
+        self.sessions.configure(bind=(engine := create_engine(with_driver("psycopg2"), pool_size=1, max_overflow=0, pool_timeout=120)))
+        self.addCleanup(engine.dispose)
+        dependency = self.list_dependencies()[0]
+
+        def log_in(session: Any = dependency) -> Any:
+            return session.execute(text("SELECT 1")).scalar()
+
+        self.route(scope=Depends(lambda user=Depends(log_in): user), transaction=dependency)(lambda: None)
+        self.assertEqual(await asyncio.gather(*(self.post(f"{self.key}-{n}") for n in range(10))), ["201"] * 10)
 
     async def test_error_handler_can_read_the_models(self) -> None:
         [row] = admin.execute("INSERT INTO writes (key) VALUES ('sold out') RETURNING id").fetchone()
