@@ -61,6 +61,9 @@ class SessionTest(AppTest):
         scopes = [{}, {"scope": "function"}] if "scope" in inspect.signature(Depends).parameters else [{}]
         return [Depends(function, **scope) for function in (closes, commits_whatever_happens, commits, begins) for scope in scopes]
 
+    def find_dependency(self, name: str) -> Any:
+        return next(found for found in self.list_dependencies() if found.dependency.__name__ == name)
+
     async def check(self, work: Callable[[Session], Any], *summaries: str, writes: int, **route: Any) -> None:
         """Runs a handler that adds a row and then does work."""
 
@@ -155,7 +158,7 @@ class SessionTest(AppTest):
         [row] = admin.execute("INSERT INTO writes (key) VALUES ('sold out') RETURNING id").fetchone()
         self.app.exception_handler(LookupError)(lambda request, error: Response(error.args[0].key, 410))
 
-        @self.route(transaction=self.list_dependencies()[-1])
+        @self.route(transaction=self.find_dependency("commits"))
         async def charge(claim: payonce.Claim) -> None:
             raise LookupError(await claim.tx.get(Write, row))
 
@@ -181,9 +184,8 @@ class SessionTest(AppTest):
         for level in ("AUTOCOMMIT", "REPEATABLE READ"):  # the snapshot is older than the claim
             self.start()
             self.async_sessions.configure(bind=self.async_engine.execution_options(isolation_level=level))
-            [dependency, *_] = (found for found in self.list_dependencies() if found.dependency.__name__ == "commits")
 
-            @self.route(transaction=dependency)
+            @self.route(transaction=self.find_dependency("commits"))
             async def charge(claim: payonce.Claim) -> None:
                 claim.tx.add(Write(key=self.key))
 
