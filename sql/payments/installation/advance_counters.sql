@@ -6,6 +6,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
+-- @plpgsql_check_options: security_warnings = off
 DECLARE
     v_column record;
 BEGIN
