@@ -162,8 +162,10 @@ func (a *Attempt) commit(ctx context.Context, response Response, result Result) 
 
 func (a *Attempt) describe(response Response, result Result, transaction string) []any {
 	var body any // NULL means too large
-	if int64(len(response.Body)) <= a.route.limit {
-		body = append([]byte{}, response.Body...)
+	if response.Body == nil {
+		body = []byte{}
+	} else if int64(len(response.Body)) <= a.route.limit {
+		body = response.Body
 	}
 	return []any{
 		a.claim.scope, a.request.key, a.claim.fence, a.tookOver, a.request.target, a.request.hash[:],
