@@ -28,6 +28,10 @@ run: ## Start database, PSP simulator and server, and print a curl line to try
 demo: ## Show in a minute what happens without the guard, and with it
 	@scripts/run.sh demo
 
+.PHONY: shop
+shop: ## Start the FastAPI example shop with a database and the PSP simulator
+	@examples/fastapi-shop/dev/run.sh
+
 .PHONY: test
 test: ## Run the fast tests; they need only Go and PostgreSQL
 	@scripts/check-go.sh

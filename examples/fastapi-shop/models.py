@@ -1,0 +1,59 @@
+"""The shop's tables. Amounts are in fen. Run this file to create the tables, with one customer and one product."""
+
+import os
+from collections.abc import Iterator
+
+from sqlalchemy import ForeignKey, create_engine, make_url
+from sqlalchemy.orm import DeclarativeBase, Mapped, MappedAsDataclass, Session, mapped_column
+
+DATABASE_URL = os.environ["DATABASE_URL"]
+engine = create_engine(make_url(DATABASE_URL).set(drivername="postgresql+psycopg"), hide_parameters=True)
+
+
+def get_db() -> Iterator[Session]:
+    with Session(engine) as db:
+        yield db
+
+
+class Base(MappedAsDataclass, DeclarativeBase):
+    pass
+
+
+class Customer(Base):
+    __tablename__ = "customers"
+    id: Mapped[int] = mapped_column(primary_key=True, init=False)
+    email: Mapped[str]
+    token: Mapped[str] = mapped_column(unique=True, repr=False)
+
+
+class Product(Base):
+    __tablename__ = "products"
+    sku: Mapped[str] = mapped_column(primary_key=True)
+    price: Mapped[int]
+    stock: Mapped[int]
+
+
+class Order(Base):
+    __tablename__ = "orders"
+    id: Mapped[str] = mapped_column(primary_key=True)
+    customer_id: Mapped[int] = mapped_column(ForeignKey("customers.id"))
+    sku: Mapped[str] = mapped_column(ForeignKey("products.sku"))
+    amount: Mapped[int]
+    provider: Mapped[str]
+    paid: Mapped[bool] = mapped_column(default=False)
+
+
+class Mail(Base):
+    """An outbox. A mail that was sent from a handler could not be rolled back with its transaction."""
+
+    __tablename__ = "mails"
+    id: Mapped[int] = mapped_column(primary_key=True, init=False)
+    customer_id: Mapped[int] = mapped_column(ForeignKey("customers.id"))
+    order_id: Mapped[str] = mapped_column(ForeignKey("orders.id"))
+    text: Mapped[str]
+
+
+if __name__ == "__main__":
+    Base.metadata.create_all(engine)
+    with Session(engine) as db, db.begin():
+        db.add_all([Customer(email="ada@example.com", token="ada"), Product(sku="tea", price=1990, stock=100)])
