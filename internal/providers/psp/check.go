@@ -7,11 +7,10 @@ import (
 	"time"
 )
 
-// Checker is a provider that can be asked whether it takes our settings. All are.
+// Checker is a provider that can test its configuration. Every adapter implements it.
 type Checker interface {
-	// Check makes one signed call that moves no money and that nobody notices, and tells
-	// what is wrong with our settings: nothing where the provider did what was asked and
-	// its answer verifies. What the call cannot find out is no trouble.
+	// Check makes a signed call that moves no money and returns the configuration problems that it reveals.
+	// It returns none if the call succeeds and its response verifies.
 	Check(context.Context) []Trouble
 }
 
@@ -25,38 +24,39 @@ type CertificateHolder interface {
 // Trouble is a setting that does not work.
 type Trouble struct {
 	Kind TroubleKind
-	// What is so, with the provider's own code where it told one.
+	// What describes the problem, with the provider's error code if there is one.
 	What string
-	// Do says what to do, and where in the provider's console; empty: what the kind says.
+	// Do describes the fix and where to make it in the provider's console. If it is empty, the kind's default
+	// advice applies.
 	Do string
 }
 
-// TroubleKind is what has to be put right.
+// TroubleKind is the category of a configuration problem.
 type TroubleKind int
 
 const (
-	// TroubleOther is an answer that tells nothing about a setting.
+	// TroubleOther is a response that does not point to any setting.
 	TroubleOther TroubleKind = iota
-	// TroubleUnreachable means that there is no connection, or no answer in time.
+	// TroubleUnreachable means that the connection failed or timed out.
 	TroubleUnreachable
-	// TroubleClock means that the provider refuses the time of our signatures.
+	// TroubleClock means that the provider rejects the timestamp of our signatures.
 	TroubleClock
-	// TroubleKey means that the provider does not take our key or signature.
+	// TroubleKey means that the provider rejects our key or signature.
 	TroubleKey
-	// TroubleProviderKey means that the provider's answer does not verify with the key that we have.
+	// TroubleProviderKey means that the provider's response does not verify with the configured key.
 	TroubleProviderKey
 	// TroubleCertificate means that a certificate is missing, unknown, replaced or too old.
 	TroubleCertificate
 	// TroubleAccount means that the merchant or application is unknown, or they do not belong together.
 	TroubleAccount
-	// TroubleContract means that the merchant has not signed up for what was asked for.
+	// TroubleContract means that the merchant has not signed up for the requested product.
 	TroubleContract
 )
 
 type clockKey struct{}
 
-// WatchClock returns a context for calls to a provider, and a function that tells how far
-// the provider's clock is ahead of ours by the last answer; zero where there was none.
+// WatchClock returns a context for provider calls, and a function that reports how far the provider's clock
+// was ahead of ours in the last response, or zero if there was none.
 func WatchClock(ctx context.Context) (watched context.Context, ahead func() time.Duration) {
 	last := new(atomic.Int64)
 	return context.WithValue(ctx, clockKey{}, last), func() time.Duration { return time.Duration(last.Load()) }

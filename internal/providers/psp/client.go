@@ -11,29 +11,27 @@ import (
 	"sync/atomic"
 )
 
-// ErrUnsent marks an error of a request of which not one byte left: no
-// connection to the provider could be made.
+// ErrUnsent marks a request that was certainly not sent, because no connection could be made.
 var ErrUnsent = errors.New("no connection to the provider could be made")
 
-// ErrAnswerTooLarge means that an answer was longer than any of a provider's is.
-var ErrAnswerTooLarge = fmt.Errorf("the response is larger than %d bytes", maxAnswer)
+// ErrAnswerTooLarge means that a response exceeded the size limit.
+var ErrAnswerTooLarge = fmt.Errorf("the response is larger than %d bytes", maxResponseSize)
 
-// maxAnswer bounds an answer, in bytes; the largest, a Stripe object with all
-// that belongs to it, has some ten thousand.
-const maxAnswer = 1 << 20
+// maxResponseSize is in bytes. The largest expected response, an expanded Stripe object, has about ten
+// thousand.
+const maxResponseSize = 1 << 20
 
-// IsAddress tells whether text is an http or https address. One without a scheme
-// has a host for a reader, and none for url.Parse.
+// IsAddress reports whether text is an http or https URL. The scheme is required, because url.Parse finds no
+// host without it.
 func IsAddress(text string) bool {
 	address, err := url.Parse(text)
 	return err == nil && (address.Scheme == "https" || address.Scheme == "http") && address.Host != ""
 }
 
-// NewClient makes the HTTP client of an adapter out of base, which is not
-// changed; nil is http.DefaultClient. It marks errors with ErrUnsent, bounds
-// answers and follows no redirect: a request that was answered by a redirect
-// was sent, and must not count as unsent because the next address does not
-// answer; nor is what it holds for another address.
+// NewClient derives an adapter's HTTP client from base, or from http.DefaultClient if base is nil, without
+// modifying it. The client marks errors with ErrUnsent and limits response sizes. It follows no redirects: a
+// redirected request was sent, and must not count as unsent if the next host is unreachable. Nor should its
+// content go to another host.
 func NewClient(base *http.Client) *http.Client {
 	if base == nil {
 		base = http.DefaultClient
@@ -50,8 +48,8 @@ func NewClient(base *http.Client) *http.Client {
 
 type unsentMarker struct{ next http.RoundTripper }
 
-// RoundTrip asks for both proofs: the error is that of a dial, and no
-// connection was ever handed to the request. Anything else may have been sent.
+// RoundTrip marks a request as unsent only if the error is a dial error and the request never got a
+// connection. Any other request may have been sent.
 func (m unsentMarker) RoundTrip(request *http.Request) (*http.Response, error) {
 	var connected atomic.Bool
 	ctx := httptrace.WithClientTrace(request.Context(), &httptrace.ClientTrace{
@@ -67,13 +65,13 @@ func (m unsentMarker) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// bounded ends the reading of an answer that is too large, whoever reads it.
+// bounded limits the size of response bodies, including those that an SDK reads.
 type bounded struct{ next http.RoundTripper }
 
 func (b bounded) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := b.next.RoundTrip(request)
 	if err == nil {
-		response.Body = &boundedBody{response.Body, maxAnswer}
+		response.Body = &boundedBody{response.Body, maxResponseSize}
 	}
 	return response, err
 }
@@ -84,8 +82,7 @@ type boundedBody struct {
 }
 
 func (b *boundedBody) Read(into []byte) (int, error) {
-	// One byte more than is left tells an answer of just that size from one that
-	// goes on.
+	// Reading one extra byte distinguishes a body of exactly the limit from a longer one.
 	n, err := b.ReadCloser.Read(into[:min(len(into), b.left+1)])
 	if n > b.left {
 		n, b.left = b.left, 0

@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// Numbers says which numbers a provider takes for a charge. The zero value is for a
-// provider that wants none: its charges are known by their id.
+// Numbers describes the merchant references that a provider accepts. The zero value is for a provider that
+// uses none, whose charges are identified by their ID.
 type Numbers struct {
 	Min, Max int
-	// Also are the characters that a number may have beside letters and digits.
+	// Also lists the characters that are allowed besides letters and digits.
 	Also string
-	// Separator stands before the suffix of a derived reference.
+	// Separator precedes the suffix of a derived reference.
 	Separator string
 }
 
@@ -33,7 +33,7 @@ func (n Numbers) For(prefix, orderID, chargeID string) (first, stem string) {
 	return first, stem[:min(len(stem), n.Max-len(n.Separator)-suffixLength)] + n.Separator
 }
 
-// cleaned leaves out what the provider does not take.
+// cleaned removes the characters that the provider does not accept.
 func (n Numbers) cleaned(number string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z' || strings.ContainsRune(n.Also, r) {
@@ -43,17 +43,16 @@ func (n Numbers) cleaned(number string) string {
 	}, number)
 }
 
-// Mark says whose trade it is. Providers give it back, which tells a trade of ours
-// from one that another program made under the same number.
+// Mark is passback metadata: the provider returns it with a payment. It distinguishes our payments from those
+// that another system made under the same merchant reference.
 type Mark struct{ ChargeID, OrderID string }
 
-// maxMark is the least that a provider keeps of one: WeChat Pay's attach.
+// maxMark is the smallest limit of any provider, that of WeChat Pay's attach field.
 const maxMark = 128
 
 var marks = regexp.MustCompile(`^(ch_[0-9a-f]{32})(?:\.([A-Za-z0-9_-]+))?$`)
 
-// String is what the provider is given. It has no character that any encoding
-// changes; an order id that is too long is left out.
+// String encodes the metadata in characters that no encoding changes. It omits an order ID that is too long.
 func (m Mark) String() string {
 	with := m.ChargeID + "." + base64.RawURLEncoding.EncodeToString([]byte(m.OrderID))
 	if m.OrderID == "" || len(with) > maxMark {
@@ -62,7 +61,7 @@ func (m Mark) String() string {
 	return with
 }
 
-// ParseMark reads what a provider gave back; what is not ours gives an empty Mark.
+// ParseMark decodes passback metadata. Text that payonce did not write yields an empty Mark.
 func ParseMark(text string) Mark {
 	parts := marks.FindStringSubmatch(text)
 	if parts == nil {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// CloseGrace is how long after its PayableUntil a charge stays open, for a buyer who is
-// just paying and for clocks that differ.
+// CloseGrace is how long a charge stays open after its PayableUntil, to allow for a payment in progress and
+// for clock skew.
 const CloseGrace = 10 * time.Minute
 
 // Policy states what a provider's behavior allows payonce to conclude and to send.
@@ -31,7 +31,7 @@ type Policy struct {
 	FailedRefundsPerSecond int
 	// QueriesPerSecond limits the reconciler's calls, per server. Zero: the provider publishes none.
 	QueriesPerSecond int
-	// Currencies are the only ones that the provider takes. Empty: many.
+	// Currencies are the only ones that the provider accepts. It is empty if the provider accepts many.
 	Currencies []string
 	// ReferenceMethods has one method for each form of Numbers beside the default method's.
 	ReferenceMethods []string

@@ -1,9 +1,7 @@
-// Package psp is the small interface that every payment service provider is
-// reached through, and the words in which a provider's answer is judged.
+// Package psp defines the interface to payment service providers and the outcomes of their calls.
 //
-// An adapter translates; it decides nothing about keys, orders or HTTP. What
-// it must get right is the Verdict: whether the money moved, surely did not
-// move, or nobody knows yet.
+// An adapter only translates; it decides nothing about keys, orders or HTTP. It must get the Verdict right:
+// the money moved, certainly did not move, or the outcome is unknown.
 package psp
 
 import (
@@ -15,23 +13,23 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// Verdict is what a provider's answer means for the money.
+// Verdict is the outcome of a provider call.
 type Verdict int
 
 const (
-	// InDoubt means that the money may have moved; ask before charging again. It is the
-	// zero value, so that an answer nobody classified is never charged twice.
+	// InDoubt means that the money may have moved, so a status query must precede any retry. It is the zero
+	// value, so that an unclassified response never leads to a second charge.
 	InDoubt Verdict = iota
 	// Succeeded means that the money moved.
 	Succeeded
-	// Pending means that the trade exists at the provider and waits for the buyer, or
-	// the provider is still working; a notification or a query will tell.
+	// Pending means that the provider is waiting for the buyer or is still processing. A webhook or a status
+	// query will report the outcome.
 	Pending
-	// Terminal means refused for good, no money moved, a retry would be refused too.
+	// Terminal is a permanent rejection: no money moved, and a retry would be rejected too.
 	Terminal
-	// Transient means that the money surely did not move and a later try may succeed.
+	// Transient means that no money moved and a retry may succeed.
 	Transient
-	// NotFound is only from a query: the provider knows no such trade.
+	// NotFound means that a status query found no such transaction.
 	NotFound
 )
 
@@ -56,39 +54,37 @@ func (v Verdict) String() string {
 
 // ChargeRequest is one charge as the provider needs it.
 type ChargeRequest struct {
-	// Number is ours for the trade, which no other charge has: the out_trade_no
-	// (Alipay, WeChat Pay), the invoiceNo (2C2P).
+	// Number is the merchant reference, unique to this charge: out_trade_no at Alipay and WeChat Pay,
+	// invoiceNo at 2C2P.
 	Number string
-	// Mark is given to the provider along with the request.
+	// Mark is the passback metadata that is sent with the request.
 	Mark  Mark
 	Money money.Money
 	// Subject is what the buyer reads, such as the shop's name.
 	Subject string
-	// Method is the provider's way of paying; empty means its default.
+	// Method is the payment method. Empty means the provider's default.
 	Method string
-	// Fields are the provider's own request fields (auth_code, openid, …) as
-	// they stood in the request.
+	// Fields are the provider-specific request fields (auth_code, openid, …), as the client sent them.
 	Fields map[string]string
-	// ExpiresAt is when the buyer can pay no more, if the provider can see to that; zero:
-	// the order has no end.
+	// ExpiresAt is the deadline for paying, if the provider can enforce one. Zero means that the order does
+	// not expire.
 	ExpiresAt time.Time
 }
 
 // Trade names a charge that may exist at the provider.
 type Trade struct {
-	// Number is ours, as in ChargeRequest.
+	// Number is the merchant reference.
 	Number string
 	Mark   Mark
 	Money  money.Money
-	// Method is the way of paying, as in ChargeRequest.
+	// Method is the payment method, as in ChargeRequest.
 	Method string
-	// Direct is what DebitsDirectly said of the request; false for charges of older versions.
+	// Direct is the result of DebitsDirectly for the request. It is false for charges of older versions.
 	Direct bool
-	// TradeNo is the provider's own number where it is known already.
+	// TradeNo is the provider's transaction ID, if it is known.
 	TradeNo string
-	// StartedAt is when the charge began, by the database's clock: the provider
-	// was not asked for it before. Providers that forget an idempotency key need
-	// it.
+	// StartedAt is when the charge began, by the database's clock. No request was sent earlier. It is needed
+	// for providers whose idempotency keys expire.
 	StartedAt time.Time
 	// SentAt is no earlier than the start of the last attempt to send the charge.
 	SentAt time.Time
@@ -96,21 +92,19 @@ type Trade struct {
 	ExpiresAt time.Time
 }
 
-// Result is a provider's answer, judged.
+// Result is a provider's classified response.
 type Result struct {
 	Verdict Verdict
-	// Barred goes with NotFound: the query also saw to it that no request that is
-	// still on its way can move the money.
+	// Barred qualifies NotFound: no request that is still in flight can move the money.
 	Barred bool
-	// Underway goes with InDoubt: the provider is still at work on another request to move
-	// this money, so that its "no such trade" tells nothing yet.
+	// Underway qualifies InDoubt: the provider is still processing another request for this money, so a
+	// NotFound proves nothing yet.
 	Underway bool
-	// Undelivered goes with a refund's Pending: the money has left the merchant, cannot
-	// reach the buyer, and waits until the merchant tells the provider where to.
+	// Undelivered qualifies a refund's Pending: the money has left the merchant but cannot reach the buyer.
+	// The provider holds it until the merchant names a destination.
 	Undelivered bool
-	// Again goes with a refund's Terminal: refused for now. The same number may be sent
-	// again, such as once there is money in the merchant's account, and a new number may
-	// refund twice.
+	// Again qualifies a refund's Terminal: the same reference may be resent later, for example once the
+	// merchant's balance suffices. A new reference could refund twice.
 	Again bool
 	// Ended goes with Terminal from Charge or Refund: this is the final state of the payment
 	// or refund itself, not a rejection of one request, so no earlier request can change it.
@@ -119,8 +113,8 @@ type Result struct {
 	// Spent says that the reference, or the idempotency key derived from it, cannot be used
 	// for another try. Once the failure is proven, a retry is a new attempt.
 	Spent bool
-	// InUse goes with Transient from Charge: an unpaid or closed trade with other terms has
-	// this reference, so the charge needs the next one.
+	// InUse qualifies Transient from Charge: an unpaid or closed payment with different parameters has this
+	// reference, so the charge needs the next one.
 	InUse bool
 	// Replayed goes with InDoubt: the provider repeated a stored error, so this request
 	// started nothing and does not extend the in-flight window.
@@ -136,34 +130,33 @@ type Result struct {
 	RefundedTotal money.Money
 	// RetryAfter is how long the provider asked us not to repeat this kind of call.
 	RetryAfter time.Duration
-	// RequestID is the provider's id of the call, which its support asks for.
+	// RequestID is the provider's ID of the call, which its support asks for.
 	RequestID string
-	// TradeNo is the provider's number for the trade, where it told one.
+	// TradeNo is the provider's transaction ID, if it reported one.
 	TradeNo string
-	// Paid is the amount that the provider says was paid; zero when untold.
+	// Paid is the amount that the provider reports as paid, or zero if it reports none.
 	Paid money.Money
-	// Next is what the client needs to go on (code_url, prepay_id,
-	// client_secret, payment_url, …).
+	// Next is what the client needs for the next step (code_url, prepay_id, client_secret, payment_url, …).
 	Next map[string]string
-	// Code is the provider's own code, for logs and for the client. A Charge or
-	// Refund that is InDoubt with a Code was answered: nothing of it is on its way,
-	// so that a NotFound right after it counts.
+	// Code is the provider's own code, for logs and for the client. If an InDoubt Charge or Refund has a
+	// Code, the provider responded. The request is then no longer in flight, so a NotFound right after it
+	// counts.
 	Code string
 	// Message is the provider's explanation; never a secret.
 	Message string
-	// PaidAt is when it was paid, where the provider tells: without a mark, only that
-	// tells another program's payment under our number.
+	// PaidAt is the payment time, if the provider reports it. Without passback metadata, only this time
+	// reveals another system's payment under our reference.
 	PaidAt time.Time
-	// PayableUntil is until when the buyer can use Next; zero: untold.
+	// PayableUntil is when Next expires, or zero if that is unknown.
 	PayableUntil time.Time
-	// Mark is what the provider gave back of ours; empty where it gives none.
+	// Mark is the passback metadata that the provider returned, if any.
 	Mark Mark
 	// Err is the transport or protocol error behind the verdict, for logs.
 	Err error
 }
 
-// RefundRequest is one refund. RefundID is the provider's refund number
-// (out_request_no, out_refund_no, …): equal numbers are one refund.
+// RefundRequest is one refund. RefundID is the reference that is sent to the provider (out_request_no,
+// out_refund_no, …). Requests with the same reference are the same refund.
 type RefundRequest struct {
 	Trade    Trade
 	RefundID string
@@ -173,7 +166,7 @@ type RefundRequest struct {
 	Reason  string
 }
 
-// Event is what a notification tells.
+// Event is the kind of a provider webhook.
 type Event string
 
 // The events of all providers; not every provider has every one.
@@ -188,8 +181,8 @@ const (
 	EventRefundFailed  Event = "refund_failed"
 	// EventRefundUndelivered: see Result.Undelivered.
 	EventRefundUndelivered Event = "refund_undelivered"
-	// EventDisputeOpened: the buyer's bank took the money back, and the merchant may
-	// object. It is told more than once; DisputeID says which dispute it is.
+	// EventDisputeOpened: means that the buyer's bank took the money back, which the merchant may contest. It
+	// can be reported more than once; DisputeID identifies the dispute.
 	EventDisputeOpened Event = "dispute_opened"
 	// EventDisputeWon: the merchant has the money again. EventDisputeLost: it is gone.
 	EventDisputeWon  Event = "dispute_won"
@@ -199,19 +192,19 @@ const (
 	EventFraudWarning Event = "fraud_warning"
 	// EventWarningClosed: the inquiry that EventFraudWarning announced ended without a dispute.
 	EventWarningClosed Event = "warning_closed"
-	// EventOther is authentic and of no interest: it is acknowledged and
-	// changes nothing. Nothing else of such a Notification need be set.
+	// EventOther is an authentic but irrelevant webhook. It is acknowledged and changes nothing, so no other
+	// field of the Notification is needed.
 	EventOther Event = "other"
 )
 
-// Notification is a verified message of the provider about one trade.
+// Notification is a verified provider webhook about one payment.
 type Notification struct {
 	Event Event
 	// Key identifies the event among all deliveries: two deliveries with one
 	// key are one event.
 	Key string
-	// Number is ours for the trade, and Mark what we gave the provider with it;
-	// empty where the provider does not give it back.
+	// Number is the merchant reference and Mark the passback metadata. Each is empty if the provider does not
+	// return it.
 	Number  string
 	Mark    Mark
 	TradeNo string
@@ -222,8 +215,8 @@ type Notification struct {
 	OtherMoney money.Money
 	// PaidAt is as in Result.
 	PaidAt time.Time
-	// RefundID is set for refund events: the merchant's refund number, or the
-	// provider's for a refund that was made past us.
+	// RefundID is set for refund events. It is the merchant's refund reference, or the provider's ID for a
+	// refund made outside payonce.
 	RefundID string
 	// Debiting goes with EventWaiting: a debit has begun, as in Result.
 	Debiting bool
@@ -234,58 +227,57 @@ type Notification struct {
 	ReportedAt time.Time
 	// More are further events that the same delivery revealed, each with its own Key.
 	More []Notification
-	// Refunded is the amount of this refund and RefundedTotal what was given
-	// back in all so far; a provider tells one of them or both.
+	// Refunded is the amount of this refund, and RefundedTotal the sum of all refunds so far. A provider
+	// reports one or both.
 	Refunded      money.Money
 	RefundedTotal money.Money
-	// DisputeID is the provider's number for the dispute or warning, and Disputed what the
-	// bank took back, which may differ from the charge.
+	// DisputeID is the provider's ID of the dispute or warning. Disputed is the amount that the bank took
+	// back, which may differ from the charge.
 	DisputeID string
 	Disputed  money.Money
-	// Reason is why, in the provider's words.
+	// Reason is the provider's own text or code for the cause.
 	Reason string
-	// RespondBy is when the merchant can object at the latest; zero: not at all, or untold.
+	// RespondBy is the deadline for contesting a dispute. Zero means that it is unknown or that the dispute
+	// cannot be contested.
 	RespondBy time.Time
 	Code      string
 }
 
-// Acknowledgement is the answer that stops a provider from sending a
-// notification again, to the byte.
+// Acknowledgement is the exact response that stops a provider from retrying a webhook.
 type Acknowledgement struct {
 	Status      int
 	ContentType string
 	Body        []byte
 }
 
-// Provider is one payment service provider.
+// Provider is the adapter of one payment service provider.
 //
-// Charge, Query, Close, Refund and QueryRefund never return an error beside the
-// Result: whatever went wrong has a Verdict, and the zero Verdict is InDoubt.
+// Charge, Query, Close, Refund and QueryRefund return no separate error: every failure has a Verdict, and the
+// zero Verdict is InDoubt.
 type Provider interface {
 	// Name is the provider's name in the API: alipay, wechat, stripe, 2c2p.
 	Name() string
-	// Validate refuses a request that the provider would refuse for its form,
-	// with a *FieldError, before any key is claimed. It has no number yet.
+	// Validate returns a *FieldError for a request that the provider would reject as malformed. It runs
+	// before any key is claimed, so the request has no reference yet.
 	Validate(ChargeRequest) error
-	// Numbers says which numbers the provider takes for a charge by this method.
+	// Numbers describes the merchant references that the provider accepts for this method.
 	Numbers(method string) Numbers
 	Policy() Policy
 	// DebitsDirectly tells whether this request alone can move money, without the buyer acting
 	// on a code or link from the response.
 	DebitsDirectly(ChargeRequest) bool
 	Charge(context.Context, ChargeRequest) Result
-	// Query asks what became of a trade, by our order number.
+	// Query returns the status of a charge, identified by its merchant reference.
 	Query(context.Context, Trade) Result
-	// Close sees to it that a trade which waits for its buyer can never be paid:
-	// Terminal says that, and nothing else does. A trade that was paid is
-	// Succeeded. Any other verdict changes nothing, and Close is called again.
+	// Close makes a charge that is waiting for its buyer unpayable. Only Terminal confirms that. A paid
+	// charge returns Succeeded. Any other outcome changes nothing, and Close is called again.
 	Close(context.Context, Trade) Result
 	Refund(context.Context, RefundRequest) Result
 	QueryRefund(context.Context, RefundRequest) Result
-	// ParseNotification verifies and reads one notification; body is the raw
-	// request body. A forged, stale or foreign one is an error.
+	// ParseNotification verifies and parses a webhook from its raw body. It returns an error if the webhook
+	// is forged, stale or for another account.
 	ParseNotification(ctx context.Context, header http.Header, body []byte) (Notification, error)
-	// Acknowledge is the answer for a notification that took effect.
+	// Acknowledge returns the response to a webhook that was processed.
 	Acknowledge() Acknowledgement
 }
 

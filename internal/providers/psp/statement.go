@@ -11,13 +11,13 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// Statements is a provider that hands out, for each day, what it moved.
+// Statements is a provider that publishes daily statements.
 type Statements interface {
 	// StatementReports names the files that the provider has for a day. The first
 	// one lists the payments.
 	StatementReports() []string
-	// Statement writes the file of a day, which is the provider's own; of day only
-	// the date counts. What it wrote before an error is no statement.
+	// Statement writes the provider's file for a day, of which only the date is used. After an error, the
+	// output must be discarded.
 	Statement(ctx context.Context, report string, day time.Time, into io.Writer) error
 }
 
@@ -28,8 +28,8 @@ type StatementOwner interface {
 }
 
 var (
-	// ErrStatementLater means that the provider has no such statement yet, and
-	// perhaps never will have: ask again later.
+	// ErrStatementLater means that the statement is not available yet and may never be. The download should
+	// be retried.
 	ErrStatementLater = errors.New("the provider has not published it yet")
 	// ErrStatementAbsent is an ErrStatementLater that a day without transactions gets forever.
 	ErrStatementAbsent = fmt.Errorf("%w, or the day had no transactions", ErrStatementLater)
@@ -40,8 +40,8 @@ var (
 // MaxStatement limits the unpacked file of a day, in bytes.
 const MaxStatement = statements.MaxSize
 
-// Downloader makes an HTTP client for files out of base, which is not changed; nil
-// is http.DefaultClient. They take longer than answers: the context ends them.
+// Downloader derives a client for file downloads from base, or from http.DefaultClient if base is nil,
+// without modifying it. Downloads are slow, so only the context limits their time.
 func Downloader(base *http.Client) *http.Client {
 	client := http.Client{}
 	if base != nil {
