@@ -26,20 +26,20 @@ const productionGateway = "https://openapi.alipay.com/gateway.do"
 // beijing is the time zone of the timestamp in requests.
 var beijing = time.FixedZone("CST", 8*60*60)
 
-// Config is one application at Alipay's open platform. It signs with a key pair, and has
-// AlipayPublicKey, or with certificates, and has all three of them.
+// Config describes one application on Alipay's open platform. It needs either AlipayPublicKey or all three
+// certificates.
 type Config struct {
 	AppID string
 	// PrivateKey is the application's RSA key, PEM or bare base64.
 	PrivateKey string
-	// AlipayPublicKey is Alipay's key, which its answers are verified with.
+	// AlipayPublicKey verifies Alipay's responses.
 	AlipayPublicKey string
-	// AppCert, AlipayCert and RootCert are the files that the platform hands out, PEM:
-	// appCertPublicKey_….crt, alipayCertPublicKey_RSA2.crt, alipayRootCert.crt.
+	// AppCert, AlipayCert and RootCert are the PEM files that the platform issues: appCertPublicKey_….crt,
+	// alipayCertPublicKey_RSA2.crt and alipayRootCert.crt.
 	AppCert, AlipayCert, RootCert string
 	// GatewayURL is empty for production, or a sandbox's address.
 	GatewayURL string
-	// SellerID, where set, must be the seller of each notification.
+	// SellerID, if set, must match the seller in each webhook.
 	SellerID string
 	// NotifyURL is where Alipay sends its webhooks.
 	NotifyURL string
@@ -54,13 +54,13 @@ func (c Config) LogValue() slog.Value {
 	return slog.GroupValue(slog.String("app_id", c.AppID), slog.String("gateway", c.GatewayURL))
 }
 
-// String keeps the private key out of whatever prints a Config.
+// String keeps the private key out of formatted output.
 func (c Config) String() string { return fmt.Sprintf("alipay app %s at %q", c.AppID, c.GatewayURL) }
 
-// GoString is String.
+// GoString keeps the private key out of %#v output.
 func (c Config) GoString() string { return c.String() }
 
-// Provider is Alipay.
+// Provider is the Alipay adapter.
 type Provider struct {
 	client       *sdk.Client
 	certificates *certificates // nil with a key pair
@@ -69,7 +69,7 @@ type Provider struct {
 
 var _ psp.Provider = (*Provider)(nil)
 
-// New makes the provider, or says what its configuration lacks.
+// New validates the configuration and creates the adapter.
 func New(config Config) (*Provider, error) {
 	if err := config.missing(); err != nil {
 		return nil, err
@@ -87,8 +87,8 @@ func New(config Config) (*Provider, error) {
 	if config.LinkLifetime != 0 && (config.LinkLifetime < 2*soonest || config.LinkLifetime > latest) {
 		return nil, errors.New("alipay: the link lifetime must be from 2m to 360h")
 	}
-	// As a production client, the SDK downloads whatever certificate a notification
-	// names, and takes it unchecked.
+	// In production mode, the SDK downloads any certificate that a webhook names and trusts it without
+	// verification.
 	const production = false
 	httpClient := psp.NewClient(config.Client)
 	httpClient.Transport = headerRecorder{httpClient.Transport}
@@ -108,13 +108,12 @@ func New(config Config) (*Provider, error) {
 	if err := client.LoadAliPayPublicKey(config.AlipayPublicKey); err != nil {
 		return nil, errors.New("alipay: the Alipay public key is not an RSA key in PKIX form")
 	}
-	if isPair(config.PrivateKey, config.AlipayPublicKey) {
+	if isKeyPair(config.PrivateKey, config.AlipayPublicKey) {
 		return nil, errors.New("alipay: the Alipay public key is the application's own: take the one that the platform shows as Alipay's (支付宝公钥)")
 	}
 	return &Provider{client: client, config: config}, nil
 }
 
-// missing says what the configuration lacks.
 func (c Config) missing() error {
 	needed := []struct{ name, value string }{{"app id", c.AppID}, {"private key", c.PrivateKey}}
 	if c.AppCert+c.AlipayCert+c.RootCert == "" {
@@ -143,10 +142,9 @@ func privateKey(text string) (*rsa.PrivateKey, error) {
 	return key, err
 }
 
-// isPair tells whether two keys, which the SDK has taken, belong together. The
-// platform shows the application's public key beside Alipay's; with the wrong one
-// money moves and no answer can be believed.
-func isPair(private, public string) bool {
+// isKeyPair detects a common mistake: the platform shows the application's public key beside Alipay's. With
+// the wrong one, money moves but no response can be verified.
+func isKeyPair(private, public string) bool {
 	key, err := privateKey(private)
 	other, errPublic := ncrypto.DecodePublicKey([]byte(public)).PKIX().RSAPublicKey()
 	return err == nil && errPublic == nil && key.PublicKey.Equal(other)

@@ -27,22 +27,21 @@ type certificates struct {
 	client *sdk.Client
 	roots  []*x509.Certificate
 	expiry time.Time // of the application's certificate
-	// configured is Alipay's certificate as the merchant got it, and issuers what came
-	// with it in one file.
+	// configured is Alipay's certificate from the configuration. issuers are the other certificates in that
+	// file.
 	configured *x509.Certificate
 	issuers    []*x509.Certificate
 
 	mu    sync.Mutex // guards what follows
 	known map[string]bool
-	// asked is when a notification last had a certificate looked for.
+	// asked is when a webhook last triggered a certificate download.
 	asked time.Time
 }
 
-// askAgain is how long a notification's unknown certificate keeps others from being
-// looked for: anybody can send one. Alipay sends its own again.
-const askAgain = 10 * time.Second
+// downloadInterval limits the downloads that webhooks trigger, because anybody can send a webhook that names
+// an unknown certificate. Alipay retries its own webhooks.
+const downloadInterval = 10 * time.Second
 
-// loadCertificates hands the SDK the three files of a certificate application.
 func loadCertificates(client *sdk.Client, config Config) (*certificates, error) {
 	own, alipays, roots := readCertificates(config.AppCert), readCertificates(config.AlipayCert), readCertificates(config.RootCert)
 	private, err := privateKey(config.PrivateKey)
@@ -67,7 +66,7 @@ func loadCertificates(client *sdk.Client, config Config) (*certificates, error) 
 	}
 	return &certificates{
 		client: client, roots: roots, expiry: own[0].NotAfter,
-		configured: alipays[0], issuers: alipays[1:], known: map[string]bool{numberOf(alipays[0]): true},
+		configured: alipays[0], issuers: alipays[1:], known: map[string]bool{certificateSN(alipays[0]): true},
 	}, nil
 }
 
@@ -84,8 +83,8 @@ func isRSA(certificate *x509.Certificate) bool {
 	return ok
 }
 
-// readCertificates leaves out what Go cannot read, such as the SM2 certificates among
-// Alipay's roots.
+// readCertificates skips certificates that Go cannot parse, such as the SM2 certificates among Alipay's
+// roots.
 func readCertificates(text string) []*x509.Certificate {
 	var found []*x509.Certificate
 	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
@@ -96,29 +95,28 @@ func readCertificates(text string) []*x509.Certificate {
 	return found
 }
 
-// numberOf is what Alipay calls the SN of a certificate.
-func numberOf(certificate *x509.Certificate) string {
+// certificateSN computes the identifier that Alipay calls a certificate's SN.
+func certificateSN(certificate *x509.Certificate) string {
 	sum := md5.Sum([]byte(certificate.Issuer.String() + certificate.SerialNumber.String())) //nolint:gosec // see the import
 	return hex.EncodeToString(sum[:])
 }
 
-// know sees to it that the SDK can verify with a certificate of Alipay's: it downloads a
-// new one, which Alipay uses from one day to the next every few years.
-func (c *certificates) know(ctx context.Context, number string) error {
+// ensureLoaded downloads an unknown certificate for the SDK. Alipay switches to a new one every few years.
+func (c *certificates) ensureLoaded(ctx context.Context, number string) error {
 	c.mu.Lock()
 	known := number == "" || c.known[number]
 	c.mu.Unlock()
 	if known {
 		return nil
 	}
-	answer, err := c.client.CertDownload(context.WithValue(ctx, downloading{}, true), sdk.CertDownload{AliPayCertSN: number})
+	response, err := c.client.CertDownload(context.WithValue(ctx, downloading{}, true), sdk.CertDownload{AliPayCertSN: number})
 	if err != nil {
 		return fmt.Errorf("alipay: download certificate %.40q: %w", number, err)
 	}
-	if answer == nil || answer.AliPayCertContent == "" {
+	if response == nil || response.AliPayCertContent == "" {
 		return fmt.Errorf("alipay: there is no certificate %.40q", number)
 	}
-	content, err := base64.StdEncoding.DecodeString(answer.AliPayCertContent)
+	content, err := base64.StdEncoding.DecodeString(response.AliPayCertContent)
 	if err != nil {
 		return errors.New("alipay: a downloaded certificate is not base64")
 	}
@@ -134,13 +132,13 @@ func (c *certificates) know(ctx context.Context, number string) error {
 	return nil
 }
 
-// check wants a new certificate to be the one that was asked for, and to have the key that
-// is trusted already, or to be Alipay's own and signed by those whom the root certificates
-// vouch for. They vouch for each merchant's certificate too, hence the look at the name, and
-// at no longer chain than Alipay's: a merchant could sign one.
+// check accepts a downloaded certificate only if it is the requested one and either has the key that is
+// already trusted, or names Alipay and has an issuer that the root certificates signed. The same roots cover
+// every merchant's certificate, and a merchant could sign a further one. That is why the name and the length
+// of the chain are checked.
 func (c *certificates) check(chain []*x509.Certificate, number string, now time.Time) error {
 	switch {
-	case len(chain) == 0 || !isRSA(chain[0]) || numberOf(chain[0]) != number:
+	case len(chain) == 0 || !isRSA(chain[0]) || certificateSN(chain[0]) != number:
 		return fmt.Errorf("alipay: the download for certificate %.40q is another one", number)
 	case c.configured.PublicKey.(*rsa.PublicKey).Equal(chain[0].PublicKey):
 		return nil // the usual renewal
@@ -159,8 +157,8 @@ func (c *certificates) check(chain []*x509.Certificate, number string, now time.
 	return nil
 }
 
-// signer is the one who signed a certificate. crypto/x509 would want it to be marked as an
-// authority, which Alipay's are not.
+// signer finds a certificate's issuer. crypto/x509 would require the issuer to be marked as a CA, which
+// Alipay's are not.
 func signer(among []*x509.Certificate, signed *x509.Certificate) *x509.Certificate {
 	for _, candidate := range among {
 		if bytes.Equal(candidate.RawSubject, signed.RawIssuer) && candidate != signed &&
@@ -171,10 +169,10 @@ func signer(among []*x509.Certificate, signed *x509.Certificate) *x509.Certifica
 	return nil
 }
 
-// knowFor is know for a notification, which anybody may have sent.
-func (c *certificates) knowFor(ctx context.Context, notificationsNumber string) error {
+// ensureLoadedForWebhook limits downloads, because the webhook has not been verified yet.
+func (c *certificates) ensureLoadedForWebhook(ctx context.Context, notificationsNumber string) error {
 	c.mu.Lock()
-	wait := !c.known[notificationsNumber] && time.Since(c.asked) < askAgain
+	wait := !c.known[notificationsNumber] && time.Since(c.asked) < downloadInterval
 	if !c.known[notificationsNumber] && !wait {
 		c.asked = time.Now()
 	}
@@ -182,20 +180,20 @@ func (c *certificates) knowFor(ctx context.Context, notificationsNumber string) 
 	if wait {
 		return errors.New("alipay: the certificate is unknown, and another one was looked up a moment ago; will try again later")
 	}
-	return c.know(ctx, notificationsNumber)
+	return c.ensureLoaded(ctx, notificationsNumber)
 }
 
-// certificateError says why an answer's certificate could not be had. It has no causes: a
-// download that was never sent is no charge that was not.
+// certificateError reports that a response's certificate is unavailable. It wraps no error, so that an unsent
+// download is never mistaken for an unsent charge.
 type certificateError string
 
 func (e certificateError) Error() string { return string(e) }
 
-// downloading marks the calls whose answers need no certificate.
+// downloading marks the calls whose responses need no certificate.
 type downloading struct{}
 
-// prepared looks into each answer before the SDK does, so that it has the certificate to
-// verify it with: the SDK's own download takes whatever comes.
+// prepared loads the certificate that a response names before the SDK verifies it, because the SDK's own
+// download trusts any certificate.
 type prepared struct {
 	certificates *certificates
 	next         http.RoundTripper
@@ -213,11 +211,11 @@ func (p *prepared) RoundTrip(request *http.Request) (*http.Response, error) {
 		return nil, fmt.Errorf("read the response: %w", err)
 	}
 	response.Body = io.NopCloser(bytes.NewReader(body))
-	var told struct {
+	var reported struct {
 		Number string `json:"alipay_cert_sn"`
 	}
-	if json.Unmarshal(body, &told) == nil {
-		if err := p.certificates.know(request.Context(), told.Number); err != nil {
+	if json.Unmarshal(body, &reported) == nil {
+		if err := p.certificates.ensureLoaded(request.Context(), reported.Number); err != nil {
 			return nil, certificateError(err.Error())
 		}
 	}

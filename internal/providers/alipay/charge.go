@@ -11,9 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Charge implements psp.Provider. Verdict Succeeded is only for method pay,
-// and for an order that turns out to be paid already: Paid is then what Alipay
-// says was paid, which the caller compares with the order.
+// Charge implements psp.Provider. It returns Succeeded only for the method pay, or if the order was already
+// paid. The caller must compare Paid with the order's amount.
 func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (result psp.Result) {
 	ctx, call := watchCall(ctx)
 	defer call.annotate(&result)
@@ -39,7 +38,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (resul
 	}
 	switch result.Code {
 	case codeHasSuccess, codeAuthCodeInvalid:
-		result = p.lookedUp(ctx, request, result)
+		result = p.queryAfterRejection(ctx, request, result)
 	case codeHasClose, codeOtherTerms, codeOtherBuyer:
 		result = p.examineTakenReference(ctx, request, result)
 	case codeNoMoreQRCodes:
@@ -51,10 +50,9 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (resul
 	return result
 }
 
-// lookedUp queries a trade after a rejection that an earlier payment can cause: the trade
-// is paid, or the payment code is used up. The
-// caller decides by the mark whose payment it is.
-func (p *Provider) lookedUp(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
+// queryAfterRejection queries a trade after a rejection that an earlier payment can cause: the trade is paid,
+// or the payment code is used up. The caller uses the passback metadata to decide whose payment it is.
+func (p *Provider) queryAfterRejection(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
 	status := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
 	if status.Verdict == psp.NotFound {
 		return rejection
@@ -68,7 +66,7 @@ func (p *Provider) lookedUp(ctx context.Context, request psp.ChargeRequest, reje
 // examineTakenReference reports the payment of the trade that has our reference, or that
 // the charge needs another reference. A closed trade may have been paid and refunded.
 func (p *Provider) examineTakenReference(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
-	status := p.lookedUp(ctx, request, rejection)
+	status := p.queryAfterRejection(ctx, request, rejection)
 	switch {
 	case status.Verdict == psp.Succeeded && status.Paid != request.Money:
 		return rejection
@@ -79,7 +77,7 @@ func (p *Provider) examineTakenReference(ctx context.Context, request psp.Charge
 	return status
 }
 
-// subjectOf falls back to our number: Alipay wants a subject.
+// subjectOf falls back to the merchant reference, because Alipay requires a subject.
 func subjectOf(request psp.ChargeRequest) string {
 	if request.Subject == "" {
 		return request.Number
@@ -92,48 +90,48 @@ func (p *Provider) create(ctx context.Context, trade sdk.Trade, request psp.Char
 		// Alipay's default product does not cover mini programs (opendocs.alipay.com/open/00f7nr).
 		trade.ProductCode = cmp.Or(trade.ProductCode, "JSAPI_PAY")
 	}
-	answer, err := send[sdk.TradeCreateRsp](ctx, p, sdk.TradeCreate{
+	response, err := send[sdk.TradeCreateRsp](ctx, p, sdk.TradeCreate{
 		Trade: trade, BuyerId: request.Fields[fieldBuyer], BuyerOpenId: request.Fields[fieldBuyerOpen],
 		OpAppId: request.Fields["op_app_id"], OperatorId: request.Fields["operator_id"],
 		TerminalId: request.Fields["terminal_id"],
 	})
-	if result, failed := failure(charging, err, answer, func() sdk.Error { return answer.Error }); failed {
+	if result, failed := failure(charging, err, response, func() sdk.Error { return response.Error }); failed {
 		return result
 	}
-	return psp.Result{Verdict: psp.Pending, TradeNo: answer.TradeNo, Code: string(answer.Code)}
+	return psp.Result{Verdict: psp.Pending, TradeNo: response.TradeNo, Code: string(response.Code)}
 }
 
 func (p *Provider) pay(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.Result {
-	answer, err := send[sdk.TradePayRsp](ctx, p, sdk.TradePay{
+	response, err := send[sdk.TradePayRsp](ctx, p, sdk.TradePay{
 		Trade: trade, Scene: "bar_code", AuthCode: request.Fields[fieldCode], BuyerId: request.Fields[fieldBuyer],
 		OperatorId: request.Fields["operator_id"], TerminalId: request.Fields["terminal_id"],
 	})
-	if result, failed := failure(charging, err, answer, func() sdk.Error { return answer.Error }); failed {
+	if result, failed := failure(charging, err, response, func() sdk.Error { return response.Error }); failed {
 		return result
 	}
-	result := psp.Result{Verdict: psp.Pending, TradeNo: answer.TradeNo, Code: string(answer.Code)}
-	if answer.Code != sdk.CodeSuccess {
+	result := psp.Result{Verdict: psp.Pending, TradeNo: response.TradeNo, Code: string(response.Code)}
+	if response.Code != sdk.CodeSuccess {
 		return result
 	}
 	// The deduction can still be rolled back: only a trade_status says that the trade
 	// is paid (opendocs.alipay.com/open/00f7ns).
-	if told := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money}); told.Verdict != psp.InDoubt && told.Verdict != psp.NotFound {
-		told.Mark = cmp.Or(told.Mark, request.Mark) // this very request made the debit
-		return told
+	if reported := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money}); reported.Verdict != psp.InDoubt && reported.Verdict != psp.NotFound {
+		reported.Mark = cmp.Or(reported.Mark, request.Mark) // this very request made the debit
+		return reported
 	}
 	return result
 }
 
 func (p *Provider) precreate(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.Result {
-	answer, err := send[sdk.TradePreCreateRsp](ctx, p, sdk.TradePreCreate{
+	response, err := send[sdk.TradePreCreateRsp](ctx, p, sdk.TradePreCreate{
 		Trade: trade, OperatorId: request.Fields["operator_id"], TerminalId: request.Fields["terminal_id"],
 	})
-	result, failed := failure(charging, err, answer, func() sdk.Error { return answer.Error })
+	result, failed := failure(charging, err, response, func() sdk.Error { return response.Error })
 	switch {
-	case !failed && answer.QRCode == "":
+	case !failed && response.QRCode == "":
 		return psp.Result{Err: errors.New("alipay: the response has no code to scan")}
 	case !failed:
-		return psp.Result{Verdict: psp.Pending, Code: string(answer.Code), Next: map[string]string{"code_url": answer.QRCode}}
+		return psp.Result{Verdict: psp.Pending, Code: string(response.Code), Next: map[string]string{"code_url": response.QRCode}}
 	}
 	// Alipay may have issued a code whose response was lost, and may refuse a second one.
 	result.Spent = result.Verdict == psp.InDoubt && result.Code == ""
@@ -145,36 +143,36 @@ func (p *Provider) precreate(ctx context.Context, trade sdk.Trade, request psp.C
 func (p *Provider) Query(ctx context.Context, trade psp.Trade) (result psp.Result) {
 	ctx, call := watchCall(ctx)
 	defer call.annotate(&result)
-	answer, err := send[sdk.TradeQueryRsp](ctx, p, sdk.TradeQuery{OutTradeNo: trade.Number})
-	if result, failed := failure(asking, err, answer, func() sdk.Error { return answer.Error }); failed {
+	response, err := send[sdk.TradeQueryRsp](ctx, p, sdk.TradeQuery{OutTradeNo: trade.Number})
+	if result, failed := failure(asking, err, response, func() sdk.Error { return response.Error }); failed {
 		return result
 	}
 	result = psp.Result{
-		TradeNo: answer.TradeNo, Code: string(answer.TradeStatus), PaidAt: moment(answer.SendPayDate), Mark: parseMark(answer.PassbackParams),
+		TradeNo: response.TradeNo, Code: string(response.TradeStatus), PaidAt: parseTime(response.SendPayDate), Mark: parseMark(response.PassbackParams),
 	}
-	switch answer.TradeStatus {
+	switch response.TradeStatus {
 	case sdk.TradeStatusWaitBuyerPay:
 		result.Verdict = psp.Pending
 		if usesPaymentCode(trade) {
 			result.Debiting, result.PayableUntil = true, trade.StartedAt.Add(passwordTime)
 		}
 	case sdk.TradeStatusSuccess, sdk.TradeStatusFinished:
-		return paid(result, answer.TotalAmount)
+		return paid(result, response.TotalAmount)
 	case sdk.TradeStatusClosed:
-		return closed(result, answer)
+		return closed(result, response)
 	}
 	return result
 }
 
 // closed distinguishes an unpaid trade from a fully refunded one, which has a payment
 // time (docs.open.alipay.com/api_1/alipay.trade.query).
-func closed(result psp.Result, answer *sdk.TradeQueryRsp) psp.Result {
-	if answer.SendPayDate == "" {
+func closed(result psp.Result, response *sdk.TradeQueryRsp) psp.Result {
+	if response.SendPayDate == "" {
 		result.Verdict, result.Message, result.Ended, result.Spent = psp.Terminal, messageClosed, true, true
 		return result
 	}
 	result.Message = "the trade was paid, and refunded in full since"
-	result = paid(result, answer.TotalAmount)
+	result = paid(result, response.TotalAmount)
 	result.Refunded, result.RefundedTotal = result.Verdict == psp.Succeeded, result.Paid
 	return result
 }

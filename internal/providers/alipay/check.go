@@ -11,34 +11,34 @@ import (
 
 var _ psp.Checker = (*Provider)(nil)
 
-// nobodys is a number that no charge of ours has: ours have the start of an order id.
-const nobodys = "payonce_check_nobodys_trade"
+// unusedReference matches no charge, because our references start with an order ID.
+const unusedReference = "payonce_check_nobodys_trade"
 
 // platform is where a merchant finds the application's settings.
 const platform = "Alipay's open platform (open.alipay.com), the application's settings (开发设置)"
 
-// Check implements psp.Checker: it asks for a trade that nobody made. What the merchant
-// signed up for beyond the queries, only a payment tells.
+// Check implements psp.Checker by querying a trade that does not exist. Only a real payment shows which
+// products the merchant has signed up for.
 func (p *Provider) Check(ctx context.Context) []psp.Trouble {
-	told := p.Query(ctx, psp.Trade{Number: nobodys})
-	if told.Verdict == psp.NotFound {
+	reported := p.Query(ctx, psp.Trade{Number: unusedReference})
+	if reported.Verdict == psp.NotFound {
 		return nil
 	}
-	trouble := troubleOf(told)
-	if told.Code != "" {
-		trouble.What = "Alipay responds " + told.Code + " " + told.Message
+	trouble := diagnose(reported)
+	if reported.Code != "" {
+		trouble.What = "Alipay responds " + reported.Code + " " + reported.Message
 	}
 	return []psp.Trouble{trouble}
 }
 
-// troubleOf reads the codes of opendocs.alipay.com/common/02km9f.
-func troubleOf(told psp.Result) psp.Trouble {
+// diagnose interprets the codes of opendocs.alipay.com/common/02km9f.
+func diagnose(reported psp.Result) psp.Trouble {
 	var network *url.Error
 	var unknown certificateError
-	switch code := told.Code; {
-	case code == "" && errors.As(told.Err, &unknown):
+	switch code := reported.Code; {
+	case code == "" && errors.As(reported.Err, &unknown):
 		return psp.Trouble{Kind: psp.TroubleCertificate, What: unknown.Error(), Do: "download Alipay's certificate again: " + platform}
-	case code == "" && errors.As(told.Err, &network):
+	case code == "" && errors.As(reported.Err, &network):
 		return psp.Trouble{Kind: psp.TroubleUnreachable, What: "there is no response from Alipay: " + network.Err.Error()}
 	case code == "":
 		return psp.Trouble{

@@ -8,49 +8,47 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Codes that need more than a verdict.
+// These codes need special handling.
 const (
 	// codeHasSuccess says that the order is paid already.
 	codeHasSuccess = "ACQ.TRADE_HAS_SUCCESS"
 	// codeHasClose says that the trade ended unpaid or was refunded in full.
 	codeHasClose = "ACQ.TRADE_HAS_CLOSE"
-	// These say that a trade with other terms has the out_trade_no.
+	// These codes mean that a trade with different parameters uses the out_trade_no.
 	codeOtherTerms = "ACQ.CONTEXT_INCONSISTENT"
 	codeOtherBuyer = "ACQ.TRADE_BUYER_NOT_MATCH"
 	// codeNoMoreQRCodes says that this out_trade_no gets no further QR code.
 	codeNoMoreQRCodes = "ACQ.APPLY_PC_MERCHANT_CODE_ERROR"
-	// codeAuthCodeInvalid says that the buyer's code is wrong or used up, be
-	// it by this very order.
+	// codeAuthCodeInvalid means that the buyer's code is wrong or already used, possibly by this same order.
 	codeAuthCodeInvalid = "ACQ.PAYMENT_AUTH_CODE_INVALID"
-	// codeTradeNotExist is NotFound where it answers a query.
+	// codeTradeNotExist means NotFound in the response to a query.
 	codeTradeNotExist = "ACQ.TRADE_NOT_EXIST"
 )
 
-// verdicts are what a code means for the money of a charge and of a refund;
-// zero, which is in doubt, for the one that it is not documented for. again: a refund may
-// be sent again under its number once the merchant has put something right.
-type verdicts struct {
+// outcomes are what a code means for a charge and for a refund. The zero value, in doubt, applies where the
+// code is not documented for that operation. again means that the refund may be resent under the same
+// reference once the merchant has fixed the cause.
+type outcomes struct {
 	charge, refund psp.Verdict
 	again          bool
 }
 
-// codes maps each sub_code, and each code that comes without one, to what it
-// means. A code that does not stand here is in doubt. docs/psp/alipay-reference.md lists
-// the sources.
-var codes = map[string]verdicts{
-	// Alipay does not know itself: ask.
+// codes classifies each sub_code, and each code that has no sub_code. An unlisted code is in doubt.
+// docs/psp/alipay-reference.md lists the sources.
+var codes = map[string]outcomes{
+	// Alipay itself does not know the outcome, so a status query is needed.
 	"20000":                        {},
 	"isp.unknow-error":             {},
 	"aop.unknow-error":             {},
 	"ACQ.SYSTEM_ERROR":             {},
 	"ACQ.ENTERPRISE_PAY_BIZ_ERROR": {},
 
-	// The trade is past being charged, and may be paid: ask.
+	// The trade can no longer be charged and may be paid, so a status query is needed.
 	codeHasSuccess:           {},
 	"ACQ.TRADE_HAS_FINISHED": {refund: psp.Terminal},
 	"ACQ.TRADE_STATUS_ERROR": {refund: psp.Terminal},
 
-	// Charges and refunds that are refused for good.
+	// Permanent rejections of charges and refunds.
 	"ACQ.BUYER_ENABLE_STATUS_FORBID": {charge: psp.Terminal, refund: psp.Terminal},
 	"ACQ.BUYER_NOT_EXIST":            {charge: psp.Terminal, refund: psp.Terminal},
 	"ACQ.CURRENCY_NOT_SUPPORT":       {charge: psp.Terminal, refund: psp.Terminal},
@@ -58,7 +56,7 @@ var codes = map[string]verdicts{
 	"ACQ.INVALID_PARAMETER":          {charge: psp.Terminal, refund: psp.Terminal},
 	codeHasClose:                     {charge: psp.Terminal, refund: psp.Terminal},
 
-	// Charges that are refused for good.
+	// Permanent rejections of charges.
 	"ACQ.ACCESS_FORBIDDEN":                       {charge: psp.Terminal},
 	"ACQ.AMOUNT_OR_CURRENCY_ERROR":               {charge: psp.Terminal},
 	"ACQ.BEYOND_PAY_RESTRICTION":                 {charge: psp.Terminal},
@@ -135,21 +133,21 @@ var codes = map[string]verdicts{
 	// A retry under a new reference can succeed.
 	codeNoMoreQRCodes: {charge: psp.Transient},
 
-	// The refund's number gave back another amount before: ask, and a person decides.
+	// The reference already refunded a different amount. This needs a status query and review.
 	"ACQ.DISCORDANT_REPEAT_REQUEST": {},
 
-	// Refunds that are refused for now: too little balance, a fee that could not be given
-	// back, a split among several receivers that does not fit.
-	"ACQ.ALLOC_AMOUNT_VALIDATE_ERROR":            forNow,
-	"ACQ.OVERDRAFT_AGREEMENT_NOT_MATCH":          forNow,
-	"ACQ.OVERDRAFT_ASSIGN_ACCOUNT_INVALID":       forNow,
-	"ACQ.REFUNDALLOC_UNAUTH_LIMIT":               forNow,
-	"ACQ.REFUND_CHARGE_ERROR":                    forNow,
-	"ACQ.REFUND_ROYALTY_PAYEE_ACCOUNT_NOT_EXIST": forNow,
-	"ACQ.SELLER_BALANCE_NOT_ENOUGH":              forNow,
+	// Refunds that can be resent later: the balance is too low, a fee could not be returned, or the split
+	// among receivers is invalid.
+	"ACQ.ALLOC_AMOUNT_VALIDATE_ERROR":            retryableRefund,
+	"ACQ.OVERDRAFT_AGREEMENT_NOT_MATCH":          retryableRefund,
+	"ACQ.OVERDRAFT_ASSIGN_ACCOUNT_INVALID":       retryableRefund,
+	"ACQ.REFUNDALLOC_UNAUTH_LIMIT":               retryableRefund,
+	"ACQ.REFUND_CHARGE_ERROR":                    retryableRefund,
+	"ACQ.REFUND_ROYALTY_PAYEE_ACCOUNT_NOT_EXIST": retryableRefund,
+	"ACQ.SELLER_BALANCE_NOT_ENOUGH":              retryableRefund,
 	"ACQ.TRADE_SETTLE_ERROR":                     {charge: psp.Terminal, refund: psp.Terminal, again: true},
 
-	// Refunds that are refused for good.
+	// Permanent rejections of refunds.
 	"ACQ.BUYER_ERROR":                           {refund: psp.Terminal},
 	"ACQ.NOT_ALLOW_PARTIAL_REFUND":              {refund: psp.Terminal},
 	"ACQ.ONLINE_TRADE_VOUCHER_NOT_ALLOW_REFUND": {refund: psp.Terminal},
@@ -163,46 +161,45 @@ var codes = map[string]verdicts{
 	codeTradeNotExist:                           {refund: psp.Terminal},
 	"ACQ.USER_NOT_MATCH_ERR":                    {refund: psp.Terminal},
 
-	// Refused at the gate, for our configuration's or the rate's sake: no
-	// trade was touched, and a later try may pass.
-	"20001":                            atTheGate,
-	"40001":                            atTheGate,
-	"40002":                            atTheGate,
-	"40003":                            atTheGate,
-	"40005":                            atTheGate,
-	"40006":                            atTheGate,
-	"aop.app-auth-token-time-out":      atTheGate,
-	"aop.auth-token-time-out":          atTheGate,
-	"aop.invalid-app-auth-token":       atTheGate,
-	"aop.invalid-auth-token":           atTheGate,
-	"isv.app-call-limited":             atTheGate,
-	"isv.forbidden-api":                atTheGate,
-	"isv.insufficient-isv-permissions": atTheGate,
-	"isv.invalid-app-id":               atTheGate,
-	"isv.invalid-charset":              atTheGate,
-	"isv.invalid-format":               atTheGate,
-	"isv.invalid-method":               atTheGate,
-	"isv.invalid-parameter":            atTheGate,
-	"isv.invalid-signature":            atTheGate,
-	"isv.invalid-signature-type":       atTheGate,
-	"isv.invalid-timestamp":            atTheGate,
-	"isv.method-call-limited":          atTheGate,
-	"isv.missing-app-id":               atTheGate,
-	"isv.missing-method":               atTheGate,
-	"isv.missing-signature":            atTheGate,
-	"isv.missing-signature-config":     atTheGate,
-	"isv.missing-signature-key":        atTheGate,
-	"isv.missing-signature-type":       atTheGate,
-	"isv.missing-timestamp":            atTheGate,
-	"isv.missing-version":              atTheGate,
+	// Rejected before processing, because of our configuration or a rate limit. A retry may succeed.
+	"20001":                            notProcessed,
+	"40001":                            notProcessed,
+	"40002":                            notProcessed,
+	"40003":                            notProcessed,
+	"40005":                            notProcessed,
+	"40006":                            notProcessed,
+	"aop.app-auth-token-time-out":      notProcessed,
+	"aop.auth-token-time-out":          notProcessed,
+	"aop.invalid-app-auth-token":       notProcessed,
+	"aop.invalid-auth-token":           notProcessed,
+	"isv.app-call-limited":             notProcessed,
+	"isv.forbidden-api":                notProcessed,
+	"isv.insufficient-isv-permissions": notProcessed,
+	"isv.invalid-app-id":               notProcessed,
+	"isv.invalid-charset":              notProcessed,
+	"isv.invalid-format":               notProcessed,
+	"isv.invalid-method":               notProcessed,
+	"isv.invalid-parameter":            notProcessed,
+	"isv.invalid-signature":            notProcessed,
+	"isv.invalid-signature-type":       notProcessed,
+	"isv.invalid-timestamp":            notProcessed,
+	"isv.method-call-limited":          notProcessed,
+	"isv.missing-app-id":               notProcessed,
+	"isv.missing-method":               notProcessed,
+	"isv.missing-signature":            notProcessed,
+	"isv.missing-signature-config":     notProcessed,
+	"isv.missing-signature-key":        notProcessed,
+	"isv.missing-signature-type":       notProcessed,
+	"isv.missing-timestamp":            notProcessed,
+	"isv.missing-version":              notProcessed,
 }
 
 var (
-	atTheGate = verdicts{charge: psp.Transient, refund: psp.Transient}
-	forNow    = verdicts{refund: psp.Terminal, again: true}
+	notProcessed    = outcomes{charge: psp.Transient, refund: psp.Transient}
+	retryableRefund = outcomes{refund: psp.Terminal, again: true}
 )
 
-// operation is what an answer answers.
+// operation is the kind of call that a response belongs to.
 type operation int
 
 const (
@@ -211,15 +208,15 @@ const (
 	asking
 )
 
-// classified judges a refusal. One of a query tells nothing about the trade,
-// but that there is none.
-func classified(op operation, problem sdk.Error) psp.Result {
+// classifyRejection returns the outcome of a rejection. A rejected query proves nothing, unless it says that
+// the trade does not exist.
+func classifyRejection(op operation, problem sdk.Error) psp.Result {
 	result := psp.Result{Code: problem.SubCode, Message: problem.SubMsg}
 	if problem.SubCode == "" {
 		result.Code, result.Message = string(problem.Code), problem.Msg
 	}
-	// A sub_code that nobody knows is judged by the code that it comes with: some say
-	// that nothing ran (opendocs.alipay.com/common/02km9f).
+	// An unknown sub_code is classified by its parent code, some of which mean that the request was not
+	// processed (opendocs.alipay.com/common/02km9f).
 	meaning, known := codes[result.Code]
 	if !known {
 		meaning = codes[string(problem.Code)]
@@ -237,31 +234,30 @@ func classified(op operation, problem sdk.Error) psp.Result {
 	return result
 }
 
-// failure judges an answer that is not a success, or an error instead of one.
-// status reads the answer, which is nil where there is none.
-func failure[A any](op operation, err error, answer *A, status func() sdk.Error) (psp.Result, bool) {
+// failure classifies an error or an unsuccessful response. status reads the response, which is nil if none
+// arrived.
+func failure[A any](op operation, err error, response *A, status func() sdk.Error) (psp.Result, bool) {
 	var unsigned *sdk.Error
 	switch {
 	case errors.As(err, &unsigned) && unsigned != nil:
-		return doubted(op, *unsigned), true
+		return classifyUnsigned(op, *unsigned), true
 	case errors.Is(err, psp.ErrUnsent) && op != asking:
 		return psp.Result{Verdict: psp.Transient, Err: err, Message: "Alipay could not be reached"}, true
 	case err != nil:
 		return psp.Result{Verdict: psp.InDoubt, Err: err}, true
-	case answer == nil:
+	case response == nil:
 		return psp.Result{Verdict: psp.InDoubt, Err: errors.New("alipay: the response is empty")}, true
 	}
 	if problem := status(); problem.IsFailure() {
-		return classified(op, problem), true
+		return classifyRejection(op, problem), true
 	}
 	return psp.Result{}, false
 }
 
-// doubted judges a refusal without Alipay's signature. The gateway leaves it
-// out where it does not know the application; nothing else that comes without
-// it is believed.
-func doubted(op operation, problem sdk.Error) psp.Result {
-	result := classified(op, problem)
+// classifyUnsigned handles a rejection without Alipay's signature. The gateway omits the signature if it does
+// not know the application. No other unsigned response is trusted.
+func classifyUnsigned(op operation, problem sdk.Error) psp.Result {
+	result := classifyRejection(op, problem)
 	if result.Verdict != psp.Transient {
 		result.Verdict, result.Again = psp.InDoubt, false
 	}

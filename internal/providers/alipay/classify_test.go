@@ -34,7 +34,7 @@ func TestClassified(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%d %s", test.op, test.code), func(t *testing.T) {
 			t.Parallel()
-			result := classified(test.op, test.problem)
+			result := classifyRejection(test.op, test.problem)
 			require.Equal(t, test.verdict, result.Verdict)
 			require.Equal(t, test.code, result.Code)
 		})

@@ -65,7 +65,7 @@ func (p *Provider) closeTrade(ctx context.Context, trade psp.Trade) (result psp.
 	switch {
 	case !failed:
 		return psp.Result{Verdict: psp.Terminal, TradeNo: response.TradeNo, Message: messageClosed}
-	case result.Verdict == psp.NotFound && unopened(trade):
+	case result.Verdict == psp.NotFound && linkExpired(trade):
 		return psp.Result{Verdict: psp.Terminal, Code: result.Code, Message: "the link or QR code expired unused"}
 	}
 	return result
@@ -105,8 +105,8 @@ func reverse(paid psp.Result) psp.Result {
 	}
 }
 
-// parseMark reads passback_params. payonce sends nothing there but its mark, so any
-// other text identifies another system's trade.
+// parseMark reads passback_params. payonce sends only its own metadata there, so any other text identifies
+// another system's trade.
 func parseMark(passback string) psp.Mark {
 	mark := psp.ParseMark(passback)
 	if passback != "" && mark.ChargeID == "" {

@@ -31,9 +31,9 @@ const (
 // logEntry is a change of balance that names a trade, and perhaps one of its refunds.
 type logEntry struct{ number, refundID string }
 
-// ListEvents implements psp.EventLister from the account log, which is selected by booking
-// time and so includes new refunds of old trades. The log has no mark, and also lists fees
-// and transfers, so a query confirms each entry.
+// ListEvents implements psp.EventLister from the account log, which is selected by booking time and so
+// includes new refunds of old trades. The log has no passback metadata, and also lists fees and transfers, so
+// a query confirms each entry.
 func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
 	// Totals come last, so that they add only what the named refunds leave unexplained.
 	var totals []psp.Notification

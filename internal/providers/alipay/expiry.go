@@ -13,11 +13,10 @@ import (
 )
 
 const (
-	// codeLife is how long the buyer can scan a code of precreate, whatever is asked for
-	// (opendocs.alipay.com/open/02ekfg). It is also how long a link can be opened where the
-	// order has no end.
-	codeLife = 2 * time.Hour
-	// A time_expire is to be one minute to 15 days ahead.
+	// qrCodeTTL is how long the buyer can scan a precreate code, regardless of the requested expiry
+	// (opendocs.alipay.com/open/02ekfg). It also limits a link whose order has no expiry.
+	qrCodeTTL = 2 * time.Hour
+	// A time_expire must be between one minute and 15 days in the future.
 	soonest, latest = time.Minute, 15 * 24 * time.Hour
 )
 
@@ -34,12 +33,12 @@ func (p *Provider) setExpiry(trade *sdk.Trade, request psp.ChargeRequest) time.T
 	}
 	if method != methodCreate && p.config.LinkLifetime > 0 {
 		// A request's own timeout overrides the setting, as for a link sent by mail.
-		limit := now.Add(cmp.Or(spanOf(request.Fields[fieldTimeout]), p.config.LinkLifetime))
+		limit := now.Add(cmp.Or(parseTimeout(request.Fields[fieldTimeout]), p.config.LinkLifetime))
 		if request.ExpiresAt.IsZero() || limit.Before(request.ExpiresAt) {
 			request.ExpiresAt = limit
 		}
 	}
-	last := ends(request, now)
+	last := payableUntil(request, now)
 	if method == methodCreate && (request.ExpiresAt.IsZero() || last.Before(request.ExpiresAt)) {
 		trade.TimeoutExpress = request.Fields[fieldTimeout]
 	} else {
@@ -48,23 +47,22 @@ func (p *Provider) setExpiry(trade *sdk.Trade, request psp.ChargeRequest) time.T
 	return last
 }
 
-// ends is until when the buyer can pay.
-func ends(request psp.ChargeRequest, now time.Time) time.Time {
+func payableUntil(request psp.ChargeRequest, now time.Time) time.Time {
 	last := request.ExpiresAt
 	switch {
 	case !last.IsZero():
 	case methodOf(request) == methodCreate:
 		last = now.Add(latest)
 	default:
-		last = now.Add(codeLife)
+		last = now.Add(qrCodeTTL)
 	}
-	if span := spanOf(request.Fields[fieldTimeout]); span > 0 && now.Add(span).Before(last) {
+	if span := parseTimeout(request.Fields[fieldTimeout]); span > 0 && now.Add(span).Before(last) {
 		last = now.Add(span)
 	}
-	if code := now.Add(codeLife); methodOf(request) == methodPrecreate && code.Before(last) {
+	if code := now.Add(qrCodeTTL); methodOf(request) == methodPrecreate && code.Before(last) {
 		last = code
 	}
-	// A minute more than the least, and less than the most: it takes time to get there.
+	// Stay a minute inside Alipay's limits, because the request takes time to arrive.
 	if earliest := now.Add(soonest + time.Minute); last.Before(earliest) {
 		return earliest
 	}
@@ -74,19 +72,19 @@ func ends(request psp.ChargeRequest, now time.Time) time.Time {
 	return last
 }
 
-// unopened tells whether nobody can open the trade's code or link any more. ExpiresAt is
-// what Charge told, if its answer arrived.
-func unopened(trade psp.Trade) bool {
+// linkExpired reports whether the trade's QR code or link can no longer be opened. ExpiresAt is the time that
+// Charge returned, if its response arrived.
+func linkExpired(trade psp.Trade) bool {
 	if trade.ExpiresAt.IsZero() {
-		return clock.Now().Sub(trade.StartedAt) >= codeLife+psp.CloseGrace
+		return clock.Now().Sub(trade.StartedAt) >= qrCodeTTL+psp.CloseGrace
 	}
 	return clock.Now().Sub(trade.ExpiresAt) >= psp.CloseGrace
 }
 
 var timeouts = regexp.MustCompile(`^([1-9][0-9]{0,4})([mhd])$`)
 
-// spanOf reads a timeout_express from now on; 0: it is none.
-func spanOf(text string) time.Duration {
+// parseTimeout returns the time from now until a timeout_express, or 0 if the text is not one.
+func parseTimeout(text string) time.Duration {
 	if text == "1c" {
 		now := clock.Now().In(beijing)
 		return time.Date(now.Year(), now.Month(), now.Day()+1, 0, 0, 0, 0, beijing).Sub(now)
@@ -103,8 +101,8 @@ func spanOf(text string) time.Duration {
 	return span
 }
 
-// moment reads one of Alipay's times; zero where it tells none.
-func moment(text string) time.Time {
+// parseTime returns the zero time if Alipay sent none.
+func parseTime(text string) time.Time {
 	at, err := time.ParseInLocation(time.DateTime, text, beijing)
 	if err != nil {
 		return time.Time{}

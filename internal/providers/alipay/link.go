@@ -6,9 +6,9 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// link makes what the buyer's browser or the shop's app takes to Alipay. Nothing is asked
-// of Alipay for it, and the trade begins when the buyer logs in there or pays
-// (opendocs.alipay.com/open/028r8t). It can be made again and again.
+// link builds the signed request that the buyer's browser or the merchant's app sends to Alipay. It makes no
+// call and is safe to repeat: the trade starts only when the buyer logs in or pays
+// (opendocs.alipay.com/open/028r8t).
 func (p *Provider) link(trade sdk.Trade, request psp.ChargeRequest) psp.Result {
 	name := "payment_url"
 	var made string

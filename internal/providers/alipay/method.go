@@ -7,8 +7,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// What alipay.trade.create takes (docs.open.alipay.com/api_1/alipay.trade.create):
-// a subject of up to 256 characters without / = &, and 0.01 to 100000000 yuan.
+// The limits of alipay.trade.create (docs.open.alipay.com/api_1/alipay.trade.create): a subject of up to 256
+// characters without / = &, and 0.01 to 100000000 yuan.
 const (
 	maxSubject = 256
 	maxAmount  = 100_000_000_00
@@ -16,8 +16,7 @@ const (
 
 var (
 	badSubject = regexp.MustCompile(`[/=&]`)
-	// knownFields are the request fields of our API that Alipay is handed,
-	// each with its greatest length in characters.
+	// knownFields are the request fields that are passed to Alipay, with their maximum lengths in characters.
 	knownFields = map[string]int{
 		fieldCode: 64, fieldBuyer: 28, fieldBuyerOpen: 128, "op_app_id": 32, "product_code": 64,
 		"store_id": 32, "operator_id": 28, "terminal_id": 32, fieldTimeout: 6,
@@ -37,9 +36,8 @@ const (
 	fieldQRWidth   = "qrcode_width"
 )
 
-// The ways of paying: an order that the buyer pays in Alipay, a code that the buyer
-// shows, a code that the buyer scans, Alipay's page on a desktop and on a phone, and the
-// wallet that the shop's own app opens.
+// The payment methods: an order paid inside Alipay, a code that the buyer shows, a code that the buyer scans,
+// Alipay's desktop and mobile pages, and the wallet opened by the merchant's app.
 const (
 	methodCreate    = "create"
 	methodPay       = "pay"
@@ -49,8 +47,8 @@ const (
 	methodApp       = "app"
 )
 
-// methodOf takes native, the word for a scanned code at WeChat Pay, for
-// precreate, which is also the only way that needs nothing of the buyer.
+// methodOf accepts native, WeChat Pay's name for a scanned code, as an alias of precreate. That is also the
+// only method that needs no data from the buyer.
 func methodOf(request psp.ChargeRequest) string {
 	switch {
 	case request.Method == "native":
@@ -70,9 +68,9 @@ func namesBuyer(request psp.ChargeRequest) bool {
 	return request.Fields[fieldBuyer] != "" || request.Fields[fieldBuyerOpen] != ""
 }
 
-// Numbers implements psp.Provider. The page allows an out_trade_no 64 letters, digits
-// and underscores. Alipay takes hyphens too: the notification that its own page
-// shows is for 0719141034-6418 (opendocs.alipay.com/open/270/105902).
+// Numbers implements psp.Provider. Alipay documents an out_trade_no as up to 64 letters, digits and
+// underscores. It accepts hyphens too: its own example webhook has the reference 0719141034-6418
+// (opendocs.alipay.com/open/270/105902).
 func (p *Provider) Numbers(string) psp.Numbers {
 	return psp.Numbers{Min: 1, Max: 64, Also: "_-", Separator: "_"}
 }
@@ -123,7 +121,7 @@ func validateMethod(request psp.ChargeRequest) error {
 	return nil
 }
 
-// pageFields are the fields that only Alipay's pages know, with the methods that have them.
+// pageFields maps the fields of Alipay's hosted pages to the methods that accept them.
 var pageFields = map[string]map[string]bool{
 	fieldReturn: {methodPage: true, methodWap: true}, fieldQuit: {methodWap: true},
 	fieldQRMode: {methodPage: true}, fieldQRWidth: {methodPage: true},
@@ -152,7 +150,7 @@ func validatePage(request psp.ChargeRequest) error {
 		return &psp.FieldError{Field: fieldQRMode, Problem: "must be 0, 1, 2, 3 or 4"}
 	case fields[fieldQRWidth] != "" && !digits.MatchString(fields[fieldQRWidth]):
 		return &psp.FieldError{Field: fieldQRWidth, Problem: "must be a number of pixels"}
-	case fields[fieldTimeout] != "" && spanOf(fields[fieldTimeout]) == 0:
+	case fields[fieldTimeout] != "" && parseTimeout(fields[fieldTimeout]) == 0:
 		return &psp.FieldError{Field: fieldTimeout, Problem: "must be 1m to 15d in whole minutes, hours or days, or 1c for midnight"}
 	}
 	return nil

@@ -17,49 +17,48 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// ParseNotification implements psp.Provider: a form, signed over its sorted
-// parameters (opendocs.alipay.com/open/270/105902).
+// ParseNotification implements psp.Provider. The webhook is a form, signed over its sorted parameters
+// (opendocs.alipay.com/open/270/105902).
 //
-// One trade has several events. Its payment is the key alipay:{out_trade_no};
-// another status has the status as a suffix, since WAIT_BUYER_PAY must not
-// swallow the TRADE_SUCCESS that follows; a refund, which arrives under the
-// status that the trade then has, has its own number.
+// One trade has several events. The payment has the key alipay:{out_trade_no}. Other statuses add a suffix,
+// so that a TRADE_SUCCESS is not dropped as a duplicate of WAIT_BUYER_PAY. A refund arrives under the trade's
+// current status, so its key includes the refund's reference.
 func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []byte) (psp.Notification, error) {
 	form, ambiguous, err := read(body)
 	if err != nil {
 		return psp.Notification{}, err
 	}
 	if number := form.Get("alipay_cert_sn"); p.certificates != nil && number != "" {
-		if err := p.certificates.knowFor(ctx, number); err != nil {
+		if err := p.certificates.ensureLoadedForWebhook(ctx, number); err != nil {
 			return psp.Notification{}, err
 		}
 	}
-	told, err := p.client.DecodeNotification(form)
+	reported, err := p.client.DecodeNotification(form)
 	if err != nil {
 		return psp.Notification{}, errors.New("alipay: the webhook's signature does not verify")
 	}
 	switch {
-	case told.AppId != p.config.AppID:
-		return psp.Notification{}, fmt.Errorf("alipay: the webhook is for app %q", told.AppId)
-	case p.config.SellerID != "" && told.SellerId != p.config.SellerID:
-		return psp.Notification{}, fmt.Errorf("alipay: the webhook is for seller %q", told.SellerId)
-	case told.OutTradeNo == "":
+	case reported.AppId != p.config.AppID:
+		return psp.Notification{}, fmt.Errorf("alipay: the webhook is for app %q", reported.AppId)
+	case p.config.SellerID != "" && reported.SellerId != p.config.SellerID:
+		return psp.Notification{}, fmt.Errorf("alipay: the webhook is for seller %q", reported.SellerId)
+	case reported.OutTradeNo == "":
 		return psp.Notification{}, errors.New("alipay: the webhook names no out_trade_no")
 	case ambiguous:
-		return p.askedAbout(ctx, told)
+		return p.confirmByQuery(ctx, reported)
 	}
-	total, err := money.ParseDecimal(told.TotalAmount, "CNY")
+	total, err := money.ParseDecimal(reported.TotalAmount, "CNY")
 	if err != nil {
 		return psp.Notification{}, fmt.Errorf("alipay: the webhook's total_amount: %w", err)
 	}
 	n, err := event(psp.Notification{
-		Number: told.OutTradeNo, Mark: parseMark(told.PassbackParams), TradeNo: told.TradeNo, Money: total, Code: string(told.TradeStatus),
-		Key: keyOf(told.OutTradeNo), PaidAt: moment(told.GmtPayment),
-	}, told)
+		Number: reported.OutTradeNo, Mark: parseMark(reported.PassbackParams), TradeNo: reported.TradeNo, Money: total, Code: string(reported.TradeStatus),
+		Key: keyOf(reported.OutTradeNo), PaidAt: parseTime(reported.GmtPayment),
+	}, reported)
 	if err != nil || n.RefundID == "" {
 		return n, err
 	}
-	return p.addRefundAmount(ctx, n, moment(told.GmtRefund))
+	return p.addRefundAmount(ctx, n, parseTime(reported.GmtRefund))
 }
 
 // lookUpTime bounds the query that a refund webhook waits for.
@@ -83,9 +82,9 @@ func (p *Provider) addRefundAmount(ctx context.Context, n psp.Notification, refu
 	return n, nil
 }
 
-// read reads the form. The signature is over its parameters joined by &, so that a
-// value that contains & could hide the parameters that follow it: such a form is
-// ambiguous. One that gives a parameter twice is no notification.
+// read parses the form. The signature covers the parameters joined by &, so a value that contains & could
+// hide the parameters after it. Such a form is reported as ambiguous. A form with a repeated parameter is
+// rejected.
 func read(body []byte) (form url.Values, ambiguous bool, err error) {
 	form, err = url.ParseQuery(string(body))
 	if err != nil {
@@ -100,15 +99,14 @@ func read(body []byte) (form url.Values, ambiguous bool, err error) {
 	return form, ambiguous, nil
 }
 
-// askedAbout takes an ambiguous notification, such as one that names a voucher "tea &
-// cake", for a hint: what it tells of is asked about, and the answer counts. It is the
-// same event as in a notification that is clear.
-func (p *Provider) askedAbout(ctx context.Context, told *sdk.Notification) (psp.Notification, error) {
-	n, err := p.confirmEntry(ctx, logEntry{told.OutTradeNo, refundOf(told)})
+// confirmByQuery treats an ambiguous webhook, such as one with a voucher named "tea & cake", as a hint and
+// trusts only the result of a query. It yields the same event as an unambiguous webhook would.
+func (p *Provider) confirmByQuery(ctx context.Context, reported *sdk.Notification) (psp.Notification, error) {
+	n, err := p.confirmEntry(ctx, logEntry{reported.OutTradeNo, refundOf(reported)})
 	if err != nil {
 		return psp.Notification{}, fmt.Errorf("the webhook is ambiguous: %w", err)
 	}
-	n.Mark = cmp.Or(n.Mark, parseMark(told.PassbackParams))
+	n.Mark = cmp.Or(n.Mark, parseMark(reported.PassbackParams))
 	return n, nil
 }
 
@@ -116,27 +114,29 @@ func (p *Provider) askedAbout(ctx context.Context, told *sdk.Notification) (psp.
 func keyOf(number string) string { return "webhook:alipay:" + number }
 
 // refundOf is the out_request_no that a notification names.
-func refundOf(told *sdk.Notification) string { return cmp.Or(told.OutBizNo, told.OutRequestNo) }
+func refundOf(reported *sdk.Notification) string {
+	return cmp.Or(reported.OutBizNo, reported.OutRequestNo)
+}
 
-// event tells the events of a trade apart. A refund of a part leaves the trade
-// at TRADE_SUCCESS, one of the whole closes it; TRADE_FINISHED is the end of
-// the time for refunds, and no refund even where it repeats one.
-func event(n psp.Notification, told *sdk.Notification) (psp.Notification, error) {
-	refunded, err := refundedTotal(told)
+// event distinguishes the events of a trade. A partial refund leaves the trade at TRADE_SUCCESS, and a full
+// refund closes it. TRADE_FINISHED ends the refund period and is never a refund, even if it repeats the
+// fields of one.
+func event(n psp.Notification, reported *sdk.Notification) (psp.Notification, error) {
+	refunded, err := refundedTotal(reported)
 	if err != nil {
 		return psp.Notification{}, err
 	}
 	isRefund := refunded.Amount > 0
-	switch told.TradeStatus {
+	switch reported.TradeStatus {
 	case sdk.TradeStatusSuccess:
 		if isRefund {
-			return refund(n, refundOf(told), refunded), nil
+			return refund(n, refundOf(reported), refunded), nil
 		}
 		n.Event = psp.EventPaid
 		return n, nil
 	case sdk.TradeStatusClosed:
 		if isRefund {
-			return refund(n, refundOf(told), refunded), nil
+			return refund(n, refundOf(reported), refunded), nil
 		}
 		n.Event = psp.EventClosed
 	case sdk.TradeStatusFinished:
@@ -144,27 +144,26 @@ func event(n psp.Notification, told *sdk.Notification) (psp.Notification, error)
 	case sdk.TradeStatusWaitBuyerPay:
 		n.Event = psp.EventWaiting
 	default:
-		return psp.Notification{}, fmt.Errorf("alipay: the webhook has an unknown trade_status %q", told.TradeStatus)
+		return psp.Notification{}, fmt.Errorf("alipay: the webhook has an unknown trade_status %q", reported.TradeStatus)
 	}
-	n.Key += ":" + string(told.TradeStatus)
+	n.Key += ":" + string(reported.TradeStatus)
 	return n, nil
 }
 
-// refundedTotal is what was given back of the trade in all so far: a payment's
-// notification leaves refund_fee out or has it 0.00.
-func refundedTotal(told *sdk.Notification) (money.Money, error) {
-	if told.RefundFee == "" && told.GmtRefund == "" {
+// refundedTotal is the total refunded so far. A payment's webhook omits refund_fee or sets it to 0.00.
+func refundedTotal(reported *sdk.Notification) (money.Money, error) {
+	if reported.RefundFee == "" && reported.GmtRefund == "" {
 		return money.Money{Currency: "CNY"}, nil
 	}
-	total, err := money.ParseDecimal(told.RefundFee, "CNY")
+	total, err := money.ParseDecimal(reported.RefundFee, "CNY")
 	if err != nil {
 		return money.Money{}, fmt.Errorf("alipay: the webhook's refund_fee: %w", err)
 	}
 	return total, nil
 }
 
-// refund is the event of one refund. out_biz_no is its out_request_no; a
-// refund without any number is told apart by the total that it leads to.
+// refund builds the event of one refund. out_biz_no is its out_request_no. A refund without a reference is
+// identified by the resulting total.
 func refund(n psp.Notification, number string, total money.Money) psp.Notification {
 	n.Event, n.RefundedTotal = psp.EventRefundPartial, total
 	if total.Amount >= n.Money.Amount {
@@ -179,7 +178,7 @@ func refund(n psp.Notification, number string, total money.Money) psp.Notificati
 	return n
 }
 
-// Acknowledge implements psp.Provider: these seven bytes and nothing else
+// Acknowledge implements psp.Provider. Alipay requires exactly these seven bytes
 // (opendocs.alipay.com/open/270/105902).
 func (p *Provider) Acknowledge() psp.Acknowledgement {
 	return psp.Acknowledgement{Status: http.StatusOK, ContentType: "text/plain", Body: []byte("success")}

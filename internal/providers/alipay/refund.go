@@ -12,10 +12,9 @@ import (
 // maxReason is the limit of refund_reason, in characters.
 const maxReason = 256
 
-// Refund implements psp.Provider. Paid of the Result is what was given back.
+// Refund implements psp.Provider. Result.Paid is the refunded amount.
 //
-// Alipay wants 3 seconds between two refunds of one trade, and makes one
-// refund of one out_request_no however often it is sent
+// Alipay requires 3 seconds between two refunds of one trade, and de-duplicates refunds by out_request_no
 // (docs.open.alipay.com/api_1/alipay.trade.refund).
 func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) (result psp.Result) {
 	ctx, call := watchCall(ctx)
@@ -25,22 +24,22 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) (resul
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}
 	reason := []rune(request.Reason)
-	answer, err := send[sdk.TradeRefundRsp](ctx, p, sdk.TradeRefund{
+	response, err := send[sdk.TradeRefundRsp](ctx, p, sdk.TradeRefund{
 		OutTradeNo: request.Trade.Number, OutRequestNo: request.RefundID, RefundAmount: yuan, RefundReason: string(reason[:min(len(reason), maxReason)]),
 	})
-	if result, failed := failure(refunding, err, answer, func() sdk.Error { return answer.Error }); failed {
+	if result, failed := failure(refunding, err, response, func() sdk.Error { return response.Error }); failed {
 		return result
 	}
-	if answer.FundChange == "Y" {
-		return psp.Result{Verdict: psp.Succeeded, TradeNo: answer.TradeNo, Code: string(answer.Code), Paid: request.Money}
+	if response.FundChange == "Y" {
+		return psp.Result{Verdict: psp.Succeeded, TradeNo: response.TradeNo, Code: string(response.Code), Paid: request.Money}
 	}
-	// No money moved by this very call: this out_request_no was refunded
-	// before, or the refund is still on its way. The query tells which.
-	told := p.QueryRefund(ctx, request)
-	if told.Verdict == psp.NotFound {
-		told.Verdict, told.Message = psp.InDoubt, "Alipay took the refund and has not made it yet"
+	// This call moved no money: the out_request_no was refunded earlier, or the refund is still in progress.
+	// The query shows which.
+	reported := p.QueryRefund(ctx, request)
+	if reported.Verdict == psp.NotFound {
+		reported.Verdict, reported.Message = psp.InDoubt, "Alipay took the refund and has not made it yet"
 	}
-	return told
+	return reported
 }
 
 const refundSuccess = "REFUND_SUCCESS"
@@ -63,16 +62,16 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (
 
 // findRefund reports a refund with its amount in Paid.
 func (p *Provider) findRefund(ctx context.Context, number, refundID string) psp.Result {
-	answer, err := send[sdk.TradeFastPayRefundQueryRsp](ctx, p, sdk.TradeFastPayRefundQuery{OutTradeNo: number, OutRequestNo: refundID})
-	if result, failed := failure(asking, err, answer, func() sdk.Error { return answer.Error }); failed {
+	response, err := send[sdk.TradeFastPayRefundQueryRsp](ctx, p, sdk.TradeFastPayRefundQuery{OutTradeNo: number, OutRequestNo: refundID})
+	if result, failed := failure(asking, err, response, func() sdk.Error { return response.Error }); failed {
 		return result
 	}
-	switch answer.RefundStatus {
+	switch response.RefundStatus {
 	case refundSuccess:
 	case "":
-		return psp.Result{Verdict: psp.NotFound, Code: string(answer.Code)}
+		return psp.Result{Verdict: psp.NotFound, Code: string(response.Code)}
 	default:
-		return psp.Result{Code: answer.RefundStatus}
+		return psp.Result{Code: response.RefundStatus}
 	}
-	return paid(psp.Result{TradeNo: answer.TradeNo, Code: answer.RefundStatus}, answer.RefundAmount)
+	return paid(psp.Result{TradeNo: response.TradeNo, Code: response.RefundStatus}, response.RefundAmount)
 }

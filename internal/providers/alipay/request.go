@@ -8,15 +8,15 @@ import (
 	sdk "github.com/smartwalle/alipay/v3"
 )
 
-// send asks Alipay and reads the answer, which is nil where it is no JSON object.
+// send calls Alipay. The response is nil if the body is not a JSON object.
 func send[A any](ctx context.Context, p *Provider, param sdk.Param) (*A, error) {
-	var answer *A
-	err := p.client.Request(ctx, given{param}, &answer)
-	return answer, err
+	var response *A
+	err := p.client.Request(ctx, given{param}, &response)
+	return response, err
 }
 
-// given leaves out of a request what has no value: the SDK writes some empty fields,
-// and Alipay may refuse an empty product_code or operator_id.
+// given omits empty fields from a request. The SDK writes some of them, and Alipay may reject an empty
+// product_code or operator_id.
 type given struct{ sdk.Param }
 
 // MarshalJSON writes the biz_content.

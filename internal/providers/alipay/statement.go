@@ -20,7 +20,7 @@ var _ psp.Statements = (*Provider)(nil)
 // the account's balance.
 func (p *Provider) StatementReports() []string { return []string{"trade", "signcustomer"} }
 
-// billQuery asks where a bill is
+// billQuery requests the download URL of a bill
 // (opendocs.alipay.com/open/api_15/alipay.data.dataservice.bill.downloadurl.query).
 type billQuery struct {
 	sdk.AuxParam
@@ -37,8 +37,8 @@ type billAnswer struct {
 	Address string `json:"bill_download_url"`
 }
 
-// billCodes are the sub_codes that come for a day without a bill. BILL_NOT_EXIST
-// comes as well while the bill is still being made.
+// billCodes are the sub_codes for a day without a bill. Alipay also returns BILL_NOT_EXIST while it is still
+// generating the bill.
 var billCodes = map[string]error{
 	"NO_BILL_DATA":      psp.ErrStatementEmpty,
 	"BILL_NOT_EXIST":    psp.ErrStatementAbsent,
@@ -47,31 +47,30 @@ var billCodes = map[string]error{
 	"UNKNOWN_ERROR":     psp.ErrStatementLater,
 }
 
-// Statement implements psp.Statements. The address that Alipay tells is good for 30
-// seconds, and asks for no signature.
+// Statement implements psp.Statements. The download URL is valid for 30 seconds and needs no signature.
 func (p *Provider) Statement(ctx context.Context, report string, day time.Time, into io.Writer) error {
-	answer, err := send[billAnswer](ctx, p, billQuery{BillType: report, BillDate: day.Format(time.DateOnly), Secure: "true"})
+	reply, err := send[billAnswer](ctx, p, billQuery{BillType: report, BillDate: day.Format(time.DateOnly), Secure: "true"})
 	var unsigned *sdk.Error
 	switch {
 	case errors.As(err, &unsigned) && unsigned != nil:
-		answer = &billAnswer{Error: *unsigned}
+		reply = &billAnswer{Error: *unsigned}
 	case err != nil:
 		return fmt.Errorf("alipay: request the bill: %w", err)
-	case answer == nil:
+	case reply == nil:
 		return errors.New("alipay: request the bill: the response is empty")
 	}
-	if answer.IsFailure() {
-		code := answer.SubCode
+	if reply.IsFailure() {
+		code := reply.SubCode
 		for _, prefix := range []string{"isp.", "isv.", "ACQ."} {
 			code = strings.TrimPrefix(code, prefix)
 		}
 		if known := billCodes[strings.ToUpper(code)]; known != nil {
-			return fmt.Errorf("alipay: %s: %w", answer.SubCode, known)
+			return fmt.Errorf("alipay: %s: %w", reply.SubCode, known)
 		}
-		return fmt.Errorf("alipay: request the bill: %s %s: %s", answer.Code, answer.SubCode, answer.SubMsg)
+		return fmt.Errorf("alipay: request the bill: %s %s: %s", reply.Code, reply.SubCode, reply.SubMsg)
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, answer.Address, nil)
-	if err != nil || !psp.IsAddress(answer.Address) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, reply.Address, nil)
+	if err != nil || !psp.IsAddress(reply.Address) {
 		return errors.New("alipay: the response has no address of the bill")
 	}
 	response, err := psp.Downloader(p.config.Client).Do(request)
