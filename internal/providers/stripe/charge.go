@@ -13,7 +13,7 @@ import (
 
 // Charge implements psp.Provider.
 func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
-	switch way(request.Method) {
+	switch resolveMethod(request.Method) {
 	case methodCheckout:
 		return p.openPage(ctx, request)
 	case methodElement:
@@ -23,8 +23,8 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	}
 }
 
-// offer makes the PaymentIntent that the shop's page confirms, by any method that the
-// merchant has switched on (docs.stripe.com/payments/accept-a-payment).
+// offer creates a PaymentIntent for the merchant's page to confirm, with any payment method that the merchant
+// has enabled (docs.stripe.com/payments/accept-a-payment).
 func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Result {
 	params, err := intentParams(tradeOf(request))
 	if err != nil {
@@ -33,7 +33,7 @@ func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Res
 	params.AutomaticPaymentMethods = &sdk.PaymentIntentCreateAutomaticPaymentMethodsParams{Enabled: sdk.Bool(true)}
 	params.Description, params.ReceiptEmail = optional(cut(request.Subject, maxDescription)), optional(request.Fields[fieldReceipt])
 	params.Customer, params.Shipping = optional(request.Fields[fieldCustomer]), shipping(request.Fields)
-	return p.offered(ctx, request, func(key *string) (psp.Result, error) {
+	return p.createOrFind(ctx, request, func(key *string) (psp.Result, error) {
 		params.IdempotencyKey = key
 		intent, err := p.client.V1PaymentIntents.Create(ctx, params)
 		if err == nil && replayed(intent.LastResponse) {
@@ -49,10 +49,10 @@ func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Res
 // repeatTime is how long after its first request a charge may be repeated.
 const repeatTime = time.Hour
 
-// offered creates what the buyer pays on a page. If the key holds a stored 500 or other
-// parameters, the object may exist anyway, so the list is searched before the next key is
-// used. A duplicate moves no money: no buyer ever receives it.
-func (p *Provider) offered(
+// createOrFind creates the object that the buyer pays on a page. If the key holds a stored 500 or other
+// parameters, the object may exist anyway, so the list is searched before the next key is used. A duplicate
+// moves no money, because no buyer ever receives it.
+func (p *Provider) createOrFind(
 	ctx context.Context, request psp.ChargeRequest, create func(key *string) (psp.Result, error),
 ) psp.Result {
 	trade := tradeOf(request)
@@ -65,8 +65,8 @@ func (p *Provider) offered(
 		if result := classifyError(charging, err); !result.Replayed && result.Code != codeIdempotency {
 			return result
 		}
-		if told := p.Query(ctx, trade); told.Verdict != psp.NotFound {
-			return told
+		if reported := p.Query(ctx, trade); reported.Verdict != psp.NotFound {
+			return reported
 		}
 	}
 	return spent()
@@ -81,8 +81,8 @@ func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) ps
 	case err != nil:
 		return markRetryable(classifyError(charging, err))
 	}
-	if told := p.resolveIntent(ctx, intent.PaymentIntent); told.Verdict != psp.NotFound {
-		return told
+	if reported := p.resolveIntent(ctx, intent.PaymentIntent); reported.Verdict != psp.NotFound {
+		return reported
 	}
 	if refused := p.describe(ctx, intent.ID, request); refused != nil {
 		return *refused
@@ -133,15 +133,14 @@ func tradeOf(request psp.ChargeRequest) psp.Trade {
 const (
 	// maxDescription is in characters (docs.stripe.com/api/payment_intents/update).
 	maxDescription = 1000
-	// describeTime leaves the confirmation its time where Stripe is slow.
+	// describeTime leaves time for the confirmation when Stripe is slow.
 	describeTime = 5 * time.Second
 )
 
-// describe puts on the intent what the request has beside its money: for the receipt,
-// the dashboard and Stripe's fraud rules. It is a call of its own, since the create has
-// to be repeated by who knows the trade alone, with the same parameters. A payment does
-// not fail for the lack of a description; for a customer that Stripe does not know it
-// does, before money moves.
+// describe adds the request's details to the intent, for the receipt, the dashboard and Stripe's fraud rules.
+// This is a separate call because recovery must repeat the create call with identical parameters, and knows
+// only the psp.Trade. Failing to set a description does not fail the payment. An unknown customer does,
+// before money moves.
 func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRequest) *psp.Result {
 	params := sdk.PaymentIntentUpdateParams{
 		Description: optional(cut(request.Subject, maxDescription)), ReceiptEmail: optional(request.Fields[fieldReceipt]),
@@ -170,7 +169,7 @@ func markRetryable(result psp.Result) psp.Result {
 	return result
 }
 
-// spent is a charge for which nothing can be made any more: only another charge can.
+// spent is the result for a charge whose idempotency keys are all used up. A retry needs a new charge.
 func spent() psp.Result {
 	return psp.Result{Verdict: psp.Terminal, Code: codeSpent, Message: errSpent.Error()}
 }

@@ -15,7 +15,7 @@ import (
 
 var _ psp.Checker = (*Provider)(nil)
 
-// neededEvents are the events without which something is found out late or never.
+// neededEvents must be enabled on the endpoint, or payonce learns of some changes late or never.
 var neededEvents = []sdk.EventType{
 	sdk.EventTypePaymentIntentSucceeded, sdk.EventTypeCheckoutSessionExpired, sdk.EventTypeCheckoutSessionAsyncPaymentFailed,
 	sdk.EventTypeRefundCreated, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed,
@@ -23,8 +23,7 @@ var neededEvents = []sdk.EventType{
 	sdk.EventTypeRadarEarlyFraudWarningCreated,
 }
 
-// Check implements psp.Checker: it reads one payment intent, and where the key may do that
-// the webhook endpoints.
+// Check implements psp.Checker. It reads one payment intent and, if the key permits, the webhook endpoints.
 func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	params := &sdk.PaymentIntentListParams{}
 	params.Limit = sdk.Int64(1)
@@ -53,8 +52,8 @@ func troubleOf(err error) psp.Trouble {
 	return trouble
 }
 
-// checkEndpoints looks at where Stripe sends its events. That a restricted key may not read
-// it is no trouble.
+// checkEndpoints inspects the webhook endpoints. A restricted key may lack that permission, which is not
+// reported as a problem.
 func (p *Provider) checkEndpoints(ctx context.Context) []psp.Trouble {
 	const do = "Stripe's dashboard, Developers, Webhooks"
 	params := &sdk.WebhookEndpointListParams{}

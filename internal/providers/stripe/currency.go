@@ -10,23 +10,21 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// maxUnits is the largest amount of a card, twelve digits. Some cards take
-// less, and a smallest amount depends on the account: Stripe refuses those
-// itself, and nothing has moved (docs.stripe.com/currencies#minimum-and-maximum-charge-amounts).
+// maxUnits is the largest card amount, twelve digits. Lower card limits and the account's minimum are left to
+// Stripe, which rejects such a charge without moving money
+// (docs.stripe.com/currencies#minimum-and-maximum-charge-amounts).
 const maxUnits = 999_999_999_999
 
-// How Stripe counts, by docs.stripe.com/currencies: two decimals, unless the
-// currency stands here.
+// Stripe uses two decimals for every currency that is not listed here (docs.stripe.com/currencies).
 var (
 	zeroDecimal = []string{
 		"BIF", "CLP", "DJF", "GNF", "JPY", "KMF", "KRW", "MGA", "PYG", "RWF", "VND", "VUV", "XAF", "XOF", "XPF",
 	}
 	// threeDecimal amounts need a 0 as their last digit.
 	threeDecimal = []string{"BHD", "JOD", "KWD", "OMR", "TND"}
-	// otherwise are the currencies that Stripe is known to count with other
-	// decimals than ISO 4217: the first two as if they had two, which must be 00,
-	// the last one without any.
-	otherwise = []string{"ISK", "UGX", "MGA"}
+	// nonISODecimals lists the currencies for which Stripe deviates from ISO 4217. ISK and UGX have two
+	// decimals, which must be 00. MGA has none.
+	nonISODecimals = []string{"ISK", "UGX", "MGA"}
 )
 
 func stripeDecimals(currency string) int {
@@ -40,8 +38,8 @@ func stripeDecimals(currency string) int {
 	}
 }
 
-// ratio is what our minor units are multiplied with and divided by to make
-// Stripe's, or an error where Stripe would read another amount than was meant.
+// ratio returns the multiplier and divisor that convert our minor units to Stripe's. It fails if Stripe would
+// misread the amount.
 func ratio(currency string) (times, by int64, err error) {
 	ours, err := money.Exponent(currency)
 	if err != nil {
@@ -51,7 +49,7 @@ func ratio(currency string) (times, by int64, err error) {
 	switch {
 	case ours == theirs:
 		return 1, 1, nil
-	case !slices.Contains(otherwise, currency):
+	case !slices.Contains(nonISODecimals, currency):
 		return 0, 0, fmt.Errorf("currency %s has %d decimals here and %d at stripe", currency, ours, theirs)
 	case ours < theirs:
 		return 100, 1, nil
@@ -60,7 +58,7 @@ func ratio(currency string) (times, by int64, err error) {
 	}
 }
 
-// scaled multiplies and divides to the last unit.
+// scaled multiplies and divides without rounding.
 func scaled(amount, times, by int64) (int64, error) {
 	switch {
 	case amount > math.MaxInt64/times:
@@ -94,8 +92,7 @@ func minor(amount int64, stripeCurrency string) (money.Money, error) {
 	return money.Money{Amount: ours, Currency: currency}, nil
 }
 
-// validateMoney refuses what Stripe would refuse, and what it would charge
-// wrongly.
+// validateMoney rejects an amount that Stripe would reject or charge incorrectly.
 func validateMoney(m money.Money) error {
 	if _, _, err := ratio(m.Currency); err != nil {
 		return &psp.FieldError{Field: "currency", Problem: "is not one that stripe and payonce count alike"}

@@ -82,7 +82,7 @@ func classifyDispute(dispute *sdk.Dispute) psp.Event {
 	}
 }
 
-// warningEvent tells of a payment that its issuer calls fraudulent
+// warningEvent reports a payment that the issuer has flagged as fraudulent
 // (docs.stripe.com/api/radar/early_fraud_warnings/object).
 func (p *Provider) warningEvent(ctx context.Context, n psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var warning sdk.RadarEarlyFraudWarning
@@ -92,11 +92,11 @@ func (p *Provider) warningEvent(ctx context.Context, n psp.Notification, object 
 	if !warning.Actionable { // refunded or disputed by now
 		return n, nil
 	}
-	told := n
-	ours, err := p.ownerOf(ctx, warning.PaymentIntent, &told)
+	reported := n
+	ours, err := p.ownerOf(ctx, warning.PaymentIntent, &reported)
 	if err != nil || !ours {
 		return n, err
 	}
-	told.Event, told.DisputeID, told.Reason = psp.EventFraudWarning, warning.ID, string(warning.FraudType)
-	return told, nil
+	reported.Event, reported.DisputeID, reported.Reason = psp.EventFraudWarning, warning.ID, string(warning.FraudType)
+	return reported, nil
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// The ways of paying.
+// The payment methods.
 const (
-	// methodCard is the default: we confirm the payment, by what Stripe.js made of the
-	// card in the buyer's browser.
+	// methodCard is the default: payonce confirms the payment with the card that Stripe.js tokenized in the
+	// buyer's browser.
 	methodCard = "card"
 	// methodElement is the Payment Element: the shop's page confirms the payment.
 	methodElement = "element"
@@ -23,7 +23,7 @@ const (
 	methodCheckout = "checkout"
 )
 
-// The request fields of our API that Stripe is handed.
+// These request fields are passed to Stripe.
 const (
 	fieldMethod    = "payment_method"
 	fieldToken     = "confirmation_token"
@@ -49,14 +49,14 @@ var (
 		fieldReceipt, fieldCustomer, "shipping_name", "shipping_phone", "shipping_line1", "shipping_line2", "shipping_city",
 		"shipping_state", "shipping_postal_code", "shipping_country",
 	}
-	// ofMethod are the fields that only some ways of paying have.
-	ofMethod = map[string][]string{
+	// methodFields lists the fields that only some payment methods accept.
+	methodFields = map[string][]string{
 		methodCard: {fieldMethod, fieldToken, fieldReturnURL}, methodElement: {}, methodCheckout: {fieldReturnURL, fieldCancelURL},
 	}
 )
 
-// way is the method, or the default.
-func way(method string) string {
+// resolveMethod applies the default payment method.
+func resolveMethod(method string) string {
 	if method == "" {
 		return methodCard
 	}
@@ -71,19 +71,19 @@ func (p *Provider) Validate(request psp.ChargeRequest) error {
 	if err := validateMoney(request.Money); err != nil {
 		return err
 	}
-	own, known := ofMethod[way(request.Method)]
+	own, known := methodFields[resolveMethod(request.Method)]
 	if !known {
 		return &psp.FieldError{Field: "method", Problem: "must be card, element or checkout for stripe"}
 	}
 	for name, value := range request.Fields {
 		if !slices.Contains(everyMethod, name) && !slices.Contains(own, name) {
-			return &psp.FieldError{Field: name, Problem: "is not a field that stripe takes with method " + way(request.Method)}
+			return &psp.FieldError{Field: name, Problem: "is not a field that stripe takes with method " + resolveMethod(request.Method)}
 		}
 		if problem := fieldProblem(name, value); problem != "" {
 			return &psp.FieldError{Field: name, Problem: problem}
 		}
 	}
-	return missingField(way(request.Method), request.Fields)
+	return missingField(resolveMethod(request.Method), request.Fields)
 }
 
 func fieldProblem(name, value string) string {
@@ -132,7 +132,7 @@ func ships(fields map[string]string) bool {
 	return false
 }
 
-// shipping is where the goods go; nil where the request does not say.
+// shipping returns nil if the request has no shipping details.
 func shipping(fields map[string]string) *sdk.ShippingDetailsParams {
 	if !ships(fields) {
 		return nil

@@ -23,13 +23,13 @@ const (
 )
 
 const (
-	// keyLife is how long a key is surely known: Stripe forgets it after 24
-	// hours at the earliest (docs.stripe.com/api/idempotent_requests).
-	keyLife = 23 * time.Hour
+	// keyTTL is how long an idempotency key is certainly stored. Stripe keeps it for at least 24 hours
+	// (docs.stripe.com/api/idempotent_requests).
+	keyTTL = 23 * time.Hour
 	// clockLeeway is how far Stripe's clock may be off ours.
 	clockLeeway = 10 * time.Minute
-	// maxGenerations bounds the keys of one charge: each but the last is one that
-	// Stripe answers with a failure of its own for good.
+	// maxGenerations limits the idempotency keys of one charge. The next key is used when the previous one is
+	// permanently unusable, as after a stored server error.
 	maxGenerations = 8
 	pageSize       = 100
 )
@@ -37,7 +37,7 @@ const (
 // codeSpent is our own code for errSpent.
 const codeSpent = "payonce_intents_spent"
 
-// errSpent says that Stripe has kept a failure of its own under each key.
+// errSpent means that Stripe has stored a server error under every key of the charge.
 var errSpent = errors.New("stripe: every request for this charge failed at stripe")
 
 // key is the idempotency key of one step of one charge.
@@ -48,20 +48,20 @@ func key(number string, generation int, step string) *string {
 	return sdk.String("payonce/" + number + "-" + step)
 }
 
-// older tells whether schema version 3 made the charge: it had no number of its own for
-// one, so that this is ORDER/ATTEMPT.
-func older(number string) bool { return strings.Contains(number, "/") }
+// isLegacyReference recognizes a charge of schema version 3, which had no merchant reference and used
+// ORDER/ATTEMPT instead.
+func isLegacyReference(number string) bool { return strings.Contains(number, "/") }
 
 // metadata joins an intent with its charge.
 func metadata(trade psp.Trade) map[string]string {
-	if older(trade.Number) {
+	if isLegacyReference(trade.Number) {
 		i := strings.LastIndex(trade.Number, "/")
 		return map[string]string{metaOrder: trade.Number[:i], metaAttempt: trade.Number[i+1:]}
 	}
 	return map[string]string{metaOrder: trade.Mark.OrderID, metaCharge: trade.Number}
 }
 
-// readOwner reads what metadata wrote; false: another program of the account made it.
+// readOwner parses what metadata wrote. It returns false for an object of another system on the account.
 func readOwner(metadata map[string]string) (number string, mark psp.Mark, ours bool) {
 	mark = psp.Mark{OrderID: metadata[metaOrder], ChargeID: metadata[metaCharge]}
 	if mark.ChargeID != "" {
@@ -77,7 +77,7 @@ type found struct {
 	generation int
 }
 
-// intentParams are what every intent has.
+// intentParams returns the parameters that all intents share.
 func intentParams(trade psp.Trade) (*sdk.PaymentIntentCreateParams, error) {
 	amount, err := units(trade.Money)
 	return &sdk.PaymentIntentCreateParams{
@@ -86,10 +86,9 @@ func intentParams(trade psp.Trade) (*sdk.PaymentIntentCreateParams, error) {
 	}, err
 }
 
-// open makes the intent of a card that we confirm, or finds the one that was made before:
-// the same key gets the same intent. What the answer to a repeated key says is old, so the
-// intent is read anew. The parameters follow from the trade alone: who has lost the answer
-// has to be able to repeat them.
+// open creates the intent of a card charge, or finds the existing one: the same key returns the same intent.
+// A replayed response is stale, so the intent is then read again. The parameters depend only on the
+// psp.Trade, so that recovery can repeat them after a lost response.
 func (p *Provider) open(ctx context.Context, trade psp.Trade) (found, error) {
 	params, err := intentParams(trade)
 	if err != nil {
@@ -109,7 +108,7 @@ func (p *Provider) open(ctx context.Context, trade psp.Trade) (found, error) {
 			return found{}, err
 		}
 		// Programs of schema version 3 cancelled an untried intent, and went on with the next.
-		if older(trade.Number) && intent.Status == sdk.PaymentIntentStatusCanceled && !attempted(intent) {
+		if isLegacyReference(trade.Number) && intent.Status == sdk.PaymentIntentStatusCanceled && !attempted(intent) {
 			continue
 		}
 		return found{intent, generation}, nil
@@ -133,9 +132,8 @@ func attempted(intent *sdk.PaymentIntent) bool {
 	return intent.LatestCharge != nil || intent.LastPaymentError != nil
 }
 
-// classifyIntent tells what the status of an intent means for the money
-// (docs.stripe.com/payments/paymentintents/lifecycle). NotFound is an intent that we
-// have to confirm, and did not try to yet.
+// classifyIntent maps an intent's status to an outcome (docs.stripe.com/payments/paymentintents/lifecycle).
+// NotFound means that payonce has not tried to confirm the intent yet.
 func classifyIntent(intent *sdk.PaymentIntent) psp.Result {
 	result := psp.Result{TradeNo: intent.ID, Code: string(intent.Status), RequestID: requestID(intent.LastResponse)}
 	_, result.Mark, _ = readOwner(intent.Metadata)
@@ -169,16 +167,16 @@ func addChargeDetails(result psp.Result, charge *sdk.Charge) psp.Result {
 	return result
 }
 
-// unpaid judges an intent that waits for a card. Where the buyer's page has its
-// client_secret it waits for the buyer, also after a refusal: another card can pay it
-// until it is cancelled (docs.stripe.com/payments/paymentintents/lifecycle).
+// unpaid classifies an intent that needs a payment method. If the buyer's page has the client_secret, the
+// intent stays pending even after a decline, because another card can pay it until it is cancelled
+// (docs.stripe.com/payments/paymentintents/lifecycle).
 func unpaid(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
 	problem := intent.LastPaymentError
 	if problem != nil {
 		result.Code, result.Message = codeOf(problem), problem.Msg
 	}
 	switch {
-	case forPage(intent), result.Code == codeUnauthenticated:
+	case isClientConfirmed(intent), result.Code == codeUnauthenticated:
 		result.Verdict, result.Next = psp.Pending, nextAction(intent)
 	case attempted(intent):
 		result.Verdict, result.Ended = psp.Terminal, true
@@ -188,8 +186,8 @@ func unpaid(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
 	return result
 }
 
-// forPage tells whether the shop's page confirms an intent, and not we.
-func forPage(intent *sdk.PaymentIntent) bool {
+// isClientConfirmed reports whether the merchant's page confirms the intent instead of payonce.
+func isClientConfirmed(intent *sdk.PaymentIntent) bool {
 	return intent.AutomaticPaymentMethods != nil && intent.AutomaticPaymentMethods.Enabled
 }
 
@@ -202,8 +200,7 @@ func nextAction(intent *sdk.PaymentIntent) map[string]string {
 	return next
 }
 
-// paid reads the amount that was moved. One that cannot be read leaves it in
-// doubt.
+// paid adds the amount that was moved. An unreadable amount leaves the result in doubt.
 func paid(result psp.Result, amount int64, currency string) psp.Result {
 	moved, err := minor(amount, currency)
 	if err != nil {

@@ -20,10 +20,9 @@ import (
 
 const signatureHeader = "Stripe-Signature"
 
-// ParseNotification implements psp.Provider: an event, signed over its time
-// and its bytes (docs.stripe.com/webhooks#verify-manually). Stripe numbers its
-// events, and sends those of every program on the account: the metadata of the
-// payment's intent says whose an event is.
+// ParseNotification implements psp.Provider. The signature covers the timestamp and the body
+// (docs.stripe.com/webhooks#verify-manually). Stripe sends the events of every system on the account, so the
+// intent's metadata decides whether an event is ours.
 func (p *Provider) ParseNotification(ctx context.Context, header http.Header, body []byte) (psp.Notification, error) {
 	if err := p.verify(header, body, time.Now()); err != nil {
 		return psp.Notification{}, err
@@ -73,8 +72,8 @@ func (p *Provider) parseEvent(ctx context.Context, event sdk.Event) (psp.Notific
 	return n, nil
 }
 
-// verify wants one of the signatures to be by one of the secrets, and the time
-// that is signed to be within the tolerance of now, in the past or the future.
+// verify requires a signature that matches one of the secrets, and a signed timestamp within the tolerance on
+// either side of now.
 func (p *Provider) verify(header http.Header, body []byte, now time.Time) error {
 	values := header.Values(signatureHeader)
 	if len(values) != 1 {
@@ -95,7 +94,7 @@ func (p *Provider) verify(header http.Header, body []byte, now time.Time) error 
 	return nil
 }
 
-// signedAt is the one time in the header.
+// signedAt returns the header's timestamp, of which there must be exactly one.
 func signedAt(header string) (time.Time, error) {
 	var found []string
 	for part := range strings.SplitSeq(header, ",") {
@@ -163,7 +162,7 @@ func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notifica
 	}
 	n.Event, n.Number, n.Mark = psp.EventWaiting, number, mark
 	n.Debiting = intent.Status == sdk.PaymentIntentStatusProcessing
-	if intent.Status == sdk.PaymentIntentStatusCanceled && !older(number) {
+	if intent.Status == sdk.PaymentIntentStatusCanceled && !isLegacyReference(number) {
 		n.Event, n.TradeNo = psp.EventClosed, intent.ID
 	}
 	var err error
@@ -171,14 +170,14 @@ func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notifica
 	return n, err
 }
 
-// eachRefundSince is the API version of an endpoint from which on each refund has
-// events of its own (docs.stripe.com/changelog/acacia/2024-10-28/refund-webhook-update).
-// An older one is told of a refund that failed later by charge.refund.updated.
+// eachRefundSince is the first API version that sends events for every refund
+// (docs.stripe.com/changelog/acacia/2024-10-28/refund-webhook-update). An older endpoint learns of a late
+// refund failure from charge.refund.updated.
 const eachRefundSince = "2024-10-28"
 
-// ownerOf finds the charge that a payment is of, by reading its intent. Without ours it is
-// another program's.
-func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, told *psp.Notification) (ours bool, err error) {
+// ownerOf finds a payment's charge by reading its intent. An intent without our metadata belongs to another
+// system.
+func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, reported *psp.Notification) (ours bool, err error) {
 	if of == nil {
 		return false, nil
 	}
@@ -189,8 +188,8 @@ func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, told *psp
 	if err != nil {
 		return false, lookupError("payment intent "+of.ID, err)
 	}
-	told.TradeNo = intent.ID
-	told.Number, told.Mark, ours = readOwner(intent.Metadata)
+	reported.TradeNo = intent.ID
+	reported.Number, reported.Mark, ours = readOwner(intent.Metadata)
 	return ours, nil
 }
 
@@ -200,7 +199,7 @@ func lookupError(what string, err error) error {
 	return fmt.Errorf("read %s: %w: %w", what, psp.ErrLookupFailed, cmp.Or(failure.Err, errors.New(failure.Code)))
 }
 
-// closedPage is a page that its buyer cannot pay on any more.
+// closedPage builds the event for a Checkout Session that can no longer be paid.
 func closedPage(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var page sdk.CheckoutSession
 	if err := json.Unmarshal(object, &page); err != nil {

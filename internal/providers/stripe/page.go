@@ -13,21 +13,20 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// The end that a page of Checkout may be given (docs.stripe.com/api/checkout/sessions/create),
-// with a minute for the request's way.
+// These are the limits on a Checkout Session's expiry (docs.stripe.com/api/checkout/sessions/create), with a
+// margin of a minute for the request to arrive.
 const (
 	minPageLife = 31 * time.Minute
 	maxPageLife = 24*time.Hour - time.Minute
 )
 
-// openPage makes the page of Checkout that the buyer pays on, or finds the one that was
-// made before.
+// openPage creates a Checkout Session, or finds the existing one.
 func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.Result {
 	params, err := pageParams(request, clock.Now())
 	if err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}
-	return p.offered(ctx, request, func(key *string) (psp.Result, error) {
+	return p.createOrFind(ctx, request, func(key *string) (psp.Result, error) {
 		params.IdempotencyKey = key
 		page, err := p.client.V1CheckoutSessions.Create(ctx, params)
 		switch {
@@ -40,7 +39,7 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 	})
 }
 
-// pageParams have the charge's metadata twice: Stripe copies none from the page to the
+// pageParams sets the charge's metadata twice, because Stripe does not copy it from the session to the
 // payment (docs.stripe.com/api/metadata).
 func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionCreateParams, error) {
 	amount, err := units(request.Money)
@@ -72,7 +71,7 @@ func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionC
 	return params, nil
 }
 
-// readPage reads a page with its payment, which there is once the buyer has tried
+// readPage reads a session with its intent, which exists once the buyer has tried to pay
 // (docs.stripe.com/api/checkout/sessions/object).
 func (p *Provider) readPage(ctx context.Context, id string) psp.Result {
 	params := &sdk.CheckoutSessionRetrieveParams{}
@@ -88,8 +87,8 @@ func (p *Provider) readPage(ctx context.Context, id string) psp.Result {
 	return classifyPage(page)
 }
 
-// classifyPage tells what the status of a page means for the money. On an open one the buyer
-// can try one card after the other; a complete one takes no other.
+// classifyPage maps a session's status to an outcome. An open session lets the buyer try further cards; a
+// complete one does not.
 func classifyPage(page *sdk.CheckoutSession) psp.Result {
 	result := psp.Result{TradeNo: page.ID, Code: string(page.Status), RequestID: requestID(page.LastResponse)}
 	_, result.Mark, _ = readOwner(page.Metadata)

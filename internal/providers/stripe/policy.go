@@ -22,5 +22,5 @@ func (p *Provider) Policy() psp.Policy {
 
 // DebitsDirectly implements psp.Provider.
 func (p *Provider) DebitsDirectly(request psp.ChargeRequest) bool {
-	return way(request.Method) == methodCard
+	return resolveMethod(request.Method) == methodCard
 }

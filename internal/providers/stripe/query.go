@@ -39,7 +39,7 @@ func (p *Provider) findIntent(ctx context.Context, trade psp.Trade) (*sdk.Paymen
 	if trade.TradeNo != "" {
 		return p.retrieve(ctx, trade.TradeNo)
 	}
-	if way(trade.Method) == methodCard && trade.Money.Amount > 0 && clock.Now().Sub(trade.StartedAt) < keyLife {
+	if resolveMethod(trade.Method) == methodCard && trade.Money.Amount > 0 && clock.Now().Sub(trade.StartedAt) < keyTTL {
 		intent, err := p.open(ctx, trade)
 		if !errors.Is(err, errSpent) && classifyError(charging, err).Verdict != psp.Terminal {
 			return intent.PaymentIntent, err
@@ -85,7 +85,7 @@ func creationRange(trade psp.Trade) *sdk.RangeQueryParams {
 // belongsTo compares an intent's metadata with the charge. In schema version 3, an attempt
 // could continue with the intent of an earlier one, so only the order is compared there.
 func belongsTo(trade psp.Trade, intent *sdk.PaymentIntent) bool {
-	if trade.Mark.OrderID == "" && !older(trade.Number) { // a look-up by Stripe's id: the caller checks the mark
+	if trade.Mark.OrderID == "" && !isLegacyReference(trade.Number) { // a look-up by Stripe's id: the caller checks the mark
 		return true
 	}
 	ours := metadata(trade)
@@ -106,5 +106,5 @@ const pagePrefix = "cs_"
 
 // isPage reports whether the charge is a Checkout Session.
 func isPage(trade psp.Trade) bool {
-	return strings.HasPrefix(trade.TradeNo, pagePrefix) || way(trade.Method) == methodCheckout
+	return strings.HasPrefix(trade.TradeNo, pagePrefix) || resolveMethod(trade.Method) == methodCheckout
 }

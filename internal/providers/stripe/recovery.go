@@ -131,8 +131,8 @@ func visitOldestFirst[T any](
 
 type limiterKey struct{}
 
-// awaitTurn paces the calls that ListEvents causes, the look-ups of its events included.
-func awaitTurn(ctx context.Context) error {
+// waitForRateLimit limits the rate of the calls that ListEvents makes, including the look-ups for its events.
+func waitForRateLimit(ctx context.Context) error {
 	if limiter, ok := ctx.Value(limiterKey{}).(*rate.Limiter); ok {
 		return limiter.Wait(ctx)
 	}

@@ -55,9 +55,9 @@ func (p *Provider) resolveRefundError(ctx context.Context, request psp.RefundReq
 	return failure
 }
 
-// refundParams have a key that tells where the order id ends: both ids may have
-// slashes, and two refunds must not share one. Released versions sent the same key and
-// parameters, so neither may change.
+// refundParams builds an idempotency key that marks where the order ID ends, because both IDs may contain
+// slashes and two refunds must not share a key. Released versions sent the same key and parameters, so
+// neither may change.
 func refundParams(request psp.RefundRequest, amount int64) *sdk.RefundCreateParams {
 	step := fmt.Sprintf("payonce-refund/1/%d/%s/%s", len(request.Trade.Mark.OrderID), request.Trade.Mark.OrderID, request.RefundID)
 	metadata := map[string]string{metaOrder: request.Trade.Mark.OrderID, metaRefund: request.RefundID}
@@ -70,7 +70,7 @@ func refundParams(request psp.RefundRequest, amount int64) *sdk.RefundCreatePara
 	}
 }
 
-// cut keeps so many characters.
+// cut truncates text to most characters.
 func cut(text string, most int) string {
 	if utf8.RuneCountInString(text) <= most {
 		return text
@@ -132,8 +132,7 @@ func (p *Provider) listRefunds(ctx context.Context, intentID string) ([]*sdk.Ref
 	return refunds, nil
 }
 
-// classifyRefund tells what the status of a refund means
-// (docs.stripe.com/api/refunds/object).
+// classifyRefund maps a refund's status to an outcome (docs.stripe.com/api/refunds/object).
 func classifyRefund(refund *sdk.Refund, request psp.RefundRequest) psp.Result {
 	result := psp.Result{TradeNo: refund.ID, Code: string(refund.Status), RequestID: requestID(refund.LastResponse)}
 	switch refund.Status {

@@ -54,7 +54,7 @@ func (p *Provider) Statement(ctx context.Context, _ string, day time.Time, into 
 	return nil
 }
 
-// transactions writes those after last, and tells the last one that it wrote.
+// transactions writes the balance transactions after last, and returns the last one written.
 func (p *Provider) transactions(
 	ctx context.Context, begins time.Time, last string, limit int64, file *csv.Writer,
 ) (string, error) {

@@ -1,8 +1,7 @@
-// Package stripe charges through Stripe's PaymentIntents, confirmed by us.
+// Package stripe charges through Stripe's PaymentIntents.
 //
-// Stripe knows no order number of the merchant's. What makes a retry safe is
-// its Idempotency-Key, which here follows from the charge id or the refund's
-// reference, and the PaymentIntent itself, which can be paid once.
+// Stripe has no merchant reference. Retries are safe because the Idempotency-Key is derived from the charge
+// ID or the refund's reference, and because a PaymentIntent can be paid only once.
 package stripe
 
 import (
@@ -41,14 +40,13 @@ func (c Config) LogValue() slog.Value {
 	return slog.GroupValue(slog.Bool("live", c.live()), slog.String("base_url", c.BaseURL))
 }
 
-// String keeps the secrets out of whatever prints a Config.
+// String keeps the secrets out of formatted output.
 func (c Config) String() string { return fmt.Sprintf("stripe, live %t, at %q", c.live(), c.BaseURL) }
 
-// GoString is String.
+// GoString keeps the secrets out of %#v output.
 func (c Config) GoString() string { return c.String() }
 
-// live tells by the key's prefix whether it moves real money
-// (docs.stripe.com/keys).
+// live reports whether the key's prefix is that of live mode (docs.stripe.com/keys).
 func (c Config) live() bool {
 	return strings.HasPrefix(c.SecretKey, "sk_live_") || strings.HasPrefix(c.SecretKey, "rk_live_")
 }
@@ -57,7 +55,7 @@ func (c Config) test() bool {
 	return strings.HasPrefix(c.SecretKey, "sk_test_") || strings.HasPrefix(c.SecretKey, "rk_test_")
 }
 
-// Provider is Stripe.
+// Provider is the Stripe adapter.
 type Provider struct {
 	client         *sdk.Client
 	live           bool
@@ -66,7 +64,7 @@ type Provider struct {
 
 var _ psp.Provider = (*Provider)(nil)
 
-// New makes the provider, or says what its configuration lacks.
+// New validates the configuration and creates the adapter.
 func New(config Config) (*Provider, error) {
 	if !config.live() && !config.test() {
 		return nil, errors.New("stripe: the secret key is not one that begins with sk_live_, sk_test_, rk_live_ or rk_test_")
@@ -99,20 +97,18 @@ func (p *Provider) Name() string { return Name }
 
 const idempotencyKey = "Idempotency-Key"
 
-// wire is how requests of the SDK leave.
+// wire is the SDK's transport. It adds the base URL's path, which the SDK does not support.
 //
-// It adds the path of the base URL, which the SDK cannot have. And it keeps
-// net/http from sending a request again by itself, which that does with one
-// that has an Idempotency-Key when its connection breaks: whether to repeat is
-// for the caller to decide, under its deadline. Names of headers have no case
-// on the wire; net/http looks for the one spelling only.
+// It also stops net/http from retrying on a broken connection, which net/http does for requests with an
+// Idempotency-Key. Only the caller may decide to retry, within its deadline. net/http looks only for the
+// canonical spelling of the header, whereas servers ignore its case.
 type wire struct {
 	next   http.RoundTripper
 	prefix string
 }
 
 func (w wire) RoundTrip(request *http.Request) (*http.Response, error) {
-	if err := awaitTurn(request.Context()); err != nil {
+	if err := waitForRateLimit(request.Context()); err != nil {
 		return nil, err
 	}
 	request = request.Clone(request.Context())
