@@ -10,12 +10,11 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// decimal is an amount as 2C2P writes it, a JSON number or a string, to the
-// last digit.
+// decimal holds the exact text of an amount, which 2C2P sends as a JSON number or a string.
 type decimal string
 
-// UnmarshalJSON implements json.Unmarshaler. What is no amount is found out by
-// money, since not every answer has one to be read.
+// UnmarshalJSON implements json.Unmarshaler. Validation is left to the money method, because not every
+// response has an amount.
 func (d *decimal) UnmarshalJSON(text []byte) error {
 	if text[0] != '"' {
 		*d = decimal(text)
@@ -29,8 +28,8 @@ func (d *decimal) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// orderAmount writes the amount of a payment as 2C2P takes it: with the currency's
-// decimals, but for IDR, which has none there (api-payment-token-request-parameter).
+// orderAmount formats a payment amount with the currency's decimals, except that IDR has none at 2C2P
+// (api-payment-token-request-parameter).
 func orderAmount(m money.Money) (string, error) {
 	text, err := m.Decimal()
 	if m.Currency == noDecimals {
@@ -41,9 +40,8 @@ func orderAmount(m money.Money) (string, error) {
 
 const noDecimals = "IDR"
 
-// actionAmount writes an amount as payment maintenance takes it: with two
-// decimals, also where the currency has none (payment-maintenance-refund). Of a
-// third one the page says nothing: it is there only where it is no 0.
+// actionAmount formats an amount for payment maintenance, which expects two decimals even if the currency has
+// none (payment-maintenance-refund). A third decimal is undocumented, so it is sent only if it is not 0.
 func actionAmount(m money.Money) (string, error) {
 	text, err := m.Decimal()
 	whole, decimals, _ := strings.Cut(text, ".")

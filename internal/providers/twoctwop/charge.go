@@ -17,7 +17,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// What a payment token takes (api-payment-token-request-parameter).
+// The limits of a payment token request (api-payment-token-request-parameter).
 const (
 	maxDescription   = 250
 	maxWholeDigits   = 12
@@ -27,18 +27,16 @@ const (
 )
 
 var (
-	// channel is the code of a group of channels, such as CC or EWALLET
-	// (reference-payment-channels), which has more than the six characters of
-	// api-payment-token-request-parameter.
+	// channel matches the code of a channel group, such as CC or EWALLET (reference-payment-channels). Some
+	// codes exceed the six characters that api-payment-token-request-parameter states.
 	channel = regexp.MustCompile(`^[A-Za-z0-9]{1,20}$`)
-	// knownFields are the request fields of our API that 2C2P is handed, each
-	// with its greatest length in characters.
+	// knownFields are the request fields that are passed to 2C2P, with their maximum lengths in characters.
 	knownFields = map[string]int{"frontendReturnUrl": maxReturnAddress, "return_url": maxReturnAddress, "locale": maxLocale}
 )
 
-// Numbers implements psp.Provider: an invoiceNo is AN 50, and AN 20 for a code that
-// the buyer scans (api-payment-token-request-parameter), which he may choose where the
-// page offers everything.
+// Numbers implements psp.Provider. An invoiceNo has up to 50 alphanumeric characters, but only 20 for QR
+// payments (api-payment-token-request-parameter). The buyer may choose QR whenever the page offers all
+// channels.
 func (p *Provider) Numbers(method string) psp.Numbers {
 	if method == "" || strings.Contains(method, channelQR) {
 		return psp.Numbers{Min: 1, Max: 20}
@@ -75,8 +73,8 @@ func (p *Provider) Validate(request psp.ChargeRequest) error {
 	return nil
 }
 
-// description falls back to our number, since 2C2P wants one, and is escaped
-// as the page asks.
+// description falls back to the merchant reference, because 2C2P requires a description. It is escaped as
+// 2C2P documents.
 func description(request psp.ChargeRequest) string {
 	if request.Subject == "" {
 		return request.Number
@@ -84,12 +82,11 @@ func description(request psp.ChargeRequest) string {
 	return html.EscapeString(request.Subject)
 }
 
-// Charge implements psp.Provider: it asks for the page that the buyer pays on.
-// Verdict Succeeded is only for an order that turns out to be paid already:
-// Paid is then what 2C2P says was paid, which the caller compares.
+// Charge implements psp.Provider by requesting a hosted payment page. It returns Succeeded only if the order
+// was already paid. The caller must compare Paid with the order's amount.
 func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
 	if err := p.Validate(request); err != nil {
-		// 2C2P would refuse it again and again; it is not even sent.
+		// 2C2P would always reject this request, so it is not sent.
 		return psp.Result{Verdict: psp.Terminal, Message: err.Error(), Err: err}
 	}
 	amount, err := orderAmount(request.Money)
@@ -97,35 +94,35 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}
 	asked := p.tokenRequest(request, amount)
-	told, err := p.requestToken(ctx, asked)
-	if err == nil && told.RespCode == codeWrongExpiry {
-		// Nothing was made. Without it the page has an end of 2C2P's own.
+	reported, err := p.requestToken(ctx, asked)
+	if err == nil && reported.RespCode == codeWrongExpiry {
+		// The rejected request created nothing. Without an expiry, 2C2P applies its default.
 		delete(asked, claimExpiry)
-		told, err = p.requestToken(ctx, asked)
+		reported, err = p.requestToken(ctx, asked)
 	}
 	if err != nil {
 		return failed(charging, err)
 	}
-	if told.RespCode == codeExistingInvoice || told.RespCode == codeDuplicatedInvoice {
-		return p.resolveUsedInvoice(ctx, request, told)
+	if reported.RespCode == codeExistingInvoice || reported.RespCode == codeDuplicatedInvoice {
+		return p.resolveUsedInvoice(ctx, request, reported)
 	}
-	if told.RespCode != codeSuccess {
-		return classified(charging, told.RespCode, told.RespDesc)
+	if reported.RespCode != codeSuccess {
+		return classifyCode(charging, reported.RespCode, reported.RespDesc)
 	}
-	if told.WebPaymentURL == "" {
-		return psp.Result{Code: told.RespCode, Err: errors.New("2c2p: the response names no payment page")}
+	if reported.WebPaymentURL == "" {
+		return psp.Result{Code: reported.RespCode, Err: errors.New("2c2p: the response names no payment page")}
 	}
 	return psp.Result{
-		Verdict: psp.Pending, Code: told.RespCode, PayableUntil: payableUntil(request.ExpiresAt),
-		Next: map[string]string{"payment_url": told.WebPaymentURL, "payment_token": told.PaymentToken},
+		Verdict: psp.Pending, Code: reported.RespCode, PayableUntil: payableUntil(request.ExpiresAt),
+		Next: map[string]string{"payment_url": reported.WebPaymentURL, "payment_token": reported.PaymentToken},
 	}
 }
 
-// tokenLife is how long a buyer can begin to pay (api-payment-token-response-parameter).
-const tokenLife = 30 * time.Minute
+// tokenTTL is how long a buyer can begin to pay (api-payment-token-response-parameter).
+const tokenTTL = 30 * time.Minute
 
 func payableUntil(end time.Time) time.Time {
-	until := clock.Now().Add(tokenLife)
+	until := clock.Now().Add(tokenTTL)
 	if !end.IsZero() && end.Before(until) {
 		return end
 	}

@@ -10,27 +10,27 @@ import (
 
 var _ psp.Checker = (*Provider)(nil)
 
-// nobodys is a number that no charge of ours has: ours have the start of an order id.
-const nobodys = "payonce0check0nobodys0invoice"
+// unusedReference matches no charge, because our references start with an order ID.
+const unusedReference = "payonce0check0nobodys0invoice"
 
-// portal is where a merchant finds his keys (reference-jwt-with-key).
+// portal is where a merchant finds the keys (reference-jwt-with-key).
 const portal = "2C2P's merchant portal, Account, Options"
 
-// Check implements psp.Checker: it asks for a payment and for refunds that nobody made, by
-// both kinds of keys.
+// Check implements psp.Checker. It queries a payment and refunds that do not exist, which exercises both
+// kinds of keys.
 func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	var troubles []psp.Trouble
-	told, err := p.inquire(ctx, nobodys)
-	if err != nil || told.RespCode != codeNotFound {
-		troubles = append(troubles, troubleOf(err, told.RespCode, told.RespDesc))
+	reported, err := p.inquire(ctx, unusedReference)
+	if err != nil || reported.RespCode != codeNotFound {
+		troubles = append(troubles, troubleOf(err, reported.RespCode, reported.RespDesc))
 	}
-	asked, err := actionOf(processRefundStatus, psp.RefundRequest{Trade: psp.Trade{Number: nobodys}}, money.Money{Amount: 100, Currency: "SGD"})
+	asked, err := actionOf(processRefundStatus, psp.RefundRequest{Trade: psp.Trade{Number: unusedReference}}, money.Money{Amount: 100, Currency: "SGD"})
 	if err != nil {
 		return troubles
 	}
-	answer, err := p.maintain(ctx, asked)
-	if err != nil || answer.RespCode != resultNoTransaction {
-		troubles = append(troubles, sealedTroubleOf(err, answer))
+	response, err := p.maintain(ctx, asked)
+	if err != nil || response.RespCode != resultNoTransaction {
+		troubles = append(troubles, sealedTroubleOf(err, response))
 	}
 	return troubles
 }
@@ -56,19 +56,19 @@ func troubleOf(err error, code, description string) psp.Trouble {
 	return trouble
 }
 
-func sealedTroubleOf(err error, answer outcome) psp.Trouble {
+func sealedTroubleOf(err error, response outcome) psp.Trouble {
 	var forged forgedError
-	trouble := psp.Trouble{What: "2C2P responds " + answer.RespCode + " " + answer.RespDesc + " to a refund query"}
+	trouble := psp.Trouble{What: "2C2P responds " + response.RespCode + " " + response.RespDesc + " to a refund query"}
 	switch {
 	case errors.As(err, &forged):
 		trouble.Kind, trouble.What = psp.TroubleProviderKey, "2C2P's response about refunds does not verify with 2C2P's public key, or is not for our private one"
 		trouble.Do = "download 2C2P's public key again: " + portal + ", 2C2P Public Keys"
 	case err != nil:
 		trouble.Kind, trouble.What = psp.TroubleUnreachable, "there is no response from 2C2P to a refund query"
-	case answer.RespCode == "96" || answer.RespCode == "13":
+	case response.RespCode == "96" || response.RespCode == "13":
 		trouble.Kind = psp.TroubleKey
 		trouble.Do = "upload the public half of our private key, and make it the default: " + portal + ", Merchant Public Keys"
-	case answer.RespCode == "14" || answer.RespCode == "03":
+	case response.RespCode == "14" || response.RespCode == "03":
 		trouble.Kind = psp.TroubleAccount
 	}
 	return trouble

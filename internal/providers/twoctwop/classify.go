@@ -7,7 +7,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Codes that need more than a verdict.
+// These codes need special handling.
 const (
 	codeSuccess = "0000"
 	// codeExistingInvoice and codeDuplicatedInvoice say that the invoiceNo is
@@ -21,9 +21,9 @@ const (
 	// codeSettled is a payment whose money the acquirer has.
 	codeSettled  = "4110"
 	codeRefunded = "4120"
-	// codeWrongExpiry refuses the end that a payment page was to have.
+	// codeWrongExpiry rejects the requested expiry of a payment page.
 	codeWrongExpiry = "9008"
-	// The chargebacks: the buyer's bank took the money back, or did not succeed.
+	// These codes report a chargeback, or one that was rejected or failed.
 	codeChargeback         = "4130"
 	codeChargebackRejected = "4131"
 	codeChargebackFailed   = "4132"
@@ -38,30 +38,26 @@ const (
 	resultAllRefunded     = "49"
 )
 
-// paidOtherwise are payments for which 2C2P has money of the buyer's, and not as
-// it was asked for: more, less, in part, or approved with a condition. What was
-// paid no page says; a person looks it up and decides (response-code-payment).
-var paidOtherwise = []string{"4008", "4010", "4011", "4016", "5015", "5016"}
+// mismatchCodes mean that the buyer paid, but not as requested: too much, too little, in part, or with a
+// conditional approval. The paid amount is undocumented, so these need review (response-code-payment).
+var mismatchCodes = []string{"4008", "4010", "4011", "4016", "5015", "5016"}
 
 // pageEnded are the failures after which the page takes no other payment.
 var pageEnded = []string{codeCancelled, codeExpired, "9020"}
 
-// lowBalance are refusals of a refund until the merchant has money at 2C2P again.
+// lowBalance lists the codes that reject a refund until the merchant's balance suffices.
 var lowBalance = []string{"46", "48"}
 
-// verdicts are what a code means: as the answer to a request for a payment
-// token, as what an inquiry or a notification tells of a payment, and as the
-// answer to a refund or void. Zero, which is in doubt, for what it is not
-// documented for.
-type verdicts struct{ token, payment, refund psp.Verdict }
+// outcomes are what a code means in a payment token response, in a status query or webhook, and in the
+// response to a refund or void. The zero value, in doubt, applies where the code is not documented for that
+// operation.
+type outcomes struct{ token, payment, refund psp.Verdict }
 
-// codes maps each response code to what it means. A code that does not stand
-// here is in doubt.
-var codes = map[string]verdicts{
+// codes classifies the response codes. An unlisted code is in doubt.
+var codes = map[string]outcomes{
 	codeSuccess: {token: psp.Pending, payment: psp.Succeeded},
 
-	// Not known to 2C2P itself, or said of money that went astray: ask, or let
-	// a person look.
+	// 2C2P does not know the outcome, or reports misdirected money. These need a status query or review.
 	"0999": {},
 	"2000": {},
 	"2003": {},
@@ -105,11 +101,11 @@ var codes = map[string]verdicts{
 	"9998": {},
 	"9999": {},
 
-	// The number is taken, and its payment may be made: ask.
+	// The reference is in use and may be paid, so a status query is needed.
 	codeDuplicatedInvoice: {},
 	codeExistingInvoice:   {},
 
-	// The buyer has still to pay, or the payment is on its way.
+	// The buyer has not paid yet, or the payment is in progress.
 	"0001": {payment: psp.Pending},
 	"1000": {payment: psp.Pending},
 	"1001": {payment: psp.Pending},
@@ -208,7 +204,7 @@ var codes = map[string]verdicts{
 	"9020":        {payment: psp.Terminal},
 	"9035":        {payment: psp.Terminal},
 
-	// Requests for a payment token that are refused for good.
+	// Permanent rejections of a payment token request.
 	"6105":          {token: psp.Terminal},
 	"6106":          {token: psp.Terminal},
 	"6108":          {token: psp.Terminal},
@@ -258,8 +254,7 @@ var codes = map[string]verdicts{
 	"9908":          {token: psp.Terminal},
 	"9909":          {token: psp.Terminal},
 
-	// Refused at the gate, for our configuration's sake: no payment was
-	// touched, and a later try may pass.
+	// Rejected before processing, because of our configuration. A retry may succeed.
 	"6101": {token: psp.Transient},
 	"6102": {token: psp.Transient},
 	"6103": {token: psp.Transient},
@@ -272,7 +267,7 @@ var codes = map[string]verdicts{
 	"9042": {token: psp.Transient},
 	"9900": {token: psp.Transient},
 
-	// Payment maintenance: done, on its way, or not known.
+	// Payment maintenance succeeded, is in progress, or has an unknown outcome.
 	resultSuccess: {refund: psp.Succeeded},
 	"42":          {refund: psp.Pending},
 	"29":          {},
@@ -284,7 +279,7 @@ var codes = map[string]verdicts{
 	"98":          {},
 	"99":          {},
 
-	// Refunds and voids that are refused for good.
+	// Permanent rejections of refunds and voids.
 	"02":                  {refund: psp.Terminal},
 	"10":                  {refund: psp.Terminal},
 	"11":                  {refund: psp.Terminal},
@@ -309,14 +304,14 @@ var codes = map[string]verdicts{
 	"54":                  {refund: psp.Terminal},
 	"97":                  {refund: psp.Terminal},
 
-	// Refused at the gate of payment maintenance.
+	// Payment maintenance rejected the request before processing it.
 	"03": {refund: psp.Transient},
 	"13": {refund: psp.Transient},
 	"14": {refund: psp.Transient},
 	"96": {refund: psp.Transient},
 }
 
-// statuses is what becomes of a refund, or of a payment that was voided.
+// statuses maps the status of a refund or void to its outcome.
 var statuses = map[string]psp.Verdict{
 	"RF":             psp.Succeeded,
 	"V":              psp.Succeeded,
@@ -330,7 +325,7 @@ var statuses = map[string]psp.Verdict{
 	"RR3":            psp.Terminal,
 }
 
-// operation is what an answer answers.
+// operation is the kind of call that a response belongs to.
 type operation int
 
 const (
@@ -340,9 +335,9 @@ const (
 	askingRefund
 )
 
-// classified judges a code. A refused question about a refund tells nothing
-// about the refund, but that there is no payment that it could be of.
-func classified(op operation, code, description string) psp.Result {
+// classifyCode returns the outcome of a code. A rejected refund query proves nothing, unless it says that the
+// payment does not exist.
+func classifyCode(op operation, code, description string) psp.Result {
 	result := psp.Result{Code: code, Message: description}
 	known := codes[code]
 	switch op {

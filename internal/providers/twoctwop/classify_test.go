@@ -22,7 +22,7 @@ func TestClassified(t *testing.T) {
 		{refunding, "0000", psp.InDoubt}, {refunding, "16", psp.Terminal}, {refunding, "42", psp.Pending}, {refunding, "77", psp.InDoubt},
 		{askingRefund, "16", psp.NotFound}, {askingRefund, "44", psp.InDoubt}, {askingRefund, "00", psp.InDoubt},
 	} {
-		result := classified(test.op, test.code, "description")
+		result := classifyCode(test.op, test.code, "description")
 		require.Equal(t, test.verdict, result.Verdict, "%+v", test)
 		require.Equal(t, test.code, result.Code)
 		require.Equal(t, "description", result.Message)
@@ -33,7 +33,7 @@ func TestClassified(t *testing.T) {
 func TestRefusedForNow(t *testing.T) {
 	t.Parallel()
 	for code, again := range map[string]bool{"46": true, "48": true, "44": false, "00": false} {
-		require.Equal(t, again, classified(refunding, code, "").Again, code)
+		require.Equal(t, again, classifyCode(refunding, code, "").Again, code)
 	}
 }
 

@@ -16,13 +16,13 @@ func TestGeneratedCodes(t *testing.T) {
 	generated.Page(t, "2c2p-codes", "2C2P response codes",
 		"`terminal` is a decline (402), and `transient` can be retried (503). A code that is not listed is in doubt.",
 		"## Token requests", "See [API response codes]("+docs+"api-response-code).",
-		groupByOutcome(codes, func(v verdicts) psp.Verdict { return v.token }),
+		groupByOutcome(codes, func(v outcomes) psp.Verdict { return v.token }),
 		"## Payments", "See [payment response codes]("+docs+"response-code-payment). Of the terminal codes, "+
 			strings.Join(pageEnded, ", ")+" end a charge at once; the others only after its page has expired. "+
-			strings.Join(paidOtherwise, ", ")+" mean a payment of another amount or with a condition, and open a case.",
-		groupByOutcome(codes, func(v verdicts) psp.Verdict { return v.payment }),
+			strings.Join(mismatchCodes, ", ")+" mean a payment of another amount or with a condition, and open a case.",
+		groupByOutcome(codes, func(v outcomes) psp.Verdict { return v.payment }),
 		"## Refunds and voids", "See [result codes]("+docs+"reference-codes-payment-action-result-code).",
-		groupByOutcome(codes, func(v verdicts) psp.Verdict { return v.refund }),
+		groupByOutcome(codes, func(v outcomes) psp.Verdict { return v.refund }),
 		"After result 00, the [status]("+docs+"response-code-payment-maintenance-status-code) decides.",
 		groupByOutcome(statuses, func(v psp.Verdict) psp.Verdict { return v }))
 }

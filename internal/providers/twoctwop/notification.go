@@ -15,25 +15,22 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// ParseNotification implements psp.Provider: the backend notification, a token
-// that is signed with the merchant's secret key (api-payment-response-backend), or the
-// end of a refund, sealed as an answer of payment maintenance is.
-// Each that is ours is taken, whatever its code: no page says that 2C2P sends one
-// again that was refused.
+// ParseNotification implements psp.Provider. A payment webhook is a token signed with the merchant's secret
+// key (api-payment-response-backend). A refund webhook is signed and encrypted like a payment maintenance
+// response. Every authentic webhook is accepted whatever its code, because 2C2P documents no retries.
 //
-// One invoice may see several attempts of the buyer's, each with a tranRef. The
-// payment's key is 2c2p:{invoiceNo}:{tranRef}; whatever else is told of an
-// attempt has the response code as a suffix, since a pending must not swallow
-// the payment that follows.
+// An invoice may have several attempts, each with its own tranRef. The payment has the key
+// 2c2p:{invoiceNo}:{tranRef}. Other events add the response code, so that a payment is not dropped as a
+// duplicate of an earlier pending event.
 func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []byte) (psp.Notification, error) {
 	if sealed, ok := bytes.CutPrefix(body, []byte(refundNotification)); ok {
 		return p.refundEvent(ctx, string(sealed))
 	}
-	var told envelope
-	if err := json.Unmarshal(body, &told); err != nil || told.Payload == "" {
+	var reported envelope
+	if err := json.Unmarshal(body, &reported); err != nil || reported.Payload == "" {
 		return psp.Notification{}, errors.New("2c2p: the webhook has no payload")
 	}
-	m, err := p.open(told.Payload)
+	m, err := p.open(reported.Payload)
 	if err != nil {
 		return psp.Notification{}, err
 	}
@@ -52,10 +49,10 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 	if m.RespCode != codeSuccess {
 		n.Key += ":" + m.RespCode
 	}
-	// A payment without an amount is put before a person.
+	// A payment without a readable amount needs review.
 	amount, err := m.money()
 	readable := err == nil && amount.Amount > 0
-	if readable && !slices.Contains(paidOtherwise, m.RespCode) {
+	if readable && !slices.Contains(mismatchCodes, m.RespCode) {
 		n.Money, n.OtherMoney = amount, m.fxMoney()
 	}
 	if n.Event == psp.EventPaid {
@@ -85,13 +82,12 @@ func (p *Provider) refreshDispute(ctx context.Context, n psp.Notification) psp.N
 	return n
 }
 
-// eventOf follows from what the code says of the payment. One that leaves the
-// money in doubt is written down, and the payment is asked about. A try that was
-// refused changes nothing: the buyer may try again on the same page, and it may be
-// of an earlier charge than the present one. What became of that the inquiry asks.
+// eventOf maps a code to an event. A code with an unknown outcome is recorded and triggers a status query. A
+// declined attempt changes nothing, because the buyer may retry on the same page and the attempt may belong
+// to an earlier charge. The status query decides that charge.
 func eventOf(code string) psp.Event {
 	switch {
-	case code == codeSuccess, code == codeSettled, code == codeLate, slices.Contains(paidOtherwise, code):
+	case code == codeSuccess, code == codeSettled, code == codeLate, slices.Contains(mismatchCodes, code):
 		return psp.EventPaid
 	case code == codeChargeback:
 		return psp.EventDisputeOpened
@@ -106,29 +102,28 @@ func eventOf(code string) psp.Event {
 	}
 }
 
-// refundNotification is what the notification of a refund begins with
-// (payment-maintenance-refund-guide).
+// refundNotification is the prefix of a refund webhook's body (payment-maintenance-refund-guide).
 const refundNotification = "notifyResponse="
 
-// refundEvent tells the end of a refund that took its time. Which it is says the number that
-// it was asked with, or the list of the invoice's refunds.
+// refundEvent reports the final state of an asynchronous refund. The refund is identified by its reference,
+// or else from the invoice's list of refunds.
 func (p *Provider) refundEvent(ctx context.Context, sealed string) (psp.Notification, error) {
 	token, err := url.QueryUnescape(sealed)
 	if err != nil {
 		return psp.Notification{}, errors.New("2c2p: the webhook is not a form")
 	}
-	told, err := p.unseal(token)
+	reported, err := p.unseal(token)
 	if err != nil {
 		return psp.Notification{}, err
 	}
-	if told.InvoiceNo == "" || told.RefundReferenceNo == "" {
+	if reported.InvoiceNo == "" || reported.RefundReferenceNo == "" {
 		return psp.Notification{}, errors.New("2c2p: the webhook names no refund")
 	}
 	n := psp.Notification{
-		Event: psp.EventOther, Key: refundKey(told.InvoiceNo, told.RefundReferenceNo, told.Status), Number: told.InvoiceNo,
-		Code: told.Status, RefundTradeNo: told.RefundReferenceNo,
+		Event: psp.EventOther, Key: refundKey(reported.InvoiceNo, reported.RefundReferenceNo, reported.Status), Number: reported.InvoiceNo,
+		Code: reported.Status, RefundTradeNo: reported.RefundReferenceNo,
 	}
-	switch statuses[told.Status] {
+	switch statuses[reported.Status] {
 	case psp.Succeeded:
 		n.Event = psp.EventRefundPartial
 	case psp.Terminal:
@@ -136,17 +131,17 @@ func (p *Provider) refundEvent(ctx context.Context, sealed string) (psp.Notifica
 	case psp.InDoubt, psp.Pending, psp.Transient, psp.NotFound:
 		return n, nil // the inquiry goes on
 	}
-	payment, err := p.inquire(ctx, told.InvoiceNo)
+	payment, err := p.inquire(ctx, reported.InvoiceNo)
 	if err != nil || payment.CurrencyCode == "" {
 		return psp.Notification{}, lookupError(err, payment.RespCode)
 	}
 	n.Mark = psp.ParseMark(payment.UserDefined2)
 	// The sealed message has no currency.
-	if n.Refunded, err = told.Amount.money(payment.CurrencyCode); err != nil {
+	if n.Refunded, err = reported.Amount.money(payment.CurrencyCode); err != nil {
 		return psp.Notification{}, err
 	}
-	if n.RefundID = told.UserDefined1; n.RefundID == "" {
-		n.RefundID, err = p.refundOf(ctx, told, payment)
+	if n.RefundID = reported.UserDefined1; n.RefundID == "" {
+		n.RefundID, err = p.refundOf(ctx, reported, payment)
 	}
 	return n, err
 }
@@ -155,14 +150,14 @@ func lookupError(err error, code string) error {
 	return fmt.Errorf("%w: %w", psp.ErrLookupFailed, cmp.Or(err, errors.New("2c2p: responded with code "+code)))
 }
 
-// refundOf looks a refund up by 2C2P's number for it, by which one goes that nobody's number
-// is on: it was made in 2C2P's portal.
-func (p *Provider) refundOf(ctx context.Context, told outcome, payment message) (string, error) {
+// refundOf looks up a refund by 2C2P's ID. That ID also identifies a refund made in 2C2P's portal, which has
+// no merchant reference.
+func (p *Provider) refundOf(ctx context.Context, reported outcome, payment message) (string, error) {
 	over, err := payment.money()
 	if err != nil {
 		return "", err
 	}
-	asked, err := actionOf(processRefundStatus, psp.RefundRequest{Trade: psp.Trade{Number: told.InvoiceNo}}, over)
+	asked, err := actionOf(processRefundStatus, psp.RefundRequest{Trade: psp.Trade{Number: reported.InvoiceNo}}, over)
 	if err != nil {
 		return "", err
 	}
@@ -171,15 +166,15 @@ func (p *Provider) refundOf(ctx context.Context, told outcome, payment message) 
 		return "", lookupError(err, list.RespCode)
 	}
 	for _, made := range list.RefundList.Records {
-		if made.ReferenceNo == told.RefundReferenceNo && made.UserDefined1 != "" {
+		if made.ReferenceNo == reported.RefundReferenceNo && made.UserDefined1 != "" {
 			return made.UserDefined1, nil
 		}
 	}
-	return told.RefundReferenceNo, nil
+	return reported.RefundReferenceNo, nil
 }
 
-// Acknowledge implements psp.Provider. The pages ask for no particular answer;
-// 2C2P counts a failed delivery as code 9999 (response-code-payment).
+// Acknowledge implements psp.Provider. 2C2P documents no particular response, and records a failed delivery
+// as code 9999 (response-code-payment).
 func (p *Provider) Acknowledge() psp.Acknowledgement {
 	return psp.Acknowledgement{Status: http.StatusOK, ContentType: "text/plain", Body: []byte("OK")}
 }

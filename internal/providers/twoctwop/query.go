@@ -30,7 +30,7 @@ func (p *Provider) inquire(ctx context.Context, invoiceNo string) (message, erro
 		return response, err
 	}
 	unnamed := cmp.Or(response.MerchantID, p.merchantID) == p.merchantID && cmp.Or(response.InvoiceNo, invoiceNo) == invoiceNo
-	failure := codes[response.RespCode].payment == psp.InDoubt && !slices.Contains(paidOtherwise, response.RespCode)
+	failure := codes[response.RespCode].payment == psp.InDoubt && !slices.Contains(mismatchCodes, response.RespCode)
 	if failure || (unnamed && response.RespCode == codeNotFound) {
 		return message{RespCode: response.RespCode, RespDesc: response.RespDesc}, nil
 	}
@@ -44,10 +44,10 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	if err != nil {
 		return failed(asking, err)
 	}
-	result := classified(asking, payment.RespCode, payment.RespDesc)
+	result := classifyCode(asking, payment.RespCode, payment.RespDesc)
 	result.TradeNo, result.Mark = payment.reference(), psp.ParseMark(payment.UserDefined2)
 	switch {
-	case slices.Contains(paidOtherwise, payment.RespCode):
+	case slices.Contains(mismatchCodes, payment.RespCode):
 		return reportMismatch(result, payment, trade)
 	case result.Verdict == psp.Succeeded:
 		result.PaidAt, result.Refunded = p.paymentTime(payment), payment.RespCode == codeRefunded
@@ -79,9 +79,9 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 func pageExpired(trade psp.Trade) bool {
 	passed := func(at time.Time) bool { return !clock.Now().Before(at.Add(psp.CloseGrace)) }
 	if !trade.ExpiresAt.IsZero() && passed(trade.ExpiresAt) {
-		return passed(trade.StartedAt.Add(tokenLife))
+		return passed(trade.StartedAt.Add(tokenTTL))
 	}
-	return passed(cmp.Or(trade.SentAt, trade.StartedAt).Add(tokenLife))
+	return passed(cmp.Or(trade.SentAt, trade.StartedAt).Add(tokenTTL))
 }
 
 // paymentTime reads the time of a payment, which names no zone. A time in the future

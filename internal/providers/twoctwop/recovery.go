@@ -35,8 +35,8 @@ func (p *Provider) ListRefunds(ctx context.Context, trade psp.Trade) ([]psp.Noti
 	events := map[psp.Verdict]psp.Event{psp.Succeeded: psp.EventRefundPartial, psp.Terminal: psp.EventRefundFailed}
 	var refunds []psp.Notification
 	for _, made := range list.RefundList.Records {
-		event, ended := events[statuses[made.Status]]
-		if !ended {
+		event, classifyRefundStatus := events[statuses[made.Status]]
+		if !classifyRefundStatus {
 			continue
 		}
 		amount, err := made.Amount.money(trade.Money.Currency)

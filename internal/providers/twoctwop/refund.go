@@ -12,18 +12,16 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// What a refund's number may be: idempotencyID is C 100
-// (api-payment-token-request-parameter).
+// What is the length limit of idempotencyID (api-payment-token-request-parameter).
 const maxRefundID = 100
 
 // maxNotifyURL is the longest notifyURL of a refund (api-parameters-2).
 const maxNotifyURL = 250
 
-// Refund implements psp.Provider. Paid of the Result is what was given back.
+// Refund implements psp.Provider. Result.Paid is the refunded amount.
 //
-// A payment is refunded once it is settled, and before that only voided, as a
-// whole (payment-maintenance-how-it-works): a refund of everything that 2C2P
-// does not take yet becomes a void.
+// A payment can be refunded only after settlement. Before that it can only be voided in full
+// (payment-maintenance-how-it-works), so a full refund that 2C2P does not accept yet becomes a void.
 func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	if len(request.RefundID) > maxRefundID {
 		return psp.Result{Verdict: psp.Terminal, Message: "the refund id is longer than the 100 characters that 2c2p takes"}
@@ -39,11 +37,11 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	if len(p.notifyURL) <= maxNotifyURL {
 		asked.NotifyURL = p.notifyURL // without it the refund is asked about
 	}
-	result := p.moved(ctx, asked, request)
+	result := p.sendRefund(ctx, asked, request)
 	if result.Code == resultAllRefunded {
-		// Perhaps by this one, whose answer was lost.
-		if told := p.QueryRefund(ctx, request); told.Verdict != psp.NotFound && told.Verdict != psp.InDoubt {
-			return told
+		// The cause may be an earlier request for this refund whose response was lost.
+		if reported := p.QueryRefund(ctx, request); reported.Verdict != psp.NotFound && reported.Verdict != psp.InDoubt {
+			return reported
 		}
 		return result
 	}
@@ -52,7 +50,7 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 		return result
 	}
 	asked.ProcessType, asked.IdempotencyID, asked.UserDefined1, asked.NotifyURL = processVoid, "", "", ""
-	return p.moved(ctx, asked, request)
+	return p.sendRefund(ctx, asked, request)
 }
 
 // checkRefundCurrency declines to refund a payment that 2C2P converted. A refund names no
@@ -76,29 +74,29 @@ func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRe
 	return nil
 }
 
-// actionOf is a request over an amount: a refund's own, or the payment's for
-// everything else (payment-maintenance-refund-status-inquiry).
+// actionOf builds a maintenance request. Its amount is the refund's for a refund, and the payment's otherwise
+// (payment-maintenance-refund-status-inquiry).
 func actionOf(kind string, request psp.RefundRequest, over money.Money) (action, error) {
 	amount, err := actionAmount(over)
 	return action{InvoiceNo: request.Trade.Number, ActionAmount: amount, ProcessType: kind}, err
 }
 
-// moved asks for a refund or a void, and judges the answer by its code and, on
-// success, by the status that it leads to.
-func (p *Provider) moved(ctx context.Context, asked action, request psp.RefundRequest) psp.Result {
-	told, err := p.maintain(ctx, asked)
+// sendRefund sends a refund or void. It classifies the response by its code and, on success, by the resulting
+// status.
+func (p *Provider) sendRefund(ctx context.Context, asked action, request psp.RefundRequest) psp.Result {
+	reported, err := p.maintain(ctx, asked)
 	if err != nil {
 		return failed(refunding, err)
 	}
-	result := classified(refunding, told.RespCode, told.RespDesc)
+	result := classifyCode(refunding, reported.RespCode, reported.RespDesc)
 	if result.Verdict != psp.Succeeded {
 		return result
 	}
-	return ended(result, told.Status, told.RefundReferenceNo, request)
+	return classifyRefundStatus(result, reported.Status, reported.RefundReferenceNo, request)
 }
 
-// ended judges a refund by its status. An unknown one is in doubt.
-func ended(result psp.Result, status, reference string, request psp.RefundRequest) psp.Result {
+// classifyRefundStatus leaves a refund with an unknown status in doubt.
+func classifyRefundStatus(result psp.Result, status, reference string, request psp.RefundRequest) psp.Result {
 	result.Verdict, result.Code, result.TradeNo = statuses[status], status, reference
 	result.Ended = result.Verdict == psp.Terminal
 	result.Spent = result.Ended
@@ -108,30 +106,29 @@ func ended(result psp.Result, status, reference string, request psp.RefundReques
 	return result
 }
 
-// QueryRefund implements psp.Provider. 2C2P lists the refunds of an invoice,
-// each with the userDefined1 that it was asked with. NotFound says that none of
-// them can be this one; a refund of the same amount that nobody's number is on
-// might be, and leaves it in doubt.
+// QueryRefund implements psp.Provider. 2C2P lists an invoice's refunds with the reference that each carried
+// in userDefined1. NotFound means that none of them can be this refund. One with the same amount and no
+// reference could be, and leaves the result in doubt.
 func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	asked, err := actionOf(processRefundStatus, request, request.Trade.Money)
 	if err != nil {
 		return psp.Result{Err: err}
 	}
-	told, err := p.maintain(ctx, asked)
+	reported, err := p.maintain(ctx, asked)
 	if err != nil {
 		return failed(askingRefund, err)
 	}
-	result := classified(askingRefund, told.RespCode, told.RespDesc)
-	if told.RespCode != resultSuccess {
+	result := classifyCode(askingRefund, reported.RespCode, reported.RespDesc)
+	if reported.RespCode != resultSuccess {
 		return result
 	}
-	if made := findRecord(told.RefundList.Records, request); made != nil {
-		return recorded(result, *made, request)
+	if made := findRecord(reported.RefundList.Records, request); made != nil {
+		return classifyRecord(result, *made, request)
 	}
-	if voided := told.Status == "V" || told.Status == "VP"; voided && request.Money == request.Trade.Money {
-		return ended(result, told.Status, told.ReferenceNo, request)
+	if voided := reported.Status == "V" || reported.Status == "VP"; voided && request.Money == request.Trade.Money {
+		return classifyRefundStatus(result, reported.Status, reported.ReferenceNo, request)
 	}
-	for _, made := range told.RefundList.Records {
+	for _, made := range reported.RefundList.Records {
 		if made.UserDefined1 == "" && p.couldBe(made, request) {
 			result.Err = errors.New("2c2p: there is a refund of this amount, but without a number that says whose it is")
 			return result
@@ -156,8 +153,8 @@ func findRecord(records []record, request psp.RefundRequest) *record {
 	return found
 }
 
-// recorded judges a refund that is listed, whose amount has to fit.
-func recorded(result psp.Result, made record, request psp.RefundRequest) psp.Result {
+// classifyRecord classifies a listed refund, whose amount must match the request.
+func classifyRecord(result psp.Result, made record, request psp.RefundRequest) psp.Result {
 	amount, err := made.Amount.money(request.Money.Currency)
 	if err == nil && amount != request.Money {
 		err = errors.New("2c2p: the refund is over another amount")
@@ -166,14 +163,14 @@ func recorded(result psp.Result, made record, request psp.RefundRequest) psp.Res
 		result.Code, result.TradeNo, result.Err = made.Status, made.ReferenceNo, err
 		return result
 	}
-	return ended(result, made.Status, made.ReferenceNo, request)
+	return classifyRefundStatus(result, made.Status, made.ReferenceNo, request)
 }
 
 // unnamedRefundDoubt is how long a listed refund without a reference may be ours. It was
 // probably made in the portal; by then the settlement file has shown it to an operator.
 const unnamedRefundDoubt = 72 * time.Hour
 
-// couldBe tells whether a refund that is listed might be the one in question.
+// couldBe reports whether a listed refund might be the requested one.
 func (p *Provider) couldBe(made record, request psp.RefundRequest) bool {
 	if at, err := time.ParseInLocation(timeLayout, made.DateTime, p.zone); err == nil && clock.Now().Sub(at) > unnamedRefundDoubt {
 		return false

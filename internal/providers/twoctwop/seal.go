@@ -16,8 +16,7 @@ const (
 	processRefundStatus = "RS"
 )
 
-// maintenanceVersion is what the pages' samples have. Those of earlier versions
-// know no idempotencyID.
+// maintenanceVersion is the version in 2C2P's samples. Earlier versions have no idempotencyID.
 const maintenanceVersion = "4.3"
 
 // action is a request of payment maintenance (payment-maintenance-refund-guide).
@@ -33,7 +32,7 @@ type action struct {
 	NotifyURL     string   `xml:"notifyURL,omitempty"`
 }
 
-// outcome is the answer to one.
+// outcome is a payment maintenance response.
 type outcome struct {
 	XMLName           xml.Name `xml:"PaymentProcessResponse"`
 	RespCode          string   `xml:"respCode"`
@@ -50,8 +49,7 @@ type outcome struct {
 	} `xml:"refundList"`
 }
 
-// record is one refund of a payment, told in attributes
-// (payment-maintenance-refund-status-inquiry).
+// record is one refund of a payment, encoded as XML attributes (payment-maintenance-refund-status-inquiry).
 type record struct {
 	Amount       decimal `xml:"amount,attr"`
 	Status       string  `xml:"status,attr"`
@@ -60,26 +58,25 @@ type record struct {
 	UserDefined1 string  `xml:"userDefined1,attr"`
 }
 
-// maintain sends one request of payment maintenance. An answer about something
-// else than was asked is an error.
+// maintain sends a payment maintenance request. A response that does not match the request is an error.
 func (p *Provider) maintain(ctx context.Context, asked action) (outcome, error) {
 	asked.Version, asked.MerchantID = maintenanceVersion, p.merchantID
 	body, err := p.seal(asked)
 	if err != nil {
 		return outcome{}, err
 	}
-	answer, err := p.post(ctx, p.actionURL, "text/plain", []byte(body))
+	response, err := p.post(ctx, p.actionURL, "text/plain", []byte(body))
 	if err != nil {
 		return outcome{}, err
 	}
-	told, err := p.unseal(string(answer))
+	reported, err := p.unseal(string(response))
 	if err != nil {
 		return outcome{}, err
 	}
-	if told.RespCode == resultSuccess && (told.ProcessType != asked.ProcessType || told.InvoiceNo != asked.InvoiceNo) {
+	if reported.RespCode == resultSuccess && (reported.ProcessType != asked.ProcessType || reported.InvoiceNo != asked.InvoiceNo) {
 		return outcome{}, errors.New("2c2p: the response is about another request")
 	}
-	return told, nil
+	return reported, nil
 }
 
 // seal writes a request: XML in a JWE to 2C2P (RSA-OAEP and A256GCM) in a JWS
@@ -113,8 +110,8 @@ func (p *Provider) seal(asked action) (string, error) {
 	return signed.CompactSerialize()
 }
 
-// unseal verifies and decrypts an answer. No other algorithms are taken than
-// the documented ones, whatever the answer says.
+// unseal verifies and decrypts a response. It accepts only the documented algorithms, whatever the response's
+// header says.
 func (p *Provider) unseal(body string) (outcome, error) {
 	signed, err := jose.ParseSignedCompact(body, []jose.SignatureAlgorithm{jose.PS256})
 	if err != nil {
@@ -133,9 +130,9 @@ func (p *Provider) unseal(body string) (outcome, error) {
 	if err != nil {
 		return outcome{}, forgedError{fmt.Errorf("2c2p: the response cannot be decrypted: %w", err)}
 	}
-	var told outcome
-	if err := xml.Unmarshal(plain, &told); err != nil {
+	var reported outcome
+	if err := xml.Unmarshal(plain, &reported); err != nil {
 		return outcome{}, errors.New("2c2p: the response is not the XML that is documented")
 	}
-	return told, nil
+	return reported, nil
 }

@@ -16,16 +16,16 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// envelope is the body of requests, answers and notifications. An answer to a
-// request that 2C2P could not verify has a code and no payload.
+// envelope is the body of requests, responses and webhooks. If 2C2P cannot verify a request, its response has
+// a code and no payload.
 type envelope struct {
 	Payload  string `json:"payload,omitempty"`
 	RespCode string `json:"respCode,omitempty"`
 	RespDesc string `json:"respDesc,omitempty"`
 }
 
-// message is what is told in a token: the answer to a payment token or to an
-// inquiry, or a notification. Each has some of the fields.
+// message is the payload of a payment token response, a status query response or a webhook. Each uses only
+// some of the fields.
 type message struct {
 	jwt.RegisteredClaims
 	MerchantID          string  `json:"merchantID"`
@@ -44,7 +44,7 @@ type message struct {
 	WebPaymentURL       string  `json:"webPaymentUrl"`
 }
 
-// reference is 2C2P's own number, or the card host's where there is none.
+// reference is 2C2P's transaction ID, or else the card host's.
 func (m message) reference() string {
 	if m.TranRef != "" {
 		return m.TranRef
@@ -83,19 +83,18 @@ func (p *Provider) sign(claims jwt.MapClaims) (string, error) {
 	return token, nil
 }
 
-// open verifies a token. No algorithm but HS256 is taken, whatever the token
-// says.
+// open verifies a token. It accepts only HS256, whatever the token's header says.
 func (p *Provider) open(token string) (message, error) {
-	var told message
-	_, err := jwt.ParseWithClaims(token, &told, func(*jwt.Token) (any, error) { return p.secret, nil },
+	var reported message
+	_, err := jwt.ParseWithClaims(token, &reported, func(*jwt.Token) (any, error) { return p.secret, nil },
 		jwt.WithValidMethods([]string{jwt.SigningMethodHS256.Alg()}))
 	if err != nil {
 		return message{}, forgedError{fmt.Errorf("2c2p: the token does not verify: %w", err)}
 	}
-	return told, nil
+	return reported, nil
 }
 
-// forgedError is one of a message that was made with another key, or changed since.
+// forgedError means that a message was signed with another key or was modified.
 type forgedError struct{ error }
 
 func (e forgedError) Unwrap() error { return e.error }
@@ -105,7 +104,6 @@ type errUnsigned struct{ code, description string }
 
 func (e *errUnsigned) Error() string { return "2c2p: responded " + e.code + " without a signature" }
 
-// call sends claims and reads the answer.
 func (p *Provider) call(ctx context.Context, address string, claims jwt.MapClaims) (message, error) {
 	token, err := p.sign(claims)
 	if err != nil {
@@ -119,14 +117,14 @@ func (p *Provider) call(ctx context.Context, address string, claims jwt.MapClaim
 	if err != nil {
 		return message{}, err
 	}
-	var answer envelope
-	if err := json.Unmarshal(body, &answer); err != nil {
+	var response envelope
+	if err := json.Unmarshal(body, &response); err != nil {
 		return message{}, errors.New("2c2p: the response is not JSON")
 	}
-	if answer.Payload == "" && answer.RespCode != "" {
-		return message{}, &errUnsigned{answer.RespCode, answer.RespDesc}
+	if response.Payload == "" && response.RespCode != "" {
+		return message{}, &errUnsigned{response.RespCode, response.RespDesc}
 	}
-	return p.open(answer.Payload)
+	return p.open(response.Payload)
 }
 
 // post sends one request and reads the body of a 200.
@@ -141,12 +139,12 @@ func (p *Provider) post(ctx context.Context, address, contentType string, body [
 		return nil, fmt.Errorf("2c2p: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
-	answer, err := io.ReadAll(response.Body)
+	reply, err := io.ReadAll(response.Body)
 	if err != nil {
 		return nil, fmt.Errorf("2c2p: read the response: %w", err)
 	}
 	if response.StatusCode != http.StatusOK {
 		return nil, statusError{response.Status, psp.RetryAfter(response.Header)}
 	}
-	return answer, nil
+	return reply, nil
 }

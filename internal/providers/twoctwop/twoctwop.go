@@ -1,11 +1,10 @@
 // Package twoctwop charges through 2C2P's payment gateway (PGW 4.3).
 //
-// The order id is the invoiceNo and the refund id the idempotencyID of the
-// refund. Payments are asked for and told about in tokens that are signed with
-// the merchant's secret key; refunds and voids go through payment maintenance,
-// where each side signs with its own RSA key and encrypts to the other's.
+// The merchant reference is the invoiceNo, and a refund's reference is its idempotencyID. Payment requests,
+// responses and webhooks are tokens signed with the merchant's secret key. Refunds and voids use the payment
+// maintenance API, where each side signs with its own RSA key and encrypts to the other's.
 //
-// The pages in the comments are those below developer.2c2p.com/docs/.
+// Page names in comments are relative to developer.2c2p.com/docs/.
 package twoctwop
 
 import (
@@ -28,10 +27,9 @@ const Name = "2c2p"
 
 const productionBase = "https://pgw.2c2p.com"
 
-// maintenanceOf are the addresses of payment maintenance that belong to 2C2P's own base
-// addresses (reference-environment-guide): production, production of merchants in
-// Indonesia, and the sandbox.
-var maintenanceOf = map[string]string{
+// maintenanceURLs maps 2C2P's base URLs to their payment maintenance URLs (reference-environment-guide):
+// production, production in Indonesia, and the sandbox.
+var maintenanceURLs = map[string]string{
 	productionBase:                 "https://t.2c2p.com/PaymentAction/2.0/action",
 	"https://pgw.dp.alipay.com":    "https://pgwcore.dp.alipay.com/PaymentAction/2.0/action",
 	"https://sandbox-pgw.2c2p.com": "https://demo2.2c2p.com/2C2PFrontend/PaymentAction/2.0/action",
@@ -43,7 +41,7 @@ const defaultZone = "+08:00"
 // Config is one merchant at 2C2P.
 type Config struct {
 	MerchantID string
-	// SecretKey signs payment requests and verifies answers and notifications.
+	// SecretKey signs payment requests and verifies responses and webhooks.
 	SecretKey string
 	// PrivateKey is the merchant's RSA key for payment maintenance, PEM of
 	// PKCS#1 or PKCS#8.
@@ -55,8 +53,8 @@ type Config struct {
 	// 2C2P's own.
 	BaseURL        string
 	MaintenanceURL string
-	// TimeZone is the merchant's, by which 2C2P reads the end of a payment page, as an
-	// offset such as +07:00; empty: Singapore's.
+	// TimeZone is the merchant's UTC offset, such as +07:00, in which 2C2P interprets a payment page's
+	// expiry. The default is Singapore's.
 	TimeZone string
 	// NotifyURL is where 2C2P sends its webhooks.
 	NotifyURL string
@@ -69,15 +67,15 @@ func (c Config) LogValue() slog.Value {
 	return slog.GroupValue(slog.String("merchant_id", c.MerchantID), slog.String("base_url", c.BaseURL))
 }
 
-// String keeps the keys out of whatever prints a Config.
+// String keeps the keys out of formatted output.
 func (c Config) String() string {
 	return fmt.Sprintf("2c2p merchant %s at %q", c.MerchantID, c.BaseURL)
 }
 
-// GoString is String.
+// GoString keeps the keys out of %#v output.
 func (c Config) GoString() string { return c.String() }
 
-// Provider is 2C2P.
+// Provider is the 2C2P adapter.
 type Provider struct {
 	merchantID string
 	secret     []byte
@@ -93,7 +91,7 @@ type Provider struct {
 
 var _ psp.Provider = (*Provider)(nil)
 
-// New makes the provider, or says what its configuration lacks.
+// New validates the configuration and creates the adapter.
 func New(config Config) (*Provider, error) {
 	for _, setting := range []struct{ name, value string }{
 		{"merchant id", config.MerchantID}, {"secret key", config.SecretKey}, {"private key", config.PrivateKey},
@@ -133,11 +131,10 @@ func New(config Config) (*Provider, error) {
 	}, nil
 }
 
-// addresses are both of one environment: refunds must not go to one and charges to
-// another.
+// addresses returns both URLs of one environment, so that charges and refunds never go to different ones.
 func addresses(config Config) (base, maintenance string, err error) {
 	base = strings.TrimSuffix(cmp.Or(config.BaseURL, productionBase), "/")
-	maintenance = cmp.Or(config.MaintenanceURL, maintenanceOf[base])
+	maintenance = cmp.Or(config.MaintenanceURL, maintenanceURLs[base])
 	if maintenance == "" || (config.BaseURL == "" && config.MaintenanceURL != "") {
 		return "", "", errors.New("2c2p: the base address and the maintenance address go together: give both, or a base address of 2C2P's own")
 	}
