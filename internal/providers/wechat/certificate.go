@@ -21,18 +21,18 @@ import (
 	"github.com/wechatpay-apiv3/wechatpay-go/core/consts"
 )
 
-// A merchant has WeChat Pay's public key, or its platform certificates, or, while it
-// changes over from these to that, both: WeChat Pay chooses for each notification (page
-// 4012154180). Certificates are downloaded when a signature names one.
+// A merchant verifies with WeChat Pay's public key, with its platform certificates, or with both while
+// migrating to the key. WeChat Pay chooses one for each webhook (page 4012154180). Certificates are
+// downloaded when a signature names one.
 
 const (
-	// renewAfter is how old the list of certificates may be: a new one stands there a day
-	// before it signs.
+	// renewAfter is the maximum age of the certificate list. A new certificate is listed a day before it is
+	// used.
 	renewAfter = 12 * time.Hour
-	// askAgain keeps signatures that name certificates which do not exist, as anybody can
-	// send, from making many downloads.
-	askAgain = 10 * time.Second
-	// downloadTime bounds a download, within the time that WeChat Pay waits for an answer.
+	// downloadInterval limits downloads, because anybody can send a signature that names an unknown
+	// certificate.
+	downloadInterval = 10 * time.Second
+	// downloadTime keeps a download within WeChat Pay's webhook timeout.
 	downloadTime = 4 * time.Second
 )
 
@@ -79,7 +79,7 @@ func (c *certificates) GetAll(ctx context.Context) map[string]*x509.Certificate 
 	return c.known.GetAll(ctx)
 }
 
-// GetNewestSerial implements core.CertificateGetter. It is asked for with each request.
+// GetNewestSerial implements core.CertificateGetter. The SDK calls it for every request.
 func (c *certificates) GetNewestSerial(ctx context.Context) string {
 	c.mu.Lock()
 	old := time.Since(c.listed) > renewAfter
@@ -92,14 +92,13 @@ func (c *certificates) GetNewestSerial(ctx context.Context) string {
 	return c.known.GetNewestSerial(ctx)
 }
 
-// renew downloads the list, unless that was tried just now or another has done it
-// meanwhile.
+// renew downloads the list, unless a download was just tried or another goroutine has completed one.
 func (c *certificates) renew(ctx context.Context, serial string) {
 	c.renewing.Lock()
 	defer c.renewing.Unlock()
 	c.mu.Lock()
 	_, known := c.known.Get(ctx, serial)
-	done := known || time.Since(c.asked) < askAgain
+	done := known || time.Since(c.asked) < downloadInterval
 	if !done {
 		c.asked = time.Now()
 	}
@@ -125,21 +124,21 @@ func (c *certificates) problem() error {
 	return c.failed
 }
 
-// download gets the certificates that are good today
+// download fetches the currently valid certificates
 // (wechatpay-api.gitbook.io/wechatpay-api-v3/jie-kou-wen-dang/ping-tai-zheng-shu).
 func (c *certificates) download(ctx context.Context) (map[string]*x509.Certificate, error) {
-	answer, err := c.client.Get(ctx, consts.WechatPayAPIServer+"/v3/certificates")
+	response, err := c.client.Get(ctx, consts.WechatPayAPIServer+"/v3/certificates")
 	if err != nil {
 		return nil, fmt.Errorf("wechat: download the platform certificates: %w", err)
 	}
-	defer func() { _ = answer.Response.Body.Close() }()
+	defer func() { _ = response.Response.Body.Close() }()
 	var list struct {
 		Data []struct {
 			Serial string   `json:"serial_no"`
 			Sealed resource `json:"encrypt_certificate"`
 		} `json:"data"`
 	}
-	if err := json.NewDecoder(answer.Response.Body).Decode(&list); err != nil {
+	if err := json.NewDecoder(response.Response.Body).Decode(&list); err != nil {
 		return nil, fmt.Errorf("wechat: read the platform certificates: %w", err)
 	}
 	found := map[string]*x509.Certificate{}
@@ -160,7 +159,7 @@ func (c *certificates) download(ctx context.Context) (map[string]*x509.Certifica
 	return found, nil
 }
 
-// sealedError says that the APIv3 key is not the one that WeChat Pay has.
+// sealedError means that decryption failed because the APIv3 key is wrong.
 type sealedError struct{ error }
 
 func readCertificate(text []byte) (*x509.Certificate, error) {
@@ -178,7 +177,7 @@ func readCertificate(text []byte) (*x509.Certificate, error) {
 	return certificate, nil
 }
 
-// verifier takes the signature of whichever key WeChat Pay names.
+// verifier verifies with whichever key the signature names.
 func (c *certificates) verifier(publicKeyID string, publicKey *rsa.PublicKey) auth.Verifier {
 	if publicKey == nil {
 		return verifiers.NewSHA256WithRSAVerifier(c)
@@ -186,7 +185,7 @@ func (c *certificates) verifier(publicKeyID string, publicKey *rsa.PublicKey) au
 	return verifiers.NewSHA256WithRSACombinedVerifier(c, publicKeyID, *publicKey)
 }
 
-// encryptor seals what only WeChat Pay may read, such as a buyer's bank account.
+// encryptor encrypts sensitive fields, such as a buyer's bank account, for WeChat Pay.
 func (c *certificates) encryptor(publicKeyID string, publicKey *rsa.PublicKey) sdkcipher.Encryptor {
 	if publicKey == nil {
 		return encryptors.NewWechatPayEncryptor(c)

@@ -19,13 +19,13 @@ import (
 
 const currency = "CNY"
 
-// maxDescription is the length of a description. Page 4012791877 counts 127
-// characters, earlier editions do not say of what: 127 bytes satisfy both.
+// maxDescription is in bytes. Page 4012791877 allows 127 characters and earlier editions name no unit, so 127
+// bytes satisfy both.
 const maxDescription = 127
 
 var (
-	// knownFields are the request fields of our API that WeChat Pay is handed,
-	// each with its greatest length in bytes (pages 4012791856, 4012791834).
+	// knownFields are the request fields that are passed to WeChat Pay, with their maximum lengths in bytes
+	// (pages 4012791856, 4012791834).
 	knownFields = map[string]int{
 		fieldAppID: 32, fieldOpenID: 128, fieldClientIP: 45, fieldH5Type: 32, fieldTimeExpire: 64,
 		"attach": 128, "goods_tag": 32, "device_id": 32,
@@ -43,8 +43,7 @@ const (
 	fieldTimeExpire = "time_expire"
 )
 
-// The ways of paying: a code that the buyer scans, a page or mini program
-// inside WeChat, an app, a browser on a phone.
+// The payment methods: a QR code, a page or mini program inside WeChat, an app, and a mobile browser.
 const (
 	methodNative = "native"
 	methodJSAPI  = "jsapi"
@@ -59,7 +58,7 @@ func methodOf(request psp.ChargeRequest) string {
 	return request.Method
 }
 
-// subjectOf falls back to our number: WeChat Pay wants a description.
+// subjectOf falls back to the merchant reference, because WeChat Pay requires a description.
 func subjectOf(request psp.ChargeRequest) string {
 	return cmp.Or(fitText(request.Subject, maxDescription), request.Number)
 }
@@ -124,12 +123,11 @@ func validateMethod(request psp.ChargeRequest) error {
 	return nil
 }
 
-// beijing is the time zone of time_expire, so that the same end is the same text: a
-// repeated order has to have each parameter the same.
+// beijing is a fixed zone for time_expire, because a resent order must have identical parameters.
 var beijing = time.FixedZone("CST", 8*60*60)
 
-// expiry is when the order stops to be payable: its end, or the request's where that is
-// sooner; nil: WeChat Pay ends it after a week.
+// expiry returns the earlier of the order's and the request's expiry. If it is nil, WeChat Pay expires the
+// order after a week.
 func expiry(request psp.ChargeRequest) (*time.Time, error) {
 	var at *time.Time
 	if !request.ExpiresAt.IsZero() {
@@ -150,8 +148,8 @@ func expiry(request psp.ChargeRequest) (*time.Time, error) {
 	return &asked, nil
 }
 
-// How long the buyer can use what an order hands out, until a repetition hands it out anew
-// (pages 4012791877, 4012791834).
+// These are the lifetimes of what the buyer needs to pay. Resending the order issues it again (pages
+// 4012791877, 4012791834).
 const (
 	codeLife = 2 * time.Hour
 	h5Life   = 5 * time.Minute
@@ -168,61 +166,58 @@ func payableUntil(request psp.ChargeRequest, now time.Time) time.Time {
 	return last
 }
 
-// Charge implements psp.Provider. It opens an order, which the buyer then
-// pays, so that Succeeded is only for an order that turns out to be paid
-// already: Paid is then what WeChat Pay says was paid, which the caller
-// compares with the order.
+// Charge implements psp.Provider. It creates an order for the buyer to pay, so it returns Succeeded only if
+// the order was already paid. The caller must compare Paid with the order's amount.
 //
-// The same parameters open the same order again, and hand out what the buyer
-// needs anew (page 4012791877).
+// Resending the same parameters returns the same order and reissues what the buyer needs to pay (page
+// 4012791877).
 func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
 	if err := p.Validate(request); err != nil {
 		return psp.Result{Verdict: psp.Terminal, Code: "invalid_request", Message: err.Error()}
 	}
-	if err := p.unready(ctx); err != nil {
+	if err := p.checkReady(ctx); err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err, Message: "WeChat Pay's platform certificates could not be had"}
 	}
-	next, answer, err := p.prepay(ctx, request)
+	next, response, err := p.prepay(ctx, request)
 	if err == nil {
-		return annotate(psp.Result{Verdict: psp.Pending, Next: next, PayableUntil: payableUntil(request, clock.Now())}, answer)
+		return annotate(psp.Result{Verdict: psp.Pending, Next: next, PayableUntil: payableUntil(request, clock.Now())}, response)
 	}
-	result := p.failure(ctx, charging, answer, err)
+	result := p.failure(ctx, charging, response, err)
 	switch result.Code {
 	case codeOrderPaid:
 		return p.paidAlready(ctx, request, result)
 	case codeOrderClosed, codeOrderClosedOld, codeNumberUsed, codeInvalidRequest:
 		result.Spent = true
-		return p.paidOrRefused(ctx, request, result)
+		return p.resolveUsedReference(ctx, request, result)
 	}
 	return result
 }
 
-// paidAlready finds out about an order that the refusal says is paid. The
-// caller decides by the mark whose payment it is.
+// paidAlready queries an order that was rejected as already paid. The caller uses the passback metadata to
+// decide whose payment it is.
 func (p *Provider) paidAlready(ctx context.Context, request psp.ChargeRequest, refusal psp.Result) psp.Result {
-	told := p.Query(ctx, tradeOf(request))
-	if told.Verdict == psp.NotFound || told.Verdict == psp.InDoubt {
+	reported := p.Query(ctx, tradeOf(request))
+	if reported.Verdict == psp.NotFound || reported.Verdict == psp.InDoubt {
 		return refusal
 	}
-	return told
+	return reported
 }
 
-// paidOrRefused finds out whether an order whose number was used before is
-// paid: then it is the success that it is. If it is unpaid, the charge needs another
-// reference. Otherwise the refusal stands.
-func (p *Provider) paidOrRefused(ctx context.Context, request psp.ChargeRequest, refusal psp.Result) psp.Result {
+// resolveUsedReference queries the order that already has this reference. If it is paid, that payment is
+// returned. If it is unpaid, the charge needs another reference. Otherwise the rejection stands.
+func (p *Provider) resolveUsedReference(ctx context.Context, request psp.ChargeRequest, refusal psp.Result) psp.Result {
 	if refusal.Verdict != psp.Terminal {
 		return refusal
 	}
-	told := p.Query(ctx, tradeOf(request))
-	if told.Verdict == psp.InDoubt {
-		refusal.Verdict, refusal.Err = psp.InDoubt, told.Err
+	reported := p.Query(ctx, tradeOf(request))
+	if reported.Verdict == psp.InDoubt {
+		refusal.Verdict, refusal.Err = psp.InDoubt, reported.Err
 	}
-	if told.Barred || told.Verdict == psp.Terminal { // open or closed
+	if reported.Barred || reported.Verdict == psp.Terminal { // open or closed
 		refusal.Verdict, refusal.InUse = psp.Transient, true
 	}
-	if told.Verdict == psp.Succeeded && told.Paid == request.Money {
-		return told
+	if reported.Verdict == psp.Succeeded && reported.Paid == request.Money {
+		return reported
 	}
 	return refusal
 }
@@ -231,35 +226,33 @@ func tradeOf(request psp.ChargeRequest) psp.Trade {
 	return psp.Trade{Number: request.Number, Money: request.Money}
 }
 
-// Query implements psp.Provider. A query that failed leaves the charge in
-// doubt, whatever the reason. An order is found by its out_trade_no, since it
-// has no other number until it is paid (page 4013070356).
+// Query implements psp.Provider. Any failed query leaves the charge in doubt. It uses the out_trade_no,
+// because an order has no transaction ID until it is paid (page 4013070356).
 func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	service := native.NativeApiService{Client: p.client}
-	told, answer, err := service.QueryOrderByOutTradeNo(ctx, native.QueryOrderByOutTradeNoRequest{
+	reported, response, err := service.QueryOrderByOutTradeNo(ctx, native.QueryOrderByOutTradeNoRequest{
 		OutTradeNo: core.String(trade.Number), Mchid: core.String(p.config.MchID),
 	})
 	switch {
 	case err != nil:
-		return p.failure(ctx, askingOrder, answer, err)
-	case text(told.OutTradeNo) != trade.Number || text(told.Mchid) != p.config.MchID:
+		return p.failure(ctx, askingOrder, response, err)
+	case text(reported.OutTradeNo) != trade.Number || text(reported.Mchid) != p.config.MchID:
 		return psp.Result{Err: errors.New("wechat: the response is about another order")}
 	}
-	state := text(told.TradeState)
+	state := text(reported.TradeState)
 	result := annotate(psp.Result{
-		Verdict: tradeStates[state], TradeNo: text(told.TransactionId), Code: state, Message: text(told.TradeStateDesc),
-		Mark: psp.ParseMark(text(told.Attach)), PaidAt: moment(text(told.SuccessTime)), Refunded: state == "REFUND",
-	}, answer)
-	// Opening an order moves no money, however late: only its buyer does.
+		Verdict: tradeStates[state], TradeNo: text(reported.TransactionId), Code: state, Message: text(reported.TradeStateDesc),
+		Mark: psp.ParseMark(text(reported.Attach)), PaidAt: parseTime(text(reported.SuccessTime)), Refunded: state == "REFUND",
+	}, response)
+	// A delayed request can only create an order. No money moves without the buyer.
 	result.Barred = result.Verdict == psp.NotFound
 	if result.Verdict == psp.Succeeded {
-		return paid(result, told.Amount)
+		return paid(result, reported.Amount)
 	}
 	return result
 }
 
-// paid reads the amount of an order that was paid: the order's, of which the
-// buyer may have paid a part with a coupon. One that cannot be read leaves the
+// paid adds the order's total, part of which a coupon may have covered. An unreadable amount leaves the
 // charge in doubt.
 func paid(result psp.Result, amount *payments.TransactionAmount) psp.Result {
 	if amount == nil || amount.Total == nil || *amount.Total < 1 || text(amount.Currency) != currency {
@@ -270,28 +263,28 @@ func paid(result psp.Result, amount *payments.TransactionAmount) psp.Result {
 	return result
 }
 
-// Close implements psp.Provider. What became of an order that cannot be closed,
-// because it is paid or closed already, the query tells (page 4012791860).
+// Close implements psp.Provider. An order that is already paid or closed cannot be closed, so its status is
+// queried instead (page 4012791860).
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	service := native.NativeApiService{Client: p.client}
-	answer, err := service.CloseOrder(ctx, native.CloseOrderRequest{
+	response, err := service.CloseOrder(ctx, native.CloseOrderRequest{
 		OutTradeNo: core.String(trade.Number), Mchid: core.String(p.config.MchID),
 	})
 	if err == nil {
-		return annotate(psp.Result{Verdict: psp.Terminal, Message: "the order was closed unpaid"}, answer)
+		return annotate(psp.Result{Verdict: psp.Terminal, Message: "the order was closed unpaid"}, response)
 	}
-	result := p.failure(ctx, askingOrder, answer, err)
+	result := p.failure(ctx, askingOrder, response, err)
 	if result.Verdict == psp.NotFound || result.Code == "" {
 		return result
 	}
-	if told := p.Query(ctx, trade); told.Verdict == psp.Succeeded || told.Verdict == psp.Terminal {
-		return told
+	if reported := p.Query(ctx, trade); reported.Verdict == psp.Succeeded || reported.Verdict == psp.Terminal {
+		return reported
 	}
 	return result
 }
 
-// moment reads one of WeChat Pay's times; zero where it tells none.
-func moment(text string) time.Time {
+// parseTime returns the zero time if WeChat Pay sent none.
+func parseTime(text string) time.Time {
 	at, err := time.Parse(time.RFC3339, text)
 	if err != nil {
 		return time.Time{}
@@ -299,7 +292,6 @@ func moment(text string) time.Time {
 	return at.UTC()
 }
 
-// text is what an optional field of the SDK's holds.
 func text(field *string) string {
 	if field == nil {
 		return ""

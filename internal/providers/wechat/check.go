@@ -18,9 +18,8 @@ var _ psp.Checker = (*Provider)(nil)
 // platform is where a merchant finds the settings.
 const platform = "WeChat Pay's merchant platform (pay.weixin.qq.com)"
 
-// Check implements psp.Checker. Only an order tells whether an application belongs to the
-// merchant, so one of 0.01 yuan is opened for each. Nobody gets its code, and it is closed
-// at once.
+// Check implements psp.Checker. Only an order shows whether an application belongs to the merchant, so it
+// creates one of 0.01 yuan for each application. The QR code is never shown, and the order is closed at once.
 func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	var troubles []psp.Trouble
 	if err := p.checkSealKey(ctx); err != nil {
@@ -34,15 +33,15 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	}
 	for _, appID := range p.appIDs {
 		number := "payonce-check-" + strings.ToLower(rand.Text()[:12])
-		told := p.Charge(ctx, psp.ChargeRequest{
+		reported := p.Charge(ctx, psp.ChargeRequest{
 			Number: number, Money: money.Money{Amount: 1, Currency: currency}, Subject: "payonce doctor",
 			Fields: map[string]string{fieldAppID: appID}, ExpiresAt: clock.Now().Add(10 * time.Minute).Truncate(time.Second),
 		})
-		if told.Verdict == psp.Pending {
+		if reported.Verdict == psp.Pending {
 			p.Close(ctx, psp.Trade{Number: number})
 			continue
 		}
-		trouble := troubleOf(told, appID)
+		trouble := troubleOf(reported, appID)
 		troubles = append(troubles, trouble)
 		if trouble.Kind != psp.TroubleAccount && trouble.Kind != psp.TroubleContract {
 			return troubles // the others fail alike
@@ -51,8 +50,8 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	return troubles
 }
 
-// checkSealKey opens the platform certificates, where the merchant has any. Elsewhere only
-// a notification shows whether the APIv3 key is right.
+// checkSealKey tests the APIv3 key by decrypting the platform certificates. If the merchant has none, only a
+// webhook can test the key.
 func (p *Provider) checkSealKey(ctx context.Context) error {
 	var sealed sealedError
 	p.certificates.GetNewestSerial(ctx)
@@ -62,30 +61,30 @@ func (p *Provider) checkSealKey(ctx context.Context) error {
 	return nil
 }
 
-func troubleOf(told psp.Result, appID string) psp.Trouble {
+func troubleOf(reported psp.Result, appID string) psp.Trouble {
 	var network *url.Error
-	trouble := psp.Trouble{What: "WeChat Pay responds " + told.Code + " " + told.Message}
+	trouble := psp.Trouble{What: "WeChat Pay responds " + reported.Code + " " + reported.Message}
 	switch {
-	case told.Code == codeResourceNotExists, strings.Contains(errorText(told.Err), codeResourceNotExists):
+	case reported.Code == codeResourceNotExists, strings.Contains(errorText(reported.Err), codeResourceNotExists):
 		trouble.Kind, trouble.What = psp.TroubleProviderKey, "this merchant has no platform certificates, only WeChat Pay's public key"
 		trouble.Do = "set the public key and its id instead of PAYONCE_WECHAT_CERTIFICATES_ONLY: " + platform + ", 账户中心, API安全"
-	case told.Code == "" && errors.As(told.Err, &network):
+	case reported.Code == "" && errors.As(reported.Err, &network):
 		trouble.Kind, trouble.What = psp.TroubleUnreachable, "there is no response from WeChat Pay: "+network.Err.Error()
-	case told.Code == "" || strings.Contains(errorText(told.Err), "does not verify"):
+	case reported.Code == "" || strings.Contains(errorText(reported.Err), "does not verify"):
 		trouble.Kind, trouble.What = psp.TroubleProviderKey, "WeChat Pay responds, and its signature does not verify with the key that is configured"
 		trouble.Do = "copy WeChat Pay's public key (微信支付公钥) and its id again: " + platform + ", 账户中心, API安全"
-	case told.Code == "SIGN_ERROR" && strings.Contains(told.Message, "序列号"):
+	case reported.Code == "SIGN_ERROR" && strings.Contains(reported.Message, "序列号"):
 		trouble.Kind = psp.TroubleCertificate
 		trouble.Do = "take the serial number of the merchant's API certificate (商户API证书) that belongs to the private key: " + platform + ", 账户中心, API安全"
-	case told.Code == "SIGN_ERROR":
+	case reported.Code == "SIGN_ERROR":
 		trouble.Kind = psp.TroubleKey
 		trouble.Do = "take the private key (apiclient_key.pem) of the API certificate whose serial number is configured"
-	case told.Code == "MCH_NOT_EXISTS":
+	case reported.Code == "MCH_NOT_EXISTS":
 		trouble.Kind, trouble.Do = psp.TroubleAccount, "compare the merchant id (商户号) with "+platform
-	case told.Code == "APPID_MCHID_NOT_MATCH":
+	case reported.Code == "APPID_MCHID_NOT_MATCH":
 		trouble.Kind = psp.TroubleAccount
 		trouble.Do = "bind the application " + appID + " to the merchant: " + platform + ", 产品中心, AppID账号管理"
-	case told.Code == "NO_AUTH" || told.Code == "NOAUTH":
+	case reported.Code == "NO_AUTH" || reported.Code == "NOAUTH":
 		trouble.Kind = psp.TroubleContract
 		trouble.Do = "sign up for Native支付: " + platform + ", 产品中心; needless where you offer other ways to pay only"
 	}

@@ -10,60 +10,58 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Codes that need more than a verdict.
+// These codes need special handling.
 const (
 	// codeOrderPaid says that the order is paid already.
 	codeOrderPaid = "ORDERPAID"
-	// codeNumberUsed says that the number was used with other parameters, and
-	// codeInvalidRequest, among other things, too.
+	// codeNumberUsed means that the reference was used with different parameters. codeInvalidRequest can mean
+	// that too.
 	codeNumberUsed     = "OUT_TRADE_NO_USED"
 	codeInvalidRequest = "INVALID_REQUEST"
 	// These say that the order ended unpaid.
 	codeOrderClosed    = "ORDER_CLOSED"
 	codeOrderClosedOld = "ORDERCLOSED"
-	// These are NotFound where they answer a query: of an order, of a refund.
+	// These mean NotFound in the response to an order query or a refund query.
 	codeOrderNotExist     = "ORDER_NOT_EXIST"
 	codeOrderNotExistOld  = "ORDERNOTEXIST"
 	codeResourceNotExists = "RESOURCE_NOT_EXISTS"
 )
 
-// verdicts are what a code means for the money of a charge and of a refund;
-// zero, which is in doubt, for the one that it is not documented for. again: a refund may
-// be sent again under its number once the merchant has put something right.
-type verdicts struct {
+// outcomes are what a code means for a charge and for a refund. The zero value, in doubt, applies where the
+// code is not documented for that operation. again means that the refund may be resent under the same
+// reference once the merchant has fixed the cause.
+type outcomes struct {
 	charge, refund psp.Verdict
 	again          bool
 }
 
 var (
-	refused = verdicts{charge: psp.Terminal, refund: psp.Terminal}
-	// atTheGate is refused for our configuration's or the rate's sake: nothing
-	// was done, and a later try may pass.
-	atTheGate = verdicts{charge: psp.Transient, refund: psp.Transient}
+	refused = outcomes{charge: psp.Terminal, refund: psp.Terminal}
+	// notProcessed is a rejection because of our configuration or a rate limit. A retry may succeed.
+	notProcessed = outcomes{charge: psp.Transient, refund: psp.Transient}
 )
 
-// codes maps each code to what it means. A code that does not stand here is in
-// doubt. docs/psp/wechat-reference.md lists the sources.
-// Editions of one page spell some codes differently.
-var codes = map[string]verdicts{
-	// WeChat Pay does not know itself: ask.
+// codes classifies the error codes. An unlisted code is in doubt. Editions of the same page spell some codes
+// differently. docs/psp/wechat-reference.md lists the sources.
+var codes = map[string]outcomes{
+	// WeChat Pay itself does not know the outcome, so a status query is needed.
 	"SYSTEM_ERROR": {},
 	"SYSTEMERROR":  {},
 	"BANK_ERROR":   {},
 	"BANKERROR":    {},
 
-	// The order is past being opened, and may be paid: ask.
+	// The order can no longer be created and may be paid, so a status query is needed.
 	codeOrderPaid: {},
 
-	// Not what a new order or a refund can be told: ask.
+	// These are unexpected for a new order or refund, so a status query is needed.
 	codeOrderNotExist:       {},
 	codeOrderNotExistOld:    {},
 	"INVALID_TRANSACTIONID": {},
 
-	// The buyer is at it.
+	// The buyer is paying.
 	"USERPAYING": {charge: psp.Pending},
 
-	// Charges and refunds that are refused for good.
+	// Permanent rejections of charges and refunds.
 	codeInvalidRequest: refused,
 	"NO_AUTH":          refused,
 	"PARAM_ERROR":      refused,
@@ -71,7 +69,7 @@ var codes = map[string]verdicts{
 	// The merchant's balance is too low for a refund.
 	"NOT_ENOUGH": {charge: psp.Terminal, refund: psp.Terminal, again: true},
 
-	// Charges that are refused for good.
+	// Permanent rejections of charges.
 	"ACCOUNTERROR":     {charge: psp.Terminal},
 	"ACCOUNT_ERROR":    {charge: psp.Terminal},
 	"NOAUTH":           {charge: psp.Terminal},
@@ -82,27 +80,25 @@ var codes = map[string]verdicts{
 	codeNumberUsed:     {charge: psp.Terminal},
 	"TRADE_ERROR":      {charge: psp.Terminal},
 
-	// Refunds that are refused for good.
+	// Permanent rejections of refunds.
 	codeResourceNotExists:   {refund: psp.Terminal},
 	"TRADE_OVERDUE":         {refund: psp.Terminal},
 	"USER_ACCOUNT_ABNORMAL": {refund: psp.Terminal},
 
-	// Refused at the gate. A refund that comes too often may be under way all
-	// the same, and is asked about.
+	// Rejected before processing. A rate-limited refund may still be in progress, so it needs a status query.
 	"APPID_MCHID_NOT_MATCH": {charge: psp.Transient},
 	"FREQUENCY_LIMITED":     {charge: psp.Transient},
-	"MCH_NOT_EXISTS":        atTheGate,
+	"MCH_NOT_EXISTS":        notProcessed,
 	"RATELIMIT_EXCEEDED":    {charge: psp.Transient},
 	"RULELIMIT":             {charge: psp.Transient},
 	"RULE_LIMIT":            {charge: psp.Transient},
-	"SIGN_ERROR":            atTheGate,
+	"SIGN_ERROR":            notProcessed,
 }
 
-// tradeStates are what a query's trade_state says about the charge (pages
-// 4012791859, 4012556352). One that does not stand here is in doubt. An order
-// of which any part was refunded is REFUND: it was paid. One that nobody pays is
-// NotFound, since a query does not tell what the buyer needs: the same charge
-// again gets the same order, and that with it.
+// tradeStates maps a trade_state to an outcome (pages 4012791859, 4012556352). An unlisted state is in doubt.
+// REFUND means that the order was paid and then partly or fully refunded. An unpaid order is NotFound,
+// because a query does not return what the buyer needs to pay, whereas resending the charge returns that for
+// the same order.
 var tradeStates = map[string]psp.Verdict{
 	"SUCCESS":    psp.Succeeded,
 	"REFUND":     psp.Succeeded,
@@ -121,9 +117,8 @@ const (
 	refundAbnormal = "ABNORMAL"
 )
 
-// refundStates are what a refund's status says. ABNORMAL is not the end: the
-// money has left the merchant and waits at WeChat Pay until somebody says on
-// the merchant platform where to.
+// refundStates maps a refund's status to an outcome. ABNORMAL is not final: the money has left the merchant,
+// and WeChat Pay holds it until the merchant names a destination.
 var refundStates = map[string]psp.Verdict{
 	refundSuccess:  psp.Succeeded,
 	"PROCESSING":   psp.Pending,
@@ -131,7 +126,7 @@ var refundStates = map[string]psp.Verdict{
 	refundClosed:   psp.Terminal,
 }
 
-// operation is what an answer answers.
+// operation is the kind of call that a response belongs to.
 type operation int
 
 const (
@@ -143,21 +138,20 @@ const (
 
 func (op operation) asks() bool { return op == askingOrder || op == askingRefund }
 
-// refusal is a failure that WeChat Pay told.
+// refusal is an error response from WeChat Pay.
 type refusal struct {
 	status        int
 	code, message string
 }
 
-// classified judges a refusal. One of a query tells nothing about the money,
-// but that there is no such order or refund. A request whose signature does not
-// verify is not executed and answered 401, whatever the code
-// (pay.weixin.qq.com/wiki/doc/apiv3_partner/wechatpay/wechatpay3_3.shtml).
-func classified(op operation, r refusal) psp.Result {
+// classifyRejection returns the outcome of a rejection. A rejected query proves nothing, unless it says that
+// the order or refund does not exist. A request with an invalid signature is not executed and gets a 401,
+// whatever the code (pay.weixin.qq.com/wiki/doc/apiv3_partner/wechatpay/wechatpay3_3.shtml).
+func classifyRejection(op operation, r refusal) psp.Result {
 	result := psp.Result{Code: r.code, Message: r.message}
 	known, listed := codes[r.code]
 	if !listed && r.status == http.StatusUnauthorized {
-		known = atTheGate
+		known = notProcessed
 	}
 	switch op {
 	case charging:
@@ -176,33 +170,31 @@ func classified(op operation, r refusal) psp.Result {
 	return result
 }
 
-// failure judges an error. The SDK verifies the signature of successes alone,
-// so that of a refusal is verified here: WeChat Pay signs every answer to a
-// request whose own signature was right.
-func (p *Provider) failure(ctx context.Context, op operation, answer *core.APIResult, err error) (result psp.Result) {
-	defer func() { result = annotate(result, answer) }()
-	var told *core.APIError
+// failure classifies an error. The SDK verifies only successful responses, so rejections are verified here.
+// WeChat Pay signs every response to a correctly signed request.
+func (p *Provider) failure(ctx context.Context, op operation, response *core.APIResult, err error) (result psp.Result) {
+	defer func() { result = annotate(result, response) }()
+	var reported *core.APIError
 	switch {
 	case errors.Is(err, psp.ErrUnsent) && !op.asks():
 		return psp.Result{Verdict: psp.Transient, Err: err, Message: "WeChat Pay could not be reached"}
-	case !errors.As(err, &told) || answer == nil || answer.Response == nil:
+	case !errors.As(err, &reported) || response == nil || response.Response == nil:
 		return psp.Result{Verdict: psp.InDoubt, Err: err}
 	}
-	// The body of an answer can overwrite the fields of told, all but its code
-	// and message are taken from the answer itself.
-	result = classified(op, refusal{status: answer.Response.StatusCode, code: told.Code, message: told.Message})
-	if answer.Response.Header.Get(headerSignature) == "" {
+	// The response body can overwrite any field of the SDK's error, so only the code and message are taken
+	// from there.
+	result = classifyRejection(op, refusal{status: response.Response.StatusCode, code: reported.Code, message: reported.Message})
+	if response.Response.Header.Get(headerSignature) == "" {
 		return unsigned(result)
 	}
-	if err := p.answers.Validate(ctx, answer.Response); err != nil {
+	if err := p.answers.Validate(ctx, response.Response); err != nil {
 		result.Verdict, result.Again, result.Err = psp.InDoubt, false, errors.New("wechat: the response's signature does not verify")
 	}
 	return result
 }
 
-// unsigned judges a refusal without WeChat Pay's signature: it leaves that out
-// where the request's signature is wrong. Nothing else that comes without it is
-// believed.
+// unsigned classifies a rejection without a signature, which WeChat Pay omits if the request's signature is
+// wrong. No other unsigned response is trusted.
 func unsigned(result psp.Result) psp.Result {
 	if result.Verdict != psp.Transient {
 		result.Verdict, result.Again = psp.InDoubt, false

@@ -14,7 +14,7 @@ import (
 
 var _ psp.Deliverer = (*Provider)(nil)
 
-// destination is the body of the request that sends an ABNORMAL refund on
+// destination is the body of the request that redirects an ABNORMAL refund
 // (pay.weixin.qq.com/docs/merchant/apis/refund/refunds/create-abnormal-refund.html).
 type destination struct {
 	OutRefundNo *string `json:"out_refund_no"`
@@ -24,8 +24,8 @@ type destination struct {
 	RealName    *string `json:"real_name,omitempty" encryption:"EM_APIV3"`
 }
 
-// Where a refund can go: to a card of the buyer's, or to the merchant's bank account, from
-// which the merchant then pays the buyer.
+// A refund can go to the buyer's card, or to the merchant's bank account, from which the merchant then pays
+// the buyer.
 const (
 	toBuyer    = "USER_BANK_CARD"
 	toMerchant = "MERCHANT_BANK_CARD"
@@ -37,39 +37,39 @@ var bankType = regexp.MustCompile(`^[A-Z]{2,12}_DEBIT$`)
 // Deliver implements psp.Deliverer. The fields are type, bank_type, bank_account and
 // real_name; all but the type are for a card of the buyer's.
 func (p *Provider) Deliver(ctx context.Context, request psp.RefundRequest, fields map[string]string) psp.Result {
-	told := p.QueryRefund(ctx, request)
-	if !told.Undelivered {
-		return told
+	reported := p.QueryRefund(ctx, request)
+	if !reported.Undelivered {
+		return reported
 	}
 	to := destination{OutRefundNo: &request.RefundID, Type: core.String(fields["type"])}
 	switch {
 	case fields["type"] == toMerchant:
 	case fields["type"] != toBuyer:
-		return notDelivered(told, "invalid_request", "type must be USER_BANK_CARD, a card of the buyer's, or MERCHANT_BANK_CARD, the merchant's bank account")
+		return notDelivered(reported, "invalid_request", "type must be USER_BANK_CARD, a card of the buyer's, or MERCHANT_BANK_CARD, the merchant's bank account")
 	case !bankType.MatchString(fields["bank_type"]) || fields["bank_account"] == "" || fields["real_name"] == "":
-		return notDelivered(told, "invalid_request", "a card of the buyer's needs bank_type, such as ICBC_DEBIT, bank_account and real_name")
+		return notDelivered(reported, "invalid_request", "a card of the buyer's needs bank_type, such as ICBC_DEBIT, bank_account and real_name")
 	default:
 		to.BankType, to.BankAccount, to.RealName = core.String(fields["bank_type"]), core.String(fields["bank_account"]), core.String(fields["real_name"])
 	}
 	if _, err := p.client.EncryptRequest(ctx, &to); err != nil {
-		return notDelivered(told, "", "the account could not be sealed for WeChat Pay")
+		return notDelivered(reported, "", "the account could not be sealed for WeChat Pay")
 	}
-	answer, err := p.client.Post(ctx, consts.WechatPayAPIServer+"/v3/refund/domestic/refunds/"+url.PathEscape(told.TradeNo)+"/apply-abnormal-refund", to)
+	response, err := p.client.Post(ctx, consts.WechatPayAPIServer+"/v3/refund/domestic/refunds/"+url.PathEscape(reported.TradeNo)+"/apply-abnormal-refund", to)
 	if err != nil {
-		problem := p.failure(ctx, refunding, answer, err)
-		told = notDelivered(told, problem.Code, problem.Message)
-		told.Err = problem.Err
-		return told
+		problem := p.failure(ctx, refunding, response, err)
+		reported = notDelivered(reported, problem.Code, problem.Message)
+		reported.Err = problem.Err
+		return reported
 	}
 	refund := new(refunddomestic.Refund)
-	if err := core.UnMarshalResponse(answer.Response, refund); err != nil {
+	if err := core.UnMarshalResponse(response.Response, refund); err != nil {
 		return p.QueryRefund(ctx, request)
 	}
 	return refundResult(request, refund)
 }
 
-// notDelivered is what is known of a refund that stays where it is.
-func notDelivered(told psp.Result, code, message string) psp.Result {
-	told.Code, told.Message = code, message
-	return told
+// notDelivered is the result for a refund that could not be redirected.
+func notDelivered(reported psp.Result, code, message string) psp.Result {
+	reported.Code, reported.Message = code, message
+	return reported
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// The headers that a notification is verified by (page 4012791861).
+// These headers authenticate a webhook (page 4012791861).
 const (
 	headerTimestamp = "Wechatpay-Timestamp"
 	headerNonce     = "Wechatpay-Nonce"
@@ -27,29 +27,25 @@ const (
 	headerSerial    = "Wechatpay-Serial"
 )
 
-// headerAlgorithm may name the algorithm of the signature; left out, it is
-// this one, which is the only one of a public key.
+// headerAlgorithm is optional. The default algorithm is the only one that is used with a public key.
 const (
 	headerAlgorithm    = "Wechatpay-Signature-Type"
 	signatureAlgorithm = "WECHATPAY2-SHA256-RSA2048"
 )
 
-// sealAlgorithm is what seals a notification's content (page 4012071382).
+// sealAlgorithm encrypts a webhook's content (page 4012071382).
 const sealAlgorithm = "AEAD_AES_256_GCM"
 
-// probeSignature is how the signature of a probe begins: WeChat Pay sends
-// notifications with a wrong signature to see that they are refused (page
-// 4013053249).
+// probeSignature is the prefix of the invalid signatures that WeChat Pay sends to test that merchants reject
+// them (page 4013053249).
 const probeSignature = "WECHATPAY/SIGNTEST/"
 
-// tolerance is how far the time of a notification may be from ours, both ways
-// (page 4013053249).
+// tolerance is the allowed clock skew of a webhook, in either direction (page 4013053249).
 const tolerance = 5 * time.Minute
 
 const eventPaid = "TRANSACTION.SUCCESS"
 
-// refundEvents are the event types of refunds, and the state that each has to
-// tell (page 4013071196).
+// refundEvents maps each refund event type to the status that its content must have (page 4013071196).
 var refundEvents = map[string]string{
 	"REFUND.SUCCESS": refundSuccess, "REFUND.CLOSED": refundClosed, "REFUND.ABNORMAL": refundAbnormal,
 }
@@ -67,7 +63,7 @@ func newAEAD(apiV3Key string) (cipher.AEAD, error) {
 	return checkedAEAD{sealed}, nil
 }
 
-// checkedAEAD refuses a nonce of another length, at which crypto/cipher panics.
+// checkedAEAD rejects a nonce of the wrong length, which would make crypto/cipher panic.
 type checkedAEAD struct{ cipher.AEAD }
 
 // Open implements cipher.AEAD.
@@ -82,13 +78,13 @@ func (a checkedAEAD) Open(dst, nonce, ciphertext, additional []byte) ([]byte, er
 	return plain, nil
 }
 
-// envelope is a notification as it arrives.
+// envelope is a webhook's body before decryption.
 type envelope struct {
 	EventType string   `json:"event_type"`
 	Resource  resource `json:"resource"`
 }
 
-// resource is what is sealed with the APIv3 key.
+// resource is the part that is encrypted with the APIv3 key.
 type resource struct {
 	Algorithm      string `json:"algorithm"`
 	Ciphertext     []byte `json:"ciphertext"` // base64
@@ -107,9 +103,8 @@ func (r resource) open(opener cipher.AEAD) ([]byte, error) {
 	return plain, nil
 }
 
-// notified is the content of both notifications, of an order that was paid
-// and of a refund.
-type notified struct {
+// webhookContent is the decrypted content of a payment or refund webhook.
+type webhookContent struct {
 	MchID         string `json:"mchid"`
 	AppID         string `json:"appid"`
 	OutTradeNo    string `json:"out_trade_no"`
@@ -127,12 +122,11 @@ type notified struct {
 	} `json:"amount"`
 }
 
-// ParseNotification implements psp.Provider: JSON, signed as it is, whose
-// content is sealed with the APIv3 key (pages 4012791861, 4013071196).
+// ParseNotification implements psp.Provider. The signature covers the raw JSON body, whose content is
+// encrypted with the APIv3 key (pages 4012791861, 4013071196).
 //
-// An order's payment is the key wechat:{transaction_id}; a refund of it has
-// its refund_id behind that, and its state where it did not succeed, since a
-// refund may fail to arrive first and succeed later.
+// A payment has the key wechat:{transaction_id}. A refund appends its refund_id and, unless it succeeded, its
+// status, because an undelivered refund may succeed later.
 func (p *Provider) ParseNotification(ctx context.Context, header http.Header, body []byte) (psp.Notification, error) {
 	if err := p.checkHeader(header); err != nil {
 		return psp.Notification{}, err
@@ -141,42 +135,42 @@ func (p *Provider) ParseNotification(ctx context.Context, header http.Header, bo
 	if err := p.signatures.Validate(ctx, request); err != nil {
 		return psp.Notification{}, errors.New("wechat: the webhook's signature does not verify")
 	}
-	eventType, told, err := p.opened(body)
+	eventType, reported, err := p.decryptWebhook(body)
 	if err != nil {
 		return psp.Notification{}, err
 	}
-	if err := p.checkContent(told); err != nil {
+	if err := p.checkContent(reported); err != nil {
 		return psp.Notification{}, err
 	}
 	n := psp.Notification{
-		Number: told.OutTradeNo, Mark: psp.ParseMark(told.Attach), TradeNo: told.TransactionID, Key: "webhook:wechat:" + told.TransactionID,
-		Money: money.Money{Amount: told.Amount.Total, Currency: currency},
+		Number: reported.OutTradeNo, Mark: psp.ParseMark(reported.Attach), TradeNo: reported.TransactionID, Key: "webhook:wechat:" + reported.TransactionID,
+		Money: money.Money{Amount: reported.Amount.Total, Currency: currency},
 	}
 	if eventType == eventPaid {
-		return p.payment(n, told)
+		return p.payment(n, reported)
 	}
-	return refunded(n, eventType, told)
+	return refunded(n, eventType, reported)
 }
 
-// opened reads a notification whose signature was verified. The SDK's own
-// reader panics at one without a resource, and puts the request into its errors.
-func (p *Provider) opened(body []byte) (eventType string, told notified, err error) {
+// decryptWebhook expects a verified body. The SDK's own parser panics if the resource is missing, and
+// includes the request in its errors.
+func (p *Provider) decryptWebhook(body []byte) (eventType string, reported webhookContent, err error) {
 	var outer envelope
 	if err := json.Unmarshal(body, &outer); err != nil {
-		return "", told, errors.New("wechat: the webhook is not the expected JSON")
+		return "", reported, errors.New("wechat: the webhook is not the expected JSON")
 	}
 	plain, err := outer.Resource.open(p.opener)
 	if err != nil {
-		return "", told, err
+		return "", reported, err
 	}
-	if err := json.Unmarshal(plain, &told); err != nil {
-		return "", told, errors.New("wechat: the webhook's content is not the expected JSON")
+	if err := json.Unmarshal(plain, &reported); err != nil {
+		return "", reported, errors.New("wechat: the webhook's content is not the expected JSON")
 	}
-	return outer.EventType, told, nil
+	return outer.EventType, reported, nil
 }
 
-// checkHeader refuses what cannot be genuine before any key is used. Each
-// header stands once, so that no two readers can read two things.
+// checkHeader rejects malformed headers before any key is used. Each header must occur once, so that two
+// parsers cannot see different values.
 func (p *Provider) checkHeader(header http.Header) error {
 	for _, name := range []string{headerTimestamp, headerNonce, headerSignature, headerSerial} {
 		if values := header.Values(name); len(values) != 1 || values[0] == "" {
@@ -198,57 +192,57 @@ func (p *Provider) checkHeader(header http.Header) error {
 	return nil
 }
 
-// checkContent refuses what is for somebody else, or lacks what every
-// notification has. A refund's tells neither app id nor currency.
-func (p *Provider) checkContent(told notified) error {
+// checkContent rejects a webhook that is for another merchant or lacks a required field. A refund webhook has
+// neither an app ID nor a currency.
+func (p *Provider) checkContent(reported webhookContent) error {
 	switch {
-	case told.MchID != p.config.MchID:
-		return fmt.Errorf("wechat: the webhook is for merchant %q", told.MchID)
-	case told.AppID != "" && !slices.Contains(p.appIDs, told.AppID):
-		return fmt.Errorf("wechat: the webhook is for app %q", told.AppID)
-	case told.OutTradeNo == "" || told.TransactionID == "":
+	case reported.MchID != p.config.MchID:
+		return fmt.Errorf("wechat: the webhook is for merchant %q", reported.MchID)
+	case reported.AppID != "" && !slices.Contains(p.appIDs, reported.AppID):
+		return fmt.Errorf("wechat: the webhook is for app %q", reported.AppID)
+	case reported.OutTradeNo == "" || reported.TransactionID == "":
 		return errors.New("wechat: the webhook names no out_trade_no or no transaction_id")
-	case told.Amount.Total < 1 || (told.Amount.Currency != "" && told.Amount.Currency != currency):
+	case reported.Amount.Total < 1 || (reported.Amount.Currency != "" && reported.Amount.Currency != currency):
 		return errors.New("wechat: the webhook has no amount in CNY")
 	}
 	return nil
 }
 
-func (p *Provider) payment(n psp.Notification, told notified) (psp.Notification, error) {
+func (p *Provider) payment(n psp.Notification, reported webhookContent) (psp.Notification, error) {
 	switch {
-	case told.AppID == "":
+	case reported.AppID == "":
 		return psp.Notification{}, errors.New("wechat: the webhook of a payment names no app")
-	case tradeStates[told.TradeState] != psp.Succeeded:
-		return psp.Notification{}, fmt.Errorf("wechat: the webhook of a payment has trade_state %q", told.TradeState)
+	case tradeStates[reported.TradeState] != psp.Succeeded:
+		return psp.Notification{}, fmt.Errorf("wechat: the webhook of a payment has trade_state %q", reported.TradeState)
 	}
-	n.Event, n.Code, n.PaidAt = psp.EventPaid, told.TradeState, moment(told.SuccessTime)
+	n.Event, n.Code, n.PaidAt = psp.EventPaid, reported.TradeState, parseTime(reported.SuccessTime)
 	return n, nil
 }
 
 // refunded is the event of one refund. One that did not arrive (ABNORMAL) may
 // succeed later.
-func refunded(n psp.Notification, eventType string, told notified) (psp.Notification, error) {
+func refunded(n psp.Notification, eventType string, reported webhookContent) (psp.Notification, error) {
 	state, known := refundEvents[eventType]
 	switch {
 	case !known:
 		return psp.Notification{}, fmt.Errorf("wechat: the webhook has an unknown event_type %q", eventType)
-	case told.RefundStatus != state:
-		return psp.Notification{}, fmt.Errorf("wechat: the webhook %s has refund_status %q", eventType, told.RefundStatus)
-	case told.RefundID == "" || told.OutRefundNo == "" || told.Amount.Refund < 1 || told.Amount.Refund > told.Amount.Total:
+	case reported.RefundStatus != state:
+		return psp.Notification{}, fmt.Errorf("wechat: the webhook %s has refund_status %q", eventType, reported.RefundStatus)
+	case reported.RefundID == "" || reported.OutRefundNo == "" || reported.Amount.Refund < 1 || reported.Amount.Refund > reported.Amount.Total:
 		return psp.Notification{}, errors.New("wechat: the webhook of a refund names no refund, or no amount of the order's")
 	}
-	n.Code, n.RefundTradeNo = state, told.RefundID
-	n.Key += ":refund:" + told.RefundID
+	n.Code, n.RefundTradeNo = state, reported.RefundID
+	n.Key += ":refund:" + reported.RefundID
 	if state != refundSuccess {
 		n.Key += ":" + state
 	}
-	n.RefundID, n.Refunded = told.OutRefundNo, money.Money{Amount: told.Amount.Refund, Currency: currency}
+	n.RefundID, n.Refunded = reported.OutRefundNo, money.Money{Amount: reported.Amount.Refund, Currency: currency}
 	switch {
 	case state == refundAbnormal:
 		n.Event = psp.EventRefundUndelivered
 	case state == refundClosed:
 		n.Event = psp.EventRefundFailed
-	case told.Amount.Refund == told.Amount.Total:
+	case reported.Amount.Refund == reported.Amount.Total:
 		n.Event = psp.EventRefundFull
 	default:
 		n.Event = psp.EventRefundPartial
@@ -256,9 +250,8 @@ func refunded(n psp.Notification, eventType string, told notified) (psp.Notifica
 	return n, nil
 }
 
-// Acknowledge implements psp.Provider. WeChat Pay looks at the status, 200 or
-// 204, and wants no body (page 4012791861); earlier editions of the page show
-// this one.
+// Acknowledge implements psp.Provider. WeChat Pay requires only the status 200 or 204 (page 4012791861). The
+// body is the one from earlier editions of that page.
 func (p *Provider) Acknowledge() psp.Acknowledgement {
 	return psp.Acknowledgement{Status: http.StatusOK, ContentType: "application/json", Body: []byte(`{"code":"SUCCESS"}`)}
 }

@@ -18,11 +18,11 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// errNothingToGoOnWith is the error of a success without what the buyer needs.
-var errNothingToGoOnWith = errors.New("wechat: the response does not say how the buyer pays")
+// errNoNextStep means that a successful response lacks what the buyer needs to pay.
+var errNoNextStep = errors.New("wechat: the response does not say how the buyer pays")
 
-// prepay opens the order and returns what the client needs to go on. The SDK
-// has one type of request for each way of paying.
+// prepay creates the order and returns what the client needs for the next step. The SDK has a separate
+// request type for each payment method.
 func (p *Provider) prepay(ctx context.Context, request psp.ChargeRequest) (map[string]string, *core.APIResult, error) {
 	expires, err := expiry(request)
 	if err != nil {
@@ -53,18 +53,18 @@ func (p *Provider) prepayNative(
 		order.SceneInfo = &native.SceneInfo{PayerClientIp: ip, DeviceId: given(request, "device_id")}
 	}
 	service := native.NativeApiService{Client: p.client}
-	told, answer, err := service.Prepay(ctx, order)
+	reported, response, err := service.Prepay(ctx, order)
 	if err != nil {
-		return nil, answer, err
+		return nil, response, err
 	}
-	return only("code_url", told.CodeUrl, answer)
+	return only("code_url", reported.CodeUrl, response)
 }
 
 func (p *Provider) prepayH5(
 	ctx context.Context, request psp.ChargeRequest, expires *time.Time,
 ) (map[string]string, *core.APIResult, error) {
 	service := h5.H5ApiService{Client: p.client}
-	told, answer, err := service.Prepay(ctx, h5.PrepayRequest{
+	reported, response, err := service.Prepay(ctx, h5.PrepayRequest{
 		Appid: core.String(p.appID(request)), Mchid: &p.config.MchID, OutTradeNo: &request.Number, TimeExpire: expires,
 		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.config.NotifyURL),
 		Attach: attachOf(request), GoodsTag: given(request, "goods_tag"),
@@ -75,9 +75,9 @@ func (p *Provider) prepayH5(
 		},
 	})
 	if err != nil {
-		return nil, answer, err
+		return nil, response, err
 	}
-	return only("h5_url", told.H5Url, answer)
+	return only("h5_url", reported.H5Url, response)
 }
 
 func (p *Provider) prepayJSAPI(
@@ -94,16 +94,16 @@ func (p *Provider) prepayJSAPI(
 		order.SceneInfo = &jsapi.SceneInfo{PayerClientIp: ip, DeviceId: given(request, "device_id")}
 	}
 	service := jsapi.JsapiApiService{Client: p.client}
-	told, answer, err := service.Prepay(ctx, order)
+	reported, response, err := service.Prepay(ctx, order)
 	if err != nil {
-		return nil, answer, err
+		return nil, response, err
 	}
-	next, answer, err := only("prepay_id", told.PrepayId, answer)
+	next, response, err := only("prepay_id", reported.PrepayId, response)
 	if err != nil {
-		return nil, answer, err
+		return nil, response, err
 	}
 	next["appId"], next["signType"], next["package"] = p.appID(request), "RSA", "prepay_id="+next["prepay_id"]
-	return next, answer, p.signForClient(ctx, p.appID(request), next, names{
+	return next, response, p.signForClient(ctx, p.appID(request), next, names{
 		timestamp: "timeStamp", nonce: "nonceStr", signed: "package", signature: "paySign",
 	})
 }
@@ -121,17 +121,17 @@ func (p *Provider) prepayApp(
 		order.SceneInfo = &app.SceneInfo{PayerClientIp: ip, DeviceId: given(request, "device_id")}
 	}
 	service := app.AppApiService{Client: p.client}
-	told, answer, err := service.Prepay(ctx, order)
+	reported, response, err := service.Prepay(ctx, order)
 	if err != nil {
-		return nil, answer, err
+		return nil, response, err
 	}
-	next, answer, err := only("prepay_id", told.PrepayId, answer)
+	next, response, err := only("prepay_id", reported.PrepayId, response)
 	if err != nil {
-		return nil, answer, err
+		return nil, response, err
 	}
 	next["appid"], next["partnerid"], next["prepayid"] = p.appID(request), p.config.MchID, next["prepay_id"]
 	next["package"] = "Sign=WXPay"
-	return next, answer, p.signForClient(ctx, p.appID(request), next, names{
+	return next, response, p.signForClient(ctx, p.appID(request), next, names{
 		timestamp: "timestamp", nonce: "noncestr", signed: "prepayid", signature: "sign",
 	})
 }
@@ -141,8 +141,7 @@ func (p *Provider) appID(request psp.ChargeRequest) string {
 	return cmp.Or(request.Fields[fieldAppID], p.appIDs[0])
 }
 
-// attachOf is what WeChat Pay gives back: the mark, unless the merchant has a text of
-// its own there.
+// attachOf returns the passback metadata, unless the merchant has supplied its own attach text.
 func attachOf(request psp.ChargeRequest) *string {
 	if own := given(request, "attach"); own != nil {
 		return own
@@ -150,7 +149,7 @@ func attachOf(request psp.ChargeRequest) *string {
 	return core.String(request.Mark.String())
 }
 
-// given is a field of the request, or nil where it has none.
+// given returns a request field, or nil if it is absent.
 func given(request psp.ChargeRequest, name string) *string {
 	if value := request.Fields[name]; value != "" {
 		return &value
@@ -158,21 +157,21 @@ func given(request psp.ChargeRequest, name string) *string {
 	return nil
 }
 
-// only is what the client needs where that is one value.
-func only(name string, value *string, answer *core.APIResult) (map[string]string, *core.APIResult, error) {
+// only builds a next step that consists of a single value.
+func only(name string, value *string, response *core.APIResult) (map[string]string, *core.APIResult, error) {
 	if text(value) == "" {
-		return nil, answer, errNothingToGoOnWith
+		return nil, response, errNoNextStep
 	}
-	return map[string]string{name: *value}, answer, nil
+	return map[string]string{name: *value}, response, nil
 }
 
-// names are what one way of paying calls the parts of the client's signature.
+// names are a payment method's field names for the parts of the client's signature.
 type names struct{ timestamp, nonce, signed, signature string }
 
-// signForClient adds what the client hands WeChat itself, signed with the
-// merchant's key, which the client must not have (pages 4012791857 and 4012365339 for JSAPI,
-// 4013070351 and 4012365340 for apps): app id, timestamp, nonce and one more value, a line
-// each. The SDK's own way of doing so panics on an answer without a prepay_id.
+// signForClient adds the parameters that the client passes to WeChat. They are signed here, because the
+// client must not have the merchant's key (pages 4012791857 and 4012365339 for JSAPI, 4013070351 and
+// 4012365340 for apps). The signed text has one line each for the app ID, timestamp, nonce and one more
+// value. The SDK's own helper panics on a response without a prepay_id.
 func (p *Provider) signForClient(ctx context.Context, appID string, next map[string]string, called names) error {
 	nonce, err := utils.GenerateNonce()
 	if err != nil {

@@ -20,11 +20,11 @@ var outRefundNo = regexp.MustCompile(`^[0-9A-Za-z_\-|*@]{1,64}$`)
 // the 80 of page 4013071036 however they are counted.
 const maxReason = 80
 
-// Refund implements psp.Provider. Pending means that WeChat Pay took the
-// refund; what comes of it is told by the notification and the query.
+// Refund implements psp.Provider. Pending means that WeChat Pay accepted the refund; a webhook or status
+// query reports the outcome.
 //
-// An out_refund_no is refunded once, however often it is sent. Two refunds of
-// one order want a minute between them (page 4012552567).
+// WeChat Pay de-duplicates refunds by out_refund_no, and requires a minute between two refunds of one order
+// (page 4012552567).
 func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	if !outRefundNo.MatchString(request.RefundID) {
 		return psp.Result{
@@ -32,11 +32,11 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 			Message: "the refund id must have 1 to 64 letters, digits, _ - | * or @ for wechat",
 		}
 	}
-	if err := p.unready(ctx); err != nil {
+	if err := p.checkReady(ctx); err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err, Message: "WeChat Pay's platform certificates could not be had"}
 	}
 	service := refunddomestic.RefundsApiService{Client: p.client}
-	told, answer, err := service.Create(ctx, refunddomestic.CreateRequest{
+	reported, response, err := service.Create(ctx, refunddomestic.CreateRequest{
 		OutTradeNo: &request.Trade.Number, OutRefundNo: &request.RefundID, Reason: reasonOf(request), FundsAccount: p.fundsAccount(),
 		NotifyUrl: core.String(p.config.NotifyURL),
 		Amount: &refunddomestic.AmountReq{
@@ -44,9 +44,9 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 		},
 	})
 	if err == nil {
-		return annotate(refundResult(request, told), answer)
+		return annotate(refundResult(request, reported), response)
 	}
-	result := p.failure(ctx, refunding, answer, err)
+	result := p.failure(ctx, refunding, response, err)
 	// This code also means that the out_refund_no is taken, by this refund or by another order's.
 	if result.Verdict == psp.Terminal && result.Code == codeInvalidRequest {
 		switch status := p.QueryRefund(ctx, request); {
@@ -59,9 +59,8 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	return result
 }
 
-// fundsAccount says which account the money comes from. Merchants of the old settlement
-// have refunds paid from what is not settled yet, which on a quiet day is nothing (page
-// 4013071036).
+// fundsAccount selects the account that funds the refund. In the old settlement mode, refunds are paid from
+// unsettled funds, which may be zero on a day with few sales (page 4013071036).
 func (p *Provider) fundsAccount() *refunddomestic.ReqFundsAccount {
 	if p.config.RefundFrom == "" {
 		return nil
@@ -69,8 +68,8 @@ func (p *Provider) fundsAccount() *refunddomestic.ReqFundsAccount {
 	return refunddomestic.ReqFundsAccount(p.config.RefundFrom).Ptr()
 }
 
-// reasonOf is the reason, cut to what WeChat Pay takes between two characters;
-// it is a courtesy to the buyer and no ground to fail a refund.
+// reasonOf truncates the reason at a character boundary. It is only informational, so its length must not
+// fail a refund.
 func reasonOf(request psp.RefundRequest) *string {
 	if reason := fitText(request.Reason, maxReason); reason != "" {
 		return &reason
@@ -81,40 +80,40 @@ func reasonOf(request psp.RefundRequest) *string {
 // QueryRefund implements psp.Provider (page 4013071041).
 func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	service := refunddomestic.RefundsApiService{Client: p.client}
-	told, answer, err := service.QueryByOutRefundNo(ctx, refunddomestic.QueryByOutRefundNoRequest{
+	reported, response, err := service.QueryByOutRefundNo(ctx, refunddomestic.QueryByOutRefundNoRequest{
 		OutRefundNo: &request.RefundID,
 	})
 	if err != nil {
-		return p.failure(ctx, askingRefund, answer, err)
+		return p.failure(ctx, askingRefund, response, err)
 	}
 	// An out_refund_no is unique in the merchant account: if another order has it, our
 	// refund does not exist and never will.
-	if other := text(told.OutTradeNo); text(told.OutRefundNo) == request.RefundID && other != "" && other != request.Trade.Number {
-		return annotate(psp.Result{Verdict: psp.NotFound, Barred: true, Spent: true, Message: "the out_refund_no belongs to another order"}, answer)
+	if other := text(reported.OutTradeNo); text(reported.OutRefundNo) == request.RefundID && other != "" && other != request.Trade.Number {
+		return annotate(psp.Result{Verdict: psp.NotFound, Barred: true, Spent: true, Message: "the out_refund_no belongs to another order"}, response)
 	}
-	return annotate(refundResult(request, told), answer)
+	return annotate(refundResult(request, reported), response)
 }
 
-// refundResult judges a refund as WeChat Pay has it. One over another amount,
-// or of another order, leaves ours in doubt.
-func refundResult(request psp.RefundRequest, told *refunddomestic.Refund) psp.Result {
-	if told.Status == nil || told.Amount == nil || told.Amount.Refund == nil ||
-		text(told.OutRefundNo) != request.RefundID || text(told.OutTradeNo) != request.Trade.Number {
+// refundResult classifies a refund that WeChat Pay returned. One with another amount or order leaves ours in
+// doubt.
+func refundResult(request psp.RefundRequest, reported *refunddomestic.Refund) psp.Result {
+	if reported.Status == nil || reported.Amount == nil || reported.Amount.Refund == nil ||
+		text(reported.OutRefundNo) != request.RefundID || text(reported.OutTradeNo) != request.Trade.Number {
 		return psp.Result{Err: errors.New("wechat: the response is about another refund, or has no state or amount")}
 	}
 	result := psp.Result{
-		Verdict: refundStates[string(*told.Status)], TradeNo: text(told.RefundId), Code: string(*told.Status),
+		Verdict: refundStates[string(*reported.Status)], TradeNo: text(reported.RefundId), Code: string(*reported.Status),
 	}
-	if *told.Amount.Refund != request.Money.Amount || text(told.Amount.Currency) != currency {
+	if *reported.Amount.Refund != request.Money.Amount || text(reported.Amount.Currency) != currency {
 		result.Verdict = psp.InDoubt
 		result.Err = fmt.Errorf("wechat: refund %s is over %d %s, not %d fen",
-			request.RefundID, *told.Amount.Refund, text(told.Amount.Currency), request.Money.Amount)
+			request.RefundID, *reported.Amount.Refund, text(reported.Amount.Currency), request.Money.Amount)
 		return result
 	}
 	result.Undelivered = result.Code == refundAbnormal
 	result.Ended, result.Spent = result.Code == refundClosed, result.Code == refundClosed
 	if result.Verdict == psp.Succeeded {
-		result.Paid = money.Money{Amount: *told.Amount.Refund, Currency: currency}
+		result.Paid = money.Money{Amount: *reported.Amount.Refund, Currency: currency}
 	}
 	return result
 }

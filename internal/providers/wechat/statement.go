@@ -32,8 +32,8 @@ var bills = map[string]string{
 // the account's balance.
 func (p *Provider) StatementReports() []string { return []string{"tradebill", "fundflowbill"} }
 
-// billPlace is where a bill is, and the hash of it once it is unpacked.
-type billPlace struct {
+// billLocation is a bill's download URL and the hash of its uncompressed content.
+type billLocation struct {
 	HashType  string `json:"hash_type"`
 	HashValue string `json:"hash_value"`
 	Address   string `json:"download_url"`
@@ -57,7 +57,7 @@ func (p *Provider) Statement(ctx context.Context, report string, day time.Time, 
 	return unpacked(place, response, into)
 }
 
-func (p *Provider) askForBill(ctx context.Context, path string) (billPlace, error) {
+func (p *Provider) askForBill(ctx context.Context, path string) (billLocation, error) {
 	result, err := p.client.Get(ctx, "https://api.mch.weixin.qq.com"+path)
 	if result != nil && result.Response != nil {
 		defer func() { _ = result.Response.Body.Close() }()
@@ -66,27 +66,27 @@ func (p *Provider) askForBill(ctx context.Context, path string) (billPlace, erro
 	if errors.As(err, &refused) {
 		switch refused.Code {
 		case "NO_STATEMENT_EXIST":
-			return billPlace{}, fmt.Errorf("wechat: %s: %w", refused.Code, psp.ErrStatementEmpty)
+			return billLocation{}, fmt.Errorf("wechat: %s: %w", refused.Code, psp.ErrStatementEmpty)
 		case "STATEMENT_CREATING", "SYSTEM_ERROR", "FREQUENCY_LIMITED", "RATELIMIT_EXCEEDED":
-			return billPlace{}, fmt.Errorf("wechat: %s: %w", refused.Code, psp.ErrStatementLater)
+			return billLocation{}, fmt.Errorf("wechat: %s: %w", refused.Code, psp.ErrStatementLater)
 		}
-		return billPlace{}, fmt.Errorf("wechat: request the bill: %s: %s", refused.Code, refused.Message)
+		return billLocation{}, fmt.Errorf("wechat: request the bill: %s: %s", refused.Code, refused.Message)
 	}
 	if err != nil {
-		return billPlace{}, fmt.Errorf("wechat: request the bill: %w", err)
+		return billLocation{}, fmt.Errorf("wechat: request the bill: %w", err)
 	}
-	var place billPlace
+	var place billLocation
 	if err := json.NewDecoder(result.Response.Body).Decode(&place); err != nil {
-		return billPlace{}, fmt.Errorf("wechat: read where the bill is: %w", err)
+		return billLocation{}, fmt.Errorf("wechat: read where the bill is: %w", err)
 	}
 	if !psp.IsAddress(place.Address) || place.HashType != "SHA1" {
-		return billPlace{}, errors.New("wechat: the response has no address of the bill with its SHA1")
+		return billLocation{}, errors.New("wechat: the response has no address of the bill with its SHA1")
 	}
 	return place, nil
 }
 
-// download asks for the file with the merchant's signature. WeChat Pay does not sign
-// the file: the hash tells whether it is the right one.
+// download signs the request for a file. WeChat Pay does not sign the file, so only the hash authenticates
+// it.
 func (p *Provider) download(ctx context.Context, address string) (*http.Response, error) {
 	key, errKey := readPrivateKey(p.config.PrivateKey)
 	files, errClient := redirected(psp.Downloader(p.config.Client), p.config.BaseURL)
@@ -108,7 +108,7 @@ func (p *Provider) download(ctx context.Context, address string) (*http.Response
 	return result.Response, nil
 }
 
-// hashText hashes what a packed file holds. The HTTP client may have unpacked it.
+// hashText hashes the uncompressed content. The HTTP client may already have decompressed it.
 func hashText(hash io.Writer, file *bufio.Reader) error {
 	var text io.Reader = file
 	if start, err := file.Peek(2); err == nil && string(start) == "\x1f\x8b" {
@@ -122,8 +122,8 @@ func hashText(hash io.Writer, file *bufio.Reader) error {
 	return nil
 }
 
-// unpacked writes the file as it came, and holds what is in it against its hash.
-func unpacked(place billPlace, response *http.Response, into io.Writer) error {
+// unpacked writes the file as received and verifies its content against the hash.
+func unpacked(place billLocation, response *http.Response, into io.Writer) error {
 	reader, writer := io.Pipe()
 	hash := sha1.New() //nolint:gosec // as above
 	hashed := make(chan error, 1)

@@ -6,8 +6,8 @@ import (
 	"net/url"
 )
 
-// redirected makes a client whose requests go to another server: the SDK's
-// address is a constant. An empty address leaves it at that.
+// redirected returns a client that sends requests to address, because the SDK's host is a constant. An empty
+// address keeps that host.
 func redirected(base *http.Client, address string) (*http.Client, error) {
 	if address == "" {
 		return base, nil

@@ -1,9 +1,7 @@
 // Package wechat charges through WeChat Pay's API v3.
 //
-// Each charge has an out_trade_no and each refund an out_refund_no of its own, so
-// that WeChat Pay itself refuses to move the same money twice. The numbers
-// after "page" in the comments are those below
-// pay.weixin.qq.com/doc/v3/merchant/.
+// Each charge has its own out_trade_no and each refund its own out_refund_no, so WeChat Pay itself refuses to
+// move the same money twice. Page numbers in comments are relative to pay.weixin.qq.com/doc/v3/merchant/.
 package wechat
 
 import (
@@ -40,28 +38,27 @@ const maxNotifyURL = 255
 // Config is one merchant.
 type Config struct {
 	MchID string
-	// AppID are the applications that are bound to the merchant, separated by commas: an
-	// official account, a mini program, a mobile app. The first is for charges that name
-	// none.
+	// AppID is a comma-separated list of the merchant's applications, such as an official account, a mini
+	// program or a mobile app. The first is the default.
 	AppID string
-	// APIv3Key decrypts notifications: 32 bytes, set on the merchant platform.
+	// APIv3Key decrypts webhooks. It has 32 bytes and is set on the merchant platform.
 	APIv3Key string
 	// PrivateKey is that of the merchant's API certificate, PEM of PKCS#8, and
 	// CertSerial the certificate's serial number.
 	PrivateKey string
 	CertSerial string
-	// PublicKey is WeChat Pay's key, PEM of PKIX, which its answers and
-	// notifications are verified with, and PublicKeyID its id (PUB_KEY_ID_…).
+	// PublicKey is WeChat Pay's key (PKIX, PEM), which verifies responses and webhooks. PublicKeyID is its ID
+	// (PUB_KEY_ID_…).
 	PublicKey   string
 	PublicKeyID string
-	// CertificatesOnly is for a merchant who has no public key of WeChat Pay's yet. One who
-	// has it needs nothing more to verify with certificates too.
+	// CertificatesOnly is for a merchant that has no WeChat Pay public key yet. With a public key,
+	// certificates are accepted without this setting.
 	CertificatesOnly bool
 	// RefundFrom is the account that refunds are paid from: empty for WeChat Pay's choice,
 	// or AVAILABLE.
 	RefundFrom string
-	// BaseURL is empty for WeChat Pay's own server. A path stands before WeChat
-	// Pay's paths and is not signed.
+	// BaseURL is empty for WeChat Pay's own server. A path in it is prefixed to the API's paths and is not
+	// signed.
 	BaseURL string
 	// BackupURL is used when BaseURL fails. WeChat Pay's own server has a default.
 	BackupURL string
@@ -76,15 +73,14 @@ func (c Config) LogValue() slog.Value {
 	return slog.GroupValue(slog.String("mchid", c.MchID), slog.String("appid", c.AppID), slog.String("base_url", c.BaseURL))
 }
 
-// String keeps the keys out of whatever prints a Config.
+// String keeps the keys out of formatted output.
 func (c Config) String() string {
 	return fmt.Sprintf("wechat merchant %s, app %s at %q", c.MchID, c.AppID, c.BaseURL)
 }
 
-// GoString is String.
+// GoString keeps the keys out of %#v output.
 func (c Config) GoString() string { return c.String() }
 
-// missing says what the configuration lacks.
 func (c Config) missing() error {
 	for _, setting := range []struct{ name, value string }{
 		{"merchant id", c.MchID}, {"app id", strings.Join(c.appIDs(), "")}, {"APIv3 key", c.APIv3Key}, {"private key", c.PrivateKey},
@@ -115,12 +111,12 @@ func (c Config) appIDs() []string {
 	return strings.FieldsFunc(c.AppID, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-// isNotifyURL holds the rule of page 4012791877: no parameters.
+// isNotifyURL applies the rule of page 4012791877, which forbids query parameters.
 func isNotifyURL(address string) bool {
 	return psp.IsAddress(address) && len(address) <= maxNotifyURL && !strings.ContainsAny(address, "?#")
 }
 
-// Provider is WeChat Pay.
+// Provider is the WeChat Pay adapter.
 type Provider struct {
 	client       *core.Client
 	certificates *certificates
@@ -133,7 +129,7 @@ type Provider struct {
 
 var _ psp.Provider = (*Provider)(nil)
 
-// New makes the provider, or says what its configuration lacks.
+// New validates the configuration and creates the adapter.
 func New(config Config) (*Provider, error) {
 	if err := config.missing(); err != nil {
 		return nil, err
@@ -168,7 +164,8 @@ func New(config Config) (*Provider, error) {
 	}, nil
 }
 
-// keys reads the merchant's key, and WeChat Pay's, which is nil where it has certificates.
+// keys parses the merchant's private key and WeChat Pay's public key, which is nil if only certificates are
+// used.
 func (c Config) keys() (private *rsa.PrivateKey, public *rsa.PublicKey, err error) {
 	if private, err = readPrivateKey(c.PrivateKey); err != nil || c.CertificatesOnly {
 		return private, nil, err
@@ -182,16 +179,15 @@ func (c Config) keys() (private *rsa.PrivateKey, public *rsa.PublicKey, err erro
 	return private, public, nil
 }
 
-// unready is why no answer could be verified. Nothing that moves money is sent then.
-func (p *Provider) unready(ctx context.Context) error {
+// checkReady fails if responses cannot be verified. No request that moves money is sent in that case.
+func (p *Provider) checkReady(ctx context.Context) error {
 	if !p.config.CertificatesOnly || p.certificates.GetNewestSerial(ctx) != "" {
 		return nil
 	}
 	return cmp.Or(p.certificates.problem(), errors.New("wechat: there is no platform certificate"))
 }
 
-// readPrivateKey and readPublicKey leave the SDK's errors out: one of them
-// holds the text of the key.
+// readPrivateKey and readPublicKey drop the SDK's errors, because one of them contains the key.
 func readPrivateKey(text string) (*rsa.PrivateKey, error) {
 	key, err := utils.LoadPrivateKey(text)
 	if err != nil {
