@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// Books are the statements of one set of provider accounts.
+// Books reconciles the statements of one set of provider accounts.
 type Books struct {
 	// DB is a connection or a pool. Imports need a member of payonce_app; reports and
 	// Undo need the owner of the schema.

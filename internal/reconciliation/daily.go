@@ -16,7 +16,7 @@ import (
 const (
 	// publishDelay is how long after a day's end its statement is requested.
 	publishDelay = 10 * time.Hour
-	// quietAfterDays is how many days an absent statement gets before it counts as empty.
+	// quietAfterDays is the number of days after which an absent statement counts as empty.
 	quietAfterDays = 2
 )
 
@@ -135,8 +135,8 @@ func (s source) fetch(ctx context.Context, day time.Time) (entries int, err erro
 	return imported.Entries, err
 }
 
-// Run fetches what is due every hour until ctx ends. It leaves a server that has just
-// started to its requests.
+// Run fetches the due statements every hour until ctx ends. It waits before the first run, so that it does
+// not compete with a starting server's requests.
 func Run(ctx context.Context, accounts []*Books, log *slog.Logger) {
 	for wait := time.Minute; ; wait = time.Hour {
 		select {

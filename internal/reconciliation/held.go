@@ -7,17 +7,16 @@ import (
 	"fmt"
 )
 
-// maxHeld bounds a packed statement, in bytes; ten million payments are less.
+// maxHeld limits a compressed statement, in bytes. Ten million payments need less.
 const maxHeld = 512 << 20
 
 var errTooLarge = errors.New("the statement is too large to be fetched: download it yourself and run `payonce statement import`")
 
-// held keeps a file in memory, packed: a server in a container has no disk that it may
-// write to.
+// held buffers a compressed file in memory, because a container may have no writable disk.
 type held struct {
 	file bytes.Buffer
 	pack *gzip.Writer
-	// begun: pack is nil because the file came packed.
+	// Once begun is set, a nil pack means that the file arrived compressed.
 	begun bool
 }
 
@@ -38,7 +37,6 @@ func (h *held) Write(part []byte) (int, error) {
 	return h.file.Write(part)
 }
 
-// content is what was written.
 func (h *held) content() (*bytes.Reader, error) {
 	if h.pack != nil {
 		if err := h.pack.Close(); err != nil {

@@ -49,7 +49,7 @@ SELECT import_id AS id, provider, account, report, to_char(first_day, 'YYYY-MM-D
 	return list, err
 }
 
-// Undo takes an import out of the books. Earlier lines and their cases return.
+// Undo reverts an import, which restores the earlier lines and their cases.
 func (b *Books) Undo(ctx context.Context, importID int64, actor string) error {
 	return b.write(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		var outcome string

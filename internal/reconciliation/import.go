@@ -27,7 +27,7 @@ type File struct {
 	Size    int64
 	// Name and Actor are recorded with the import.
 	Name, Actor string
-	// Period, if set, is what the file covers completely, on the caller's word.
+	// Period, if set, is the period that the caller declares the file to cover completely.
 	Period statements.Period
 	// Replaces is the import that this file corrects, or 0.
 	Replaces int64
@@ -177,8 +177,8 @@ func (b *Books) storeLines(ctx context.Context, tx pgx.Tx, importID int64, file 
 	return statement, slices.Collect(maps.Keys(lines.days)), err
 }
 
-// setDays decides which days the file completes. Without the caller's word, only intact
-// totals show that.
+// setDays decides which days the file covers completely. Unless the caller declares a period, only intact
+// totals prove that.
 func (r *importRecord) setDays(file File, statement statements.Statement, lineDays []time.Time) error {
 	ownDays := lineDays
 	if !statement.Period.IsZero() {

@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// Report is the state of the books for a period.
+// Report is the result of statement reconciliation for a period.
 type Report struct {
 	Period   statements.Period
 	Days     []Day

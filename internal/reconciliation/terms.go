@@ -8,10 +8,10 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// Terms are the highest fees that a merchant has agreed on, by provider.
+// Terms is the fee schedule: the highest agreed fee for each provider.
 type Terms map[string]term
 
-// term is a part of the amount, in millionths, and a sum for each payment.
+// term is a rate, in millionths of the amount, plus a fixed fee for each payment.
 type term struct {
 	part  int64
 	fixed statements.Amount
@@ -37,8 +37,8 @@ func ParseTerms(text string) (Terms, error) {
 	return terms, nil
 }
 
-// exceeded tells whether a payment cost more than was agreed, by more than what comes
-// of rounding the fee and the tax on it.
+// exceeded reports whether a payment's fee is above the agreed one by more than the rounding of the fee and
+// its tax.
 func (t Terms) exceeded(e statements.Entry) bool {
 	agreed, known := t[e.Format.Provider]
 	if !known || e.SettledCurrency != e.Currency {
@@ -46,7 +46,7 @@ func (t Terms) exceeded(e statements.Entry) bool {
 	}
 	unit, err := statements.FromMinor(money.Money{Amount: 1, Currency: e.Currency})
 	const million = 1_000_000
-	// The amount's parts are multiplied apart, so that no product is too large.
+	// The quotient and remainder are multiplied separately to avoid overflow.
 	limit := e.Amount/million*statements.Amount(agreed.part) + e.Amount%million*statements.Amount(agreed.part)/million + agreed.fixed
 	return err == nil && e.Fee > limit+2*unit
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// Verdict says in one sentence whether the period can be signed.
+// Verdict says in one sentence whether the period can be signed off.
 func (r Report) Verdict(language i18n.Language) string {
 	text := i18n.Text{"The statements agree with payonce to the last unit.", "账单与本系统完全一致。"}
 	switch {
