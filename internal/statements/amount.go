@@ -22,8 +22,7 @@ const decimals = 5
 // Abs is the amount without its sign.
 func (a Amount) Abs() Amount { return max(a, -a) }
 
-// Text writes the amount with its currency's decimals, and with more where it has
-// them.
+// Text formats the amount with its currency's decimals, or with more if it needs them.
 func (a Amount) Text(currency string) string {
 	scale, err := money.Exponent(currency)
 	if err != nil {
@@ -44,8 +43,7 @@ func (a Amount) Text(currency string) string {
 	return sign + major + "." + minor
 }
 
-// Minor is the amount in the currency's minor units; an error where it has a part of
-// one.
+// Minor converts the amount to minor units. It fails on a fraction of a minor unit.
 func (a Amount) Minor(currency string) (int64, error) {
 	unit, err := FromMinor(money.Money{Amount: 1, Currency: currency})
 	if err != nil {
@@ -57,7 +55,7 @@ func (a Amount) Minor(currency string) (int64, error) {
 	return int64(a / unit), nil
 }
 
-// FromMinor is an amount of minor units.
+// FromMinor converts minor units to an Amount.
 func FromMinor(m money.Money) (Amount, error) {
 	scale, err := money.Exponent(m.Currency)
 	if err != nil {
@@ -70,10 +68,10 @@ func FromMinor(m money.Money) (Amount, error) {
 	return a, nil
 }
 
-// ParseAmount reads an amount such as 1234.50; nothing is 0.
+// ParseAmount parses an amount such as 1234.50. Empty text is 0.
 func ParseAmount(text string) (Amount, error) { return pointDecimals.read(text) }
 
-// decimalMarks tells which mark stands before the decimals.
+// decimalMarks are a notation's decimal and thousands separators.
 type decimalMarks struct{ decimal, group string }
 
 var (
@@ -81,14 +79,14 @@ var (
 	commaDecimals = decimalMarks{decimal: ",", group: "."}
 )
 
-// marksSeen collects what a file's amounts say about their marks.
+// marksSeen collects evidence about the separators that a file uses.
 type marksSeen struct {
 	point, comma string
 	// likelyComma comes from amounts such as 1.234, which count only if no other decides.
 	likelyComma bool
 }
 
-// tidy writes an amount with ASCII's digits and signs, and the minus in front.
+// tidy normalizes an amount to ASCII digits and signs, with a leading minus.
 func tidy(text string) string {
 	if strings.Trim(text, "0123456789.") == "" {
 		return text

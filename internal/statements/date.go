@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// dateOrder tells what the first of two small numbers in a date is.
+// dateOrder says whether the day or the month comes first in a date.
 type dateOrder int
 
 const (
@@ -77,7 +77,7 @@ func number(text string) int {
 
 var errDate = errors.New("is not a supported date: write it as 2026-12-18 09:12:09")
 
-// clocks are the spellings of a time of day; a spreadsheet drops the seconds.
+// clocks are the accepted time formats. A spreadsheet may drop the seconds.
 var clocks = []string{"15:04:05", "15:04", "15:04:05.000", "3:04:05 PM", "3:04 PM", "150405", "15:04:05Z07:00"}
 
 // groupedClock is a time such as 091209 that a spreadsheet formatted as the number 91,209.

@@ -15,7 +15,7 @@ type Kind string
 const (
 	Payment Kind = "payment"
 	Refund  Kind = "refund"
-	// Dispute is money that a buyer's bank took back, DisputeWon what came back of it.
+	// Dispute is a chargeback, and DisputeWon its reversal.
 	Dispute    Kind = "dispute"
 	DisputeWon Kind = "dispute_won"
 	Fee        Kind = "fee"

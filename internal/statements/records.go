@@ -14,13 +14,12 @@ import (
 const (
 	// maxLine bounds a line, in bytes.
 	maxLine = 1 << 16
-	// maxJoined bounds the lines that one quoted cell goes on over.
+	// maxJoined limits the lines that one quoted cell may span.
 	maxJoined = 50
 )
 
-// records cuts a text into records. Providers quote nothing, though a name may hold
-// a quote or a comma; spreadsheets quote what needs it, and a quoted cell may go on
-// over several lines.
+// records splits text into records. Providers quote nothing, although a name may contain a quote or a comma.
+// Spreadsheets quote where needed, and a quoted cell may span lines.
 type records struct {
 	lines     *bufio.Scanner
 	ahead     []string
@@ -107,9 +106,8 @@ func (r *records) end() error {
 	return io.EOF
 }
 
-// cut cuts at the separators. Each of WeChat Pay's cells begins with a backtick, so
-// that a separator without one behind it is part of a name. What somebody has
-// written behind the last cell is not part of that.
+// cut splits a line at the separators. Every WeChat Pay cell starts with a backtick, so a separator that no
+// backtick follows is part of a name. Text that somebody added after the last cell is not part of that cell.
 func (r *records) cut(text string) []string {
 	if !strings.HasPrefix(text, "`") {
 		return strings.Split(text, r.separator)
@@ -127,8 +125,8 @@ func (r *records) cut(text string) []string {
 	return cells
 }
 
-// quoted reads a record by the rules of CSV and tells how many lines it took: none
-// when the quotes are a name's own.
+// quoted parses a CSV record and returns the number of lines consumed, which is zero if the quotes are part
+// of a name.
 func (r *records) quoted(text string) ([]string, int) {
 	for lines := 1; lines <= maxJoined; lines++ {
 		reader := csv.NewReader(strings.NewReader(text))
@@ -149,8 +147,7 @@ func (r *records) quoted(text string) ([]string, int) {
 	return nil, 0
 }
 
-// rejoined puts a name together again that a spreadsheet took for several of WeChat
-// Pay's cells.
+// rejoined merges the parts of a name that a spreadsheet split into several cells.
 func (r *records) rejoined(cells []string) []string {
 	if !strings.HasPrefix(cells[0], "`") {
 		return cells
@@ -166,8 +163,7 @@ func (r *records) rejoined(cells []string) []string {
 	return whole
 }
 
-// clean removes what stands around a cell and is not part of it: Alipay's tabs,
-// WeChat Pay's backticks, a spreadsheet's ="…".
+// clean strips a cell's padding: Alipay's tabs, WeChat Pay's backticks and a spreadsheet's ="…".
 func clean(cell string) string {
 	cell = strings.TrimSpace(cell)
 	if inner, found := strings.CutPrefix(cell, `="`); found {

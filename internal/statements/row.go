@@ -48,7 +48,7 @@ func (r Row) name(f Field) string {
 
 var sumLabel = regexp.MustCompile(`(?i)^((grand |sub)?totals?|sum|summe|合计|总计|小计|汇总)[:：]?$`)
 
-// isEntry tells the table's rows from comments, notes and sums that somebody added.
+// isEntry distinguishes the table's rows from comments, notes and sums that somebody added.
 func (r Row) isEntry() bool {
 	filled := 0
 	for _, cell := range r.cells {

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Line is what one day of a statement has of one kind and currency.
+// Line sums the entries of one day, kind and currency.
 type Line struct {
-	// Day is the provider's own.
+	// Day is in the provider's time zone.
 	Day      string `json:"day"`
 	Currency string `json:"currency"`
 	Kind     Kind   `json:"kind"`
