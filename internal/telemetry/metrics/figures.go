@@ -2,18 +2,16 @@ package metrics
 
 import "time"
 
-// Figures are what one server counted since it started. They are not in the
-// database: a replay, a conflict and a mismatch write nothing.
+// Figures are one server's counters since it started. The database does not have them, because replays,
+// conflicts and mismatches write nothing.
 type Figures struct {
 	Since time.Time
-	// Requests reached the guard: orders, charges and refunds.
+	// Requests counts the orders, charges and refunds that reached the guard.
 	Requests int64
-	// Replays, Conflicts and Mismatches are those of them that the guard
-	// answered so.
+	// Replays, Conflicts and Mismatches count the requests with those outcomes.
 	Replays, Conflicts, Mismatches int64
-	// Prevented are requests for a charge that would have charged again had
-	// they been sent on to the provider: a replay of a charge that went
-	// through, a request while another one was at work on the order, one for an
-	// order that was paid, and a takeover that asked and found the money moved.
+	// Prevented counts the requests that would have charged twice if they had reached the provider: a replay
+	// of a successful charge, a concurrent request for the same order, a request for a paid order, and a
+	// takeover whose status query found the payment.
 	Prevented int64
 }

@@ -1,9 +1,7 @@
-// Package metrics counts what payonce does and reads from the database what
-// waits, for Prometheus. docs/observability.md lists each metric and what to do
-// about it.
+// Package metrics exports payonce's counters and database backlogs to Prometheus. docs/observability.md lists
+// each metric and how to respond to it.
 //
-// No label takes a value that a client makes up: routes, outcomes, providers
-// and statuses are closed sets.
+// No label has a client-controlled value: routes, outcomes, providers and statuses are closed sets.
 package metrics
 
 import (
@@ -20,8 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/version"
 )
 
-// seconds are the buckets of durations: from what the guard costs to what a
-// provider's deadline allows.
+// seconds are the duration buckets, from the guard's overhead up to a provider's timeout.
 var seconds = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60}
 
 // Work is what a key is claimed for.
@@ -35,10 +32,10 @@ const (
 	Proxied Work = "proxied"
 )
 
-// By tells who took work over or asked about it.
+// By identifies who took over an attempt or queried its status.
 type By string
 
-// Who takes work over.
+// The values of By.
 const (
 	Request    By = "request"
 	Reconciler By = "reconciler"
@@ -105,7 +102,6 @@ func New(pool *pgxpool.Pool, log *slog.Logger, readings ...Reading) *Metrics {
 	return m
 }
 
-// buildInfo tells which payonce is running.
 func buildInfo() prometheus.Collector {
 	this := version.Get()
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -119,7 +115,7 @@ func (m *Metrics) Handler() http.Handler {
 	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{Registry: m.registry, EnableOpenMetrics: true})
 }
 
-// Gatherer gives what Handler writes.
+// Gatherer returns the metrics that Handler serves.
 func (m *Metrics) Gatherer() prometheus.Gatherer { return m.registry }
 
 // methods are those that have a label value of their own.
@@ -128,7 +124,7 @@ var methods = map[string]bool{
 	http.MethodDelete: true, http.MethodOptions: true,
 }
 
-// Method is an HTTP method, or "other" for one that a client may have made up.
+// Method maps unknown HTTP methods to "other", so that clients cannot create label values.
 func Method(method string) string {
 	if methods[method] {
 		return method
@@ -136,8 +132,7 @@ func Method(method string) string {
 	return "other"
 }
 
-// Request counts an answered request. route is the template of the route, empty
-// when there was none.
+// Request counts a completed request. route is the route's template, or empty if none matched.
 func (m *Metrics) Request(route, method string, status int, took time.Duration) {
 	if route == "" {
 		route = "none"
@@ -155,7 +150,7 @@ func (m *Metrics) Claim(work Work, outcome string) {
 	m.claims.WithLabelValues(string(work), outcome).Inc()
 }
 
-// TakeOver counts work that somebody had left in doubt and that is gone on with.
+// TakeOver counts the resumption of work that was left in doubt.
 func (m *Metrics) TakeOver(work Work, by By) {
 	m.takeovers.WithLabelValues(string(work), string(by)).Inc()
 }
@@ -163,7 +158,7 @@ func (m *Metrics) TakeOver(work Work, by By) {
 // Ended counts how claimed work ended.
 func (m *Metrics) Ended(work Work, end string) { m.attempts.WithLabelValues(string(work), end).Inc() }
 
-// Found counts what a reconciler found out.
+// Found counts a finding of the reconciler.
 func (m *Metrics) Found(work Work, finding string) {
 	m.findings.WithLabelValues(string(work), finding).Inc()
 }
@@ -177,7 +172,7 @@ func (m *Metrics) ProviderCall(provider, operation, class string, took time.Dura
 	m.providerSeconds.WithLabelValues(provider, operation).Observe(took.Seconds())
 }
 
-// Notification counts a provider's notification.
+// Notification counts a provider webhook.
 func (m *Metrics) Notification(provider, result string) {
 	m.notifications.WithLabelValues(provider, result).Inc()
 }

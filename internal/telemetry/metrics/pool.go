@@ -5,7 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// poolCollector tells of the connections to the database.
+// poolCollector exports the statistics of the connection pool.
 type poolCollector struct {
 	pool *pgxpool.Pool
 

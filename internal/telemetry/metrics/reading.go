@@ -19,7 +19,7 @@ type Reading struct {
 	Gauges []Gauge
 }
 
-// Gauge is a column of a Reading. Label, where it has one, is name and value.
+// Gauge is a column of a Reading. Its optional Label is a name and a value.
 type Gauge struct {
 	Name  string
 	Help  string
@@ -30,16 +30,15 @@ const (
 	// scrapeWait bounds what a scrape waits for the database; Prometheus gives up
 	// after 10 seconds by default.
 	scrapeWait = 5 * time.Second
-	// readTimeout bounds one reading. One that a scrape did not wait for is there
-	// for the next.
+	// readTimeout limits one query. A result that is too late for one scrape serves the next.
 	readTimeout = time.Minute
-	// freshFor is how long a reading counts at least, and freshTimes how many times
-	// what it took: reading a large table costs the database no more than a part.
+	// A result is cached for at least freshFor, and for freshTimes the query's duration, so that reading a
+	// large table uses only a fraction of the database's time.
 	freshFor   = 15 * time.Second
 	freshTimes = 20
 )
 
-// reader reads at scrape time, each reading once at a time however many ask.
+// reader runs the queries at scrape time. Concurrent scrapes share each query.
 type reader struct {
 	readings []*cached
 	success  *prometheus.Desc
@@ -112,14 +111,14 @@ func (r *reader) Collect(metrics chan<- prometheus.Metric) {
 	}
 }
 
-// closed is a timeout that is over.
+// closed acts as a timeout that has already expired.
 var closed = func() <-chan time.Time {
 	over := make(chan time.Time)
 	close(over)
 	return over
 }()
 
-// cached is a reading and what it last gave.
+// cached is a Reading with its last result.
 type cached struct {
 	pool         *pgxpool.Pool
 	log          *slog.Logger
@@ -140,7 +139,7 @@ func (c *cached) last() (values []float64, at time.Time, failed bool) {
 	return c.values, c.at, c.failed
 }
 
-// refresh reads anew unless what was read is fresh or a reading runs already.
+// refresh starts the query unless its result is fresh or it is already running.
 func (c *cached) refresh() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()

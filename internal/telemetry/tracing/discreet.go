@@ -7,14 +7,13 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace"
 )
 
-// discreet lets nothing out of a span that might hold a secret, whichever
-// library put it there: of attributes only those that are listed, of errors only
-// their type. An error's text may quote a URL, a value or an answer; the log line
-// with the same trace id tells it.
+// discreet removes possible secrets from spans, whichever library added them. It exports only the listed
+// attributes, and only the type of an error, whose text may quote a URL, a value or a response. The log line
+// with the same trace ID has the full error.
 type discreet struct{ trace.SpanExporter }
 
-// attributes are those that may leave. None has a value from a body, a header,
-// a path, a query or an argument of SQL, apart from the order id.
+// attributes is the allowlist for export. Except for the order ID, no value comes from a body, header, path,
+// query string or SQL argument.
 var attributes = map[attribute.Key]bool{
 	"http.request.method":       true,
 	"http.response.status_code": true,
@@ -42,16 +41,16 @@ var attributes = map[attribute.Key]bool{
 	Code:                        true,
 }
 
-// The attributes of our own.
+// The attributes that payonce defines.
 const (
 	RequestID = attribute.Key("payonce.request_id")
-	// KeyHash is of the idempotency key, as in the log.
+	// KeyHash is the hash of the idempotency key, as in the log.
 	KeyHash = attribute.Key("payonce.key_hash")
 	OrderID = attribute.Key("payonce.order_id")
 	Outcome = attribute.Key("payonce.outcome")
-	// Verdict is what a provider's answer meant.
+	// Verdict is the outcome of a provider call.
 	Verdict = attribute.Key("payonce.verdict")
-	// Code is the provider's own.
+	// Code is the provider's response code.
 	Code = attribute.Key("payonce.provider_code")
 )
 
@@ -64,7 +63,7 @@ func (d discreet) ExportSpans(ctx context.Context, spans []trace.ReadOnlySpan) e
 	return d.SpanExporter.ExportSpans(ctx, cleaned)
 }
 
-// clean is a span without what is kept back.
+// clean is a redacted view of a span.
 type clean struct{ trace.ReadOnlySpan }
 
 func allowed(all []attribute.KeyValue) []attribute.KeyValue {

@@ -1,9 +1,8 @@
-// Package tracing sends OpenTelemetry traces of requests, SQL calls and calls of
-// providers to a collector, when the standard environment variable
-// OTEL_EXPORTER_OTLP_ENDPOINT names one. docs/observability.md lists the spans.
+// Package tracing sends OpenTelemetry traces of requests, SQL calls and provider calls to the collector at
+// OTEL_EXPORTER_OTLP_ENDPOINT. docs/observability.md lists the spans.
 //
-// Without it there is no Tracing: the methods of a nil *Tracing give back what
-// they were given, so that nothing is paid for.
+// Without that variable, *Tracing is nil. Its methods then return their arguments unchanged, so disabled
+// tracing costs nothing.
 package tracing
 
 import (
@@ -36,7 +35,7 @@ import (
 	"github.com/payonce/payonce/internal/version"
 )
 
-// scope names the spans of this module's own.
+// scope is the instrumentation scope of payonce's own spans.
 const scope = "github.com/payonce/payonce"
 
 // flushTime bounds sending the last spans when the program ends.
@@ -48,8 +47,7 @@ type Tracing struct {
 	http     []otelhttp.Option
 }
 
-// FromEnvironment starts tracing when the environment wants it, else it gives
-// nil. The names and meanings are OpenTelemetry's
+// FromEnvironment starts tracing if the standard variables enable it, and otherwise returns nil
 // (opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables).
 func FromEnvironment(ctx context.Context, log *slog.Logger) (*Tracing, error) {
 	const endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT"
@@ -77,8 +75,8 @@ func FromEnvironment(ctx context.Context, log *slog.Logger) (*Tracing, error) {
 	return New(ctx, exporter)
 }
 
-// New makes a Tracing that sends to exporter, in the background.
-// OTEL_TRACES_SAMPLER says which traces: all where it does not.
+// New creates a Tracing that exports in the background. It samples every trace unless OTEL_TRACES_SAMPLER
+// says otherwise.
 func New(ctx context.Context, exporter sdktrace.SpanExporter) (*Tracing, error) {
 	// The detectors of processes are left out: a command line may hold a secret.
 	described, err := resource.New(ctx,
@@ -91,12 +89,12 @@ func New(ctx context.Context, exporter sdktrace.SpanExporter) (*Tracing, error) 
 	return &Tracing{provider: provider, http: []otelhttp.Option{
 		otelhttp.WithTracerProvider(provider),
 		otelhttp.WithMeterProvider(metricnoop.NewMeterProvider()), // /metrics has them
-		// Not baggage: what a client puts there is none of a provider's business.
+		// Baggage is not propagated, because a client's values must not reach a provider.
 		otelhttp.WithPropagators(propagation.TraceContext{}),
 	}}, nil
 }
 
-// Stop sends what is left, whether ctx has ended or not.
+// Stop exports the remaining spans, even if ctx is done.
 func (t *Tracing) Stop(ctx context.Context, log *slog.Logger) {
 	if t == nil {
 		return
@@ -108,7 +106,7 @@ func (t *Tracing) Stop(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// Flush sends what has ended.
+// Flush exports the finished spans.
 func (t *Tracing) Flush(ctx context.Context) error {
 	if err := t.provider.ForceFlush(ctx); err != nil {
 		return fmt.Errorf("send the spans: %w", err)
@@ -126,9 +124,9 @@ func (t *Tracing) Handler(next http.Handler, except ...string) http.Handler {
 		otelhttp.WithFilter(func(r *http.Request) bool { return !slices.Contains(except, r.URL.Path) }))...)
 }
 
-// Transport makes a span for each request that is sent, and names it to the
-// receiver in a traceparent header. nil is httpclient.Transport. An upgrade goes
-// through as it is: the library's body could not be closed in one direction only.
+// Transport creates a span for each outgoing request and sends a traceparent header. A nil next means
+// httpclient.Transport. Protocol upgrades are not traced, because the library's body wrapper does not support
+// half-closing.
 func (t *Tracing) Transport(next http.RoundTripper) http.RoundTripper {
 	if next == nil {
 		next = httpclient.Transport
@@ -154,13 +152,14 @@ func (t *Tracing) Pool(config *pgxpool.Config) {
 	config.ConnConfig.Tracer = otelpgx.NewTracer(
 		otelpgx.WithTracerProvider(t.provider), otelpgx.WithMeterProvider(metricnoop.NewMeterProvider()),
 		otelpgx.WithSpanNameFunc(statementName), otelpgx.WithDisableSQLStatementInAttributes(),
-		// Told here once: for each call the library would copy the whole configuration.
+		// The connection details are set once, because the library would copy the whole configuration for
+		// every call.
 		otelpgx.WithDisableConnectionDetailsInAttributes(), otelpgx.WithTracerAttributes(
 			attribute.String("db.namespace", config.ConnConfig.Database),
 			attribute.String("server.address", config.ConnConfig.Host)))
 }
 
-// Tracer begins traces of work that no request asked for.
+// Tracer starts traces for background work.
 func (t *Tracing) Tracer() trace.Tracer {
 	if t == nil {
 		return noop.Tracer{}
@@ -170,8 +169,7 @@ func (t *Tracing) Tracer() trace.Tracer {
 
 var called = regexp.MustCompile(`\b(?:guard|payments)\.[a-z_]+`)
 
-// statementName names a statement by what it calls or, where that is nothing of
-// ours, by its first word.
+// statementName is the payonce function that a statement calls, or else its first word.
 func statementName(sql string) string {
 	if name := called.FindString(sql); name != "" {
 		return name
@@ -179,8 +177,8 @@ func statementName(sql string) string {
 	return otelpgx.SQLOperationName(context.Background(), sql)
 }
 
-// Start begins a span below the one of ctx: provider and operation together are
-// its name. Where that is none, or one that is not recorded, it begins nothing.
+// Start begins a child span named after the provider and operation. It does nothing if ctx has no recording
+// span.
 func Start(ctx context.Context, provider, operation string) (context.Context, trace.Span) {
 	parent := trace.SpanFromContext(ctx)
 	if !parent.IsRecording() {
