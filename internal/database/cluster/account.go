@@ -14,8 +14,8 @@ import (
 	"syscall"
 )
 
-// account is who the server runs as. PostgreSQL refuses to run as root, so
-// root hands it to an unprivileged account.
+// account is the OS user that runs the server. PostgreSQL refuses to run as root, so root uses an
+// unprivileged user.
 type account struct {
 	uid, gid int
 	name     string
@@ -41,8 +41,8 @@ func serverAccount() (account, error) {
 		"run payonce as an ordinary user, or use another database with --database-url")
 }
 
-// apply makes a command run as the account, out of reach of the terminal's
-// interrupt: the server is stopped by its program, in order.
+// apply makes a command run as the account and shields it from the terminal's interrupt, so that this program
+// can shut the server down cleanly.
 func (a account) apply(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if a.drop {
@@ -51,9 +51,8 @@ func (a account) apply(cmd *exec.Cmd) {
 	}
 }
 
-// place is the server's folder. Where the account cannot reach the data folder,
-// as below /root, the server lives under /var/lib instead, in a folder that
-// belongs to this place alone.
+// place returns the server's folder. If the account cannot reach the data folder, as under /root, it is a
+// folder under /var/lib that is unique to dataDir.
 func (a account) place(dataDir string) string {
 	if a.drop && !reachable(dataDir) {
 		sum := sha256.Sum256([]byte(dataDir))
@@ -90,7 +89,7 @@ func (a account) home(dataDir string, log *slog.Logger) (string, error) {
 	return dir, nil
 }
 
-// reachable tells whether everybody may pass through a folder and all above it.
+// reachable reports whether every user may traverse a folder and all its parents.
 func reachable(dir string) bool {
 	for {
 		info, err := os.Stat(dir)
@@ -118,8 +117,8 @@ func (a account) writeFile(path, content string) error {
 	return nil
 }
 
-// lockFolder keeps a second payonce out of the folder for as long as this
-// program runs, however it ends.
+// lockFolder keeps other payonce processes out of the folder. The lock is released when this process exits,
+// even by a crash.
 func lockFolder(dir string) (*os.File, error) {
 	path := filepath.Join(dir, "lock")
 	lock, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)

@@ -1,8 +1,8 @@
-// Package cluster runs a private PostgreSQL server from binaries that are
-// installed on this machine: for a first look, and for tests.
+// Package cluster runs a private PostgreSQL server from locally installed binaries, for evaluation and for
+// tests.
 //
-// The server listens on a loopback port with a random password, keeps its
-// files in a folder of its own and stops with the program that started it.
+// The server listens on a loopback port with a random password, keeps its files in its own folder and stops
+// with the program that started it.
 package cluster
 
 import (
@@ -51,8 +51,7 @@ type Options struct {
 	Settings map[string]string
 	// Password is the superuser's password of a new server; empty: a random one.
 	Password string
-	// NoChecksums makes a server without checksums of its pages, which
-	// PostgreSQL 18 and newer have unless told not to.
+	// NoChecksums disables data checksums, which PostgreSQL 18 and later enable by default.
 	NoChecksums bool
 	Logger      *slog.Logger
 }
@@ -70,7 +69,7 @@ type Cluster struct {
 	exited   chan struct{}
 }
 
-// Start brings the server up, and makes its files when there are none yet.
+// Start starts the server, after initializing its data directory if necessary.
 func Start(ctx context.Context, options Options) (*Cluster, error) {
 	if options.Database == "" {
 		options.Database = defaultDatabase
@@ -96,8 +95,7 @@ func Start(ctx context.Context, options Options) (*Cluster, error) {
 	return c, nil
 }
 
-// Running returns the URL of the server that another program runs in this
-// folder; empty: none does.
+// Running returns the URL of the server that another program runs in this folder, or "" if there is none.
 func Running(ctx context.Context, dataDir string) (string, error) {
 	account, err := serverAccount()
 	if err != nil {
@@ -176,7 +174,7 @@ func (c *Cluster) readPassword() error {
 	return nil
 }
 
-// chooseBinaries takes those that the files were made with, or the newest.
+// chooseBinaries selects the version that created the data directory, or else the newest.
 func (c *Cluster) chooseBinaries(ctx context.Context) error {
 	found, err := findBinaries(ctx, c.options.BinDir)
 	if err != nil {
@@ -201,8 +199,8 @@ func (c *Cluster) chooseBinaries(ctx context.Context) error {
 		c.dataDir(), version)
 }
 
-// initialise makes the server's files, all or nothing: a first start that was
-// interrupted leaves nothing that looks finished.
+// initialise creates the data directory atomically, so that an interrupted first start leaves nothing that
+// looks complete.
 func (c *Cluster) initialise(ctx context.Context) error {
 	if _, err := os.Stat(filepath.Join(c.dataDir(), "PG_VERSION")); err == nil {
 		return nil
@@ -272,8 +270,8 @@ func (c *Cluster) clearStalePID(ctx context.Context) error {
 	}
 }
 
-// launch starts the server on a free port. The port is free when it is chosen
-// and may be taken when the server wants it, hence a few tries.
+// launch starts the server on a free port. It retries, because another process may take the port before the
+// server binds it.
 func (c *Cluster) launch(ctx context.Context) error {
 	var err error
 	for range 3 {
@@ -395,8 +393,7 @@ func (c *Cluster) Kill() {
 	<-c.exited
 }
 
-// Restart starts a server that was killed, or that is stopped here, again: on
-// the same port, so that its URL stays.
+// Restart stops the server if it is running, and starts it on the same port so that its URL stays valid.
 func (c *Cluster) Restart(ctx context.Context) error {
 	if err := c.stopProcess(ctx); err != nil {
 		return err

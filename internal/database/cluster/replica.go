@@ -15,9 +15,8 @@ import (
 // Address is where the server listens, host:port.
 func (c *Cluster) Address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(c.port)) }
 
-// Replicate starts a hot standby under options.DataDir that streams from this
-// server by a name, which synchronous_standby_names may contain. through is the
-// address by which it reaches this server; empty: directly.
+// Replicate starts a hot standby under options.DataDir. name identifies it in synchronous_standby_names. It
+// connects to this server at the address through, or directly if that is empty.
 func (c *Cluster) Replicate(ctx context.Context, name, through string, options Options) (*Cluster, error) {
 	options.Database = c.options.Database
 	if options.Logger == nil {
@@ -63,8 +62,8 @@ func (c *Cluster) copyFrom(ctx context.Context, name, address string) error {
 	return nil
 }
 
-// Await makes every commit wait until the named standby has it (name empty: no
-// longer). Only call it while that standby streams: without it nothing commits.
+// Await makes every commit wait for the named standby; an empty name turns that off. The standby must be
+// streaming, or nothing can commit.
 func (c *Cluster) Await(ctx context.Context, name string) error {
 	conn, err := c.connect(ctx)
 	if err != nil {

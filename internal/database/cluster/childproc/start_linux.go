@@ -6,10 +6,9 @@ import (
 	"syscall"
 )
 
-// Start starts cmd and has the kernel send it the signal when this program
-// dies, whatever kills it. exited is closed when the process has gone. The
-// kernel watches the thread that started the process, so that thread stays
-// until then.
+// Start starts cmd and has the kernel send it the signal when this program dies for any reason. exited is
+// closed when the process has exited. The kernel watches the thread that started the process, so that thread
+// is kept until then.
 func Start(cmd *exec.Cmd, signal syscall.Signal, exited chan<- struct{}) error {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// Start starts cmd; exited is closed when the process has gone. This system
-// cannot tie it to our life: after a kill -9 of this program it stays.
+// Start starts cmd and closes exited when the process has exited. On this OS, the process survives a kill -9
+// of this program.
 func Start(cmd *exec.Cmd, _ syscall.Signal, exited chan<- struct{}) error {
 	if err := cmd.Start(); err != nil {
 		return err

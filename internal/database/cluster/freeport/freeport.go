@@ -1,5 +1,5 @@
-// Package freeport finds ports of loopback for servers that are told theirs,
-// and for addresses at which nobody is to answer.
+// Package freeport finds loopback ports for servers that need their port in advance, and for addresses that
+// must refuse connections.
 package freeport
 
 import (
@@ -10,12 +10,12 @@ import (
 	"sync"
 )
 
-// Ports below those that Linux gives to who asks for any (32768 to 60999,
-// ip_local_port_range): in the meantime no server started on port 0 gets one.
+// The range is below Linux's ephemeral ports (32768 to 60999, ip_local_port_range), so a server that listens
+// on port 0 cannot take a chosen port.
 const first, last = 10_000, 32_767
 
-// Address is an address on 127.0.0.1 at which nobody listens. Nothing reserves
-// it: two callers get the same one with a chance of one in twenty thousand.
+// Address returns an unused address on 127.0.0.1. It is not reserved: two callers get the same one with a
+// chance of one in twenty thousand.
 func Address(ctx context.Context) (string, error) { return findAddress(ctx, first, last) }
 
 // Closed returns an address that refuses connections, for tests: this process listened
