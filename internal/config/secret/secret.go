@@ -1,6 +1,5 @@
-// Package secret reads secrets that are given by name: in a variable, or in a
-// file that a variable names. A file stays out of process lists, of `docker
-// inspect` and of what a crash writes down.
+// Package secret reads a secret from a variable, or from a file that a variable names. A file keeps the
+// secret out of process lists, `docker inspect` and crash reports.
 package secret
 
 import (
@@ -13,16 +12,15 @@ import (
 	"github.com/payonce/payonce/internal/config/textfile"
 )
 
-// FileSuffix is what a variable's name ends with that names a file.
+// FileSuffix marks a variable that holds the path of a secret's file.
 const FileSuffix = "_FILE"
 
 // maxFile bounds a secret in a file, in bytes: a private key needs a few
 // thousand.
 const maxFile = 64 << 10
 
-// Read reads NAME, or the file that NAME_FILE names, without the white space
-// around it. given tells whether one of them is set: an empty variable is not.
-// No error tells anything of the secret.
+// Read returns the value of NAME, or the content of the file NAME_FILE, without surrounding white space.
+// given reports whether either variable is non-empty. Errors never contain the secret.
 func Read(env func(name string) string, name string) (value string, given bool, err error) {
 	return ReadEither(env, name, name+FileSuffix)
 }

@@ -19,7 +19,7 @@ var (
 	utf16BE = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
 )
 
-// marks are the byte order marks; one that begins with another stands before it.
+// marks are the byte order marks. A mark must precede any mark that is its prefix.
 var marks = []struct {
 	mark, name string
 	encoding   encoding.Encoding
@@ -32,9 +32,8 @@ var marks = []struct {
 	{"\x84\x31\x95\x33", "GB 18030", simplifiedchinese.GB18030},
 }
 
-// Decode returns the text of a file in UTF-8 and without a byte order mark. A
-// file that has no mark and is not UTF-16 comes back as it is: Check tells
-// whether that is UTF-8.
+// Decode converts a file to UTF-8 without a byte order mark. A file that has no mark and is not UTF-16 is
+// returned unchanged; use Check to validate it.
 func Decode(content []byte) ([]byte, error) {
 	for _, each := range marks {
 		rest, found := bytes.CutPrefix(content, []byte(each.mark))
@@ -66,7 +65,7 @@ func decoded(content []byte, from encoding.Encoding) ([]byte, bool) {
 	return text, err == nil && !bytes.ContainsRune(text, utf8.RuneError) && !bytes.ContainsRune(text, 0)
 }
 
-// Check tells where a text is not UTF-8, and what it may be instead.
+// Check reports where a text is not valid UTF-8, and its likely encoding.
 func Check(text []byte) error {
 	valid := 0
 	for valid < len(text) {
@@ -85,8 +84,8 @@ var (
 	errGBK     = errors.New("the text is not UTF-8 but looks like GBK, which Chinese editions of Windows call ANSI")
 )
 
-// notUTF8 takes a text for GBK when all that is not ASCII comes in pairs of the
-// bytes that the usual Chinese characters have. Accented letters come alone.
+// notUTF8 guesses GBK if all non-ASCII bytes form pairs in the range of common Chinese characters. Accented
+// letters in single-byte encodings occur alone.
 func notUTF8(text []byte) error {
 	for at := 0; at < len(text); at++ {
 		if text[at] < utf8.RuneSelf {
