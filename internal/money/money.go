@@ -51,8 +51,7 @@ func (m Money) Decimal() (string, error) {
 	return sign + digits[:cut] + "." + digits[cut:], nil
 }
 
-// signs are what people write for a currency where that names no other one, in
-// English and Chinese alike. ¥ alone is the yuan.
+// signs are the currency symbols that are unambiguous in both English and Chinese. A bare ¥ is the yuan.
 var signs = map[string]string{
 	"CNY": "¥", "USD": "US$", "EUR": "€", "GBP": "£", "JPY": "JP¥", "HKD": "HK$", "TWD": "NT$", "SGD": "S$", "AUD": "A$", "CAD": "CA$",
 	"NZD": "NZ$", "KRW": "₩", "INR": "₹", "PHP": "₱", "VND": "₫",
