@@ -12,20 +12,20 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// Text is one text in both languages, English first. {name} stands for a fact, and
-// [what is in brackets] is left out where one of its facts is not known.
+// Text is one text in both languages, English first. {name} is a placeholder. A part in [brackets] is omitted
+// if one of its placeholders has no value.
 type Text [Languages]string
 
-// Locale says how things are told.
+// Locale holds the language and time settings for formatting.
 type Locale struct {
 	Language Language
-	// Zone is whose clock times are told by; nil: UTC.
+	// Zone is the time zone for displayed times. Nil means UTC.
 	Zone *time.Location
 	// Now decides whether a day needs its year; zero: the present.
 	Now time.Time
 }
 
-// Facts are what a text may name. An empty one counts as not known.
+// Facts are the values of placeholders. An empty value counts as missing.
 type Facts map[string]string
 
 var (
@@ -33,7 +33,7 @@ var (
 	named    = regexp.MustCompile(`\{([a-z_]+)\}`)
 )
 
-// Format fills a text with facts. What a fact contains is never read as a part of the text.
+// Format fills in a text's placeholders. Values are never interpreted as template syntax.
 func (l Locale) Format(text Text, facts Facts) string {
 	known := optional.ReplaceAllStringFunc(text[l.Language], func(part string) string {
 		for _, name := range named.FindAllStringSubmatch(part, -1) {
@@ -74,7 +74,7 @@ func (l Locale) Sentence(text Text, facts Facts) string {
 	return string(unicode.ToUpper(first)) + said[size:]
 }
 
-// gap is the space that stands between Chinese and other writing.
+// gap returns the space that separates Chinese from other scripts.
 func gap(left, right rune) string {
 	han := func(r rune) bool { return unicode.Is(unicode.Han, r) }
 	other := func(r rune) bool {
@@ -99,7 +99,7 @@ func (l Locale) in(t time.Time) time.Time { return t.In(cmp.Or(l.Zone, time.UTC)
 // Clock is the time of day: 12:03:10.
 func (l Locale) Clock(t time.Time) string { return l.in(t).Format(time.TimeOnly) }
 
-// Day is the date: 20 December, or 12月20日, with its year where that is another one.
+// Day formats a date as 20 December or 12月20日, with the year unless it is the current one.
 func (l Locale) Day(t time.Time) string {
 	now := l.Now
 	if now.IsZero() {
@@ -112,7 +112,7 @@ func (l Locale) Day(t time.Time) string {
 	return l.in(t).Format(layout)
 }
 
-// Moment is day and time, to the minute. Where nobody said whose clock it is, it says so.
+// Moment formats a date and time to the minute. It names the time zone if none was configured.
 func (l Locale) Moment(t time.Time) string {
 	layout := "15:04"
 	if l.Zone == nil {
