@@ -1,5 +1,5 @@
-// Package csvexport writes CSV that spreadsheets open as it is meant: in UTF-8, with
-// text that stays text and numbers that keep their digits.
+// Package csvexport writes UTF-8 CSV that spreadsheets open correctly: text stays text, and numbers keep
+// their digits.
 package csvexport
 
 import (
@@ -38,7 +38,7 @@ func (s Sheet) write(cells []string) error {
 	return nil
 }
 
-// End writes what is left.
+// End flushes the sheet.
 func (s Sheet) End() error {
 	s.csv.Flush()
 	if err := s.csv.Error(); err != nil {
@@ -47,8 +47,8 @@ func (s Sheet) End() error {
 	return nil
 }
 
-// Text keeps a spreadsheet from running a text as a formula, and from rounding a
-// long number or taking the zeros in front of it.
+// Text escapes a cell so that a spreadsheet does not run it as a formula, round a long number or drop leading
+// zeros.
 func Text(text string) string {
 	switch {
 	case text == "":
