@@ -1,4 +1,4 @@
-// Package version tells which payonce a program was built from.
+// Package version reports the version of the running program.
 package version
 
 import (
@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// stamp names a release that Go cannot tell, in a build without git:
+// stamp sets the version in a build without git:
 //
 //	go build -ldflags "-X github.com/payonce/payonce/internal/version.stamp=v1.2.3"
 var stamp string
