@@ -1,4 +1,4 @@
--- Finds whose api key it is and what it may do, and notes each hour that it is in use.
+-- Looks up an API key's merchant and permission, and records its use once an hour.
 -- Locks: the key's row, once an hour.
 CREATE OR REPLACE FUNCTION payments.authorize(p_key_hash bytea)
 RETURNS TABLE (
@@ -28,5 +28,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.authorize(bytea) IS
-'One row: the merchant whose api key has this SHA-256, and what it may do: read; charge, that too; refund, all. Both are null when there
+'One row: the merchant and permission of the API key with this SHA-256. The permission is read, charge (includes read) or refund (includes both). Both are null when there
 is no such key or it was revoked.';

@@ -1,4 +1,4 @@
--- Stores a new api key's hash. Not granted to the server: an operator's call.
+-- Stores a new API key's hash. Only operators may call it; the server has no grant.
 CREATE OR REPLACE FUNCTION payments.create_api_key(p_key_hash bytea, p_merchant text, p_label text DEFAULT '', p_may text DEFAULT 'refund')
 RETURNS boolean
 LANGUAGE plpgsql
@@ -9,7 +9,7 @@ AS $function$
 DECLARE
     v_now timestamptz := clock_timestamp();
 BEGIN
-    -- webhook is the scope of notifications: an api key must never reach it.
+    -- The scope "webhook" holds the keys of provider webhooks, so no API key may have it.
     IF p_merchant IS NULL OR char_length(p_merchant) NOT BETWEEN 1 AND 255 OR p_merchant = 'webhook' THEN
         RAISE EXCEPTION 'p_merchant must have 1 to 255 characters and not be webhook' USING ERRCODE = 'IK014';
     END IF;
@@ -24,6 +24,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.create_api_key(bytea, text, text, text) IS
-'Stores the SHA-256 of a new api key for a merchant. Returns false, and changes nothing, when the key exists already.
+'Stores the SHA-256 of a new API key for a merchant. Returns false, and changes nothing, when the key exists already.
 p_may: read; charge,
 that too; refund, all. Raises IK014 for a name that no merchant can have, and for another right.';

@@ -1,4 +1,4 @@
--- Lists the api keys, never anything that could be sent as one.
+-- Lists API keys without revealing anything that could be used as one.
 CREATE OR REPLACE FUNCTION payments.list_api_keys(p_merchant text DEFAULT NULL)
 RETURNS TABLE (
     key_id       text,
@@ -24,5 +24,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.list_api_keys(text) IS
-'The api keys of a merchant, or all. key_id, the first 16 hexadecimal digits of the key''s SHA-256, names a key in the
+'The API keys of a merchant, or all. key_id, the first 16 hexadecimal digits of the key''s SHA-256, names a key in the
 server''s log and to revoke_api_key; the key itself cannot be found out from it.';

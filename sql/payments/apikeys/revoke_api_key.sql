@@ -1,4 +1,4 @@
--- Ends an api key. Not granted to the server: an operator's call.
+-- Revokes an API key. Only operators may call it; the server has no grant.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION payments.revoke_api_key(p_key_id text)
 RETURNS TABLE (
@@ -34,6 +34,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.revoke_api_key(text) IS
-'Revokes one api key, named as list_api_keys names it; it cannot be taken back. One row, outcome revoked or already (it was
+'Revokes one API key, named as list_api_keys names it; this cannot be undone. One row, outcome revoked or already (it was
 before, at revoked_at); no row when there is no such key. A server that knows the key refuses it within 5 seconds. Raises
-IK014 for what is no key id.';
+IK014 for a malformed key ID.';

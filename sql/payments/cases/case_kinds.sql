@@ -22,7 +22,7 @@ BEGIN
         'unverified_payment', -- it cannot be proven that a payment is ours
         'dispute',            -- the buyer's bank took the money back: object in time, or not
         'fraud_warning',      -- a dispute is likely; a refund now can spare it
-        -- What a provider's statement says otherwise:
+        -- Discrepancies with a provider's statement:
         'unknown_payment',    -- paid there, not here
         'missing_payment',    -- paid here, in no statement
         'paid_twice',         -- another payment of an order that is paid

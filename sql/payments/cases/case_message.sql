@@ -1,6 +1,5 @@
--- The reference in payments.outbox of the message about a case. It is made of what the
--- case is about and not of its number, which another case may get after the database was
--- restored: its receiver would drop that message as one that it has.
+-- Builds the outbox reference of a case's event from the case's subject. The case ID is not used: after a
+-- restore another case may get the same ID, and the merchant would drop its event as a duplicate.
 CREATE OR REPLACE FUNCTION payments.case_message(p_kind text, p_order_id text, p_event_key text)
 RETURNS text
 LANGUAGE plpgsql
@@ -13,4 +12,4 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.case_message(text, text, text) IS 'Internal: names the message that tells of a case, by the case''s kind, order and event.';
+COMMENT ON FUNCTION payments.case_message(text, text, text) IS 'Internal: the outbox reference of a case''s event, built from its kind, order and event key.';

@@ -1,4 +1,4 @@
--- The next deadline of an open case, such as that for answering a dispute.
+-- Returns the next deadline of an open case, such as that for responding to a dispute.
 CREATE OR REPLACE FUNCTION payments.next_deadline()
 RETURNS timestamptz
 LANGUAGE plpgsql
@@ -17,4 +17,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.next_deadline() IS
-'When the next open case has to be answered that has a deadline, such as a dispute; null: none has one that is still to come.';
+'The earliest future deadline of an open case, such as a dispute; null if there is none.';

@@ -1,5 +1,4 @@
--- Opens a case, once per event: something that a person has to look at. It is journalled,
--- and a message tells the merchant.
+-- Opens a case for review, once per event. It also writes a journal entry and a merchant webhook.
 CREATE OR REPLACE FUNCTION payments.open_case(
     p_merchant  text,
     p_kind      text,
@@ -31,5 +30,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.open_case(text, text, text, text, text, jsonb) IS
-'Internal: opens a case for a person and a message about it, once per kind, order and event. For an unknown order,
+'Internal: opens a case for review and emits its merchant webhook, once per kind, order and event. For an unknown order,
 p_merchant is the provider account.';

@@ -1,5 +1,5 @@
--- Closes the cases that have settled themselves: a payment for an order or charge that was
--- not here, and that is here since, such as after a failover had lost it.
+-- Resolves the cases about a payment whose order or charge was unknown and now exists, for example after a
+-- failover had lost it.
 -- Locks: the cases.
 CREATE OR REPLACE FUNCTION payments.settle_cases(p_node text DEFAULT '')
 RETURNS int
@@ -31,4 +31,4 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.settle_cases(text) IS 'Closes the cases about payments whose charge is here since. Returns how many. p_node is from list_nodes.';
+COMMENT ON FUNCTION payments.settle_cases(text) IS 'Resolves the cases about unknown payments whose charge now exists. Returns how many. p_node is from list_nodes.';

@@ -1,5 +1,4 @@
--- Sets how many pieces of a sku are there. Not granted to the server: an
--- operator's or a warehouse's call.
+-- Sets the quantity on hand of a SKU. It is for operators and warehouse systems; the server has no grant.
 CREATE OR REPLACE FUNCTION payments.set_stock(p_sku text, p_on_hand bigint)
 RETURNS void
 LANGUAGE plpgsql
@@ -17,4 +16,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.set_stock(text, bigint) IS
-'Sets the shared pieces of a sku that are there, reserved ones included. Fails when more are reserved than that.';
+'Sets the shared quantity on hand of a SKU, including reserved units. Fails when more are reserved than that.';

@@ -1,6 +1,6 @@
--- Turns an order's reservation into a sale. Items whose stock was given back
--- meanwhile are taken from what is free; false when that is too little.
--- Locks: the items' stock, in the order of their sku.
+-- Turns an order's reservation into a sale. Items whose reservation was released are taken from the available
+-- stock. Returns false if that is insufficient.
+-- Locks: the items' stock, in SKU order.
 CREATE OR REPLACE FUNCTION payments.take_stock(p_merchant text, p_order_id text)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -34,4 +34,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.take_stock(text, text) IS
-'Internal: sells the items of an order, once; false when stock that was given back is gone. The caller has locked the order.';
+'Internal: sells the items of an order, once; false if released stock is no longer available. The caller has locked the order.';

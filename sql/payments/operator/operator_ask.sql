@@ -1,8 +1,7 @@
--- Makes the next inquiry about a charge or a refund due at once, for a person
--- who wants the provider asked, and journals who.
+-- Schedules an immediate status query for a charge or refund, and journals who requested it.
 --
--- Locks, in this order: the order, its charge or refund. The key is only read:
--- the reconciler claims it.
+-- Locks, in this order: the order, its charge or refund. The key is only read, because the reconciler claims
+-- it.
 CREATE OR REPLACE FUNCTION payments.operator_ask(p_charge_id text, p_refund_id text, p_actor text, p_merchant text DEFAULT NULL, p_order_id text DEFAULT NULL)
 RETURNS text
 LANGUAGE plpgsql
@@ -50,10 +49,10 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.operator_ask(text, text, text, text, text) IS
-'For operators: makes the inquiry about a charge or a refund (one of the two is null) due now, journalled as operator_ask with
+'For operators: makes the status query for a charge or a refund (one of the two is null) due now, journalled as operator_ask with
 p_actor. p_order_id finds the later attempts of a refund. A null p_merchant means the shared account. Returns:
   due    the reconciler takes it next.
-  held   a holder is at work; nothing changed.
-  ended  it has its end, nothing is left to ask; nothing changed.
+  held   the key has an active lease; nothing changed.
+  ended  it already has a final state; nothing changed.
   gone   there is no such charge or refund.
 Raises IK101 for arguments out of range.';

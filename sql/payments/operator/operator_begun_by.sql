@@ -1,6 +1,6 @@
--- Finds the charges and refunds that idempotency keys began. Keys have no index in the
--- movements, since each charge would pay for it: the key's own row leads to them while it
--- lives, and what is open or among the newest is looked through.
+-- Finds the charges and refunds that the given idempotency keys started. Movements have no index on the key,
+-- because it would slow every charge. The key's row leads to them until it expires; open and recent movements
+-- are also scanned.
 CREATE OR REPLACE FUNCTION payments.operator_begun_by(p_keys text[], p_scope text DEFAULT NULL)
 RETURNS SETOF text
 LANGUAGE plpgsql

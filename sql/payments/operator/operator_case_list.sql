@@ -1,4 +1,4 @@
--- Lists what a person has to look at, or had to: what is due first stands first.
+-- Lists open and resolved cases, the earliest deadline first.
 CREATE OR REPLACE FUNCTION payments.operator_case_list(
     p_case_id    bigint DEFAULT NULL,
     p_kind       text DEFAULT NULL,
@@ -20,7 +20,7 @@ SET search_path = pg_catalog, pg_temp
 SET plan_cache_mode = force_custom_plan
 AS $function$
 DECLARE
-    -- So many are looked through for a page; where they do not fill it, the next one goes on.
+    -- A page scans at most this many rows. If too few match, the next page continues the scan.
     c_read     CONSTANT int := 2000;
     v_read     int := greatest(c_read, p_limit);
     v_now      timestamptz := clock_timestamp();
@@ -87,6 +87,6 @@ $function$;
 COMMENT ON FUNCTION payments.operator_case_list(bigint, text, text, text, interval, text, text, timestamptz, timestamptz, jsonb, int) IS
 'For operators: p_limit cases (1 to 100000) as "rows": the open ones, first those that are due first, then the oldest; then the
 resolved ones, the newest first. p_state is open or resolved, p_older_than the time since a case was opened, p_from and p_until bound
-when it was; null is no condition. order_known tells whether the order is one of ours. "next" is p_after for the page that follows,
+when it was; null means no filter. order_known tells whether the order is one of ours. "next" is p_after for the page that follows,
 null on the last one: a page of one provider may have few rows or none, and others follow. Raises IK014 for
 arguments out of range.';

@@ -1,5 +1,5 @@
--- Names the keys of charges and refunds that are decided, or wait for the buyer, while
--- their client may have no answer yet: the reconciler writes it.
+-- Lists the keys that may have no stored response yet, although their charge or refund is decided or is
+-- waiting for the buyer. The reconciler stores that response.
 CREATE OR REPLACE FUNCTION payments.operator_decided()
 RETURNS TABLE (
     scope text,

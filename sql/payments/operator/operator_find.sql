@@ -1,4 +1,4 @@
--- Finds what carries one of several numbers: ours, a provider's, or a client's key.
+-- Searches by our IDs and references, provider transaction IDs and idempotency keys.
 CREATE OR REPLACE FUNCTION payments.operator_find(p_numbers text[], p_limit int DEFAULT 100)
 RETURNS TABLE (
     kind     text,
@@ -26,7 +26,7 @@ DECLARE
     v_orders text[];
     v_owners jsonb;
 BEGIN
-    -- Keys have no index: they are looked for where no number is known.
+    -- Keys have no index, so they are searched only if no ID matches.
     v_ids := ARRAY(SELECT s.s FROM unnest(p_numbers) AS n, unnest(payments.operator_spelled(p_text => n.n)) AS s);
     v_ids := v_ids || ARRAY(
         SELECT m.movement_id FROM payments.movements AS m WHERE m.number = ANY (v_all) AND m.kind <> 'charge'
@@ -64,7 +64,7 @@ BEGIN
              WHERE (t.order_id = ANY (v_all) OR lower(t.detail ->> 'trade_no') COLLATE "C" = ANY (v_all)) AND t.resolved_at IS NULL
            ) AS s (place, kind, id, order_id, scope, key, provider, number, trade_no, status, amount, currency, at)
      CROSS JOIN LATERAL (
-           -- What was given first is what was meant, and one way to write it more than another.
+           -- Earlier search terms rank first, and an exact match ranks above one that differs in letter case.
            SELECT min(n.place), bool_or(n.n IN (s.id, s.order_id, s.number, s.trade_no, s.key))
              FROM unnest(p_numbers) WITH ORDINALITY AS n (n, place)
             WHERE lower(n.n) IN (lower(s.id), lower(s.order_id), lower(s.number), lower(s.trade_no), lower(s.key))) AS f (place, exact)

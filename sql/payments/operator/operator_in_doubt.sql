@@ -1,4 +1,4 @@
--- Lists charges and refunds that nobody has ended and nobody is at work on.
+-- Lists the charges and refunds that have neither a final state nor an active lease.
 CREATE OR REPLACE FUNCTION payments.operator_in_doubt(p_limit int DEFAULT 100)
 RETURNS TABLE (
     kind         text,

@@ -1,5 +1,5 @@
--- Lists charges or refunds of all merchants or of one for a person, the newest first.
--- The time of a charge is that of its id, so that the primary key lists them.
+-- Lists the charges or refunds of one merchant or of all, newest first. A charge's ID contains its time, so
+-- the primary key provides the order.
 CREATE OR REPLACE FUNCTION payments.operator_movements(
     p_kind     text,
     p_merchant text DEFAULT NULL,
@@ -18,12 +18,12 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 SET jit = off
 AS $function$
--- The conditions are put together, so that each question gets a plan of its own.
+-- The query is dynamic, so that each combination of filters gets its own plan.
 -- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
 DECLARE
-    -- So many are looked through for a page; where they do not fill it, the next one goes on.
-    -- Those that movements_apart has are read there, by their own time: each is on a page of
-    -- the table of its own, but which ones failed the index says.
+    -- A page scans at most this many rows. If too few match, the next page continues the scan. Rows in
+    -- movements_apart are read through that index, by their own time. Each is on a different table page, but
+    -- the index alone shows which ones failed.
     c_read  CONSTANT int := 5000;
     c_apart CONSTANT int := 1000;
     v_apart boolean := p_kind = 'refund' OR coalesce(p_status = 'failed', false);

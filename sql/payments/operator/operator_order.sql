@@ -1,4 +1,4 @@
--- An order and all that belongs to it, for a person.
+-- Returns an order with all its related records, for operators.
 CREATE OR REPLACE FUNCTION payments.operator_order(p_order_id text, p_merchant text DEFAULT NULL)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,8 +1,8 @@
--- Lists orders of all merchants or of one for a person, the newest first.
+-- Lists the orders of one merchant or of all, newest first.
 --
--- No index has all orders by time, since each payment would pay for it. Where no other
--- index helps, most orders are found by the id of their only charge, which was made
--- with them, and the others by orders_apart.
+-- No index covers all orders by time, because it would slow every payment. If no other index applies, most
+-- orders are found by the ID of their only charge, which was created with them. The rest are found through a
+-- partial index.
 CREATE OR REPLACE FUNCTION payments.operator_orders(
     p_merchant text DEFAULT NULL,
     p_status   text DEFAULT NULL,
@@ -20,10 +20,10 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 SET jit = off
 AS $function$
--- The conditions are put together, so that each question gets a plan of its own.
+-- The query is dynamic, so that each combination of filters gets its own plan.
 -- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
 DECLARE
-    -- So many are looked through for a page; where they do not fill it, the next one goes on.
+    -- A page scans at most this many rows. If too few match, the next page continues the scan.
     c_read  CONSTANT int := 2000;
     c_apart CONSTANT text := '(o.refunded > 0 OR NOT o.plain)'; -- as in the index orders_apart
     v_read  int := CASE WHEN p_status IS NULL AND p_provider IS NULL THEN p_limit ELSE greatest(c_read, p_limit) END;
@@ -92,5 +92,5 @@ $function$;
 
 COMMENT ON FUNCTION payments.operator_orders(text, text, text, timestamptz, timestamptz, jsonb, int) IS
 'For operators: at most p_limit orders (1 to 1000) as "rows", the newest first, of one merchant, status and provider and created from
-p_from until before p_until; null is no condition. "next" is p_after for the page that follows, null on the last one: a page of what
+p_from until before p_until; null means no filter. "next" is p_after for the page that follows, null on the last one: a page of what
 is rare may have few rows or none, and others follow. Raises IK014 for a limit out of range.';

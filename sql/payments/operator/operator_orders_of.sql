@@ -28,9 +28,9 @@ BEGIN
     IF FOUND THEN
         RETURN;
     END IF;
-    -- It is purged, or older than its order's name in it. Most keys have a number of the
-    -- payment in them; for the others the newest entries and cases are looked through. The
-    -- journal only grows, so that its end has what is new.
+    -- The key was purged, or was stored before keys recorded their order. Most keys contain a payment's
+    -- reference. For the others, the newest journal entries and cases are scanned. The journal is
+    -- append-only, so its newest entries are at the end of the table.
     IF payments.get_node_role() = 'single' THEN -- shards have no common end
         v_ids := ARRAY(SELECT j.order_id FROM payments.journal AS j WHERE j.ctid >= v_from AND j.event = 'notified' AND j.detail ->> 'key' = p_key);
     END IF;
@@ -52,6 +52,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.operator_orders_of(text, text) IS
-'For operators: the orders that were charged or refunded with a key, or that a notification was about. A key that is purged is found
+'For operators: the orders that were charged or refunded with a key, or that a provider webhook was about. A key that is purged is found
 while its charge or refund is among the newest 5,000; that of a notification always where it has a number of the payment in it, else
 while the notification is in the newest 2 MB of the journal (not on Citus).';

@@ -1,4 +1,4 @@
--- Ends a case for a person who has settled it, and journals who and why.
+-- Resolves a case for an operator, and journals who did so and why.
 --
 -- Locks: the case.
 CREATE OR REPLACE FUNCTION payments.operator_resolve_case(p_case_id bigint, p_actor text, p_reason text)
@@ -38,7 +38,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.operator_resolve_case(bigint, text, text) IS
-'For operators: ends a case that p_actor has settled, journalled as operator_resolve_case with p_reason. It moves no money.
+'For operators: resolves a case for p_actor, journalled as operator_resolve_case with p_reason. It moves no money.
 Returns:
   resolved  it is no longer open.
   ended     it was resolved before; nothing changed.

@@ -1,6 +1,5 @@
--- Finds the ids of orders, charges and refunds that are a text but for the case of its
--- letters. An index knows one way to write each, so that this goes letter by letter, as
--- far as anything begins so.
+-- Finds order, charge and refund IDs regardless of letter case. The indexes are case-sensitive, so it extends
+-- a prefix one letter at a time and keeps only the spellings that some ID starts with.
 CREATE OR REPLACE FUNCTION payments.operator_spelled(p_text text)
 RETURNS text[]
 LANGUAGE plpgsql
@@ -38,4 +37,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.operator_spelled(text) IS
-'Internal: the ways to write p_text, in printable ASCII, that an order, a charge or a refund may have.';
+'Internal: the upper- and lower-case spellings of p_text, in printable ASCII, that an order, a charge or a refund may have.';

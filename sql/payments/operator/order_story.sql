@@ -1,5 +1,4 @@
--- Everything that the tables know of an order, in the order in which it
--- happened. A replay, a conflict and a mismatch write nothing and are not here.
+-- Returns an order's timeline. Replays, conflicts and mismatches write nothing, so they do not appear.
 CREATE OR REPLACE FUNCTION payments.order_story(p_order_id text, p_merchant text DEFAULT NULL)
 RETURNS TABLE (
     at      timestamptz,
@@ -35,7 +34,7 @@ BEGIN
       FROM (SELECT 1, j.entry_id, j.at, 'journal', j.event, coalesce(j.detail ->> 'refund_id', j.charge_id, j.order_id), j.detail
               FROM payments.journal AS j WHERE j.merchant = v_merchant AND j.order_id = p_order_id
             UNION ALL
-            -- The journal has none for a charge, which says it itself.
+            -- The journal has no entry for the start of a charge, so it is derived from the charge's row.
             SELECT 1, 0, m.created_at, 'journal', 'charge_started', m.movement_id,
                    jsonb_build_object('provider', m.provider, 'number', m.number, 'attempt', m.attempt)
               FROM payments.movements AS m WHERE m.merchant = v_merchant AND m.order_id = p_order_id AND m.kind = 'charge' AND m.number IS NOT NULL

@@ -1,4 +1,4 @@
--- Takes an import out of the books. Its record and its lines stay as history.
+-- Reverts an import. Its record and its lines stay as history.
 CREATE OR REPLACE FUNCTION payments.statement_undo(p_import_id bigint, p_actor text)
 RETURNS text
 LANGUAGE plpgsql
