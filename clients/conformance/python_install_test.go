@@ -61,7 +61,7 @@ func TestInstallPython(t *testing.T) {
 func checkFastAPIExamples(t *testing.T, p *project) {
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		status, _ := strconv.Atoi(strings.Trim(string(body), `{"status: }`))
+		status, _ := strconv.Atoi(strings.TrimFunc(string(body), func(r rune) bool { return r < '0' || r > '9' }))
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, "{}")
 	}))

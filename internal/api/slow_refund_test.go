@@ -50,7 +50,7 @@ func TestClosedRefundIsRetriedUnderANewReference(t *testing.T) {
 
 func TestASecondRefundOfOnePaymentIsAcceptedAtOnce(t *testing.T) {
 	t.Parallel()
-	forEachMethod(t, walletMethods, func(t *testing.T, p *purchase) {
+	forEachMethod(t, walletMethods, func(_ *testing.T, p *purchase) {
 		p.complete()
 		p.expect(p.refund("k1", "r1"), http.StatusCreated)
 		p.deliver(p.takeWebhooks())

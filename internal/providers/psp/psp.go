@@ -181,7 +181,7 @@ const (
 	EventRefundFailed  Event = "refund_failed"
 	// EventRefundUndelivered: see Result.Undelivered.
 	EventRefundUndelivered Event = "refund_undelivered"
-	// EventDisputeOpened: means that the buyer's bank took the money back, which the merchant may contest. It
+	// EventDisputeOpened means that the buyer's bank took the money back, which the merchant may contest. It
 	// can be reported more than once; DisputeID identifies the dispute.
 	EventDisputeOpened Event = "dispute_opened"
 	// EventDisputeWon: the merchant has the money again. EventDisputeLost: it is gone.
