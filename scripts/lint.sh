@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-files() { git ls-files --cached --others --exclude-standard "$@" | grep -vE '^(clients|examples/middleware)/'; } # those have clients/lint.sh
+files() { git ls-files --cached --others --exclude-standard "$@" | grep -vE '^(clients|examples/middleware|examples/fastapi-shop)/'; } # those have clients/lint.sh
 
 echo "shell: shellcheck"
 git grep --untracked -nE '^#!.*sh$' | sed -n 's/:1:.*//p' | xargs shellcheck

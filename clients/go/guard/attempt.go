@@ -43,7 +43,7 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 		defer cancel()
 	}
 	returned := false
-	defer func() { //nolint:contextcheck // the attempt's context outlives the handler's
+	defer func() {
 		switch {
 		case returned:
 		case a.isComplete() && a.tx == nil:

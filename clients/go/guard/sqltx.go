@@ -129,7 +129,7 @@ func (t *SQLTx) ExecContext(ctx context.Context, query string, args ...any) (res
 // QueryContext runs a query.
 func (t *SQLTx) QueryContext(ctx context.Context, query string, args ...any) (rows *sql.Rows, err error) {
 	err = t.use(func(s *sqlSession) (err error) {
-		if rows, err = s.conn.QueryContext(ctx, query, args...); err == nil { //nolint:rowserrcheck // the caller reads them
+		if rows, err = s.conn.QueryContext(ctx, query, args...); err == nil { //nolint:rowserrcheck,sqlclosecheck // the caller reads and closes them
 			s.closers = append(s.closers, rows.Close)
 		}
 		return err
@@ -147,7 +147,7 @@ func (t *SQLTx) QueryRowContext(ctx context.Context, query string, args ...any) 
 	if err != nil { // only database/sql can make a Row, so ask a pool that fails in the same way
 		db := sql.OpenDB(doneConnector{})
 		defer func() { _ = db.Close() }()
-		return db.QueryRowContext(ctx, query)
+		return db.QueryRowContext(ctx, "")
 	}
 	return found
 }

@@ -140,7 +140,7 @@ func (t *pgxTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.Comma
 }
 
 func (t *pgxTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	return t.use().Query(ctx, sql, args...) //nolint:sqlclosecheck // the caller closes them
+	return t.use().Query(ctx, sql, args...)
 }
 
 func (t *pgxTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {

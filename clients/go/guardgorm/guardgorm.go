@@ -114,7 +114,7 @@ func (r *router) ExecContext(ctx context.Context, query string, args ...any) (sq
 }
 
 func (r *router) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
-	return r.choose(ctx).QueryContext(ctx, query, args...) //nolint:sqlclosecheck // GORM closes them
+	return r.choose(ctx).QueryContext(ctx, query, args...)
 }
 
 func (r *router) QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row {
