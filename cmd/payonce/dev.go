@@ -29,7 +29,7 @@ func newDev() *cobra.Command {
 		Short: "Start database, migrations, PSP simulator and server in one, for a first look",
 		Long: `Starts a private database, the provider simulator and the server, for a first look.
 No real money moves. With --database-url it uses that database instead, provided
-that it is empty or that payonce dev was the first to use it.`,
+that it is empty, or that payonce dev used it first and payonce serve has not used it since.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			behaviour, err := pspsim.ParseBuyer(buyer)

@@ -30,8 +30,12 @@ SELECT pg_catalog.format('%I.%I', n.nspname, c.relname)
 SELECT d.first IS NOT NULL
        AND NOT EXISTS (SELECT FROM payments.api_keys WHERE created_at < d.first)
        AND NOT EXISTS (SELECT FROM payments.orders WHERE created_at < d.first)
-       AND NOT EXISTS (SELECT FROM guard.idempotency_keys WHERE created_at < d.first)
+       AND NOT EXISTS (SELECT FROM guard.idempotency_keys WHERE created_at < d.first),
+       pg_catalog.to_regclass('payments.installation') IS NOT NULL
   FROM (SELECT min(created_at) FROM payments.api_keys WHERE merchant = $1 AND label = $2) AS d (first)`
+
+	// servedSinceSQL finds the policy of a server with real providers. Schemas before 14 record none.
+	servedSinceSQL = `SELECT EXISTS (SELECT FROM payments.installation AS i WHERE to_jsonb(i) #>> '{policy,simulated}' = 'false')`
 )
 
 // refuseRealData keeps payonce dev off a database that has data of somebody else. It would migrate that database,
@@ -56,7 +60,7 @@ func (s *settings) refuseRealData(ctx context.Context, url string) error {
 		"To serve this database, run `payonce serve`", table, advice)
 }
 
-// findRealData returns a table with rows, unless payonce dev was the first to use the database.
+// findRealData returns a table with rows, unless the database belongs to payonce dev.
 func findRealData(ctx context.Context, conn *pgx.Conn) (string, error) {
 	rows, err := conn.Query(ctx, listDataTablesSQL)
 	if err != nil {
@@ -67,8 +71,7 @@ func findRealData(ctx context.Context, conn *pgx.Conn) (string, error) {
 		return "", err
 	}
 	if slices.Contains(tables, "payments.api_keys") {
-		var devWasFirst bool
-		if err := conn.QueryRow(ctx, devWasFirstSQL, devMerchant, devKeyLabel).Scan(&devWasFirst); err != nil || devWasFirst {
+		if isOurs, err := belongsToDev(ctx, conn); err != nil || isOurs {
 			return "", err
 		}
 	}
@@ -79,4 +82,14 @@ func findRealData(ctx context.Context, conn *pgx.Conn) (string, error) {
 		}
 	}
 	return "", nil
+}
+
+// belongsToDev reports whether payonce dev used the database first, and no real server has used it since.
+func belongsToDev(ctx context.Context, conn *pgx.Conn) (bool, error) {
+	var devWasFirst, hasInstallation, servedSince bool
+	err := conn.QueryRow(ctx, devWasFirstSQL, devMerchant, devKeyLabel).Scan(&devWasFirst, &hasInstallation)
+	if err == nil && hasInstallation {
+		err = conn.QueryRow(ctx, servedSinceSQL).Scan(&servedSince)
+	}
+	return devWasFirst && !servedSince, err
 }

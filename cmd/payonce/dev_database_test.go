@@ -39,6 +39,8 @@ func TestDevUsesOnlyAnEmptyDatabaseOrItsOwn(t *testing.T) {
 		{shopKey, "payments.api_keys"},
 		{claim, "guard.idempotency_keys"},
 		{shopKey + devKey, "payments.api_keys"}, // An earlier version of dev took it over.
+		{devKey + `SELECT payments.record_policy('{"simulated": true}')`, ""},
+		{devKey + `SELECT payments.record_policy('{"simulated": false}')`, "payments.api_keys"},
 		{claim + devKey, "payments.api_keys"},
 	} {
 		conn := pgtest.New(t).Conn(t)

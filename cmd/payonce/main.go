@@ -23,7 +23,7 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := newRoot().ExecuteContext(ctx); err != nil {
+	if err := checkBuiltInCommands(newRoot()).ExecuteContext(ctx); err != nil {
 		code, silent := exitCode(err)
 		if !silent {
 			fmt.Fprintln(os.Stderr, "payonce:", err)
@@ -85,6 +85,27 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 		cmd.GroupID = title
 	}
 	root.AddCommand(commands...)
+}
+
+// checkBuiltInCommands makes cobra's own commands, help and completion, fail on a mistyped argument too.
+func checkBuiltInCommands(root *cobra.Command) *cobra.Command {
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	for _, cmd := range root.Commands() {
+		switch cmd.Name() {
+		case "completion":
+			cmd.Args, cmd.RunE = nil, requireSubcommand
+		case "help":
+			cmd.Args = func(_ *cobra.Command, args []string) error {
+				topic, rest, err := root.Find(args)
+				if err == nil && len(rest) > 0 {
+					return requireSubcommand(topic, rest)
+				}
+				return err
+			}
+		}
+	}
+	return root
 }
 
 // requireSubcommand runs a command that only has subcommands. Left to itself, cobra would respond to a

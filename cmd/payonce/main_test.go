@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"strings"
 	"syscall"
@@ -28,6 +29,12 @@ func TestAMistypedSubcommandFails(t *testing.T) {
 			require.Contains(t, text, `unknown command "lsit"`)
 		}
 	})
+	for line, fails := range map[string]bool{"help srve": true, "help keys lsit": true, "completion bsh": true, "help keys list": false, "completion": false} {
+		root := newRoot()
+		root.SetOut(io.Discard)
+		root.SetArgs(strings.Fields(line))
+		require.Equal(t, fails, checkBuiltInCommands(root).Execute() != nil, line)
+	}
 	text, _ := command(t, "", "keys", "lsit")
 	require.Contains(t, text, "did you mean list?")
 	text, code := command(t, "", "keys")

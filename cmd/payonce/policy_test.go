@@ -2,6 +2,7 @@ package main
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,8 +51,9 @@ func TestReconcileFollowsTheSecondPaymentPolicy(t *testing.T) {
 	for policy, want := range map[string]struct {
 		refunds int
 		cases   string
-	}{"refund": {1, ""}, "case": {0, "paid_after_close"}} {
+	}{"refund": {1, ""}, "case": {0, "paid_after_close"}, "refund variable": {1, ""}} {
 		t.Run(policy, func(t *testing.T) {
+			policy, isVariable := strings.CutSuffix(policy, " variable")
 			s := newShop(t, pspsim.BuyerWaits)
 			stop, err := s.serve("--second-payment", policy)
 			require.NoError(t, err)
@@ -61,6 +63,10 @@ func TestReconcileFollowsTheSecondPaymentPolicy(t *testing.T) {
 			run(t, conn, `SELECT payments.cancel_order('shop', 'order1');
 				UPDATE payments.orders SET cancelled_at = cancelled_at - interval '2 seconds'`) // Providers report whole seconds.
 			s.payAsBuyer("order1")
+			if isVariable { // The servers are of a release that records no policy.
+				run(t, conn, "UPDATE payments.installation SET policy = NULL")
+				t.Setenv("PAYONCE_SECOND_PAYMENT", policy)
+			}
 
 			s.reconcile()
 			s.reconcile()

@@ -35,7 +35,11 @@ The providers are configured by the environment and --merchants, as for serve. B
 they are its simulated ones.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			service, done, err := s.service(cmd.Context())
+			service, done, err := s.service(cmd.Context(), func(policy *payments.Policy) {
+				if cmd.Flags().Changed("second-payment") {
+					policy.AutoRefund = s.config.AutoRefund
+				}
+			})
 			if err != nil {
 				return err
 			}
@@ -46,12 +50,14 @@ they are its simulated ones.`,
 	}
 	s.databaseFlags(cmd.Flags())
 	s.merchantsFlag(cmd.Flags())
+	cmd.Flags().Var(secondPayment{&s.config.AutoRefund}, "second-payment", "the same as for payonce serve; without it, the policy of the servers")
+	cmd.Flags().Lookup("second-payment").DefValue = ""
 	addFormatFlags(cmd, formatJSON)
 	return cmd
 }
 
 // service works on charges and refunds as serve does.
-func (s *settings) service(ctx context.Context) (service *payments.Service, done func(), err error) {
+func (s *settings) service(ctx context.Context, adjustments ...func(*payments.Policy)) (service *payments.Service, done func(), err error) {
 	url, err := s.findDatabase(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -64,7 +70,7 @@ func (s *settings) service(ctx context.Context) (service *payments.Service, done
 	if err != nil {
 		return nil, nil, err
 	}
-	if service, err = payments.NewForCommand(ctx, pool, set[""].Providers, warnings(), s.applyPrefix); err != nil {
+	if service, err = payments.NewForCommand(ctx, pool, set[""].Providers, warnings(), append(adjustments, s.applyPrefix)...); err != nil {
 		pool.Close()
 		return nil, nil, err
 	}
