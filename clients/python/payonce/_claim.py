@@ -42,7 +42,10 @@ class Claim:
         self._tx = tx
 
     def release(self) -> None:
-        """Declares that this attempt had no effect, so a retry runs the handler again."""
+        """Declares that this attempt had no effect, so a retry runs the handler again.
+
+        The key stays in doubt instead if the handler has committed the route's transaction itself, or if recovered is true.
+        """
         self.released = True
 
     def abandon(self) -> None:
