@@ -124,11 +124,16 @@ quickstart: ## Run the README's quick start from a clean clone and compare
 	scripts/quickstart-check.sh
 
 .PHONY: bench
-bench: tools ## Run all benchmarks, in about half an hour, and write docs/benchmarks.md
+bench: tools ## Run all benchmarks, in about 40 minutes, and write docs/benchmarks.md
 	go run ./bench run --out bench/results
-	go run ./bench run --only clients,lists --out bench/results
+	go run ./bench run --only lists --update
+	go run ./bench render
+
+.PHONY: bench-goals
+bench-goals: ## Repeat the benchmarks that have goals, in about 9 minutes, and write docs/benchmarks.md (after `make tools`)
+	go run ./bench run --only latency,peers,fulltable --update
 	go run ./bench render
 
 .PHONY: bench-quick
-bench-quick: tools ## Run the benchmarks for a minute; fails on wrong results
+bench-quick: tools ## Run the benchmarks briefly; fails on wrong results
 	go run ./bench quick

@@ -17,9 +17,17 @@ import (
 //go:embed growth.sql
 var fillSQL string
 
-// fillKeys puts completed keys into an empty table, of which the oldest have expired. The indexes are built
-// afterwards, which takes a fraction of the time and gives the same ones.
-func fillKeys(ctx context.Context, db *lab.DB, rows, expired int64) error {
+// filling describes the completed keys of a table.
+type filling struct {
+	scope string
+	keys  int64
+	// expired and withResponse count from the oldest key. The other keys have an empty response, which loads faster.
+	expired, withResponse int64
+}
+
+// fillKeys fills an empty table. The indexes are built afterwards, which takes a fraction of the time.
+// The primary key's pages are left as full as random inserts leave them.
+func fillKeys(ctx context.Context, db *lab.DB, f filling) error {
 	response := guardops.Response()
 	headers, err := guard.EncodeHeaders(response.Headers)
 	if err != nil {
@@ -32,12 +40,15 @@ DROP INDEX guard.idempotency_keys_newest, guard.idempotency_keys_open, guard.ide
 			return fmt.Errorf("drop the indexes: %w", err)
 		}
 		var inserting errgroup.Group
-		inserting.Go(func() error { return insertKeys(ctx, db, rows/2, expired/2, headers, response.Body) })
-		inserting.Go(func() error { return insertKeys(ctx, db, rows-rows/2, expired-expired/2, headers, response.Body) })
-		if err := inserting.Wait(); err != nil {
-			return err
+		for half := range int64(2) {
+			inserting.Go(func() error {
+				return db.Exec(ctx, fillSQL, (f.keys+half)/2, headers, response.Body, (f.expired+half)/2, (f.withResponse+half)/2, f.scope)
+			})
 		}
-		rows, err := conn.Query(ctx, "SELECT guard.missing_indexes()")
+		if err := inserting.Wait(); err != nil {
+			return fmt.Errorf("fill the table with %d keys: %w", f.keys, err)
+		}
+		rows, err := conn.Query(ctx, "SELECT replace(guard.missing_indexes(), ' CONCURRENTLY', '')")
 		if err != nil {
 			return fmt.Errorf("ask for the missing indexes: %w", err)
 		}
@@ -47,7 +58,7 @@ DROP INDEX guard.idempotency_keys_newest, guard.idempotency_keys_open, guard.ide
 		}
 		for _, sql := range slices.Concat([]string{
 			"SET maintenance_work_mem = '1GB'",
-			"ALTER TABLE guard.idempotency_keys ADD CONSTRAINT idempotency_keys_pkey PRIMARY KEY (scope, key)",
+			"ALTER TABLE guard.idempotency_keys ADD CONSTRAINT idempotency_keys_pkey PRIMARY KEY (scope, key) WITH (fillfactor = 70)",
 		}, indexes, []string{"VACUUM (ANALYZE) guard.idempotency_keys", "CHECKPOINT"}) {
 			if _, err := conn.Exec(ctx, sql); err != nil {
 				return fmt.Errorf("run %q after filling the table: %w", sql, err)
@@ -55,13 +66,6 @@ DROP INDEX guard.idempotency_keys_newest, guard.idempotency_keys_open, guard.ide
 		}
 		return nil
 	})
-}
-
-func insertKeys(ctx context.Context, db *lab.DB, rows, expired int64, headers string, body []byte) error {
-	if err := db.Exec(ctx, fillSQL, rows, headers, body, expired); err != nil {
-		return fmt.Errorf("fill the table with %d keys: %w", rows, err)
-	}
-	return nil
 }
 
 // size is what the table of keys takes on disk, in bytes.

@@ -125,7 +125,7 @@ func grow(ctx context.Context, l *lab.Lab, keys int64) (*grown, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := fillKeys(ctx, db, keys, keys/expiredPart); err != nil {
+	if err := fillKeys(ctx, db, filling{scope: "bench", keys: keys, expired: keys / expiredPart, withResponse: keys}); err != nil {
 		return nil, err
 	}
 	pool, err := db.Pool(ctx, growthClients)

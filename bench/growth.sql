@@ -1,11 +1,13 @@
 -- Completed keys in bulk, as a table that has lived would hold them: random
 -- UUIDs, so that the index is as scattered as clients make it, and a time of its
--- own for each. $1: rows; $4: how many of them, the oldest, have expired.
+-- own for each. $1: rows; $4: how many of them, the oldest, have expired;
+-- $5: how many of the oldest have the response, while the others have an empty one.
 INSERT INTO guard.idempotency_keys (
     scope, key, request_path, request_hash, fence, response_status, response_headers, response_body,
     locked_at, lease_until, completed_at, created_at, expires_at)
-SELECT 'bench', gen_random_uuid()::text, 'POST /v1/charges', sha256('bench'),
-       (extract(epoch FROM now()) * 1000000)::bigint + i, 201, $2::jsonb, $3::bytea,
+SELECT $6::text, gen_random_uuid()::text, 'POST /v1/charges', sha256('bench'),
+       (SELECT (extract(epoch FROM now()) * 1000000)::bigint) + i, 201,
+       CASE WHEN i <= $5::bigint THEN $2::jsonb ELSE '{}' END, CASE WHEN i <= $5::bigint THEN $3::bytea ELSE '' END,
        now(), now() + interval '1 minute', now(), now() - ($1 - i) * interval '8 ms',
-       now() + CASE WHEN i <= $4::bigint THEN interval '-1 hour' ELSE interval '1 day' END + i * interval '1 microsecond'
-  FROM generate_series(1, $1::bigint) AS i
+       now() + CASE WHEN i <= $4::bigint THEN interval '-1 hour' ELSE interval '24 hours' END + i * interval '1 microsecond'
+  FROM (SELECT generate_series(1, $1::bigint)) AS numbers (i)

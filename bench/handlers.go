@@ -110,6 +110,7 @@ func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out
 		return err
 	}
 	routes := http.NewServeMux()
+	addSQLRoutes(routes, plain)
 	routes.Handle("/unguarded/", unguarded.New(plain, instant{}))
 	routes.Handle("/guarded/", unguarded.Retrofit(plain, instant{}))
 	routes.Handle("/", api.New(service, payments.NewAPIKeys(guarded), log))

@@ -32,6 +32,7 @@ type experiment struct {
 
 func experiments() []experiment {
 	return []experiment{
+		{"latency", "latency that each way of using the guard adds, beside its floor", measureLatency, false},
 		{"http", "latency that the guard and the API add to a charge, by load", measureHTTP, false},
 		{"proxy", "latency that the guard adds in payonce proxy, by load", measureProxy, false},
 		{"batching", "begin + finish per second, against the previous release and unguarded writes", measureBatching, false},
@@ -43,7 +44,7 @@ func experiments() []experiment {
 		{"growth", "tables of ten thousand to ten million keys; one key that all want", measureGrowth, false},
 		{"purge", "a million expired keys purged while claims go on; a week's bloat", measurePurge, false},
 		{"ceiling", "claims a second at saturation against pgbench's own INSERTs", measureCeiling, false},
-		{"clients", "what each package adds to a request; needs Python, Node.js and Java, so only with --only clients", measureClients, true},
+		{"fulltable", "latency and WAL of a request with ten million keys in the table", measureFullTable, false},
 		{"lists", "what people ask for, of ten million orders; minutes to make them, so only with --only lists", measureLists, true},
 	}
 }
@@ -70,6 +71,7 @@ type runOptions struct {
 	dataDir  string
 	then     string
 	out      string
+	update   bool
 	quick    bool
 }
 
@@ -89,6 +91,8 @@ func newRun() *cobra.Command {
 	cmd.Flags().Float64Var(&o.capacity, "capacity", 0, "orders per second that peak takes as the capacity (default: search for it)")
 	cmd.Flags().Int64Var(&o.keys, "most-keys", 1e7, "size of the largest table; 100000000 takes 90 GB and an hour")
 	cmd.Flags().StringVar(&o.out, "out", "", "folder for the results, below which a folder is made for each day and machine (default: none are stored)")
+	cmd.Flags().BoolVar(&o.update, "update", false, "replace the experiments' results in the newest run in "+resultsFolder+", which must be of the same machine")
+	cmd.MarkFlagsMutuallyExclusive("out", "update")
 	return cmd
 }
 
@@ -96,7 +100,7 @@ func newRun() *cobra.Command {
 func (o *runOptions) flags(cmd *cobra.Command) {
 	var list strings.Builder
 	for _, e := range experiments() {
-		_, _ = fmt.Fprintf(&list, "  %-8s %s\n", e.name, e.what)
+		_, _ = fmt.Fprintf(&list, "  %-9s %s\n", e.name, e.what)
 	}
 	cmd.Long = cmd.Short + ".\n\nExperiments:\n" + list.String()
 	cmd.Flags().StringSliceVar(&o.only, "only", nil, "experiments to run (default all)")
@@ -136,6 +140,10 @@ func (o *runOptions) measure(ctx context.Context, s *suite.Suite) error {
 			return fmt.Errorf("there is no experiment %s", name)
 		}
 	}
+	folder, err := o.chooseFolder(s.Result)
+	if err != nil {
+		return err
+	}
 	for _, e := range known {
 		if !slices.Contains(o.only, e.name) && (e.named || len(o.only) > 0) {
 			continue
@@ -144,14 +152,35 @@ func (o *runOptions) measure(ctx context.Context, s *suite.Suite) error {
 		if err := s.Measure(ctx, e.name, e.measure); err != nil {
 			return err
 		}
-		if o.out == "" {
+		if folder == "" {
 			continue
 		}
-		folder := filepath.Join(o.out, s.Result.Name())
 		s.Step("writing %s", folder)
 		if err := s.Result.Save(folder); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// chooseFolder returns where the results are stored, or "" if they are not.
+func (o *runOptions) chooseFolder(result *report.Result) (string, error) {
+	if o.out != "" {
+		return filepath.Join(o.out, result.Name()), nil
+	}
+	if !o.update {
+		return "", nil
+	}
+	folder, err := newest(resultsFolder)
+	if err != nil {
+		return "", err
+	}
+	stored, err := report.Read(folder)
+	if err != nil {
+		return "", err
+	}
+	if stored.Machine["cpu"] != result.Machine["cpu"] || stored.Machine["cores"] != result.Machine["cores"] {
+		return "", fmt.Errorf("%s is of another machine: store a whole run with `make bench`", folder)
+	}
+	return folder, nil
 }

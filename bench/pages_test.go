@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/xml"
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,14 +21,54 @@ func TestAPartialRunReportsOnlyWhatItShows(t *testing.T) {
 			Value: 1, Interval: []float64{-0.5, high}, Unit: "ms",
 		})
 	}
-	files, err := renderFiles(r, resultsFolder+"/run")
+	files, err := renderFiles(r, resultsFolder+"/run", os.DirFS(".."))
 	require.NoError(t, err)
 	require.Contains(t, files[documentFile], "| guard | up to 200/s | 1.00 ms (-0.50 to 1.50) | 1.00 ms (-0.50 to 1.90) | inconclusive (-0.5 to 2.1) |")
 	require.Contains(t, files[documentFile], "`--only http` on commit `abc1234`, `--only proxy`: not measured")
 	require.NoError(t, xml.Unmarshal([]byte(files[plotFile]), new(struct{})))
 
-	files, err = renderFiles(r, "elsewhere")
+	files, err = renderFiles(r, "elsewhere", os.DirFS(".."))
 	require.NoError(t, err)
 	require.NotContains(t, files, documentFile)
 	require.Contains(t, files["elsewhere/README.md"], "| guarded, new key: added p99, 400/s | 1.00 ms (-0.50 to 2.10) |")
+}
+
+func TestTheConclusionFollowsTheFigures(t *testing.T) {
+	t.Parallel()
+	r := &report.Result{Parts: map[string]report.Part{"latency": {Commit: "abc1234"}}}
+	add := func(experiment, name, column, unit string, value float64) {
+		r.Figures = append(r.Figures, report.Figure{
+			Experiment: experiment, Name: name, Column: column, Unit: unit, Value: value, Interval: []float64{value - 0.1, value + 0.1},
+		})
+	}
+	for i, u := range usages {
+		for j, at := range paces {
+			add("latency", report.AddedName(nameOperation(u.Name, routeNewKey), 50), at.Name, "ms", 0.55+0.2*float64(i)+2*float64(j))
+		}
+		add("latency", nameOperation(u.Name, perFloor), backToBack.Name, "×", 1.65)
+	}
+	add("peers", againstRedis, "", "×", 1.4)
+	add("fulltable", figureKeys, "", "", 1e7)
+	add("fulltable", figureSlowdown, backToBack.Name, "×", 1.15)
+	files, err := renderFiles(r, resultsFolder+"/run", os.DirFS(".."))
+	require.NoError(t, err)
+	for _, want := range []string{
+		"and FastAPI with asyncpg (1.75 ms). It is too close to call for proxy (1.95 ms). It does not hold for payment API (2.15 ms).",
+		"**At 100 requests a second:** It does not hold for SQL functions (2.55 ms), Go",
+		"| ≤ 1.5 | 1.65 × (1.55 to 1.75) | missed |",
+		"| ≤ 1.6 | 1.65 × (1.55 to 1.75) | missed, within the noise |",
+		"| ≤ 1.8 | 1.65 × (1.55 to 1.75) | met |",
+		"| ≥ 1.2 | 1.40 × (1.30 to 1.50) | met |",
+		"with 10,000,000 keys ÷ with none, back to back | ≤ 1.2 | 1.15 × (1.05 to 1.25) | met, within the noise |",
+		"| ≤ 8 | – | not measured |",
+	} {
+		require.Contains(t, files[documentFile], want)
+	}
+	for _, readme := range readmeFiles {
+		require.Regexp(t, `docs/sql.md.* \| 0.55 ms / 2.55 ms \|\n`, files[readme])
+		require.Regexp(t, `docs/middleware.md.* \| 0.75–1.75 ms / 2.75–3.75 ms \|\n`, files[readme])
+		require.Contains(t, files[readme], "`abc1234`")
+	}
+	_, err = page{Result: r}.quoteInReadme("# A README without the table")
+	require.Error(t, err)
 }

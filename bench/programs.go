@@ -13,14 +13,22 @@ import (
 	"github.com/payonce/payonce/internal/lab/stage"
 )
 
-// buildProgram compiles into bin/bench, where an unchanged program is not linked again.
-// A relative dir starts at the repository's root.
-func buildProgram(ctx context.Context, name, dir string, args ...string) (string, error) {
+// findRoot returns the repository's folder.
+func findRoot(ctx context.Context) (string, error) {
 	module, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
 	if err != nil {
 		return "", fmt.Errorf("find the repository: %w", err)
 	}
-	root := filepath.Dir(strings.TrimSpace(string(module)))
+	return filepath.Dir(strings.TrimSpace(string(module))), nil
+}
+
+// buildProgram compiles into bin/bench, where an unchanged program is not linked again.
+// A relative dir starts at the repository's root.
+func buildProgram(ctx context.Context, name, dir string, args ...string) (string, error) {
+	root, err := findRoot(ctx)
+	if err != nil {
+		return "", err
+	}
 	program := filepath.Join(root, "bin", "bench", name)
 	build := exec.CommandContext(ctx, "go", append([]string{"build", "-C", dir, "-buildvcs=false", "-o", program}, args...)...) //nolint:gosec // our own arguments
 	build.Dir = root

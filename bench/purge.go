@@ -45,7 +45,7 @@ func measurePurge(ctx context.Context, s *suite.Suite) error {
 	}
 	expired := s.Rows(expiredKeys)
 	s.Step("filling a table with %d expired keys", expired)
-	if err := fillKeys(ctx, db, expired, expired); err != nil {
+	if err := fillKeys(ctx, db, filling{scope: "bench", keys: expired, expired: expired, withResponse: expired}); err != nil {
 		return err
 	}
 	if err := purgeUnderTraffic(ctx, s, db, expired); err != nil {

@@ -32,6 +32,9 @@ func TestTheQuickRunRefusesABrokenGuard(t *testing.T) {
 	t.Run("stock not taken", func(t *testing.T) {
 		require.ErrorContains(t, quickly(t, "peak", "endless_stock.sql"), " 0 units sold")
 	})
+	t.Run("keys not purged", func(t *testing.T) {
+		require.ErrorContains(t, quickly(t, "fulltable", "idle_purge.sql"), "purge deleted 0 keys")
+	})
 	t.Run("no such experiment", func(t *testing.T) {
 		require.ErrorContains(t, quickly(t, "flor", ""), "no experiment flor")
 	})

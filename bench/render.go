@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,7 +23,7 @@ const (
 func newRender() *cobra.Command {
 	return &cobra.Command{
 		Use:   "render [FOLDER]",
-		Short: "Write " + documentFile + " and the page of tables from a run (default: the newest in " + resultsFolder + ")",
+		Short: "Write " + documentFile + ", the READMEs' figures and the page of tables from a run (default: the newest in " + resultsFolder + ")",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -62,7 +63,7 @@ func render(folder string) error {
 	if err != nil {
 		return err
 	}
-	files, err := renderFiles(result, filepath.ToSlash(filepath.Clean(folder)))
+	files, err := renderFiles(result, filepath.ToSlash(filepath.Clean(folder)), os.DirFS("."))
 	if err != nil {
 		return err
 	}
@@ -74,13 +75,23 @@ func render(folder string) error {
 	return nil
 }
 
-// renderFiles returns a run's tables by path, and for a run in resultsFolder also the documentation.
-func renderFiles(result *report.Result, folder string) (map[string]string, error) {
+// renderFiles returns a run's tables by path, and for a run in resultsFolder also the documentation
+// and the READMEs, which it reads from root.
+func renderFiles(result *report.Result, folder string, root fs.FS) (map[string]string, error) {
 	p, templates := page{Result: result, Folder: folder}, map[string]string{folder + "/README.md": "result.md.tmpl"}
+	files := map[string]string{}
 	if strings.HasPrefix(folder, resultsFolder+"/") {
 		templates[documentFile], templates[plotFile] = "benchmarks.md.tmpl", "overhead.svg.tmpl"
+		for _, path := range readmeFiles {
+			text, err := fs.ReadFile(root, path)
+			if err == nil {
+				files[path], err = p.quoteInReadme(string(text))
+			}
+			if err != nil {
+				return nil, fmt.Errorf("render %s: %w", path, err)
+			}
+		}
 	}
-	files := map[string]string{}
 	for path, name := range templates {
 		var content strings.Builder
 		if err := pageTemplates.ExecuteTemplate(&content, name, p); err != nil {

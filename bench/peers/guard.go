@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"sync"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -10,7 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/database/postgres"
 )
 
-// openGuard calls the guard as payonce proxy does: batched, on the default pool.
+// openGuard calls the guard as payonce proxy does: in set-based batches, on the default pool.
 func openGuard(ctx context.Context, l *lab.Lab) (*peer, error) {
 	return openGuardVia(ctx, l, "payonce: claim + complete", postgres.DefaultPoolSize(), guardops.Batched)
 }
@@ -30,14 +32,30 @@ func openGuardVia(ctx context.Context, l *lab.Lab, name string, size int, newRou
 		return nil, err
 	}
 	route, done := newRoute(pool), guardops.NewRequest()
-	if err := guardops.Pair(ctx, pool, done); err != nil {
+	if err := errors.Join(guardops.Serve(ctx, route, done), checkConcurrentKeys(ctx, pool, route)); err != nil {
 		pool.Close()
 		return nil, err
 	}
 	return &peer{
 		name:   name,
-		fresh:  func(ctx context.Context) error { return guardops.PairVia(ctx, route, guardops.NewRequest()) },
+		fresh:  func(ctx context.Context) error { return guardops.Serve(ctx, route, guardops.NewRequest()) },
 		replay: func(ctx context.Context) error { return guardops.Replay(ctx, pool, done) },
 		close:  pool.Close,
 	}, nil
+}
+
+// checkConcurrentKeys verifies that calls which queue up, and so share batches, store responses that can be replayed.
+func checkConcurrentKeys(ctx context.Context, pool *pgxpool.Pool, route guardops.Route) error {
+	errs := make([]error, manyClients)
+	var clients sync.WaitGroup
+	for i := range errs {
+		clients.Go(func() {
+			request := guardops.NewRequest()
+			if errs[i] = guardops.Serve(ctx, route, request); errs[i] == nil {
+				errs[i] = guardops.Replay(ctx, pool, request)
+			}
+		})
+	}
+	clients.Wait()
+	return errors.Join(errs...)
 }

@@ -18,8 +18,11 @@ import (
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-// poolSize is how many connections each peer has.
-const poolSize = 16
+const (
+	// poolSize is how many connections each peer has.
+	poolSize    = 16
+	manyClients = 64
+)
 
 // peer is one way to do a piece of work once.
 type peer struct {
@@ -99,8 +102,8 @@ func measure(ctx context.Context, s *suite.Suite, peers []*peer) error {
 	if err := s.Compare(ctx, condition, s.Seconds(0.1), 7, slices.Concat(fresh, replays)...); err != nil || s.Quick {
 		return err
 	}
-	condition.Clients = 64
-	if err := s.Compare(ctx, condition, s.Seconds(0.5), 11, fresh...); err != nil {
+	condition.Clients = manyClients
+	if err := s.Compare(ctx, condition, s.Seconds(0.35), 11, fresh...); err != nil {
 		return err
 	}
 	for _, op := range fresh[1:] {

@@ -53,11 +53,6 @@ func Claim(ctx context.Context, db guard.DB, request guard.Request) (guard.Holde
 	return guard.Holder{Scope: request.Scope, Key: request.Key, Fence: result.Fence}, nil
 }
 
-// Pair claims a new key and completes it.
-func Pair(ctx context.Context, db guard.DB, request guard.Request) error {
-	return PairVia(ctx, Direct(db), request)
-}
-
 // Route returns where the first and the second call for a key are sent.
 type Route func(key string) (start, finish guard.DB)
 
@@ -71,14 +66,33 @@ func Batched(pool *pgxpool.Pool) Route {
 	return func(key string) (guard.DB, guard.DB) { return starts.For(key), finishes.For(key) }
 }
 
-// PairVia is Pair over a route.
-func PairVia(ctx context.Context, route Route, request guard.Request) error {
+// Serve claims a new key and stores its response, with the functions that the packages and the proxy call.
+func Serve(ctx context.Context, route Route, request guard.Request) error {
 	start, finish := route(request.Key)
-	holder, err := Claim(ctx, start, request)
+	attempt := guard.Attempt{Request: request, Lease: Lease, TTL: TTL}
+	result, err := attempt.Open(ctx, start)
 	if err != nil {
 		return err
 	}
-	result, err := guard.Complete(ctx, finish, holder, Response())
+	if result.Outcome != guard.Claimed || result.Recovered {
+		return fmt.Errorf("claiming a new key gave %s, recovered %t", result.Outcome, result.Recovered)
+	}
+	if result, err = attempt.Store(ctx, finish, Response()); err != nil {
+		return err
+	}
+	if result.Outcome != guard.Completed {
+		return fmt.Errorf("storing a response gave %s", result.Outcome)
+	}
+	return nil
+}
+
+// Pair claims a new key and completes it, with guard.claim and guard.complete.
+func Pair(ctx context.Context, db guard.DB, request guard.Request) error {
+	holder, err := Claim(ctx, db, request)
+	if err != nil {
+		return err
+	}
+	result, err := guard.Complete(ctx, db, holder, Response())
 	if err != nil {
 		return err
 	}
@@ -88,7 +102,7 @@ func PairVia(ctx context.Context, route Route, request guard.Request) error {
 	return nil
 }
 
-// Replay claims a key that Pair completed.
+// Replay claims a key that Pair or Serve completed.
 func Replay(ctx context.Context, db guard.DB, request guard.Request) error {
 	result, err := guard.Claim(ctx, db, request, Lease, TTL)
 	if err != nil {

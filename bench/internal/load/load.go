@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+	"golang.org/x/sync/errgroup"
 )
 
 // The range of the histograms, in nanoseconds, and their precision.
@@ -43,6 +44,9 @@ type Op struct {
 // NewOp makes an Op.
 func NewOp(name string, call Call) *Op { return &Op{Name: name, Call: call} }
 
+// Calls is how many calls have been made, measured or not.
+func (o *Op) Calls() int64 { return o.calls.Load() }
+
 // Plan says how an operation is called.
 type Plan struct {
 	// Clients is how many calls may be under way at once.
@@ -52,6 +56,9 @@ type Plan struct {
 	Rate float64
 	// For is the length of a slice.
 	For time.Duration
+	// Primed is how many clients make two unmeasured calls before the slice. That reopens
+	// the connections that were closed while the operation was idle.
+	Primed int
 	// Seed selects the arrival schedule.
 	Seed int
 	// Work reads how long the cores have worked so far; nil: that is not measured.
@@ -103,6 +110,9 @@ func Run(ctx context.Context, plan Plan, op *Op) (Sample, error) {
 	if run == nil {
 		run = func(plan Plan) (Sample, error) { return plan.runClients(ctx, op) }
 	}
+	if err := op.prime(ctx, plan.Primed); err != nil {
+		return Sample{}, fmt.Errorf("%s: %w", op.Name, err)
+	}
 	before := plan.Work()
 	sample, err := run(plan)
 	if err != nil {
@@ -110,6 +120,19 @@ func Run(ctx context.Context, plan Plan, op *Op) (Sample, error) {
 	}
 	sample.Work = plan.Work().Since(before)
 	return sample, nil
+}
+
+func (o *Op) prime(ctx context.Context, clients int) error {
+	var priming errgroup.Group
+	for client := range clients {
+		priming.Go(func() error {
+			if err := o.Call(ctx, client, o.calls.Add(1)); err != nil {
+				return err
+			}
+			return o.Call(ctx, client, o.calls.Add(1))
+		})
+	}
+	return priming.Wait()
 }
 
 func (p Plan) runClients(ctx context.Context, op *Op) (Sample, error) {

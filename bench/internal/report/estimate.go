@@ -30,6 +30,20 @@ func EstimateAdded(of, to *Series, percentile float64) Figure {
 	return f
 }
 
+// EstimateAddedRatio divides the p50 that one operation adds to its baseline by what another adds to its own.
+// All four must be of the same rounds, and come from NewSeries.
+func EstimateAddedRatio(of, ofBaseline, to, toBaseline *Series) Figure {
+	a, aBase, b, bBase := of.sortBuckets(), ofBaseline.sortBuckets(), to.sortBuckets(), toBaseline.sortBuckets()
+	f := bootstrap(len(of.rounds), func(weights []int) float64 {
+		median := func(buckets []bucket) float64 { return findPercentile(buckets, weights, 50) }
+		// On a busy machine the divisor can be zero, and JSON cannot hold an infinite ratio.
+		const microsecond = 1e3
+		return (median(a) - median(aBase)) / max(median(b)-median(bBase), microsecond)
+	})
+	f.Experiment, f.Unit = of.Experiment, "×"
+	return f
+}
+
 // EstimateRatio is Ratio with its confidence interval.
 func EstimateRatio(of, to *Series, value func(Repetition) float64) Figure {
 	f := estimateMedian(paired(of, to, value, func(a, b float64) float64 { return a / b }))

@@ -22,7 +22,7 @@ type Suite struct {
 	Scale float64
 	// Quick leaves out the conditions that take long.
 	Quick bool
-	// MostKeys bounds the tables of the growth experiment.
+	// MostKeys bounds the tables of the growth and fulltable experiments.
 	MostKeys int64
 	// Capacity, in orders per second, replaces the search of the peak experiment.
 	Capacity float64
@@ -66,6 +66,7 @@ func (s *Suite) Measure(ctx context.Context, name string, measure func(context.C
 	}
 	s.Result.Parts[name] = report.Part{
 		Commit: commit, Took: time.Since(start).Round(time.Second).String(), Scale: s.Scale, Stolen: lab.ReadCPUTime().StolenSince(cpuTime),
+		Flush: s.Result.Machine["flush"],
 	}
 	s.Result.Took = time.Since(s.started).Round(time.Second).String()
 	return nil
@@ -90,13 +91,15 @@ func (s *Suite) Rows(n int64) int64 {
 func (s *Suite) Compare(
 	ctx context.Context, condition report.Condition, slice time.Duration, repetitions int, ops ...*load.Op,
 ) error {
-	return s.CompareAll(ctx, []Point{{condition, slice}}, repetitions, ops...)
+	return s.CompareAll(ctx, []Point{{Condition: condition, Slice: slice}}, repetitions, ops...)
 }
 
 // Point is a condition with the length of its slices.
 type Point struct {
 	report.Condition
 	Slice time.Duration
+	// Primed is that of load.Plan.
+	Primed int
 }
 
 // CompareAll is Compare under several conditions, which are interleaved too.
@@ -106,7 +109,7 @@ func (s *Suite) CompareAll(ctx context.Context, conditions []Point, repetitions 
 	}
 	plans := make([]load.Plan, len(conditions))
 	for i, c := range conditions {
-		plans[i] = load.Plan{Clients: c.Clients, Rate: c.Offered, For: c.Slice, Work: s.Lab.Work}
+		plans[i] = load.Plan{Clients: c.Clients, Rate: c.Offered, For: c.Slice, Primed: c.Primed, Work: s.Lab.Work}
 	}
 	samples, err := load.Interleave(ctx, plans, repetitions, ops...)
 	if err != nil {

@@ -1,0 +1,228 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/google/uuid"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/payonce/payonce/bench/internal/guardops"
+	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/bench/internal/load"
+	"github.com/payonce/payonce/bench/internal/report"
+	"github.com/payonce/payonce/bench/internal/suite"
+)
+
+const (
+	// walRequests is five minutes, PostgreSQL's default checkpoint interval, at 100 requests a second.
+	walRequests = 30_000
+	walClients  = 8
+	// appScope is the scope that the Go app derives from the harness's requests.
+	appScope = "Bearer " + apiKey
+)
+
+// The figures of the fulltable experiment.
+const (
+	figureKeys        = "keys"
+	figureSlowdown    = "added p50, full table / empty table"
+	figureWALRequest  = "WAL: claim and completion"
+	figureWALPurge    = "WAL: purge"
+	figureWALTable    = "WAL: vacuum of the table"
+	figureWALIndexes  = "WAL: vacuum of the indexes"
+	figureWALSum      = "WAL: sum"
+	figureVacuumEvery = "requests between vacuums"
+	columnRandom      = "random keys"
+	columnOrdered     = "time-ordered keys"
+)
+
+// vacuumIntervalSQL computes after how many requests autovacuum visits a table of $1 keys in a steady state.
+// A request inserts one row and leaves two dead ones: its claim, and the key that purge deletes.
+const vacuumIntervalSQL = `WITH s AS (
+    SELECT jsonb_object_agg(g.name, coalesce(o.option_value, g.setting)) AS v
+      FROM pg_settings AS g
+      LEFT JOIN pg_options_to_table((SELECT reloptions FROM pg_class WHERE oid = 'guard.idempotency_keys'::regclass)) AS o
+        ON o.option_name = g.name
+     WHERE g.name LIKE 'autovacuum_vacuum_%')
+SELECT least(((v ->> 'autovacuum_vacuum_threshold')::float8 + (v ->> 'autovacuum_vacuum_scale_factor')::float8 * $1::bigint) / 2,
+             (v ->> 'autovacuum_vacuum_insert_threshold')::float8 + (v ->> 'autovacuum_vacuum_insert_scale_factor')::float8 * $1::bigint,
+             $1::bigint)::bigint
+  FROM s`
+
+// fullTable is a guard with many random keys.
+type fullTable struct {
+	db             *lab.DB
+	keys, requests int64
+}
+
+// measureFullTable measures the latency and the WAL of a request when the table is full.
+func measureFullTable(ctx context.Context, s *suite.Suite) error {
+	db, err := s.Lab.Database(ctx, "bench_full")
+	if err != nil {
+		return err
+	}
+	t := fullTable{db: db, keys: s.Rows(s.MostKeys)}
+	t.requests = min(walRequests, max(100, t.keys/1000*3))
+	// The experiment vacuums by itself, to tell that WAL from the rest.
+	if err := db.Exec(ctx, "ALTER TABLE guard.idempotency_keys SET (autovacuum_enabled = off)"); err != nil {
+		return err
+	}
+	s.Step("filling a table with %d keys", t.keys)
+	if err := fillKeys(ctx, db, filling{scope: appScope, keys: t.keys, expired: t.requests, withResponse: t.requests}); err != nil {
+		return err
+	}
+	s.Figure("fulltable", figureKeys, float64(t.keys), "", "")
+	if err := t.measureLatency(ctx, s); err != nil {
+		return err
+	}
+	return t.measureWAL(ctx, s)
+}
+
+// measureLatency compares two copies of the Go app, of which one has the full table.
+func (t fullTable) measureLatency(ctx context.Context, s *suite.Suite) error {
+	emptyDB, err := s.Lab.Database(ctx, "bench_empty")
+	if err != nil {
+		return err
+	}
+	servers := &fleet{clients: map[string]*harness{}}
+	defer servers.stop()
+	full, empty := usage{Name: "full table", Runtime: "go"}, usage{Name: "empty table", Runtime: "go"}
+	var starting errgroup.Group
+	starting.Go(func() error { return servers.startApp(ctx, s, full, t.db) })
+	starting.Go(func() error { return servers.startApp(ctx, s, empty, emptyDB) })
+	if err := starting.Wait(); err != nil {
+		return err
+	}
+	var ops []*load.Op
+	for _, u := range []usage{full, empty} {
+		for _, route := range []string{routeUnguarded, routeNewKey} {
+			ops = append(ops, load.NewOp(nameOperation(u.Name, route), servers.clients[u.Name].postNewKey(routePaths[route])))
+		}
+	}
+	for _, p := range paces {
+		if err := p.measure(ctx, s, "fulltable", ops); err != nil {
+			return err
+		}
+		for _, u := range []usage{full, empty} {
+			c := u.compare(routeNewKey)
+			s.RecordAdded(p.condition("fulltable"), p.Name, c.operation, c.baseline)
+		}
+		p.recordRatio(s, "fulltable", figureSlowdown, full.compare(routeNewKey), empty.compare(routeNewKey))
+	}
+	// Keys of another scope would all land in one corner of the index.
+	foreign, err := queryNumber(ctx, t.db, "SELECT (min(scope) <> max(scope))::int FROM guard.idempotency_keys")
+	if err == nil && foreign != 0 {
+		err = errors.New("the app's keys have another scope than the table's")
+	}
+	return err
+}
+
+// measureWAL adds up the WAL of a request's whole life. Each part starts at a checkpoint, so it pays for all its page images.
+func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
+	const vacuumTable = "VACUUM (INDEX_CLEANUP OFF) guard.idempotency_keys"
+	interval, err := queryNumber(ctx, t.db, vacuumIntervalSQL, t.keys)
+	if err != nil {
+		return err
+	}
+	s.Figure("fulltable", figureVacuumEvery, float64(interval), "", "from the table's autovacuum settings")
+	run := func(sql string) func(context.Context) error {
+		return func(ctx context.Context) error { return t.db.Exec(ctx, sql) }
+	}
+	sums := map[string]float64{}
+	for _, part := range []struct {
+		figure, column string
+		requests       int64
+		prepare        []string
+		work           func(context.Context) error
+	}{
+		{figureWALRequest, columnRandom, t.requests, []string{vacuumTable}, t.sendRequests(uuid.NewRandom)},
+		{figureWALPurge, "", t.requests, nil, t.purge},
+		{figureWALTable, "", t.requests, nil, run(vacuumTable)},
+		{figureWALRequest, columnOrdered, t.requests, nil, t.sendRequests(uuid.NewV7)},
+		// The cost of an index pass is not proportional to the dead rows, so it gets the keys of a whole interval.
+		{figureWALIndexes, "", interval, []string{fmt.Sprintf(`DELETE FROM guard.idempotency_keys
+ WHERE created_at <= (SELECT created_at FROM guard.idempotency_keys ORDER BY created_at OFFSET %d LIMIT 1)`, interval-1), vacuumTable},
+			run("VACUUM (INDEX_CLEANUP ON) guard.idempotency_keys")},
+	} {
+		s.Step("%s", part.figure)
+		written, err := t.countWAL(ctx, part.prepare, part.work)
+		if err != nil {
+			return fmt.Errorf("%s: %w", part.figure, err)
+		}
+		perRequest := float64(written) / 1e3 / float64(part.requests)
+		sums[part.column] += perRequest
+		recordWAL(s, part.figure, part.column, perRequest)
+	}
+	for _, column := range []string{columnRandom, columnOrdered} {
+		recordWAL(s, figureWALSum, column, sums[column]+sums[""])
+	}
+	return nil
+}
+
+func recordWAL(s *suite.Suite, name, column string, kilobytes float64) {
+	s.Record(report.Figure{Experiment: "fulltable", Name: name, Column: column, Value: kilobytes, Unit: "kB", Note: "per request"})
+}
+
+// countWAL runs the preparing statements and a checkpoint, and returns the bytes of WAL that work then writes.
+func (t fullTable) countWAL(ctx context.Context, prepare []string, work func(context.Context) error) (int64, error) {
+	const position = "SELECT (pg_current_wal_insert_lsn() - '0/0')::bigint"
+	for _, sql := range append(prepare, "CHECKPOINT") {
+		if err := t.db.Exec(ctx, sql); err != nil {
+			return 0, err
+		}
+	}
+	before, err := queryNumber(ctx, t.db, position)
+	if err != nil {
+		return 0, err
+	}
+	if err := work(ctx); err != nil {
+		return 0, err
+	}
+	after, err := queryNumber(ctx, t.db, position)
+	return after - before, err
+}
+
+// sendRequests returns work that claims and completes new keys, with a commit for each call.
+func (t fullTable) sendRequests(newKey func() (uuid.UUID, error)) func(context.Context) error {
+	return func(ctx context.Context) error {
+		pool, err := t.db.Pool(ctx, walClients)
+		if err != nil {
+			return err
+		}
+		defer pool.Close()
+		var sent atomic.Int64
+		clients, ctx := errgroup.WithContext(ctx)
+		for range walClients {
+			clients.Go(func() error {
+				for sent.Add(1) <= t.requests {
+					request := guardops.NewRequest()
+					request.Scope, request.Key = appScope, uuid.Must(newKey()).String()
+					if err := guardops.Serve(ctx, guardops.Direct(pool), request); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+		}
+		return clients.Wait()
+	}
+}
+
+// purge deletes the expired keys, of which there must be one for each request.
+func (t fullTable) purge(ctx context.Context) error {
+	const count = "SELECT count(*) FROM guard.idempotency_keys WHERE response_status IS NOT NULL AND expires_at <= now()"
+	before, err := queryNumber(ctx, t.db, count)
+	if err != nil {
+		return err
+	}
+	if err := t.db.Exec(ctx, "CALL guard.purge(p_share => 1)"); err != nil {
+		return err
+	}
+	after, err := queryNumber(ctx, t.db, count)
+	if err == nil && before-after != t.requests {
+		err = fmt.Errorf("purge deleted %d keys, not %d", before-after, t.requests)
+	}
+	return err
+}

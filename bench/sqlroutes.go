@@ -1,0 +1,65 @@
+package main
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/bench/internal/guardops"
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/httpserver"
+)
+
+// addSQLRoutes adds the routes of a handler that calls guard.claim and guard.complete itself.
+func addSQLRoutes(routes *http.ServeMux, pool *pgxpool.Pool) {
+	handle := func(route string, work func(w http.ResponseWriter, r *http.Request, key string, body []byte) error) {
+		routes.HandleFunc("POST "+routePaths[route], func(w http.ResponseWriter, r *http.Request) {
+			body, err := io.ReadAll(r.Body)
+			if err == nil {
+				err = work(w, r, r.Header.Get("Idempotency-Key"), body)
+			}
+			if err != nil {
+				http.Error(w, err.Error(), http.StatusInternalServerError)
+			}
+		})
+	}
+	routes.HandleFunc("POST "+routePaths[routeUnguarded], respondEmpty)
+	handle(routeFloor, func(w http.ResponseWriter, r *http.Request, key string, body []byte) error {
+		if _, err := pool.Exec(r.Context(), "INSERT INTO floor_keys (key) VALUES ($1)", key); err != nil {
+			return err
+		}
+		if _, err := pool.Exec(r.Context(), "UPDATE floor_keys SET body = $2 WHERE key = $1", key, body); err != nil {
+			return err
+		}
+		w.WriteHeader(http.StatusNoContent)
+		return nil
+	})
+	handle(routeNewKey, func(w http.ResponseWriter, r *http.Request, key string, body []byte) error {
+		hash := sha256.Sum256(body)
+		request := guard.Request{Scope: "sql", Key: key, Path: "POST /capture", Hash: hash[:]}
+		result, err := guard.Claim(r.Context(), pool, request, guardops.Lease, guardops.TTL)
+		if err == nil && result.Outcome == guard.Claimed {
+			holder := guard.Holder{Scope: request.Scope, Key: key, Fence: result.Fence}
+			result, err = guard.Complete(r.Context(), pool, holder, guard.Response{Status: http.StatusNoContent, Body: []byte{}})
+		}
+		switch {
+		case err != nil:
+			return err
+		case result.Outcome == guard.Completed:
+			w.WriteHeader(http.StatusNoContent)
+		case result.Outcome == guard.Replay:
+			httpserver.WriteReplay(w, result.Response)
+		default:
+			return fmt.Errorf("the guard returned %s", result.Outcome)
+		}
+		return nil
+	})
+}
+
+func respondEmpty(w http.ResponseWriter, r *http.Request) {
+	_, _ = io.Copy(io.Discard, r.Body)
+	w.WriteHeader(http.StatusNoContent)
+}
