@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	latencyRounds = 20
+	latencyRounds = 16
 	// primedClients covers the requests that overlap at 100 a second.
 	primedClients = 3
 	// perFloor names the ratio of a way's added p50 to its floor's.
@@ -51,7 +51,7 @@ func (p pace) measure(ctx context.Context, s *suite.Suite, experiment string, op
 	if s.Quick {
 		rounds = 1
 	}
-	point := suite.Point{Condition: p.condition(experiment), Slice: s.Seconds(p.seconds), Primed: min(p.clients, primedClients)}
+	point := suite.Point{Condition: p.condition(experiment), Slice: s.Seconds(p.seconds), Primed: min(p.clients, primedClients), WithoutCPU: p != backToBack}
 	return s.CompareAll(ctx, []suite.Point{point}, rounds, ops...)
 }
 

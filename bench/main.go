@@ -91,7 +91,7 @@ func newRun() *cobra.Command {
 	cmd.Flags().Float64Var(&o.capacity, "capacity", 0, "orders per second that peak takes as the capacity (default: search for it)")
 	cmd.Flags().Int64Var(&o.keys, "most-keys", 1e7, "size of the largest table; 100000000 takes 90 GB and an hour")
 	cmd.Flags().StringVar(&o.out, "out", "", "folder for the results, below which a folder is made for each day and machine (default: none are stored)")
-	cmd.Flags().BoolVar(&o.update, "update", false, "replace the experiments' results in the newest run in "+resultsFolder+", which must be of the same machine")
+	cmd.Flags().BoolVar(&o.update, "update", false, "replace the experiments' results in the newest run in "+resultsFolder)
 	cmd.MarkFlagsMutuallyExclusive("out", "update")
 	return cmd
 }
@@ -165,22 +165,11 @@ func (o *runOptions) measure(ctx context.Context, s *suite.Suite) error {
 
 // chooseFolder returns where the results are stored, or "" if they are not.
 func (o *runOptions) chooseFolder(result *report.Result) (string, error) {
-	if o.out != "" {
+	switch {
+	case o.out != "":
 		return filepath.Join(o.out, result.Name()), nil
+	case o.update:
+		return newest(resultsFolder)
 	}
-	if !o.update {
-		return "", nil
-	}
-	folder, err := newest(resultsFolder)
-	if err != nil {
-		return "", err
-	}
-	stored, err := report.Read(folder)
-	if err != nil {
-		return "", err
-	}
-	if stored.Machine["cpu"] != result.Machine["cpu"] || stored.Machine["cores"] != result.Machine["cores"] {
-		return "", fmt.Errorf("%s is of another machine: store a whole run with `make bench`", folder)
-	}
-	return folder, nil
+	return "", nil
 }

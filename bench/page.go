@@ -143,13 +143,24 @@ func (p page) Slowest(experiment string) report.Figure {
 	return slices.MaxFunc(p.Column(experiment, ""), func(a, b report.Figure) int { return cmp.Compare(a.Value, b.Value) })
 }
 
-// Source says which commands measured a section, and on which commits.
+// MachineOf describes where an experiment ran.
+func (p page) MachineOf(name string) string {
+	m := p.Parts[name].Machine
+	if m == nil {
+		m = p.Machine
+	}
+	version, _, _ := strings.Cut(m["postgresql"], " ")
+	flush, _, _ := strings.Cut(m["flush"], " (")
+	return fmt.Sprintf("%s, %s cores, PostgreSQL %s, disk flush %s", m["cpu"], m["cores"], version, flush)
+}
+
+// Source says which commands measured a section, on which commits and on which machines.
 func (p page) Source(names ...string) string {
 	var sources []string
 	for _, name := range names {
 		source := fmt.Sprintf("`--only %s`: not measured", name)
 		if part, ok := p.Parts[name]; ok {
-			source = fmt.Sprintf("`--only %s` on commit `%s`", name, part.Commit)
+			source = fmt.Sprintf("`--only %s` on commit `%s` (%s)", name, part.Commit, p.MachineOf(name))
 		}
 		sources = append(sources, source)
 	}

@@ -14,7 +14,9 @@ import (
 
 func TestAPartialRunReportsOnlyWhatItShows(t *testing.T) {
 	t.Parallel()
-	r := &report.Result{Parts: map[string]report.Part{"http": {Commit: "abc1234"}}}
+	r := &report.Result{Parts: map[string]report.Part{"http": {
+		Commit: "abc1234", Machine: map[string]string{"cpu": "Xeon", "cores": "2", "postgresql": "15.20 (Debian)", "flush": "90 µs (median)"},
+	}}}
 	for i, high := range []float64{1.5, 1.9, 2.1, 1.5} {
 		r.Figures = append(r.Figures, report.Figure{
 			Experiment: "http", Name: report.AddedName(opGuarded, 99), Column: formatRate(overheadRates[i]),
@@ -24,7 +26,7 @@ func TestAPartialRunReportsOnlyWhatItShows(t *testing.T) {
 	files, err := renderFiles(r, resultsFolder+"/run", os.DirFS(".."))
 	require.NoError(t, err)
 	require.Contains(t, files[documentFile], "| guard | up to 200/s | 1.00 ms (-0.50 to 1.50) | 1.00 ms (-0.50 to 1.90) | inconclusive (-0.5 to 2.1) |")
-	require.Contains(t, files[documentFile], "`--only http` on commit `abc1234`, `--only proxy`: not measured")
+	require.Contains(t, files[documentFile], "`--only http` on commit `abc1234` (Xeon, 2 cores, PostgreSQL 15.20, disk flush 90 µs), `--only proxy`: not measured")
 	require.NoError(t, xml.Unmarshal([]byte(files[plotFile]), new(struct{})))
 
 	files, err = renderFiles(r, "elsewhere", os.DirFS(".."))

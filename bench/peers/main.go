@@ -103,7 +103,7 @@ func measure(ctx context.Context, s *suite.Suite, peers []*peer) error {
 		return err
 	}
 	condition.Clients = manyClients
-	if err := s.Compare(ctx, condition, s.Seconds(0.35), 11, fresh...); err != nil {
+	if err := s.Compare(ctx, condition, s.Seconds(0.3), 11, fresh...); err != nil {
 		return err
 	}
 	for _, op := range fresh[1:] {

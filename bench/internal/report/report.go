@@ -44,8 +44,8 @@ type Part struct {
 	Scale  float64 `json:"scale"`
 	// Stolen is the hypervisor's steal time.
 	Stolen string `json:"stolen"`
-	// Flush is how long a disk flush took in that invocation.
-	Flush string `json:"flush,omitempty"`
+	// Machine is where that invocation ran. Without it, the run's machine applies.
+	Machine map[string]string `json:"machine,omitempty"`
 }
 
 // Series is one operation measured under one set of conditions.

@@ -66,7 +66,7 @@ func (s *Suite) Measure(ctx context.Context, name string, measure func(context.C
 	}
 	s.Result.Parts[name] = report.Part{
 		Commit: commit, Took: time.Since(start).Round(time.Second).String(), Scale: s.Scale, Stolen: lab.ReadCPUTime().StolenSince(cpuTime),
-		Flush: s.Result.Machine["flush"],
+		Machine: s.Result.Machine,
 	}
 	s.Result.Took = time.Since(s.started).Round(time.Second).String()
 	return nil
@@ -100,6 +100,8 @@ type Point struct {
 	Slice time.Duration
 	// Primed is that of load.Plan.
 	Primed int
+	// WithoutCPU saves the time that reading the CPU time of many processes takes.
+	WithoutCPU bool
 }
 
 // CompareAll is Compare under several conditions, which are interleaved too.
@@ -110,6 +112,9 @@ func (s *Suite) CompareAll(ctx context.Context, conditions []Point, repetitions 
 	plans := make([]load.Plan, len(conditions))
 	for i, c := range conditions {
 		plans[i] = load.Plan{Clients: c.Clients, Rate: c.Offered, For: c.Slice, Primed: c.Primed, Work: s.Lab.Work}
+		if c.WithoutCPU {
+			plans[i].Work = nil
+		}
 	}
 	samples, err := load.Interleave(ctx, plans, repetitions, ops...)
 	if err != nil {
