@@ -130,6 +130,11 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 	run := func(sql string) func(context.Context) error {
 		return func(ctx context.Context) error { return t.db.Exec(ctx, sql) }
 	}
+	const tableSize = "SELECT pg_relation_size('guard.idempotency_keys')"
+	sizeBefore, err := queryNumber(ctx, t.db, tableSize)
+	if err != nil {
+		return err
+	}
 	sums := map[string]float64{}
 	for _, part := range []struct {
 		figure, column string
@@ -150,6 +155,14 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 		written, err := t.countWAL(ctx, part.prepare, part.work)
 		if err != nil {
 			return fmt.Errorf("%s: %w", part.figure, err)
+		}
+		if part.figure == figureWALTable {
+			// After the indexes, a real vacuum returns to each page that the requests filled, and logs its image.
+			size, err := queryNumber(ctx, t.db, tableSize)
+			if err != nil {
+				return err
+			}
+			written += size - sizeBefore
 		}
 		perRequest := float64(written) / 1e3 / float64(part.requests)
 		sums[part.column] += perRequest

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
@@ -185,9 +186,10 @@ func (f *fleet) startApp(ctx context.Context, s *suite.Suite, u usage, db *lab.D
 	if err != nil {
 		return fmt.Errorf("build %s: %w", u.Name, err)
 	}
-	app, err := clientapps.Start(ctx, command, os.Stderr, "DATABASE_URL="+db.AppURL, "SCHEMA=guard", "DRIVER="+u.driver)
+	var log bytes.Buffer
+	app, err := clientapps.Start(ctx, command, &log, "DATABASE_URL="+db.AppURL, "SCHEMA=guard", "DRIVER="+u.driver)
 	if err != nil {
-		return fmt.Errorf("start %s: %w", u.Name, err)
+		return fmt.Errorf("start %s: %w\n%s", u.Name, err, &log)
 	}
 	f.add(u.Name, newHarness(app.Address), app.Kill)
 	return nil
