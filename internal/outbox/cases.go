@@ -10,11 +10,10 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 )
 
-// caseOpened is the kind of a message about something that a person has to look at.
+// caseOpened is the kind of the event that announces a case.
 const caseOpened = "case_opened"
 
-// openedCase is what such a message tells: facts for a program, and in words for a
-// person what happened and what to do.
+// openedCase is the payload of that event, with facts for programs and advice for people.
 type openedCase struct {
 	ID         int64          `json:"case_id"`
 	Kind       string         `json:"kind"`
@@ -25,21 +24,20 @@ type openedCase struct {
 	Detail     map[string]any `json:"detail"`
 	OpenedAt   time.Time      `json:"opened_at"`
 	ResolvedAt *time.Time     `json:"resolved_at,omitempty"`
-	// Due is until when it has to be done; zero: no day is given.
+	// Due is the deadline, or zero if there is none.
 	Due     time.Time       `json:"due,omitzero"`
 	English casetext.Advice `json:"en"`
 	Chinese casetext.Advice `json:"zh"`
 }
 
-// settled takes the place of what to do, lest somebody refund a second time whose
-// message comes late.
-var settled = i18n.Text{"Nothing. This case is closed already.", "无需处理，本事项已关闭。"}
+// alreadyResolved replaces the advice of a resolved case, so that a late webhook does not prompt a second refund.
+var alreadyResolved = i18n.Text{"Nothing. This case is closed already.", "无需处理，本事项已关闭。"}
 
-// inWords adds what happened and what to do to the facts of a case.
-func inWords(facts json.RawMessage) (json.RawMessage, error) {
+// addAdvice adds what happened and what to do to the facts of a case.
+func addAdvice(facts json.RawMessage) (json.RawMessage, error) {
 	var c openedCase
 	decoder := json.NewDecoder(bytes.NewReader(facts))
-	decoder.UseNumber() // amounts stay as they are
+	decoder.UseNumber() // float64 could round amounts
 	if err := decoder.Decode(&c); err != nil {
 		return nil, fmt.Errorf("read the facts of a case: %w", err)
 	}
@@ -47,13 +45,13 @@ func inWords(facts json.RawMessage) (json.RawMessage, error) {
 	for language, advice := range map[i18n.Language]*casetext.Advice{i18n.English: &c.English, i18n.Chinese: &c.Chinese} {
 		*advice = casetext.Describe(i18n.Locale{Language: language}, about)
 		if c.ResolvedAt != nil {
-			advice.ToDo = settled[language]
+			advice.ToDo = alreadyResolved[language]
 		}
 		c.Due, advice.Due = advice.Due, time.Time{}
 	}
-	told, err := json.Marshal(c)
+	payload, err := json.Marshal(c)
 	if err != nil {
 		return nil, fmt.Errorf("encode the event of a case: %w", err)
 	}
-	return told, nil
+	return payload, nil
 }

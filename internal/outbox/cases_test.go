@@ -43,7 +43,7 @@ type told struct {
 // A case is told once, however often its event comes, also where it names an order
 // that is not here. A receiver that refuses this new kind gets all others. What it is
 // told later, when the case is closed, sends nobody to refund a second time.
-func TestCasesAreTold(t *testing.T) {
+func TestCasesAreDelivered(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
 	owner := db.Conn(t)

@@ -70,7 +70,7 @@ func (r eventRow) event() (event Event, err error) {
 		Metadata: r.Metadata, WithdrawnAt: r.WithdrawnAt.UTC(),
 	}
 	if r.Kind == caseOpened {
-		event.Payload, err = inWords(r.Snapshot)
+		event.Payload, err = addAdvice(r.Snapshot)
 	}
 	return event, err
 }

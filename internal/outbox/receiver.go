@@ -16,15 +16,14 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 )
 
-// Receiver is where messages are posted to, and who signs them.
+// Receiver is a merchant's webhook endpoint with its signing keys.
 type Receiver struct {
 	address string
 	signers []*standardwebhooks.Webhook
 }
 
-// NewReceiver takes the address and the secrets that each message is signed with,
-// separated by spaces: two while a new one replaces the old one, none for messages
-// without a signature. An error tells neither.
+// NewReceiver takes the URL and the signing secrets, separated by spaces: two during a rotation, and none for unsigned
+// webhooks. Its errors reveal neither.
 func NewReceiver(address, secrets string) (Receiver, error) {
 	parsed, err := url.Parse(address)
 	if err != nil || (parsed.Scheme != "http" && parsed.Scheme != "https") || parsed.Host == "" {
@@ -45,8 +44,7 @@ func NewReceiver(address, secrets string) (Receiver, error) {
 // Unsigned reports whether the receiver gets webhooks without a signature.
 func (r Receiver) Unsigned() bool { return r.address != "" && len(r.signers) == 0 }
 
-// minSecret is the length of whsec_ and 24 bytes in base64, the least that Standard
-// Webhooks takes.
+// minSecret is the length of whsec_ plus 24 bytes in base64, the minimum that Standard Webhooks allows.
 const minSecret = len("whsec_") + 32
 
 // post sends an event and returns the HTTP status. An error never contains the URL, which may hold a token.
@@ -76,8 +74,7 @@ func (r Receiver) post(ctx context.Context, client *http.Client, event Event) (i
 	return response.StatusCode, nil
 }
 
-// sign adds the headers of Standard Webhooks. The id may have no full stop there,
-// since one stands between the signed parts.
+// sign adds the Standard Webhooks headers. It escapes periods in the ID, because a period separates the signed parts.
 func (r Receiver) sign(header http.Header, id string, body []byte) error {
 	if len(r.signers) == 0 {
 		return nil

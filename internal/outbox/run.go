@@ -84,7 +84,7 @@ func sleep(ctx context.Context, d time.Duration) {
 // workers counts a merchant's requests and adapts their limit to its endpoint.
 type workers struct {
 	busy, limit int
-	// backlog: the last claim left no worker free.
+	// backlog means that the last claim left no worker free.
 	backlog bool
 }
 
