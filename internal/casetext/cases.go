@@ -12,43 +12,39 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 )
 
-// Case is what is known of a case.
+// Case is the input of Describe.
 type Case struct {
 	Kind, OrderID string
-	// Currency and Provider are the order's, for a detail that names none.
+	// Currency and Provider are the order's, and apply if Detail has none.
 	Currency, Provider string
-	// Detail is that of payments.cases.
+	// Detail is the detail column of payments.cases.
 	Detail map[string]any
 }
 
-// Advice tells a person about a case.
+// Advice explains a case to an operator.
 type Advice struct {
-	// Title is what it is in two or three words.
-	Title string `json:"title"`
-	// Happened is what happened, ToDo what to do about it.
+	Title    string `json:"title"`
 	Happened string `json:"happened"`
 	ToDo     string `json:"to_do"`
-	// Portal is the address of the provider's portal, and PortalName its name, where it is
-	// to be done there.
+	// Portal and PortalName are the URL and name of the provider's portal, if the next step is taken there.
 	Portal     string `json:"portal,omitempty"`
 	PortalName string `json:"-"`
-	// Due is until when it has to be done; zero: no day is given.
+	// Due is the deadline, or zero if there is none.
 	Due time.Time `json:"due,omitzero"`
 }
 
 type advice struct{ title, happened, todo i18n.Text }
 
-// cases has the texts by kind. A kind with a slash is for cases whose detail is of
-// another sort; see textOf.
+// cases has the texts by kind. A name with a slash is a variant, which textOf selects by the case's detail.
 var cases = map[string]advice{
 	"second_payment": {
 		i18n.Text{"Paid twice", "重复付款"},
 		i18n.Text{
-			"The buyer paid this order twice. The second payment[ of {amount}][ with {provider}] is still with you[; {refunded} of it has gone back].",
+			"The buyer paid this order twice. The second payment[ of {amount}][ with {provider}] is still with you[; {refunded} of it has been refunded].",
 			"买家对该订单付了两次款。第二笔[{amount}][（{provider}）]仍在您的账户中[，其中{refunded}已退回]。",
 		},
 		i18n.Text{
-			"Refund the second payment[, number {trade_no},] in full in {portal}. The order stays paid by the first one. This case closes by itself when all the money is back.",
+			"Refund the second payment[, transaction {trade_no},] in full in {portal}. The order stays paid by the first one. This case closes by itself when all the money is back.",
 			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。款项全部退回后，本事项会自动关闭。",
 		},
 	},
@@ -59,7 +55,7 @@ var cases = map[string]advice{
 			"买家对该订单付了两次款。第二笔（{provider}）[{amount}]仍在您的账户中。",
 		},
 		i18n.Text{
-			"Refund the second payment[, number {trade_no},] in full in {portal}. The order stays paid by the first one. Then close this case: {provider} does not tell us about such refunds.",
+			"Refund the second payment[, transaction {trade_no},] in full in {portal}. The order stays paid by the first one. Then close this case: {provider} does not report such refunds.",
 			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。{provider}不会通知此类退款，退款后请手动关闭本事项。",
 		},
 	},
@@ -78,7 +74,7 @@ var cases = map[string]advice{
 			"买家在订单关闭后付了款[{amount}][（{provider}）]，该笔款项未计入订单。",
 		},
 		i18n.Text{
-			"Refund the payment[, number {trade_no},] in {portal}. This case closes by itself when all the money is back.",
+			"Refund the payment[, transaction {trade_no},] in {portal}. This case closes by itself when all the money is back.",
 			"请在{portal}退回该笔付款[（交易号{trade_no}）]。款项全部退回后，本事项会自动关闭。",
 		},
 	},
@@ -152,7 +148,7 @@ var cases = map[string]advice{
 			"买家向发卡行提出了拒付，银行已划回{amount_or_money}。[拒付原因：{reason}。]",
 		},
 		i18n.Text{
-			"Answer in {portal}[ by {respond_by}]: send proof of the delivery, or accept the loss. Do not refund: the money is gone already. This case closes by itself once the bank has decided.",
+			"Respond in {portal}[ by {respond_by}]: send proof of the delivery, or accept the loss. Do not refund: the money is gone already. This case closes by itself once the bank has decided.",
 			"请[在{respond_by}前]登录{portal}提交发货凭证进行申诉，或接受拒付。款项已被划回，请勿再退款。银行裁定后，本事项会自动关闭。",
 		},
 	},
@@ -244,7 +240,7 @@ var cases = map[string]advice{
 			"{provider}'s statement[ of {day}] has a second payment[ of {amount}] for this order.",
 			"{provider}[ {day}]的账单中，该订单有第二笔付款[{amount}]。",
 		},
-		i18n.Text{"Refund this payment[, number {trade_no},] in {portal}.", "请在{portal}退回该笔付款[（交易号{trade_no}）]。"},
+		i18n.Text{"Refund this payment[, transaction {trade_no},] in {portal}.", "请在{portal}退回该笔付款[（交易号{trade_no}）]。"},
 	},
 	"other_amount": {
 		i18n.Text{"Amounts differ", "金额不一致"},
@@ -279,7 +275,7 @@ var cases = map[string]advice{
 			"By {provider}'s statement[ of {day}], the buyer's bank took {amount_or_money} back.",
 			"{provider}[ {day}]的账单显示，买家的发卡行已划回{amount_or_money}。",
 		},
-		i18n.Text{"Answer the dispute in {portal}, in time.", "请在期限内登录{portal}答复拒付。"},
+		i18n.Text{"Respond to the dispute in {portal}, in time.", "请在期限内登录{portal}答复拒付。"},
 	},
 	"disputed/won": {
 		i18n.Text{"Disputed money came back", "拒付款项已退回"},
@@ -325,9 +321,9 @@ var cases = map[string]advice{
 		},
 	},
 	"/other": {
-		i18n.Text{"Needs a look", "需要核实"},
-		i18n.Text{"Money moved in a way that payonce cannot settle by itself.", "有一笔资金变动无法由系统自动处理。"},
-		i18n.Text{"Compare the order with {portal}, and settle the difference there.", "请将订单与{portal}核对，并在该平台处理差异。"},
+		i18n.Text{"Needs review", "需要核实"},
+		i18n.Text{"Money moved in a way that payonce cannot resolve automatically.", "有一笔资金变动无法由系统自动处理。"},
+		i18n.Text{"Compare the order with {portal}, and resolve the difference there.", "请将订单与{portal}核对，并在该平台处理差异。"},
 	},
 }
 
@@ -381,7 +377,7 @@ func textOf(c Case) advice {
 	return cases["/other"]
 }
 
-// Describe tells what happened and what to do.
+// Describe explains what happened and what to do.
 func Describe(locale i18n.Locale, c Case) Advice {
 	facts := i18n.Facts{
 		"order": c.OrderID, "provider": ProviderName(locale, c.provider()), "portal": PortalName(locale, c.provider()), "lines": c.fact("lines"),
@@ -390,18 +386,18 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	}
 	facts["amount_or_money"] = either(facts["amount"], i18n.Text{"the money", "款项"}[locale.Language])
 	if day, err := time.Parse(time.DateOnly, c.fact("day")); err == nil {
-		facts["day"] = i18n.Locale{Language: locale.Language, Now: locale.Now}.Day(day) // it is the provider's day, whatever our clock
+		facts["day"] = i18n.Locale{Language: locale.Language, Now: locale.Now}.Day(day) // the provider's day must not shift with the user's time zone
 	}
 	due, err := time.Parse(time.RFC3339, c.fact("respond_by"))
 	if err == nil {
 		facts["respond_by"] = locale.Moment(due)
 	}
 	text := textOf(c)
-	told := Advice{Title: locale.Format(text.title, facts), Happened: locale.Sentence(text.happened, facts), ToDo: locale.Sentence(text.todo, facts), Due: due}
+	result := Advice{Title: locale.Format(text.title, facts), Happened: locale.Sentence(text.happened, facts), ToDo: locale.Sentence(text.todo, facts), Due: due}
 	if strings.Contains(text.todo[i18n.English], "{portal}") {
-		told.Portal, told.PortalName = providers.Describe(c.provider()).PortalURL, PortalName(locale, c.provider())
+		result.Portal, result.PortalName = providers.Describe(c.provider()).PortalURL, PortalName(locale, c.provider())
 	}
-	return told
+	return result
 }
 
 func either(text, otherwise string) string {
@@ -411,7 +407,7 @@ func either(text, otherwise string) string {
 	return text
 }
 
-// formatAmount is an amount in a detail, without its sign: the texts say which way it went.
+// formatAmount formats an amount of the detail without its sign, because the texts state the direction.
 func formatAmount(locale i18n.Locale, c Case, name string) string {
 	amount, err := strconv.ParseInt(c.fact(name), 10, 64)
 	if err != nil || amount == 0 {

@@ -33,8 +33,8 @@ func TestCases(t *testing.T) {
 	for _, kind := range append(kinds, "of a later version") {
 		for _, detail := range []map[string]any{nil, {}, full, {"provider": "2c2p"}, {"provider": "alipay", "day": "2026-12-18", "lines": 300.0}} {
 			for l := range i18n.Languages {
-				told := casetext.Describe(i18n.Locale{Language: l, Now: now}, casetext.Case{Kind: kind, OrderID: "tea-1", Currency: "CNY", Detail: detail})
-				for _, text := range []string{told.Title, told.Happened, told.ToDo} {
+				result := casetext.Describe(i18n.Locale{Language: l, Now: now}, casetext.Case{Kind: kind, OrderID: "tea-1", Currency: "CNY", Detail: detail})
+				for _, text := range []string{result.Title, result.Happened, result.ToDo} {
 					require.NotEmpty(t, text, kind)
 					require.NotRegexp(t, gaps, text, kind)
 				}
@@ -42,14 +42,14 @@ func TestCases(t *testing.T) {
 		}
 	}
 	full["refunded"] = 0.0
-	told := casetext.Describe(i18n.Locale{Now: now}, casetext.Case{Kind: "dispute", Detail: full})
-	require.Equal(t, "Answer in Stripe's dashboard by 27 December at 12:00 UTC: send proof of the delivery", strings.Split(told.ToDo, ",")[0])
-	require.Equal(t, time.Date(2026, 12, 27, 12, 0, 0, 0, time.UTC), told.Due.UTC())
-	require.Contains(t, told.Happened, "Reason given: the goods did not arrive.")
-	require.Equal(t, "https://dashboard.stripe.com", told.Portal)
+	result := casetext.Describe(i18n.Locale{Now: now}, casetext.Case{Kind: "dispute", Detail: full})
+	require.Equal(t, "Respond in Stripe's dashboard by 27 December at 12:00 UTC: send proof of the delivery", strings.Split(result.ToDo, ",")[0])
+	require.Equal(t, time.Date(2026, 12, 27, 12, 0, 0, 0, time.UTC), result.Due.UTC())
+	require.Contains(t, result.Happened, "Reason given: the goods did not arrive.")
+	require.Equal(t, "https://dashboard.stripe.com", result.Portal)
 	require.Empty(t, casetext.Describe(i18n.Locale{}, casetext.Case{Kind: "oversold", Provider: "stripe"}).Portal, "there is nothing to do there")
-	told = casetext.Describe(i18n.Locale{Now: now}, casetext.Case{Kind: "refund_undelivered", Detail: map[string]any{"refund_id": "r1"}})
-	require.Contains(t, told.ToDo, "WeChat Pay's merchant platform")
+	result = casetext.Describe(i18n.Locale{Now: now}, casetext.Case{Kind: "refund_undelivered", Detail: map[string]any{"refund_id": "r1"}})
+	require.Contains(t, result.ToDo, "WeChat Pay's merchant platform")
 }
 
 func TestMain(m *testing.M) { pgtest.Main(m) }

@@ -72,7 +72,7 @@ var refundFailures = map[psp.RefundFailure]i18n.Text{
 	psp.RefundAlreadyMade:        {"All of this payment has been refunded already.", "该笔付款已全额退款。"},
 	psp.RefundTooLarge:           {"The amount is more than what is left of the payment.", "退款金额超过可退余额。"},
 	psp.RefundFullOnly:           {"This payment can only be refunded as a whole.", "该笔付款仅支持全额退款。"},
-	psp.RefundDisputed:           {"The buyer disputes this payment, so it cannot be refunded. Answer the dispute instead.", "买家已对该笔付款提出拒付，无法退款，请处理拒付。"},
+	psp.RefundDisputed:           {"The buyer disputes this payment, so it cannot be refunded. Respond to the dispute instead.", "买家已对该笔付款提出拒付，无法退款，请处理拒付。"},
 	psp.RefundNotAllowed:         {"The provider does not allow a refund of this payment.", "支付渠道不允许对该笔付款退款。"},
 	psp.RefundRejectedByOperator: {"Somebody looked it up at the provider and recorded that it was refused.", "经人工在支付渠道核实，退款已被拒绝。"},
 }
