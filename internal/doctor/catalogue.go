@@ -70,14 +70,14 @@ const (
 	ProviderCertificateExpiring Code = "provider_certificate_expiring"
 )
 
-// explanation is what does not depend on the database looked at.
+// explanation is the fixed part of a finding.
 type explanation struct {
 	severity Severity
 	why, do  string
 }
 
-// serveAsks is who does the work that is found undone.
-const serveAsks = "Start `payonce serve`, or run `payonce reconcile` once: both query the providers. `payonce orders show` shows one order. " +
+// startReconciler is the advice for overdue status queries.
+const startReconciler = "Start `payonce serve`, or run `payonce reconcile` once: both query the providers. `payonce orders show` shows one order. " +
 	"If the provider is no longer in the settings: docs/support.md says what to do."
 
 var catalogue = map[Code]explanation{
@@ -167,10 +167,10 @@ var catalogue = map[Code]explanation{
 		"Run SELECT guard.schedule_purge() as the owner: its hint has the statements to run in the other database."},
 	KeysInDoubt: {Warning, "A server died or got no response while it worked on these, and nobody has found out since whether the work was done: " +
 		"clients still wait for the result.",
-		"List them with `payonce keys list --state in_doubt`. " + serveAsks +
+		"List them with `payonce keys list --state in_doubt`. " + startReconciler +
 			" Keys of `payonce proxy` (scope proxy/…) or of your own service need an operator: `payonce keys resolve`."},
-	ChargesOverdue: {Warning, "The status of these charges is not being queried: an order that is paid may look unpaid.", serveAsks},
-	RefundsOverdue: {Warning, "The status of these refunds is not being queried.", serveAsks},
+	ChargesOverdue: {Warning, "The status of these charges is not being queried: an order that is paid may look unpaid.", startReconciler},
+	RefundsOverdue: {Warning, "The status of these refunds is not being queried.", startReconciler},
 	OutboxBacklog: {Warning, "Your shop gets no webhooks about paid orders, refunds and cases.",
 		"`payonce events list` shows the merchant and the last result. Configure an endpoint that returns 2xx, or poll /v1/events: docs/webhooks.md."},
 	PublicKeyValid: {Problem, "`payonce dev` has used this database. Its key is printed in the README, so anybody can charge, refund and change stock.",
@@ -209,8 +209,8 @@ var catalogue = map[Code]explanation{
 		"Pay one cent, and see that the order becomes paid within seconds."},
 }
 
-// found makes a finding of this kind.
-func (c Code) found(what string, args ...any) Finding {
+// newFinding formats a finding of this kind.
+func (c Code) newFinding(what string, args ...any) Finding {
 	e := catalogue[c]
 	return Finding{Code: c, Severity: e.severity, What: fmt.Sprintf(what, args...), Why: e.why, Do: e.do}
 }

@@ -20,7 +20,7 @@ func checkCertificates(providers []psp.Provider, now time.Time) []Finding {
 			continue
 		}
 		if expiry := holder.CertificateExpiry(); !expiry.IsZero() && expiry.Sub(now) < certificateNotice {
-			found = append(found, ProviderCertificateExpiring.found("%s: the application certificate is valid until %s",
+			found = append(found, ProviderCertificateExpiring.newFinding("%s: the application certificate is valid until %s",
 				provider.Name(), expiry.UTC().Format(time.RFC3339)))
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/payonce/payonce/internal/database/citus"
 )
 
-// layoutFaultsSQL lists what is not with the keys of its merchant.
+// layoutFaultsSQL lists the tables and functions that are not colocated with their merchant's keys.
 const layoutFaultsSQL = `
 WITH placed AS (
     SELECT logicalrelid::text AS name, colocationid FROM pg_catalog.pg_dist_partition
@@ -46,7 +46,7 @@ func CheckLayout(ctx context.Context, db citus.DB) ([]Finding, error) {
 	if faults == "" {
 		return nil, nil
 	}
-	return []Finding{CitusLayout.found("not distributed by merchant together with the keys: %s", faults)}, nil
+	return []Finding{CitusLayout.newFinding("not distributed by merchant together with the keys: %s", faults)}, nil
 }
 
 // HasNodeDown reports whether a Citus node is faulty, so that queries across merchants may fail.
@@ -54,7 +54,7 @@ func (r Report) HasNodeDown() bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Code == CitusNode })
 }
 
-func checkCitus(ctx context.Context, p *patient) ([]Finding, error) {
+func checkCitus(ctx context.Context, p *target) ([]Finding, error) {
 	found, err := CheckLayout(ctx, p.conn)
 	if err != nil || found != nil {
 		return found, err
@@ -67,7 +67,7 @@ func checkCitus(ctx context.Context, p *patient) ([]Finding, error) {
 		return nil, fmt.Errorf("reach the Citus nodes: %w", err)
 	}
 	for _, fault := range faults {
-		found = append(found, CitusNode.found("%s", fault))
+		found = append(found, CitusNode.newFinding("%s", fault))
 	}
 	return found, nil
 }

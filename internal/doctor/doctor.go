@@ -1,8 +1,7 @@
-// Package doctor looks at a database and its server for what endangers the
-// guard's promise, or will: settings that lose a committed claim, a schema
-// that the program was not made for, work that nobody does.
+// Package doctor checks a database and its server for risks to exactly-once payments: settings that can lose a committed
+// claim, a schema of another version, and overdue work.
 //
-// It changes nothing, and runs as any role; what the role may not see is told.
+// It changes nothing and runs as any role. It reports what the role is not allowed to see.
 package doctor
 
 import (
@@ -13,27 +12,27 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Severity tells how bad a finding is.
+// Severity ranks a finding.
 type Severity string
 
 const (
 	// Problem means that money may move twice, or that requests fail.
 	Problem Severity = "problem"
-	// Warning means that it works now and will not go well.
+	// Warning means that payonce works now but is at risk.
 	Warning Severity = "warning"
-	// Note is good to know; nothing has to be done.
+	// Note is informational and needs no action.
 	Note Severity = "note"
 )
 
-// Finding is one thing found.
+// Finding is one result of a check.
 type Finding struct {
 	Code     Code     `json:"code"`
 	Severity Severity `json:"severity"`
-	// What is so here, with the names and figures of this database.
+	// What describes the finding, with this database's names and figures.
 	What string `json:"what"`
-	// Why it matters.
+	// Why explains the risk.
 	Why string `json:"why"`
-	// Do is what to do about it.
+	// Do is the remedy.
 	Do string `json:"do"`
 }
 
@@ -46,7 +45,7 @@ type Report struct {
 	Findings []Finding `json:"findings"`
 }
 
-// Healthy tells whether nothing has to be done: notes do not count.
+// Healthy reports whether there are no findings other than notes.
 func (r Report) Healthy() bool {
 	for _, finding := range r.Findings {
 		if finding.Severity != Note {
@@ -56,63 +55,62 @@ func (r Report) Healthy() bool {
 	return true
 }
 
-// patient is what the checks look at.
-type patient struct {
+// target is the database that is being checked.
+type target struct {
 	conn *pgx.Conn
 	now  func() time.Time
-	// guard and payments tell which schemas are installed, callable whether the
-	// role may use them.
+	// guard and payments say which schemas are installed, and callable whether the role may use them.
 	guard, payments, callable bool
 }
 
 // check looks for a few related findings.
 type check struct {
 	name string
-	look func(context.Context, *patient) ([]Finding, error)
-	// needs says without which schema there is nothing to look at.
-	needs func(*patient) bool
+	look func(context.Context, *target) ([]Finding, error)
+	// needs reports whether the check applies to this database.
+	needs func(*target) bool
 }
 
-func always(*patient) bool          { return true }
-func hasGuard(p *patient) bool      { return p.guard }
-func callsGuard(p *patient) bool    { return p.guard && p.callable }
-func callsPayments(p *patient) bool { return p.payments && p.callable }
+func always(*target) bool          { return true }
+func hasGuard(p *target) bool      { return p.guard }
+func callsGuard(p *target) bool    { return p.guard && p.callable }
+func callsPayments(p *target) bool { return p.payments && p.callable }
 
-// checks are all that the doctor looks at, in the order of the report.
+// checks lists all checks in the order of the report.
 func checks() []check {
 	return []check{
-		{"server version", serverVersion, always},
-		{"crash safety", crashSafety, always},
-		{"synchronous commit", synchronousCommit, always},
-		{"standbys", standbys, always},
-		{"warnings", warnings, always},
-		{"read-only", readOnly, always},
-		{"WAL level", walLevel, always},
-		{"pooler", pooler, always},
-		{"transport", transport, always},
-		{"clock", clock, always},
-		{"schema", schema, always},
-		{"guard version", guardVersion, callsGuard},
-		{"a request", request, callsGuard},
-		{"key table", keyTable, hasGuard},
-		{"grants", grants, hasGuard},
-		{"keys", keys, callsGuard},
-		{"purge job", purgeJob, callsGuard},
+		{"server version", checkServerVersion, always},
+		{"crash safety", checkCrashSafety, always},
+		{"synchronous commit", checkSynchronousCommit, always},
+		{"standbys", checkStandbys, always},
+		{"warnings", checkWarnings, always},
+		{"read-only", checkReadOnly, always},
+		{"WAL level", checkWALLevel, always},
+		{"pooler", checkPooler, always},
+		{"transport", checkTransport, always},
+		{"clock", checkClock, always},
+		{"schema", checkSchema, always},
+		{"guard version", checkGuardVersion, callsGuard},
+		{"a request", checkRequest, callsGuard},
+		{"key table", checkKeyTable, hasGuard},
+		{"grants", checkGrants, hasGuard},
+		{"keys", checkKeys, callsGuard},
+		{"purge job", checkPurgeJob, callsGuard},
 		{"Citus", checkCitus, callsPayments},
 		{"API keys", checkAPIKeys, callsPayments},
 		{"identity counters", checkCounters, callsPayments},
-		{"backlog", backlog, callsPayments},
+		{"backlog", checkBacklog, callsPayments},
 		{"recovery", checkRecovery, callsPayments},
 	}
 }
 
-// Examine runs every check over one connection. It returns an error only when
-// the database cannot be asked at all; a check that fails is a finding.
+// Examine runs every check over one connection. It returns an error only if the database cannot be queried at all. A check
+// that fails becomes a finding.
 func Examine(ctx context.Context, conn *pgx.Conn) (Report, error) {
-	return examine(ctx, &patient{conn: conn, now: time.Now})
+	return examine(ctx, &target{conn: conn, now: time.Now})
 }
 
-func examine(ctx context.Context, p *patient) (Report, error) {
+func examine(ctx context.Context, p *target) (Report, error) {
 	report := Report{Findings: []Finding{}}
 	err := p.conn.QueryRow(ctx, `
 		SELECT pg_catalog.current_setting('server_version'), pg_catalog.current_database(), current_user,
@@ -136,7 +134,7 @@ func examine(ctx context.Context, p *patient) (Report, error) {
 			if p.conn.IsClosed() {
 				return report, fmt.Errorf("check %s: %w", c.name, err)
 			}
-			found = append(found, CheckFailed.found("%s: %v", c.name, err))
+			found = append(found, CheckFailed.newFinding("%s: %v", c.name, err))
 		}
 		report.Findings = append(report.Findings, found...)
 	}

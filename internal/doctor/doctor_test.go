@@ -245,8 +245,8 @@ func makeHealthy(t *testing.T, conn *pgx.Conn) {
 
 func TestServerVersion(t *testing.T) {
 	t.Parallel()
-	require.Empty(t, judgeVersion(150000))
-	require.Equal(t, ServerUnsupported, judgeVersion(140012)[0].Code)
+	require.Empty(t, evaluateVersion(150000))
+	require.Equal(t, ServerUnsupported, evaluateVersion(140012)[0].Code)
 }
 
 func TestClock(t *testing.T) {
@@ -255,7 +255,7 @@ func TestClock(t *testing.T) {
 	for name, skewed := range map[string]bool{"0s": false, "2s": false, "-2s": false, "1m": true, "-1m": true} {
 		shift, err := time.ParseDuration(name)
 		require.NoError(t, err)
-		found, err := clock(t.Context(), &patient{conn: conn, now: func() time.Time { return time.Now().Add(shift) }})
+		found, err := checkClock(t.Context(), &target{conn: conn, now: func() time.Time { return time.Now().Add(shift) }})
 		require.NoError(t, err)
 		require.Equal(t, skewed, len(found) == 1 && found[0].Code == ClockSkew, name)
 	}

@@ -18,11 +18,11 @@ func CheckPublicKey(ctx context.Context, db guard.DB) ([]Finding, error) {
 	if !valid {
 		return nil, nil
 	}
-	return []Finding{PublicKeyValid.found("the API key sk_dev_payonce is valid in this database")}, nil
+	return []Finding{PublicKeyValid.newFinding("the API key sk_dev_payonce is valid in this database")}, nil
 }
 
 // checkAPIKeys accepts the public key while payonce dev is the server that started last.
-func checkAPIKeys(ctx context.Context, p *patient) ([]Finding, error) {
+func checkAPIKeys(ctx context.Context, p *target) ([]Finding, error) {
 	stored, err := payments.ReadPolicy(ctx, p.conn)
 	if err != nil || stored.Simulated {
 		return nil, err
@@ -30,7 +30,7 @@ func checkAPIKeys(ctx context.Context, p *patient) ([]Finding, error) {
 	return CheckPublicKey(ctx, p.conn)
 }
 
-func checkCounters(ctx context.Context, p *patient) ([]Finding, error) {
+func checkCounters(ctx context.Context, p *target) ([]Finding, error) {
 	var tables []string
 	if err := p.conn.QueryRow(ctx, `SELECT ARRAY(SELECT c.table_name FROM payments.list_lagging_counters() AS c)`).Scan(&tables); err != nil {
 		return nil, fmt.Errorf("compare the identity counters with their tables: %w", err)
@@ -38,5 +38,5 @@ func checkCounters(ctx context.Context, p *patient) ([]Finding, error) {
 	if len(tables) == 0 {
 		return nil, nil
 	}
-	return []Finding{CountersBehind.found("the identity counter is below an ID that is in use in %s", strings.Join(tables, ", "))}, nil
+	return []Finding{CountersBehind.newFinding("the identity counter is below an ID that is in use in %s", strings.Join(tables, ", "))}, nil
 }

@@ -62,7 +62,7 @@ func CheckAccounts(ctx context.Context, db guard.DB, accounts Accounts) (Report,
 		if o.Account == "" {
 			source = "the environment"
 		}
-		report.Findings = append(report.Findings, AccountMissing.found(
+		report.Findings = append(report.Findings, AccountMissing.newFinding(
 			"merchant %s: %d unresolved charges or refunds need a %s account that is missing from %s", o.Merchant, o.Count, o.Provider, source))
 	}
 	return report, nil

@@ -10,22 +10,20 @@ import (
 )
 
 const (
-	// askTime bounds what is asked of one provider.
-	askTime = 30 * time.Second
-	// maxAhead is how far a provider's clock may be from ours. WeChat Pay refuses
-	// signatures that are five minutes off, and the Date of an answer has seconds.
-	maxAhead = time.Minute
+	// providerTimeout limits the check of one provider.
+	providerTimeout = 30 * time.Second
+	// maxProviderSkew is the tolerated difference from a provider's clock. WeChat Pay rejects signatures that are five
+	// minutes off, and a response's Date header is accurate only to the second.
+	maxProviderSkew = time.Minute
 )
 
-// troubles are the kinds of findings that the providers' troubles are.
-var troubles = map[psp.TroubleKind]Code{
+var codeByTrouble = map[psp.TroubleKind]Code{
 	psp.TroubleOther: ProviderAnswer, psp.TroubleUnreachable: ProviderUnreachable, psp.TroubleClock: ProviderClock,
 	psp.TroubleKey: ProviderKey, psp.TroubleProviderKey: ProviderPublicKey, psp.TroubleCertificate: ProviderCertificate,
 	psp.TroubleAccount: ProviderAccount, psp.TroubleContract: ProviderContract,
 }
 
-// AskProviders has each provider answer a signed call that moves no money, and tells which
-// settings do not work.
+// AskProviders sends each provider a signed request that moves no money, and reports the settings that do not work.
 func AskProviders(ctx context.Context, providers []psp.Provider) Report {
 	found := make([][]Finding, len(providers))
 	report := Report{Findings: []Finding{}}
@@ -33,7 +31,7 @@ func AskProviders(ctx context.Context, providers []psp.Provider) Report {
 	for i, provider := range providers {
 		if checker, can := provider.(psp.Checker); can {
 			report.Checks++
-			asked.Go(func() { found[i] = ask(ctx, provider.Name(), checker) })
+			asked.Go(func() { found[i] = checkProvider(ctx, provider.Name(), checker) })
 		}
 	}
 	asked.Wait()
@@ -44,39 +42,39 @@ func AskProviders(ctx context.Context, providers []psp.Provider) Report {
 	return report
 }
 
-func ask(ctx context.Context, name string, checker psp.Checker) []Finding {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+func checkProvider(ctx context.Context, name string, checker psp.Checker) []Finding {
+	ctx, cancel := context.WithTimeout(ctx, providerTimeout)
 	defer cancel()
 	ctx, ahead := psp.WatchClock(ctx)
 	complaints := checker.Check(ctx)
 	var found []Finding
-	if off := ahead().Round(time.Second); off.Abs() > maxAhead {
-		found = append(found, ProviderClock.found("%s: this machine's clock is %s", name, behind(off)))
+	if off := ahead().Round(time.Second); off.Abs() > maxProviderSkew {
+		found = append(found, ProviderClock.newFinding("%s: this machine's clock is %s", name, describeSkew(off)))
 	}
 	for _, trouble := range complaints {
 		if len(found) > 0 && (trouble.Kind == psp.TroubleClock || trouble.Kind == psp.TroubleKey) {
-			continue // the clock is why
+			continue // the clock skew explains it
 		}
-		finding := troubles[trouble.Kind].found("%s: %s", name, trouble.What)
+		finding := codeByTrouble[trouble.Kind].newFinding("%s: %s", name, trouble.What)
 		if trouble.Do != "" {
 			finding.Do = trouble.Do
 		}
 		found = append(found, finding)
 	}
 	if len(found) == 0 {
-		found = append(found, ProviderWorks.found("%s: accepted a signed request", name))
+		found = append(found, ProviderWorks.newFinding("%s: accepted a signed request", name))
 	}
 	return found
 }
 
-func behind(off time.Duration) string {
+func describeSkew(off time.Duration) string {
 	if off < 0 {
 		return fmt.Sprintf("%s ahead of the provider's", -off)
 	}
 	return fmt.Sprintf("%s behind the provider's", off)
 }
 
-// With is the report with what another one found.
+// With returns the report merged with another one.
 func (r Report) With(other Report) Report {
 	r.Checks += other.Checks
 	r.Findings = append(r.Findings, other.Findings...)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func checkRecovery(ctx context.Context, p *patient) ([]Finding, error) {
+func checkRecovery(ctx context.Context, p *target) ([]Finding, error) {
 	var since, detectedAt *time.Time
 	var waiting int64
 	err := p.conn.QueryRow(ctx, `SELECT min(since), min(detected_at), coalesce(min(waiting), 0) FROM payments.recovery_status() WHERE ended_at IS NULL`).
@@ -17,5 +17,5 @@ func checkRecovery(ctx context.Context, p *patient) ([]Finding, error) {
 	if since == nil {
 		return nil, nil
 	}
-	return []Finding{RecoveryOpen.found("commits between %s and %s may be lost; orders waiting for a look-up: %d", when(since), when(detectedAt), waiting)}, nil
+	return []Finding{RecoveryOpen.newFinding("commits between %s and %s may be lost; orders waiting for a look-up: %d", formatTime(since), formatTime(detectedAt), waiting)}, nil
 }

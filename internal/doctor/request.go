@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// request claims and completes a key as a request does, and rolls that back.
-func request(ctx context.Context, p *patient) ([]Finding, error) {
+// checkRequest claims and completes a key as a request does, and rolls that back.
+func checkRequest(ctx context.Context, p *target) ([]Finding, error) {
 	tx, err := p.conn.Begin(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("begin a claim: %w", err)
@@ -27,11 +27,11 @@ func request(ctx context.Context, p *patient) ([]Finding, error) {
 	case refused.Code == "42501" || refused.Code == "25006":
 		return nil, nil // a role without rights and a read-only session have findings of their own
 	default:
-		return []Finding{RequestsFail.found("%v", err)}, nil
+		return []Finding{RequestsFail.newFinding("%v", err)}, nil
 	}
 }
 
-// hiddenWarnings are the places that keep warnings from a session, as in commitSettings.
+// hiddenWarnings lists the settings that suppress warnings, from the same sources as commitSettings.
 const hiddenWarnings = `
 SELECT 'client_min_messages is error here, by ' || s.source
   FROM pg_catalog.pg_settings AS s
@@ -46,7 +46,7 @@ SELECT 'client_min_messages is error for ' || pg_catalog.concat_ws(' in ', 'role
    AND (s.setdatabase = 0 OR d.datname = pg_catalog.current_database())
  ORDER BY 1`
 
-func warnings(ctx context.Context, p *patient) ([]Finding, error) {
+func checkWarnings(ctx context.Context, p *target) ([]Finding, error) {
 	rows, err := p.conn.Query(ctx, hiddenWarnings)
 	if err != nil {
 		return nil, fmt.Errorf("read client_min_messages: %w", err)
@@ -57,7 +57,7 @@ func warnings(ctx context.Context, p *patient) ([]Finding, error) {
 	}
 	var found []Finding
 	for _, place := range places {
-		found = append(found, WarningsHidden.found("%s", place))
+		found = append(found, WarningsHidden.newFinding("%s", place))
 	}
 	return found, nil
 }

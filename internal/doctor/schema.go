@@ -15,11 +15,11 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-// schema compares the migrations that ran with the program's. A database with
-// the guard alone has none, and is judged by the guard's version.
-func schema(ctx context.Context, p *patient) ([]Finding, error) {
+// checkSchema compares the applied migrations with the program's. A database that has only the guard has no migrations, so
+// checkGuardVersion covers it.
+func checkSchema(ctx context.Context, p *target) ([]Finding, error) {
 	if !p.guard && !p.payments {
-		return []Finding{SchemaMissing.found("schemas guard and payments do not exist in this database")}, nil
+		return []Finding{SchemaMissing.newFinding("schemas guard and payments do not exist in this database")}, nil
 	}
 	if !p.payments {
 		return nil, nil
@@ -32,11 +32,11 @@ func schema(ctx context.Context, p *patient) ([]Finding, error) {
 	}
 	want := migrations.Newest
 	if readable == nil {
-		return []Finding{SchemaOld.found("the database has no table %s, this program needs schema version %d",
+		return []Finding{SchemaOld.newFinding("the database has no table %s, this program needs schema version %d",
 			migrations.VersionTable, want)}, nil
 	}
 	if !*readable {
-		return []Finding{SchemaHidden.found("no right to read %s", migrations.VersionTable)}, nil
+		return []Finding{SchemaHidden.newFinding("no right to read %s", migrations.VersionTable)}, nil
 	}
 	var have int32
 	if err := p.conn.QueryRow(ctx, `SELECT version FROM `+migrations.VersionTable).Scan(&have); err != nil {
@@ -44,28 +44,28 @@ func schema(ctx context.Context, p *patient) ([]Finding, error) {
 	}
 	switch {
 	case have < want:
-		return []Finding{SchemaOld.found("the database has schema version %d, this program needs %d", have, want)}, nil
+		return []Finding{SchemaOld.newFinding("the database has schema version %d, this program needs %d", have, want)}, nil
 	case have > want:
-		return []Finding{SchemaNew.found("the database has schema version %d, this program knows %d", have, want)}, nil
+		return []Finding{SchemaNew.newFinding("the database has schema version %d, this program knows %d", have, want)}, nil
 	}
 	return nil, nil
 }
 
-func guardVersion(ctx context.Context, p *patient) ([]Finding, error) {
+func checkGuardVersion(ctx context.Context, p *target) ([]Finding, error) {
 	var have int
 	if err := p.conn.QueryRow(ctx, `SELECT guard.version()`).Scan(&have); err != nil {
 		return nil, fmt.Errorf("query the guard's version: %w", err)
 	}
 	switch {
 	case have < guardsql.Version:
-		return []Finding{GuardOld.found("guard version %d is installed, this program has %d", have, guardsql.Version)}, nil
+		return []Finding{GuardOld.newFinding("guard version %d is installed, this program has %d", have, guardsql.Version)}, nil
 	case have > guardsql.Version:
-		return []Finding{GuardNew.found("guard version %d is installed, this program has %d", have, guardsql.Version)}, nil
+		return []Finding{GuardNew.newFinding("guard version %d is installed, this program has %d", have, guardsql.Version)}, nil
 	}
 	return nil, nil
 }
 
-func keyTable(ctx context.Context, p *patient) ([]Finding, error) {
+func checkKeyTable(ctx context.Context, p *target) ([]Finding, error) {
 	var unlogged bool
 	err := p.conn.QueryRow(ctx, `
 		SELECT c.relpersistence = 'u'
@@ -78,13 +78,13 @@ func keyTable(ctx context.Context, p *patient) ([]Finding, error) {
 	if !unlogged {
 		return nil, nil
 	}
-	return []Finding{KeysUnlogged.found("guard.idempotency_keys is unlogged")}, nil
+	return []Finding{KeysUnlogged.newFinding("guard.idempotency_keys is unlogged")}, nil
 }
 
 var ourFunction = regexp.MustCompile(`\b((?:guard|payments)\.\w+)\(`)
 
-// called are the functions that the server calls.
-func called(p *patient) []string {
+// listCalledFunctions returns the SQL functions that the server calls.
+func listCalledFunctions(p *target) []string {
 	statements := append(guard.Statements(), "CALL guard.purge()", "SELECT guard.purge_job()", "SELECT guard.version()")
 	if p.payments {
 		statements = append(statements, payments.Statements()...)
@@ -99,8 +99,8 @@ func called(p *patient) []string {
 	return slices.Compact(names)
 }
 
-// grantsSQL tells which of the functions a role may not call, a missing one
-// among them, and where it may not even use the schema.
+// grantsSQL lists the given functions that a role cannot call, because they are missing or because it lacks a privilege on
+// them or on their schema.
 const grantsSQL = `
 SELECT n.name
   FROM pg_catalog.unnest($2::pg_catalog.text[]) AS n (name)
@@ -113,7 +113,7 @@ SELECT n.name
           AND pg_catalog.has_function_privilege($1::pg_catalog.name, p.oid, 'EXECUTE'))
  ORDER BY 1`
 
-// wideSQL lists what payonce_app, or everybody, may do beside calling functions.
+// wideSQL lists the excess privileges: any of PUBLIC, and those of payonce_app other than calling functions.
 const wideSQL = `
 SELECT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE 'payonce_app' END || ' may ' || a.privilege_type || ' ' || o.name
   FROM (SELECT c.oid::pg_catalog.regclass::pg_catalog.text, c.relacl, false
@@ -132,46 +132,46 @@ SELECT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE 'payonce_app' END || ' may ' || 
     OR NOT o.callable AND a.grantee = (SELECT r.oid FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app')
  ORDER BY 1`
 
-func grants(ctx context.Context, p *patient) ([]Finding, error) {
+func checkGrants(ctx context.Context, p *target) ([]Finding, error) {
 	var exists bool
 	err := p.conn.QueryRow(ctx, `SELECT pg_catalog.to_regrole('payonce_app') IS NOT NULL`).Scan(&exists)
 	if err != nil {
 		return nil, fmt.Errorf("look for role payonce_app: %w", err)
 	}
 	if !exists {
-		return []Finding{GrantsMissing.found("role payonce_app does not exist")}, nil
+		return []Finding{GrantsMissing.newFinding("role payonce_app does not exist")}, nil
 	}
 	var found []Finding
-	lacks, err := p.names(ctx, grantsSQL, "payonce_app", called(p))
+	lacks, err := p.names(ctx, grantsSQL, "payonce_app", listCalledFunctions(p))
 	if err != nil {
 		return nil, err
 	}
 	if len(lacks) > 0 {
-		found = append(found, GrantsMissing.found("payonce_app may not call %s", strings.Join(lacks, ", ")))
+		found = append(found, GrantsMissing.newFinding("payonce_app may not call %s", strings.Join(lacks, ", ")))
 	}
 	var role string
 	if err := p.conn.QueryRow(ctx, `SELECT current_user`).Scan(&role); err != nil {
 		return nil, fmt.Errorf("query the role: %w", err)
 	}
-	mine, err := p.names(ctx, grantsSQL, role, called(p))
+	mine, err := p.names(ctx, grantsSQL, role, listCalledFunctions(p))
 	if err != nil {
 		return nil, err
 	}
 	if len(mine) > len(lacks) {
-		found = append(found, RoleWithoutGrants.found("role %s may not call %s", role, strings.Join(mine, ", ")))
+		found = append(found, RoleWithoutGrants.newFinding("role %s may not call %s", role, strings.Join(mine, ", ")))
 	}
 	wide, err := p.names(ctx, wideSQL)
 	if err != nil {
 		return nil, err
 	}
 	if len(wide) > 0 {
-		found = append(found, GrantsTooWide.found("%s", strings.Join(wide, ", ")))
+		found = append(found, GrantsTooWide.newFinding("%s", strings.Join(wide, ", ")))
 	}
 	return found, nil
 }
 
 // names collects the text of a one-column query.
-func (p *patient) names(ctx context.Context, sql string, args ...any) ([]string, error) {
+func (p *target) names(ctx context.Context, sql string, args ...any) ([]string, error) {
 	rows, err := p.conn.Query(ctx, sql, args...)
 	if err != nil {
 		return nil, fmt.Errorf("read the privileges: %w", err)

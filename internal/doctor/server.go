@@ -10,32 +10,31 @@ import (
 )
 
 const (
-	// oldestServer is the first version whose features the functions use, as
-	// server_version_num.
+	// oldestServer is the minimum server_version_num that the SQL functions need.
 	oldestServer = 150000
 	// clockTolerance is well below the five minutes that providers allow a
 	// signature's time to be off.
 	clockTolerance = 5 * time.Second
 )
 
-func serverVersion(ctx context.Context, p *patient) ([]Finding, error) {
+func checkServerVersion(ctx context.Context, p *target) ([]Finding, error) {
 	var number int
 	err := p.conn.QueryRow(ctx, `SELECT pg_catalog.current_setting('server_version_num')::pg_catalog.int4`).Scan(&number)
 	if err != nil {
 		return nil, fmt.Errorf("read the server's version: %w", err)
 	}
-	return judgeVersion(number), nil
+	return evaluateVersion(number), nil
 }
 
-func judgeVersion(number int) []Finding {
+func evaluateVersion(number int) []Finding {
 	if number >= oldestServer {
 		return nil
 	}
-	return []Finding{ServerUnsupported.found("the server is PostgreSQL %d", number/10000)}
+	return []Finding{ServerUnsupported.newFinding("the server is PostgreSQL %d", number/10000)}
 }
 
-// crashSafety: https://www.postgresql.org/docs/current/runtime-config-wal.html#GUC-FSYNC
-func crashSafety(ctx context.Context, p *patient) ([]Finding, error) {
+// checkCrashSafety follows https://www.postgresql.org/docs/current/runtime-config-wal.html#GUC-FSYNC
+func checkCrashSafety(ctx context.Context, p *target) ([]Finding, error) {
 	var fsync, pages string
 	err := p.conn.QueryRow(ctx, `
 		SELECT pg_catalog.current_setting('fsync'), pg_catalog.current_setting('full_page_writes')`).Scan(&fsync, &pages)
@@ -44,17 +43,16 @@ func crashSafety(ctx context.Context, p *patient) ([]Finding, error) {
 	}
 	var found []Finding
 	if fsync == "off" {
-		found = append(found, FsyncOff.found("fsync is off"))
+		found = append(found, FsyncOff.newFinding("fsync is off"))
 	}
 	if pages == "off" {
-		found = append(found, FullPageWritesOff.found("full_page_writes is off"))
+		found = append(found, FullPageWritesOff.newFinding("full_page_writes is off"))
 	}
 	return found, nil
 }
 
-// commitSettings are the values of synchronous_commit that matter: this
-// session's, unless a setting of the role or database made it, and those of
-// each role and database that a server could work with here.
+// commitSettings lists every value of synchronous_commit that a server could get here: each role's and database's setting,
+// and this session's if it has another source.
 const commitSettings = `
 SELECT s.setting, 'here, by ' || s.source
   FROM pg_catalog.pg_settings AS s
@@ -70,8 +68,8 @@ SELECT pg_catalog.split_part(c.entry, '=', 2),
    AND (s.setdatabase = 0 OR d.datname = pg_catalog.current_database())
  ORDER BY 2`
 
-// synchronousCommit: https://www.postgresql.org/docs/current/runtime-config-wal.html#GUC-SYNCHRONOUS-COMMIT
-func synchronousCommit(ctx context.Context, p *patient) ([]Finding, error) {
+// checkSynchronousCommit follows https://www.postgresql.org/docs/current/runtime-config-wal.html#GUC-SYNCHRONOUS-COMMIT
+func checkSynchronousCommit(ctx context.Context, p *target) ([]Finding, error) {
 	names, err := synchronousNames(ctx, p)
 	if err != nil {
 		return nil, err
@@ -85,10 +83,10 @@ func synchronousCommit(ctx context.Context, p *patient) ([]Finding, error) {
 	_, err = pgx.ForEachRow(rows, []any{&value, &place}, func() error {
 		switch strings.ToLower(value) {
 		case "off", "false", "no", "0":
-			found = append(found, CommitOff.found("synchronous_commit is off %s", place))
+			found = append(found, CommitOff.newFinding("synchronous_commit is off %s", place))
 		case "local", "remote_write":
 			if names != "" {
-				found = append(found, CommitNotReplicated.found("synchronous_commit is %s %s, with synchronous_standby_names = %s",
+				found = append(found, CommitNotReplicated.newFinding("synchronous_commit is %s %s, with synchronous_standby_names = %s",
 					value, place, names))
 			}
 		}
@@ -100,7 +98,7 @@ func synchronousCommit(ctx context.Context, p *patient) ([]Finding, error) {
 	return found, nil
 }
 
-func synchronousNames(ctx context.Context, p *patient) (string, error) {
+func synchronousNames(ctx context.Context, p *target) (string, error) {
 	var names string
 	err := p.conn.QueryRow(ctx, `SELECT pg_catalog.current_setting('synchronous_standby_names')`).Scan(&names)
 	if err != nil {
@@ -109,25 +107,25 @@ func synchronousNames(ctx context.Context, p *patient) (string, error) {
 	return names, nil
 }
 
-func readOnly(ctx context.Context, p *patient) ([]Finding, error) {
+func checkReadOnly(ctx context.Context, p *target) ([]Finding, error) {
 	var recovering bool
 	var setting string
 	err := p.conn.QueryRow(ctx, `
 		SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('default_transaction_read_only')`).
 		Scan(&recovering, &setting)
 	if err != nil {
-		return nil, fmt.Errorf("ask whether the server takes writes: %w", err)
+		return nil, fmt.Errorf("check whether the server accepts writes: %w", err)
 	}
 	switch {
 	case recovering:
-		return []Finding{OnStandby.found("this server is a standby")}, nil
+		return []Finding{OnStandby.newFinding("this server is a standby")}, nil
 	case setting == "on":
-		return []Finding{ReadOnly.found("default_transaction_read_only is on for this role in this database")}, nil
+		return []Finding{ReadOnly.newFinding("default_transaction_read_only is on for this role in this database")}, nil
 	}
 	return nil, nil
 }
 
-func walLevel(ctx context.Context, p *patient) ([]Finding, error) {
+func checkWALLevel(ctx context.Context, p *target) ([]Finding, error) {
 	var level string
 	if err := p.conn.QueryRow(ctx, `SELECT pg_catalog.current_setting('wal_level')`).Scan(&level); err != nil {
 		return nil, fmt.Errorf("read wal_level: %w", err)
@@ -135,12 +133,11 @@ func walLevel(ctx context.Context, p *patient) ([]Finding, error) {
 	if level != "minimal" {
 		return nil, nil
 	}
-	return []Finding{WALMinimal.found("wal_level is minimal")}, nil
+	return []Finding{WALMinimal.newFinding("wal_level is minimal")}, nil
 }
 
-// pooler: a pooler tells its client a process id of its own making, for
-// cancelling, and the server another.
-func pooler(ctx context.Context, p *patient) ([]Finding, error) {
+// checkPooler detects a pooler by the process ID that it announces for cancel requests, which is not the backend's.
+func checkPooler(ctx context.Context, p *target) ([]Finding, error) {
 	var backend uint32
 	if err := p.conn.QueryRow(ctx, `SELECT pg_catalog.pg_backend_pid()`).Scan(&backend); err != nil {
 		return nil, fmt.Errorf("query the session's process: %w", err)
@@ -148,11 +145,11 @@ func pooler(ctx context.Context, p *patient) ([]Finding, error) {
 	if backend == p.conn.PgConn().PID() {
 		return nil, nil
 	}
-	return []Finding{Pooler.found("the backend process changed after connecting")}, nil
+	return []Finding{Pooler.newFinding("the backend process changed after connecting")}, nil
 }
 
-// clock compares the two clocks, to within half of the round trip.
-func clock(ctx context.Context, p *patient) ([]Finding, error) {
+// checkClock compares this machine's clock with the database's, allowing for the round trip.
+func checkClock(ctx context.Context, p *target) ([]Finding, error) {
 	var there time.Time
 	before := p.now()
 	if err := p.conn.QueryRow(ctx, `SELECT pg_catalog.clock_timestamp()`).Scan(&there); err != nil {
@@ -166,5 +163,5 @@ func clock(ctx context.Context, p *patient) ([]Finding, error) {
 	if ahead <= clockTolerance {
 		return nil, nil
 	}
-	return []Finding{ClockSkew.found("this machine's clock and the database's differ by %s", ahead.Round(time.Second))}, nil
+	return []Finding{ClockSkew.newFinding("this machine's clock and the database's differ by %s", ahead.Round(time.Second))}, nil
 }

@@ -81,7 +81,7 @@ func TestTransport(t *testing.T) {
 		conn, err := pgx.ConnectConfig(t.Context(), config)
 		require.NoError(t, err, c.parameters)
 		t.Cleanup(func() { _ = conn.Close(context.WithoutCancel(t.Context())) })
-		found, err := transport(t.Context(), &patient{conn: conn})
+		found, err := checkTransport(t.Context(), &target{conn: conn})
 		require.NoError(t, err)
 		var got []Code
 		for _, finding := range found {

@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// How long work may wait before somebody should look.
+// Work that has waited longer than these limits is reported.
 const (
 	// purgeWait is twice the time between two purges of the nightly schedule.
 	purgeWait = 48 * time.Hour
-	// doubtWait is many times a lease, and the longest wait between two inquiries.
+	// doubtWait is many times a lease, and the longest interval between two status queries.
 	doubtWait = time.Hour
 	// dueWait is many rounds of the reconciler.
 	dueWait = 15 * time.Minute
 )
 
-// keys judges guard.stats, which reads the whole table, hence once.
-func keys(ctx context.Context, p *patient) ([]Finding, error) {
+// checkKeys covers both expired keys and keys in doubt, because guard.stats scans the whole table.
+func checkKeys(ctx context.Context, p *target) ([]Finding, error) {
 	var expired, inDoubt int64
 	var oldestExpired, doubtSince *time.Time
 	var purgeWaits, doubtLasts *float64
@@ -31,15 +31,15 @@ func keys(ctx context.Context, p *patient) ([]Finding, error) {
 	}
 	var found []Finding
 	if longerThan(purgeWaits, purgeWait) {
-		found = append(found, PurgeLate.found("%d expired keys are not deleted, the oldest expired at %s", expired, when(oldestExpired)))
+		found = append(found, PurgeLate.newFinding("%d expired keys are not deleted, the oldest expired at %s", expired, formatTime(oldestExpired)))
 	}
 	if longerThan(doubtLasts, doubtWait) {
-		found = append(found, KeysInDoubt.found("keys in doubt: %d, the oldest since %s", inDoubt, when(doubtSince)))
+		found = append(found, KeysInDoubt.newFinding("keys in doubt: %d, the oldest since %s", inDoubt, formatTime(doubtSince)))
 	}
 	return found, nil
 }
 
-func purgeJob(ctx context.Context, p *patient) ([]Finding, error) {
+func checkPurgeJob(ctx context.Context, p *target) ([]Finding, error) {
 	var place string
 	var database, schedule, status, message *string
 	var active *bool
@@ -52,27 +52,26 @@ func purgeJob(ctx context.Context, p *patient) ([]Finding, error) {
 	}
 	switch place {
 	case "elsewhere":
-		return []Finding{PgCronElsewhere.found("pg_cron is in database %s", orUnknown(database))}, nil
+		return []Finding{PgCronElsewhere.newFinding("pg_cron is in database %s", orUnknown(database))}, nil
 	case "not_created":
-		return []Finding{PgCronAbsent.found("pg_cron is loaded, but not created in this database")}, nil
+		return []Finding{PgCronAbsent.newFinding("pg_cron is loaded, but not created in this database")}, nil
 	case "not_loaded":
-		return []Finding{PgCronAbsent.found("pg_cron is not loaded by this server")}, nil
+		return []Finding{PgCronAbsent.newFinding("pg_cron is not loaded by this server")}, nil
 	}
 	if schedule == nil {
-		return []Finding{PurgeJobMissing.found("pg_cron has no job payonce-purge")}, nil
+		return []Finding{PurgeJobMissing.newFinding("pg_cron has no job payonce-purge")}, nil
 	}
 	var found []Finding
 	if active == nil || !*active {
-		found = append(found, PurgeJobInactive.found("job payonce-purge (%s) is not active", *schedule))
+		found = append(found, PurgeJobInactive.newFinding("job payonce-purge (%s) is not active", *schedule))
 	}
 	if status != nil && *status == "failed" {
-		found = append(found, PurgeJobFailing.found("job payonce-purge failed at %s: %s", when(at), orUnknown(message)))
+		found = append(found, PurgeJobFailing.newFinding("job payonce-purge failed at %s: %s", formatTime(at), orUnknown(message)))
 	}
 	return found, nil
 }
 
-// backlogSQL gives, for each kind of work, how much waits, since when, and how
-// many seconds that is by the database's clock.
+// backlogSQL returns, for each kind of work, the count, the oldest time, and its age in seconds by the database's clock.
 const backlogSQL = `
 SELECT w.number, w.since, extract(epoch FROM pg_catalog.clock_timestamp() - w.since)::pg_catalog.float8
   FROM payments.backlog() AS b
@@ -81,7 +80,7 @@ SELECT w.number, w.since, extract(epoch FROM pg_catalog.clock_timestamp() - w.si
        (3, b.undelivered, b.oldest_effect), (4, b.open_cases, b.oldest_case)) AS w (place, number, since)
  ORDER BY w.place`
 
-func backlog(ctx context.Context, p *patient) ([]Finding, error) {
+func checkBacklog(ctx context.Context, p *target) ([]Finding, error) {
 	kinds := []struct {
 		code Code
 		what string
@@ -94,7 +93,7 @@ func backlog(ctx context.Context, p *patient) ([]Finding, error) {
 	}
 	rows, err := p.conn.Query(ctx, backlogSQL)
 	if err != nil {
-		return nil, fmt.Errorf("count what waits: %w", err)
+		return nil, fmt.Errorf("count the backlog: %w", err)
 	}
 	defer rows.Close()
 	var found []Finding
@@ -103,24 +102,24 @@ func backlog(ctx context.Context, p *patient) ([]Finding, error) {
 		var since *time.Time
 		var waited *float64
 		if err := rows.Scan(&number, &since, &waited); err != nil {
-			return nil, fmt.Errorf("count what waits: %w", err)
+			return nil, fmt.Errorf("count the backlog: %w", err)
 		}
 		if longerThan(waited, kinds[i].wait) {
-			found = append(found, kinds[i].code.found(kinds[i].what, number, when(since)))
+			found = append(found, kinds[i].code.newFinding(kinds[i].what, number, formatTime(since)))
 		}
 	}
 	if err := rows.Err(); err != nil {
-		return nil, fmt.Errorf("count what waits: %w", err)
+		return nil, fmt.Errorf("count the backlog: %w", err)
 	}
 	return found, nil
 }
 
-// longerThan compares seconds that something has waited, nil for nothing.
+// longerThan reports whether a wait in seconds exceeds limit. Nil means that nothing is waiting.
 func longerThan(waited *float64, limit time.Duration) bool {
 	return waited != nil && *waited > limit.Seconds()
 }
 
-func when(at *time.Time) string {
+func formatTime(at *time.Time) string {
 	if at == nil {
 		return "an unknown time"
 	}
