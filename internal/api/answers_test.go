@@ -51,24 +51,24 @@ func TestEverySQLOutcomeHasItsConstant(t *testing.T) {
 	require.Equal(t, sorted(payments.SQLOutcomes()), outcomesInSQL(t, "payments"))
 }
 
-func TestEveryOutcomeHasItsAnswer(t *testing.T) {
+func TestEveryOutcomeHasItsResponse(t *testing.T) {
 	t.Parallel()
 	// Answered by the stored response, or never leaving package payments.
 	noRow := []guard.Outcome{guard.Claimed, guard.Completed, guard.Replay, "superseded", "close_first", "query_first"}
 	expected := append(guard.Outcomes(), payments.SQLOutcomes()...)
 	expected = append(expected, payments.Rejected, payments.OrderBusy, payments.SKUUnknown, payments.StockOutOfRange)
 	for _, outcome := range expected {
-		_, ok := answerTo[outcome]
+		_, ok := problemByOutcome[outcome]
 		require.Equal(t, !slices.Contains(noRow, outcome), ok, outcome)
 	}
-	require.Len(t, answerTo, len(expected)-len(noRow))
+	require.Len(t, problemByOutcome, len(expected)-len(noRow))
 }
 
 // apiProblems lists every problem that the payment API answers with.
 func apiProblems() []httpserver.Kind {
 	kinds := append(httpserver.Kinds(), unauthorized, notPermitted, fieldInvalid, declined, refundDeclined, notificationInvalid,
 		notificationFailed)
-	for _, kind := range answerTo {
+	for _, kind := range problemByOutcome {
 		kinds = append(kinds, kind)
 	}
 	return kinds

@@ -1,5 +1,5 @@
-// Package api is the HTTP side of payonce: it reads requests, hands them
-// to package payments and maps each outcome to an answer through one table.
+// Package api is the HTTP layer of payonce. It parses requests, passes them to package payments and maps each outcome to a
+// response.
 package api
 
 import (
@@ -71,21 +71,19 @@ func (api *API) routes() *mux.Router {
 		httpserver.WriteProblem(w, httpserver.NotFound.Problem())
 	})
 	router.MethodNotAllowedHandler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Allow", strings.Join(allowed(router, r), ", "))
+		w.Header().Set("Allow", strings.Join(allowedMethods(router, r), ", "))
 		httpserver.WriteProblem(w, httpserver.MethodNotAllowed.Problem())
 	})
 	return router
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP implements http.Handler.
 func (api *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { api.handler.ServeHTTP(w, r) }
 
-// Drain makes /readyz say no, so that no new requests are sent here; those that
-// come all the same are answered.
+// Drain makes /readyz fail, so that load balancers send no new requests. Requests that still arrive are served.
 func (api *API) Drain() { api.draining.Store(true) }
 
-// pathID is the id that a path ends with, or empty when nothing can have it. Ids
-// may have a slash, which stands escaped in a path.
+// pathID returns the path's ID, or "" if it is invalid. An ID may contain a slash, which is escaped in the path.
 func pathID(r *http.Request) string {
 	id, err := url.PathUnescape(mux.Vars(r)["id"])
 	if err != nil || !isID(id) {
@@ -94,9 +92,9 @@ func pathID(r *http.Request) string {
 	return id
 }
 
-// named is the merchant and what his path names; not ok: it is answered already.
-func (api *API) named(w http.ResponseWriter, r *http.Request) (merchant, id string, ok bool) {
-	merchant, ok = api.merchant(w, r)
+// authenticateWithID returns the merchant and the path's ID. If it is not ok, it has written the response.
+func (api *API) authenticateWithID(w http.ResponseWriter, r *http.Request) (merchant, id string, ok bool) {
+	merchant, ok = api.authenticate(w, r)
 	if !ok {
 		return "", "", false
 	}
@@ -107,9 +105,8 @@ func (api *API) named(w http.ResponseWriter, r *http.Request) (merchant, id stri
 	return merchant, id, true
 }
 
-// allowed lists the methods that the request's path does take (RFC 9110 wants
-// them in Allow; mux does not say).
-func allowed(router *mux.Router, r *http.Request) []string {
+// allowedMethods lists the methods of the request's path. RFC 9110 requires them in Allow, and mux does not report them.
+func allowedMethods(router *mux.Router, r *http.Request) []string {
 	var methods []string
 	for _, method := range []string{
 		http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete,
@@ -124,8 +121,9 @@ func allowed(router *mux.Router, r *http.Request) []string {
 	return methods
 }
 
-// merchant finds out who calls and that he may, or answers 401, 403 or 503.
-func (api *API) merchant(w http.ResponseWriter, r *http.Request) (string, bool) {
+// authenticate returns the caller's merchant after checking the API key and its permission. If it is not ok, it has written
+// the response.
+func (api *API) authenticate(w http.ResponseWriter, r *http.Request) (string, bool) {
 	scheme, apiKey, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	apiKey = strings.TrimSpace(apiKey)
 	if !strings.EqualFold(scheme, "Bearer") || apiKey == "" {
@@ -143,15 +141,14 @@ func (api *API) merchant(w http.ResponseWriter, r *http.Request) (string, bool) 
 	}
 	info := httpserver.InfoOf(r.Context())
 	info.Scope, info.APIKey = caller.Merchant, payments.APIKeyID(apiKey)
-	if !caller.May.Includes(needed(r)) {
-		httpserver.WriteProblem(w, notPermitted.Detail(mayOnly[caller.May]))
+	if !caller.May.Includes(requiredPermission(r)) {
+		httpserver.WriteProblem(w, notPermitted.Detail(permissionDetails[caller.May]))
 		return "", false
 	}
 	return caller.Merchant, true
 }
 
-// needed is the right that a request needs.
-func needed(r *http.Request) payments.Right {
+func requiredPermission(r *http.Request) payments.Right {
 	switch {
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
 		return payments.MayRead
@@ -161,16 +158,15 @@ func needed(r *http.Request) payments.Right {
 	return payments.MayCharge
 }
 
-// mayOnly says what a key may do that may not do all.
-var mayOnly = map[payments.Right]string{
+// permissionDetails has the 403 detail for each restricted permission.
+var permissionDetails = map[payments.Right]string{
 	payments.MayRead:   "This API key may read; it may not charge, change an order or refund.",
 	payments.MayCharge: "This API key may read and charge; it may not refund or change stock.",
 }
 
-// guarded reads what every guarded call needs before its body: the merchant
-// and the idempotency key. It answers when one of them is not there.
-func (api *API) guarded(w http.ResponseWriter, r *http.Request) (guard.Request, bool) {
-	merchant, ok := api.merchant(w, r)
+// authenticateWithKey returns the merchant and the idempotency key. If it is not ok, it has written the response.
+func (api *API) authenticateWithKey(w http.ResponseWriter, r *http.Request) (guard.Request, bool) {
+	merchant, ok := api.authenticate(w, r)
 	if !ok {
 		return guard.Request{}, false
 	}
@@ -183,13 +179,26 @@ func (api *API) guarded(w http.ResponseWriter, r *http.Request) (guard.Request, 
 	return guard.Request{Scope: merchant, Key: key, Path: r.Method + " " + r.URL.Path}, true
 }
 
+// readGuardedRequest reads the merchant, the idempotency key and the body. If it is not ok, it has written the response.
+func (api *API) readGuardedRequest(w http.ResponseWriter, r *http.Request) (guard.Request, *fields, bool) {
+	request, ok := api.authenticateWithKey(w, r)
+	if !ok {
+		return guard.Request{}, nil, false
+	}
+	hash, body, refused := readObject(w, r)
+	if refused != nil {
+		httpserver.WriteProblem(w, *refused)
+		return guard.Request{}, nil, false
+	}
+	request.Hash = hash
+	return request, body, true
+}
+
 func (api *API) refuseUnauthorized(w http.ResponseWriter) {
 	w.Header().Set("WWW-Authenticate", `Bearer realm="payonce"`)
 	httpserver.WriteProblem(w, unauthorized.Detail("Send Authorization: Bearer <API key>."))
 }
 
-// failDatabase fails closed: without the database there is no claim, and
-// without a claim no charge.
 func (api *API) failDatabase(w http.ResponseWriter, r *http.Request, err error) {
 	httpserver.FailDatabase(w, r, api.log, err)
 }
@@ -215,6 +224,6 @@ func (api *API) readyz(w http.ResponseWriter, r *http.Request) {
 	default:
 		api.log.ErrorContext(r.Context(), "not ready: the database refuses what a charge needs; run `payonce doctor`", "error", err)
 		httpserver.RetryAfter(w, time.Second)
-		httpserver.WriteProblem(w, httpserver.DatabaseAway.Problem())
+		httpserver.WriteProblem(w, httpserver.DatabaseUnavailable.Problem())
 	}
 }

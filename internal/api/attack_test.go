@@ -87,7 +87,7 @@ func (h *harness) state() string {
 // A notification that was recorded, and is played again when its event is no
 // longer known, moves nothing: orders go forward only, and money is counted by
 // refund, not by notification.
-func TestOldNotificationsMoveNothing(t *testing.T) {
+func TestOldWebhooksMoveNothing(t *testing.T) {
 	t.Parallel()
 	for provider, c := range providerCases {
 		t.Run(provider, func(t *testing.T) {
@@ -129,7 +129,7 @@ func TestOldNotificationsMoveNothing(t *testing.T) {
 }
 
 // What a stranger sends fills the log no faster than it costs him to send.
-func TestStrangersCannotFillTheLog(t *testing.T) {
+func TestAnonymousClientsCannotFillTheLog(t *testing.T) {
 	t.Parallel()
 	o, logged := observed(t)
 	h := setup(t, logged)

@@ -26,26 +26,19 @@ const (
 	maxText = 1024
 )
 
-// rawBody is a request body as it came, with its SHA-256.
-type rawBody struct {
-	hash []byte
-}
-
-// readObject reads the body as one JSON object. Its fields are read through
-// fields, which remembers the first one that is wrong.
-func readObject(w http.ResponseWriter, r *http.Request) (rawBody, *fields, *httpserver.Problem) {
+// readObject parses the body as one JSON object. It also returns the SHA-256 of the body as it was sent.
+func readObject(w http.ResponseWriter, r *http.Request) ([]byte, *fields, *httpserver.Problem) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &tooLarge):
 		refused := httpserver.BodyTooLarge.Detail(fmt.Sprintf("At most %d bytes.", maxBody))
-		return rawBody{}, nil, &refused
+		return nil, nil, &refused
 	case err != nil:
 		refused := httpserver.BodyMalformed.Detail("The body ended too early.")
-		return rawBody{}, nil, &refused
+		return nil, nil, &refused
 	}
-	// The hash is of what was sent; a byte order mark, or UTF-16, is how some
-	// clients write JSON.
+	// Some clients send JSON with a byte order mark or in UTF-16.
 	text, err := textfile.Decode(body)
 	var values map[string]json.RawMessage
 	if err == nil {
@@ -53,10 +46,10 @@ func readObject(w http.ResponseWriter, r *http.Request) (rawBody, *fields, *http
 	}
 	if err != nil {
 		refused := httpserver.BodyMalformed.Detail(err.Error())
-		return rawBody{}, nil, &refused
+		return nil, nil, &refused
 	}
 	hash := sha256.Sum256(body)
-	return rawBody{hash: hash[:]}, &fields{values: values}, nil
+	return hash[:], &fields{values: values}, nil
 }
 
 type need bool
@@ -66,7 +59,7 @@ const (
 	optional need = false
 )
 
-// fields reads the members of a request's object, each once.
+// fields consumes the members of a request's object and remembers the first invalid one.
 type fields struct {
 	values map[string]json.RawMessage
 	first  *httpserver.Problem
@@ -109,17 +102,17 @@ func (f *fields) text(name string, need need) string {
 	return text
 }
 
-// storable reports whether PostgreSQL takes a text: it has no character U+0000.
+// storable reports whether PostgreSQL can store the text, which must not contain U+0000.
 func storable(text string) bool { return !strings.Contains(text, "\x00") }
 
-// maxID bounds an order id or refund id: the out_trade_no of the providers.
+// maxID is the maximum length of an order ID or refund ID, which is that of the providers' out_trade_no.
 const maxID = 64
 
-// isID reports whether a text can be the id of an order, charge or refund. What
-// cannot be need not be looked for, and PostgreSQL would not take all of it.
+// isID reports whether text can be the ID of an order, charge or refund. Other text needs no lookup, and PostgreSQL would
+// reject some of it.
 func isID(text string) bool { return text != "" && len(text) <= maxID && httpserver.Printable(text) }
 
-// id reads a number that goes to providers and into paths.
+// id reads an ID, which must be usable at providers and in URL paths.
 func (f *fields) id(name string, need need) string {
 	id := f.text(name, need)
 	if id != "" && !isID(id) {
@@ -128,8 +121,8 @@ func (f *fields) id(name string, need need) string {
 	return id
 }
 
-// maxAmount bounds an amount, in minor units: above it readers of JSON whose
-// numbers are doubles read another one (RFC 8259, section 6).
+// maxAmount is the largest amount, in minor units, that a JSON parser with double-precision numbers reads exactly (RFC 8259,
+// section 6).
 const maxAmount = 1<<53 - 1
 
 // amount reads minor units of a currency.
@@ -164,8 +157,8 @@ func upperASCII(r rune) rune {
 	return r
 }
 
-// future reads a time to come; zero where there is none.
-func (f *fields) future(name string) time.Time {
+// futureTime reads an optional time, which must be in the future.
+func (f *fields) futureTime(name string) time.Time {
 	text := f.text(name, optional)
 	if text == "" {
 		return time.Time{}
@@ -177,8 +170,7 @@ func (f *fields) future(name string) time.Time {
 	return at
 }
 
-// rest returns the members that nobody has read: the provider's own fields,
-// all of them strings.
+// rest returns the unread members. They are the provider's own fields and must be strings.
 func (f *fields) rest() map[string]string {
 	others := make(map[string]string, len(f.values))
 	for _, name := range slices.Sorted(maps.Keys(f.values)) {
@@ -187,7 +179,7 @@ func (f *fields) rest() map[string]string {
 	return others
 }
 
-// refuseRest refuses members that this call does not know.
+// refuseRest rejects the unread members as unknown fields.
 func (f *fields) refuseRest() {
 	for _, name := range slices.Sorted(maps.Keys(f.values)) {
 		f.refuse(name, "is not a field of this call")

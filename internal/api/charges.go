@@ -24,10 +24,10 @@ type chargeBody struct {
 	Amount   int64           `json:"amount"`
 	Currency string          `json:"currency"`
 	TradeNo  string          `json:"trade_no,omitempty"`
-	// Number is ours at the provider, by which its console finds the trade.
+	// Number is the merchant reference, by which the provider's dashboard finds the payment.
 	Number     string            `json:"number,omitempty"`
 	NextAction map[string]string `json:"next_action,omitempty"`
-	// PayableUntil is until when the buyer can use next_action.
+	// PayableUntil is when next_action expires.
 	PayableUntil time.Time `json:"payable_until,omitzero"`
 	// DebitInProgress says that a pending charge waits for the bank, not for the buyer to pay.
 	DebitInProgress bool              `json:"debit_in_progress,omitempty"`
@@ -36,7 +36,7 @@ type chargeBody struct {
 	Metadata        map[string]string `json:"metadata,omitempty"`
 }
 
-func bodyOf(charge payments.Movement) chargeBody {
+func chargeBodyOf(charge payments.Movement) chargeBody {
 	return chargeBody{
 		ChargeID: charge.ID, OrderID: charge.OrderID, Provider: charge.Provider, Method: charge.Method,
 		Status: charge.Status, Amount: charge.Money.Amount, Currency: charge.Money.Currency, TradeNo: charge.TradeNo,
@@ -47,16 +47,10 @@ func bodyOf(charge payments.Movement) chargeBody {
 
 // postCharge is POST /v1/charges.
 func (api *API) postCharge(w http.ResponseWriter, r *http.Request) {
-	guarded, ok := api.guarded(w, r)
+	guarded, fields, ok := api.readGuardedRequest(w, r)
 	if !ok {
 		return
 	}
-	raw, fields, refused := readObject(w, r)
-	if refused != nil {
-		httpserver.WriteProblem(w, *refused)
-		return
-	}
-	guarded.Hash = raw.hash
 	request, refused := api.readCharge(fields, guarded)
 	if refused != nil {
 		api.replayOrRefuse(w, r, guarded, *refused)
@@ -70,7 +64,7 @@ func (api *API) postCharge(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	info.Outcome = string(result.Outcome)
-	api.countedCharge(result)
+	api.countCharge(result)
 	if result.Outcome == payments.OutOfStock {
 		api.writeOutOfStock(w, r, request, result)
 		return
@@ -115,8 +109,7 @@ func (api *API) readCharge(fields *fields, guarded guard.Request) (payments.Char
 	return request, nil
 }
 
-// Stored is the response for a charge or refund that has ended; it is stored with
-// the key and sent on every retry.
+// Stored builds the response for a finished charge or refund. It is stored with the key and replayed on every retry.
 func Stored(m payments.Movement) (guard.Response, error) {
 	if m.Kind == payments.Refund {
 		return storedRefund(m)
@@ -125,7 +118,7 @@ func Stored(m payments.Movement) (guard.Response, error) {
 }
 
 func storedCharge(charge payments.Movement) (guard.Response, error) {
-	status, contentType, payload := http.StatusCreated, jsonType, any(bodyOf(charge))
+	status, contentType, payload := http.StatusCreated, jsonType, any(chargeBodyOf(charge))
 	if charge.Status == payments.Failed {
 		p := problem{Problem: declined.Problem()}
 		p.OrderID, p.ChargeID = charge.OrderID, charge.ID
@@ -155,11 +148,11 @@ func (api *API) replayOrRefuse(w http.ResponseWriter, r *http.Request, request g
 		httpserver.WriteProblem(w, refused)
 		return
 	}
-	api.counted(httpserver.InfoOf(r.Context()), result.Outcome)
+	api.recordOutcome(httpserver.InfoOf(r.Context()), result.Outcome)
 	writeResult(w, result)
 }
 
-// writeResult answers for a charge or a refund.
+// writeResult writes the stored response, or the problem that the outcome maps to.
 func writeResult(w http.ResponseWriter, result payments.Result) {
 	switch result.Outcome {
 	case guard.Completed:
@@ -174,7 +167,7 @@ func writeResult(w http.ResponseWriter, result payments.Result) {
 		httpserver.WriteProblem(w, *invalidField(invalid.Field, invalid.Problem))
 		return
 	}
-	kind, ok := answerTo[result.Outcome]
+	kind, ok := problemByOutcome[result.Outcome]
 	if !ok {
 		kind = httpserver.InternalError
 	}
@@ -190,16 +183,16 @@ func writeResult(w http.ResponseWriter, result payments.Result) {
 	httpserver.WriteProblem(w, p)
 }
 
-// getCharge is GET /v1/charges/{id}: the present state, not the stored answer.
+// getCharge is GET /v1/charges/{id}. It returns the current state, not the stored response.
 func (api *API) getCharge(w http.ResponseWriter, r *http.Request) {
-	if charge, ok := api.found(w, r, payments.Charge); ok {
-		writeJSON(w, bodyOf(charge))
+	if charge, ok := api.findMovement(w, r, payments.Charge); ok {
+		writeJSON(w, chargeBodyOf(charge))
 	}
 }
 
-// found reads the charge or refund that a path names, or answers why not.
-func (api *API) found(w http.ResponseWriter, r *http.Request, kind payments.Kind) (payments.Movement, bool) {
-	merchant, id, ok := api.named(w, r)
+// findMovement returns the charge or refund that the path names. If it is not ok, it has written the response.
+func (api *API) findMovement(w http.ResponseWriter, r *http.Request, kind payments.Kind) (payments.Movement, bool) {
+	merchant, id, ok := api.authenticateWithID(w, r)
 	if !ok {
 		return payments.Movement{}, false
 	}
@@ -211,7 +204,7 @@ func (api *API) found(w http.ResponseWriter, r *http.Request, kind payments.Kind
 	return found, true
 }
 
-// failRead answers 404 for what is not the merchant's, 503 for the rest.
+// failRead responds with 404 if the merchant has no such resource, and treats any other error as a database failure.
 func (api *API) failRead(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, payments.ErrNotFound) {
 		httpserver.WriteProblem(w, httpserver.NotFound.Problem())

@@ -234,7 +234,7 @@ func TestFF19_FailureBeforeTheMoneyMovedFreesTheKey(t *testing.T) {
 	require.Equal(t, 1, h.charges("order-1"))
 }
 
-func TestFF19_FailureAfterTheMoneyMovedIsAskedAbout(t *testing.T) {
+func TestFF19_FailureAfterTheMoneyMovedIsQueried(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []string{"error_after", "drop_after"} {
 		t.Run(fault, func(t *testing.T) {
@@ -251,7 +251,7 @@ func TestFF19_FailureAfterTheMoneyMovedIsAskedAbout(t *testing.T) {
 	}
 }
 
-func TestFF05_InDoubtIsAskedByTheRetry(t *testing.T) {
+func TestFF05_InDoubtIsQueriedByTheRetry(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	chargeID := leftInDoubt(t, h)

@@ -219,7 +219,7 @@ func TestOpenAPIDocumentIsValid(t *testing.T) {
 }
 
 // The check that every test runs under finds what is wrong.
-func TestAnswersThatOpenAPIDoesNotHaveAreFound(t *testing.T) {
+func TestResponsesMissingFromOpenAPIAreFound(t *testing.T) {
 	t.Parallel()
 	document, err := description()
 	require.NoError(t, err)

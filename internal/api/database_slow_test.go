@@ -34,7 +34,7 @@ func TestDatabaseRestartIsRiddenOut(t *testing.T) {
 
 // The database stays away after the money moved: the client is never told that
 // nothing was charged, and the end is found when it is back.
-func TestFF05_DatabaseStaysAwayAfterTheCharge(t *testing.T) {
+func TestFF05_DatabaseStaysUnavailableAfterTheCharge(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable())
 	db := server.New(t)

@@ -104,7 +104,7 @@ func afterwards(do func()) option {
 
 // An answer of the database that is lost counts as unknown, and is asked for
 // again with the same number or fence.
-func TestLostAnswersOfTheDatabase(t *testing.T) {
+func TestLostDatabaseResponses(t *testing.T) {
 	t.Parallel()
 	for _, silent := range []bool{false, true} {
 		name := map[bool]string{false: "connection cut", true: "connection silent"}[silent]
@@ -232,7 +232,7 @@ func TestBusyPoolTurnsRequestsAway(t *testing.T) {
 
 // A stale holder: its lease ran out, the retry asked the provider and ended
 // the charge; what the first one then says is not stored over that.
-func TestFF07_StaleHolderGetsTheWinnersAnswer(t *testing.T) {
+func TestFF07_StaleHolderGetsTheWinnersResponse(t *testing.T) {
 	t.Parallel()
 	running, release, letGo := gate(t)
 	h := setup(t, withProvider(only("alipay", func(p psp.Provider) psp.Provider {

@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// counters are Figures while they grow.
+// counters hold the live values of metrics.Figures.
 type counters struct {
 	since                                               time.Time
 	requests, replays, conflicts, mismatches, prevented atomic.Int64
@@ -26,7 +26,6 @@ func (api *API) Figures() metrics.Figures {
 	}
 }
 
-// count counts one answer of the guard.
 func (c *counters) count(outcome guard.Outcome) {
 	c.requests.Add(1)
 	switch outcome {
@@ -40,16 +39,15 @@ func (c *counters) count(outcome guard.Outcome) {
 	}
 }
 
-// countedCharge counts one answer to a request for a charge.
-func (api *API) countedCharge(result payments.Result) {
+func (api *API) countCharge(result payments.Result) {
 	api.counters.count(result.Outcome)
-	if prevented(result) {
+	if preventedDoubleCharge(result) {
 		api.counters.prevented.Add(1)
 		api.payments.Metrics().Prevented()
 	}
 }
 
-func prevented(result payments.Result) bool {
+func preventedDoubleCharge(result payments.Result) bool {
 	wentThrough := result.Response.Status == http.StatusCreated
 	switch result.Outcome {
 	case guard.Replay:
@@ -63,8 +61,8 @@ func prevented(result payments.Result) bool {
 	}
 }
 
-// counted notes an outcome for the access log and the figures.
-func (api *API) counted(info *httpserver.RequestInfo, outcome guard.Outcome) {
+// recordOutcome records an outcome for the access log and the counters.
+func (api *API) recordOutcome(info *httpserver.RequestInfo, outcome guard.Outcome) {
 	info.Outcome = string(outcome)
 	api.counters.count(outcome)
 }

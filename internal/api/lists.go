@@ -19,7 +19,7 @@ import (
 
 const (
 	maxPage   = 100
-	badCursor = "must be the next of an earlier page of this list"
+	badCursor = "must be the value of next from an earlier page of this list"
 )
 
 // parameter is a query parameter of a list. read stores a value and reports whether it follows the rule.
@@ -33,7 +33,7 @@ type parameters map[string]parameter
 // readList authenticates a list request and reads its limit and other parameters, in alphabetical
 // order. If it is not ok, it has written the response.
 func (api *API) readList(w http.ResponseWriter, r *http.Request, known parameters) (merchant string, limit int, ok bool) {
-	if merchant, ok = api.merchant(w, r); !ok {
+	if merchant, ok = api.authenticate(w, r); !ok {
 		return "", 0, false
 	}
 	limit = maxPage
@@ -180,7 +180,7 @@ var disputeStatuses = map[payments.Status]string{payments.Pending: "open", payme
 func movementBodyOf(m payments.ListedMovement) any {
 	switch m.Kind {
 	case payments.Charge:
-		return bodyOf(m.Movement)
+		return chargeBodyOf(m.Movement)
 	case payments.Refund:
 		return refundBodyOf(m.Movement)
 	default:

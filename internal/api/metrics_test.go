@@ -112,7 +112,7 @@ func TestMetricsOfTheReconciler(t *testing.T) {
 	require.EqualValues(t, 2, got.Value("outbox_undelivered"))
 }
 
-func TestMetricsOfOrdersRefundsAndNotifications(t *testing.T) {
+func TestMetricsOfOrdersRefundsAndWebhooks(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	require.Equal(t, http.StatusCreated, h.post("/v1/orders", "ok1", `{"order_id":"order-1","amount":1000,"currency":"CNY"}`).status)
@@ -160,7 +160,7 @@ func TestMetricsOfOrdersRefundsAndNotifications(t *testing.T) {
 	require.EqualValues(t, 1, got.Value("db_reading_success", "reading", "backlog"))
 }
 
-func TestMetricsTellTheVersion(t *testing.T) {
+func TestMetricsReportTheVersion(t *testing.T) {
 	t.Parallel()
 	require.EqualValues(t, 1, setup(t).scrape().Value("build_info", "version", version.Get().Version))
 }

@@ -8,8 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// parseObject splits a JSON object into its members. A member that stands
-// twice is refused: which amount would be meant?
+// parseObject splits a JSON object into its members. It rejects duplicate members, because two amounts would be ambiguous.
 func parseObject(body []byte) (map[string]json.RawMessage, error) {
 	switch {
 	case !utf8.Valid(body):
@@ -17,7 +16,7 @@ func parseObject(body []byte) (map[string]json.RawMessage, error) {
 	case !bytes.HasPrefix(bytes.TrimLeft(body, " \t\r\n"), []byte("{")):
 		return nil, errors.New("the body is not a JSON object")
 	case json.Valid(body):
-		return members(body)
+		return splitMembers(body)
 	}
 	var first json.RawMessage
 	if json.NewDecoder(bytes.NewReader(body)).Decode(&first) == nil {
@@ -26,9 +25,9 @@ func parseObject(body []byte) (map[string]json.RawMessage, error) {
 	return nil, errors.New("the body is not valid JSON")
 }
 
-// members cuts an object that is known to be valid at the colons and commas between
-// its members, in one pass: each request waits for it.
-func members(object []byte) (map[string]json.RawMessage, error) {
+// splitMembers splits a valid JSON object at its top-level colons and commas. It makes a single pass because it runs for
+// every request.
+func splitMembers(object []byte) (map[string]json.RawMessage, error) {
 	values := map[string]json.RawMessage{}
 	var name string
 	depth, quoted, from := 0, false, 0
@@ -62,7 +61,7 @@ func members(object []byte) (map[string]json.RawMessage, error) {
 	return values, nil
 }
 
-// stringOf reads a JSON value that is known to be valid, where it is a string.
+// stringOf decodes a valid JSON value if it is a string.
 func stringOf(value []byte) (text string, ok bool) {
 	value = bytes.TrimSpace(value)
 	if !bytes.HasPrefix(value, []byte(`"`)) {

@@ -5,8 +5,7 @@ import (
 	"net/http"
 )
 
-// openAPI describes this API in OpenAPI 3.1: every route, every answer, every
-// problem.
+// openAPI describes every route, response and problem of this API in OpenAPI 3.1.
 //
 //go:embed openapi.yaml
 var openAPI []byte

@@ -24,11 +24,11 @@ type orderBody struct {
 	// OpenChargeID is the charge that the buyer is asked to pay.
 	OpenChargeID string `json:"open_charge_id,omitempty"`
 	Refunded     int64  `json:"refunded"`
-	// Disputed is what the buyer's bank took back, and has not given back since.
+	// Disputed is the amount that chargebacks have taken and not returned.
 	Disputed int64 `json:"disputed,omitempty"`
 	// ExpiresAt is when the order closes if it is not paid.
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
-	// CancelledAt stands from the cancellation on, also while the order is not closed yet.
+	// CancelledAt is set as soon as the order is cancelled, even before it has closed.
 	CancelledAt time.Time         `json:"cancelled_at,omitzero"`
 	CreatedAt   time.Time         `json:"created_at"`
 	UpdatedAt   time.Time         `json:"updated_at"`
@@ -50,7 +50,7 @@ const (
 	maxQuantity = 1_000_000
 )
 
-// createdOrder is the stored answer to POST /v1/orders.
+// createdOrder is the stored response to POST /v1/orders.
 type createdOrder struct {
 	OrderID  string               `json:"order_id"`
 	Status   string               `json:"status"`
@@ -62,19 +62,13 @@ type createdOrder struct {
 
 // postOrder is POST /v1/orders.
 func (api *API) postOrder(w http.ResponseWriter, r *http.Request) {
-	request, ok := api.guarded(w, r)
+	request, fields, ok := api.readGuardedRequest(w, r)
 	if !ok {
 		return
 	}
-	raw, fields, refused := readObject(w, r)
-	if refused != nil {
-		httpserver.WriteProblem(w, *refused)
-		return
-	}
-	request.Hash = raw.hash
 	order := payments.OrderRequest{
 		Guard: request, OrderID: fields.id("order_id", optional), Money: fields.money(), Items: fields.items(),
-		ExpiresAt: fields.future("expires_at"), Metadata: fields.metadata(),
+		ExpiresAt: fields.futureTime("expires_at"), Metadata: fields.metadata(),
 	}
 	fields.refuseRest()
 	if refused := fields.refused(); refused != nil {
@@ -88,7 +82,7 @@ func (api *API) postOrder(w http.ResponseWriter, r *http.Request) {
 	}
 	info := httpserver.InfoOf(r.Context())
 	info.OrderID = order.OrderID
-	api.counted(info, result.Outcome)
+	api.recordOutcome(info, result.Outcome)
 	writeResult(w, result)
 }
 
@@ -128,7 +122,7 @@ func (f *fields) items() []payments.OrderItem {
 		f.refuse("items", "must be at most 100 objects of sku and quantity")
 	}
 	for _, item := range raw {
-		// encoding/json takes SKU for sku too, so that both may be there.
+		// encoding/json ignores the case of names, so it would accept an item with both "SKU" and "sku".
 		if members, err := parseObject(item); err != nil || len(members) > 2 {
 			f.refuse("items", "must each have sku and quantity once")
 		}
@@ -146,7 +140,7 @@ func (f *fields) items() []payments.OrderItem {
 
 // getOrder is GET /v1/orders/{id}. Another merchant's order is not found.
 func (api *API) getOrder(w http.ResponseWriter, r *http.Request) {
-	merchant, id, ok := api.named(w, r)
+	merchant, id, ok := api.authenticateWithID(w, r)
 	if !ok {
 		return
 	}
@@ -161,7 +155,7 @@ func (api *API) getOrder(w http.ResponseWriter, r *http.Request) {
 // cancelOrder is POST /v1/orders/{id}/cancel. It needs no idempotency key: repeating it is
 // harmless.
 func (api *API) cancelOrder(w http.ResponseWriter, r *http.Request) {
-	merchant, id, ok := api.named(w, r)
+	merchant, id, ok := api.authenticateWithID(w, r)
 	if !ok {
 		return
 	}

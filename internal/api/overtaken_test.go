@@ -9,7 +9,7 @@ import (
 
 // Whatever a migration takes away under a request, its client is told to try again, and
 // its key is free.
-func TestRequestsThatAMigrationOvertakes(t *testing.T) {
+func TestRequestsDuringASchemaChange(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	charge := func() answer { return h.charge("k1", chargeBody("order-1", 1000)) }

@@ -8,7 +8,7 @@ import (
 	"github.com/payonce/payonce/internal/payments"
 )
 
-// The problems that HTTP itself or the request's form causes, before any claim.
+// These problems do not correspond to a guard.Outcome.
 var (
 	notificationInvalid = httpserver.NewKind("notification_invalid", http.StatusBadRequest, "The notification is forged, stale or not for us", httpserver.RetryNever).
 				Says("The server's log has the reason under this X-Request-Id.")
@@ -23,10 +23,9 @@ var (
 			Says("The buyer did not pay; provider_code says why. For another attempt, such as with another card, use a new key.")
 )
 
-// answerTo is the one table that maps what SQL decided, and how a claimed
-// charge ended, to HTTP. Completed and Replay have no row: the stored response
-// is the answer.
-var answerTo = map[guard.Outcome]httpserver.Kind{
+// problemByOutcome maps each outcome to its problem. Completed and Replay have no entry, because they have a stored
+// response.
+var problemByOutcome = map[guard.Outcome]httpserver.Kind{
 	guard.Conflict: httpserver.KeyInProgress,
 	guard.Gone:     httpserver.KeyInProgress,
 	guard.Mismatch: httpserver.KeyReused,
@@ -71,7 +70,7 @@ var answerTo = map[guard.Outcome]httpserver.Kind{
 		Says("Retry with the same key. With a new key the buyer could pay twice."),
 }
 
-// problem adds what a payment's problem tells besides.
+// problem extends httpserver.Problem with the details of a payment.
 type problem struct {
 	httpserver.Problem
 

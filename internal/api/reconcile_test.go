@@ -40,7 +40,7 @@ func (h *heldQuery) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	return h.Provider.Query(ctx, trade)
 }
 
-func TestFF08_ClientResendsWhileTheReconcilerAsks(t *testing.T) {
+func TestFF08_ClientRetriesDuringAStatusQuery(t *testing.T) {
 	t.Parallel()
 	running, release, letGo := gate(t)
 	provider := &heldQuery{running: running, release: release}
@@ -71,7 +71,7 @@ func TestFF08_ClientResendsWhileTheReconcilerAsks(t *testing.T) {
 	require.Equal(t, 1, h.charges("order-1"))
 }
 
-func TestFF09_SuccessAfterA504IsTold(t *testing.T) {
+func TestFF09_SuccessAfterA504IsReported(t *testing.T) {
 	t.Parallel()
 	for name, resolve := range map[string]func(*harness){
 		"by the notification": func(h *harness) { h.notifyOnce("order-1", "paid") },

@@ -29,16 +29,10 @@ type refundBody struct {
 
 // postRefund is POST /v1/refunds.
 func (api *API) postRefund(w http.ResponseWriter, r *http.Request) {
-	request, ok := api.guarded(w, r)
+	request, fields, ok := api.readGuardedRequest(w, r)
 	if !ok {
 		return
 	}
-	raw, fields, refused := readObject(w, r)
-	if refused != nil {
-		httpserver.WriteProblem(w, *refused)
-		return
-	}
-	request.Hash = raw.hash
 	refund := payments.RefundRequest{
 		Guard:    request,
 		OrderID:  fields.id("order_id", required),
@@ -59,7 +53,7 @@ func (api *API) postRefund(w http.ResponseWriter, r *http.Request) {
 		api.failDatabase(w, r, err)
 		return
 	}
-	api.counted(info, result.Outcome)
+	api.recordOutcome(info, result.Outcome)
 	writeResult(w, result)
 }
 
@@ -71,9 +65,9 @@ func refundBodyOf(refund payments.Movement) refundBody {
 	}
 }
 
-// getRefund is GET /v1/refunds/{id}: the present state, not the stored answer.
+// getRefund is GET /v1/refunds/{id}. It returns the current state, not the stored response.
 func (api *API) getRefund(w http.ResponseWriter, r *http.Request) {
-	if refund, ok := api.found(w, r, payments.Refund); ok {
+	if refund, ok := api.findMovement(w, r, payments.Refund); ok {
 		writeJSON(w, refundBodyOf(refund))
 	}
 }

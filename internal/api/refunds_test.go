@@ -83,7 +83,7 @@ func TestFF28_TwoEqualPartialRefunds(t *testing.T) {
 	}
 }
 
-func TestFF28_RefundInDoubtIsAskedAbout(t *testing.T) {
+func TestFF28_RefundInDoubtIsQueried(t *testing.T) {
 	t.Parallel()
 	for _, number := range []string{"r1", ""} {
 		h := setup(t)
@@ -156,7 +156,7 @@ func (l lateRefunds) QueryRefund(ctx context.Context, request psp.RefundRequest)
 // A refund that the provider did not show was made all the same, and a notification
 // tells so. The retry with its key gives no money back a second time, also where the
 // refund has no number of the client's.
-func TestRefundToldAfterItsKeyWasFreed(t *testing.T) {
+func TestRefundReportedAfterItsKeyWasReleased(t *testing.T) {
 	t.Parallel()
 	for _, before := range []bool{false, true} {
 		var h *harness
@@ -589,7 +589,7 @@ func TestRefundPastUsWhileOursIsOpen(t *testing.T) {
 }
 
 // Stripe tells which refund it is, so that none has to wait for the other.
-func TestNumberedRefundPastUsWhileOursIsOpen(t *testing.T) {
+func TestExternalRefundWithAnIDWhileOursIsOpen(t *testing.T) {
 	t.Parallel()
 	var known atomic.Bool
 	h := setup(t, withProvider(only("stripe", func(p psp.Provider) psp.Provider { return lostRefunds{p, func() {}, &known} })))

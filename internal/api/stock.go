@@ -30,7 +30,7 @@ func pathSKU(w http.ResponseWriter, r *http.Request) (string, bool) {
 }
 
 func unknownSKU(outcome guard.Outcome, sku string) problem {
-	return problem{SKU: sku, Problem: answerTo[outcome].Detail(fmt.Sprintf("Unknown SKU %q. Set its stock first: PUT /v1/stock/%s", sku, url.PathEscape(sku)))}
+	return problem{SKU: sku, Problem: problemByOutcome[outcome].Detail(fmt.Sprintf("Unknown SKU %q. Set its stock first: PUT /v1/stock/%s", sku, url.PathEscape(sku)))}
 }
 
 // listStock is GET /v1/stock.
@@ -51,7 +51,7 @@ func (api *API) listStock(w http.ResponseWriter, r *http.Request) {
 
 // getStock is GET /v1/stock/{sku}.
 func (api *API) getStock(w http.ResponseWriter, r *http.Request) {
-	merchant, ok := api.merchant(w, r)
+	merchant, ok := api.authenticate(w, r)
 	if !ok {
 		return
 	}
@@ -74,9 +74,9 @@ func (api *API) putStock(w http.ResponseWriter, r *http.Request) {
 	var request guard.Request
 	var ok bool
 	if r.Header.Get("Idempotency-Key") == "" {
-		request.Scope, ok = api.merchant(w, r)
+		request.Scope, ok = api.authenticate(w, r)
 	} else {
-		request, ok = api.guarded(w, r)
+		request, ok = api.authenticateWithKey(w, r)
 	}
 	if ok {
 		api.changeStock(w, r, payments.StockChange{Guard: request}, "on_hand", 0)
@@ -85,7 +85,7 @@ func (api *API) putStock(w http.ResponseWriter, r *http.Request) {
 
 // adjustStock is POST /v1/stock/{sku}/adjustments.
 func (api *API) adjustStock(w http.ResponseWriter, r *http.Request) {
-	if request, ok := api.guarded(w, r); ok {
+	if request, ok := api.authenticateWithKey(w, r); ok {
 		api.changeStock(w, r, payments.StockChange{Guard: request, Relative: true}, "delta", -maxAmount)
 	}
 }
@@ -95,7 +95,7 @@ func (api *API) changeStock(w http.ResponseWriter, r *http.Request, change payme
 	if !ok {
 		return
 	}
-	raw, fields, refused := readObject(w, r)
+	hash, fields, refused := readObject(w, r)
 	if refused == nil {
 		value, _ := fields.take(field, required)
 		if string(value) == "null" || json.Unmarshal(value, &change.Quantity) != nil || change.Quantity < lowest || change.Quantity > maxAmount {
@@ -108,7 +108,7 @@ func (api *API) changeStock(w http.ResponseWriter, r *http.Request, change payme
 		httpserver.WriteProblem(w, *refused)
 		return
 	}
-	change.SKU, change.Guard.Hash, change.Owner = sku, raw.hash, api.payments.AccountOf(change.Guard.Scope)
+	change.SKU, change.Guard.Hash, change.Owner = sku, hash, api.payments.AccountOf(change.Guard.Scope)
 	result, err := api.payments.ChangeStock(r.Context(), change)
 	httpserver.InfoOf(r.Context()).Outcome = string(result.Outcome)
 	switch {

@@ -18,18 +18,17 @@ import (
 )
 
 const (
-	// maxNotification bounds the body of a notification, in bytes.
-	maxNotification = 256 << 10
-	// clearWithin is short, since a provider waits a few seconds for its answer.
-	clearWithin = 2 * time.Second
-	clearEvery  = 100 * time.Millisecond
+	// maxWebhookBody limits the body of a provider webhook, in bytes.
+	maxWebhookBody = 256 << 10
+	// webhookWait is short, because a provider waits only a few seconds for the response.
+	webhookWait          = 2 * time.Second
+	webhookRetryInterval = 100 * time.Millisecond
 )
 
-var errUnclear = errors.New("another request still works on this order")
+var errOrderBusy = errors.New("another request still works on this order")
 
-// postWebhook is POST /webhooks/{provider}, with /{merchant} for a listed one. The provider gets its
-// acknowledgement only when the notification took effect, or had done so
-// before; in every other case it sends it again.
+// postWebhook is POST /webhooks/{provider}, followed by /{merchant} for a merchant of the merchants file. It acknowledges a
+// webhook only if it has taken effect, now or earlier. Otherwise the provider sends it again.
 func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	name := mux.Vars(r)["provider"]
 	account, err := url.PathUnescape(mux.Vars(r)["merchant"])
@@ -38,7 +37,7 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 		httpserver.WriteProblem(w, httpserver.NotFound.Problem())
 		return
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxNotification))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxWebhookBody))
 	var tooLarge *http.MaxBytesError
 	if errors.As(err, &tooLarge) {
 		httpserver.WriteProblem(w, httpserver.BodyTooLarge.Problem())
@@ -53,14 +52,14 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	defer func() { api.payments.Metrics().Notification(name, info.Outcome) }()
 	notification, err := provider.ParseNotification(r.Context(), r.Header, body)
 	if errors.Is(err, psp.ErrLookupFailed) {
-		api.log.WarnContext(r.Context(), "could not apply a webhook; the provider will send it again", "provider", name, "account", account, "error", httpserver.Brief(err.Error()))
+		api.log.WarnContext(r.Context(), "could not apply a webhook; the provider will send it again", "provider", name, "account", account, "error", httpserver.Truncate(err.Error()))
 		httpserver.RetryAfter(w, time.Second)
 		httpserver.WriteProblem(w, notificationFailed.Problem())
 		return
 	}
 	if err != nil {
 		info.Outcome = notificationInvalid.Code()
-		api.log.WarnContext(r.Context(), "webhook refused", "provider", name, "account", account, "error", httpserver.Brief(err.Error()))
+		api.log.WarnContext(r.Context(), "webhook refused", "provider", name, "account", account, "error", httpserver.Truncate(err.Error()))
 		httpserver.WriteProblem(w, notificationInvalid.Problem())
 		return
 	}
@@ -70,7 +69,7 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	info.OrderID = cmp.Or(notification.Mark.OrderID, notification.Number)
-	effect, err := api.notify(r.Context(), account, name, notification)
+	effect, err := api.applyWebhook(r.Context(), account, name, notification)
 	if err != nil {
 		api.log.ErrorContext(r.Context(), "could not apply a webhook; the provider will send it again", "provider", name, "account", account, "error", err)
 	}
@@ -85,19 +84,18 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	acknowledge(w, provider)
 }
 
-// notify applies a notification. One that has to wait for work of ours, such as a
-// refund that is on its way, gets a moment for that: providers count what is not
-// acknowledged.
-func (api *API) notify(ctx context.Context, account, provider string, n psp.Notification) (payments.Effect, error) {
+// applyWebhook retries briefly while another request, such as a refund in flight, works on the order, because providers
+// count unacknowledged webhooks as failures.
+func (api *API) applyWebhook(ctx context.Context, account, provider string, n psp.Notification) (payments.Effect, error) {
 	var effect payments.Effect
 	var err error
 	_, _ = backoff.Retry(ctx, func() (struct{}, error) {
 		effect, err = api.payments.ApplyNotification(ctx, account, provider, n)
 		if err == nil && effect == payments.Unclear {
-			return struct{}{}, errUnclear
+			return struct{}{}, errOrderBusy
 		}
 		return struct{}{}, nil
-	}, backoff.WithBackOff(backoff.NewConstantBackOff(clearEvery)), backoff.WithMaxElapsedTime(clearWithin))
+	}, backoff.WithBackOff(backoff.NewConstantBackOff(webhookRetryInterval)), backoff.WithMaxElapsedTime(webhookWait))
 	return effect, err
 }
 

@@ -47,7 +47,7 @@ func TestCreateOrderThenReplay(t *testing.T) {
 
 // An order number may have any printable character; the order is found where
 // Location says.
-func TestOrderNumbersInPaths(t *testing.T) {
+func TestOrderIDsInPaths(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	for _, orderID := range []string{"INV/2026/7", "a b?c=d#e", "100%", "%2F", "a+b;c"} {
@@ -83,7 +83,7 @@ func TestPaidNotificationMovesEverythingOnce(t *testing.T) {
 	}
 }
 
-func TestFF25_SameNotificationTwiceAtOnce(t *testing.T) {
+func TestFF25_SameWebhookTwiceAtOnce(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)
@@ -93,7 +93,7 @@ func TestFF25_SameNotificationTwiceAtOnce(t *testing.T) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox"))
 }
 
-func TestFF10_NotificationBeforeOurOwnEnd(t *testing.T) {
+func TestFF10_WebhookBeforeTheChargeFinishes(t *testing.T) {
 	t.Parallel()
 	running, release, letGo := gate(t)
 	h := setup(t, withProvider(func(p psp.Provider) psp.Provider { return &heldAfter{Provider: p, done: running, release: release} }))
@@ -130,7 +130,7 @@ func (p *heldAfter) Charge(ctx context.Context, request psp.ChargeRequest) psp.R
 
 // What the buyer needs to pay, and the trade's number, are in our own answer alone:
 // a notification of the waiting buyer that overtakes it does not lose them.
-func TestFF10_WaitingBuyerToldBeforeOurOwnEnd(t *testing.T) {
+func TestFF10_PendingWebhookBeforeTheChargeFinishes(t *testing.T) {
 	t.Parallel()
 	var h *harness
 	h = setup(t, func(o *setupOptions) { o.sim.ManualBuyer = true }, withProvider(func(p psp.Provider) psp.Provider {
@@ -161,7 +161,7 @@ func (e earlyWaiting) Charge(ctx context.Context, r psp.ChargeRequest) psp.Resul
 
 // The provider failed, knows no such trade, and tells of the payment in that very moment:
 // the client is not told that no money moved.
-func TestFF10_NotificationBeforeTheKeyIsFreed(t *testing.T) {
+func TestFF10_WebhookBeforeTheKeyIsReleased(t *testing.T) {
 	t.Parallel()
 	var h *harness
 	h = setup(t, withProvider(only("alipay", func(p psp.Provider) psp.Provider {
@@ -185,7 +185,7 @@ func (p paidWhileAsked) Query(context.Context, psp.Trade) psp.Result {
 	return psp.Result{Verdict: psp.NotFound}
 }
 
-func TestFF10_NotificationWithoutOurOwnEnd(t *testing.T) {
+func TestFF10_WebhookForAChargeThatNeverFinishes(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	h.arm("charge", "drop_after", 1)
@@ -203,7 +203,7 @@ func TestFF10_NotificationWithoutOurOwnEnd(t *testing.T) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox"))
 }
 
-func TestFF21_NotificationThatFailsIsNotAcknowledged(t *testing.T) {
+func TestFF21_WebhookThatFailsIsNotAcknowledged(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)
@@ -254,7 +254,7 @@ func TestFF24_PartialRefundThenFinished(t *testing.T) {
 }
 
 // A refund that was made past us has a number that is unique for its trade only.
-func TestRefundsMadePastUsMayShareANumber(t *testing.T) {
+func TestExternalRefundsMayShareAnID(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	for _, orderID := range []string{"order-1", "order-2"} {
@@ -277,7 +277,7 @@ func TestRefundsMadePastUsMayShareANumber(t *testing.T) {
 
 // Without a number the event's key stands for one, and may be longer than a
 // refund's number.
-func TestRefundWithoutANumberOfALongOrderNumber(t *testing.T) {
+func TestRefundWithoutAnIDOfALongOrderID(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	orderID := strings.Repeat("o", 64)
@@ -410,7 +410,7 @@ func TestFF26_AcknowledgementBytes(t *testing.T) {
 	require.Equal(t, acknowledgement{Status: 200, ContentType: "text/plain", Body: "success"}, told)
 }
 
-func TestForgedAndForeignNotifications(t *testing.T) {
+func TestForgedAndForeignWebhooks(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)
@@ -433,7 +433,7 @@ func TestForgedAndForeignNotifications(t *testing.T) {
 	require.Equal(t, "processing", h.orderStatus("order-1"))
 }
 
-func TestNotificationOverAnotherAmountIsPutBeforeAPerson(t *testing.T) {
+func TestWebhookWithAnotherAmountOpensACase(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)
@@ -448,7 +448,7 @@ func TestNotificationOverAnotherAmountIsPutBeforeAPerson(t *testing.T) {
 
 // Another program of the same merchant, such as a test shop, has used up the order's
 // number: its payment is told to that program alone, and found here by asking.
-func TestPaymentOverAnotherAmountThatIsFoundByAsking(t *testing.T) {
+func TestStatusQueryFindsAnotherAmount(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	atProvider := providerCases["2c2p"]
@@ -569,7 +569,7 @@ func TestStockIsSoldExactlyOnce(t *testing.T) {
 	require.Equal(t, pieces, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'order_confirmation'"))
 }
 
-func TestStockIsGivenBack(t *testing.T) {
+func TestStockIsReleased(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	h.stock("tea", 1)

@@ -16,7 +16,7 @@ const (
 
 // Admission refuses requests for new work while a server is overloaded, before their bodies are read.
 type Admission struct {
-	// Limit bounds the admitted requests that run at once; 0: no bound.
+	// Limit is the maximum number of admitted requests that run at once. Zero means no limit.
 	Limit int
 	// Backlog returns the expected wait for the database, or zero if it keeps up.
 	Backlog func() time.Duration

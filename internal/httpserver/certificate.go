@@ -11,19 +11,19 @@ import (
 	"github.com/payonce/payonce/internal/config/textfile"
 )
 
-// lookEvery bounds how often the files are looked at.
-const lookEvery = time.Second
+// reloadInterval is the minimum time between two checks of the files.
+const reloadInterval = time.Second
 
-// certificate is what two files hold, now or after a renewal.
+// certificate is a TLS key pair that is reloaded when its files change.
 type certificate struct {
 	certFile, keyFile string
 	log               *slog.Logger
 
 	mu     sync.Mutex
 	loaded *tls.Certificate
-	// seen is how the files were when they were last read, with success or not.
-	seen   [2]fileState
-	looked time.Time
+	// seen is the state of the files at the last read, even a failed one.
+	seen      [2]fileState
+	checkedAt time.Time
 }
 
 // fileState changes when a file is written or replaced.
@@ -41,7 +41,7 @@ func newCertificate(certFile, keyFile string, log *slog.Logger) (*certificate, e
 	if err != nil {
 		return nil, fmt.Errorf("read the certificate and its key: %w", err)
 	}
-	c.seen, c.looked = seen, time.Now()
+	c.seen, c.checkedAt = seen, time.Now()
 	return c, nil
 }
 
@@ -75,14 +75,13 @@ func (c *certificate) read() error {
 	return nil
 }
 
-// get is for tls.Config. A renewal that cannot be read, as one of which only
-// half is there, leaves the certificate as it was; the next change is tried
-// again.
+// get implements tls.Config.GetCertificate. If a renewal cannot be read, for example because only one file has been
+// replaced, the old certificate stays in use until the files change again.
 func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now := time.Now(); now.Sub(c.looked) >= lookEvery {
-		c.looked = now
+	if now := time.Now(); now.Sub(c.checkedAt) >= reloadInterval {
+		c.checkedAt = now
 		c.renew()
 	}
 	return c.loaded, nil

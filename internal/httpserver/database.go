@@ -9,8 +9,7 @@ import (
 	"github.com/payonce/payonce/internal/database/postgres"
 )
 
-// FailDatabase answers for a claim that the database did not make: without it
-// there is no claim, and without a claim no work (fail closed).
+// FailDatabase responds to a database error. It fails closed: without a claim on the key, no work is done.
 func FailDatabase(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error) {
 	if errors.Is(err, postgres.ErrBusy) {
 		refuseBusy(w, r)
@@ -18,7 +17,7 @@ func FailDatabase(w http.ResponseWriter, r *http.Request, log *slog.Logger, err 
 	}
 	info := InfoOf(r.Context())
 	log.ErrorContext(r.Context(), "database failed", "error", err)
-	kind := DatabaseAway
+	kind := DatabaseUnavailable
 	if !postgres.Unanswered(err) {
 		kind = InternalError
 	}

@@ -10,22 +10,19 @@ import (
 	"golang.org/x/net/netutil"
 )
 
-// ListenOptions say how an address is served.
+// ListenOptions configure Listen.
 type ListenOptions struct {
 	// Address is host and port.
 	Address string
-	// CertFile and KeyFile are PEM files: a certificate with what stands between
-	// it and a root, and its private key. Both empty: no TLS.
+	// CertFile and KeyFile are the PEM files of the certificate chain and its private key. If both are empty, TLS is off.
 	CertFile, KeyFile string
-	// MaxConnections bounds how many connections are open at once; the others
-	// wait until one ends. 0: no bound.
+	// MaxConnections limits the open connections; further clients wait. Zero means no limit.
 	MaxConnections int
 	Log            *slog.Logger
 }
 
-// Listen opens an address. TLS is version 1.2 at least, and HTTP/2 is offered; the
-// certificate is read anew when its files change, so that a renewal needs no
-// restart. An address that other machines reach without TLS is told in the log.
+// Listen opens an address. With TLS, it requires version 1.2, offers HTTP/2 and reloads the certificate when its files
+// change. Without TLS, it logs a warning unless the address is a loopback address.
 func Listen(ctx context.Context, options ListenOptions) (net.Listener, error) {
 	if (options.CertFile == "") != (options.KeyFile == "") {
 		return nil, errors.New("--tls-cert and --tls-key are only possible together")

@@ -214,7 +214,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 		t.Cleanup(func() { _ = conn.Close() })
 		idle = append(idle, conn)
 	}
-	answered := make(chan string, 1)
+	responded := make(chan string, 1)
 	go func() {
 		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 		request, err := http.NewRequestWithContext(context.WithoutCancel(t.Context()), http.MethodGet, "http://"+address, nil)
@@ -222,22 +222,22 @@ func TestConnectionsAreBounded(t *testing.T) {
 			var response *http.Response
 			if response, err = client.Do(request); err == nil {
 				_ = response.Body.Close()
-				answered <- response.Status
+				responded <- response.Status
 				return
 			}
 		}
-		answered <- err.Error()
+		responded <- err.Error()
 	}()
 	select {
-	case early := <-answered:
+	case early := <-responded:
 		t.Fatalf("a fourth connection was served: %s", early)
 	case <-time.After(300 * time.Millisecond):
 	}
 	_ = idle[0].Close()
-	require.Equal(t, "200 OK", <-answered)
+	require.Equal(t, "200 OK", <-responded)
 }
 
-func TestPlainAddressThatOthersReachIsTold(t *testing.T) {
+func TestPublicAddressWithoutTLSIsLogged(t *testing.T) {
 	t.Parallel()
 	ca, on := tlstest.NewAuthority(t), newFiles(t)
 	cert, key := ca.Issue("first", "localhost")
@@ -245,7 +245,7 @@ func TestPlainAddressThatOthersReachIsTold(t *testing.T) {
 	on.put(on.key, key)
 	for _, c := range []struct {
 		options httpserver.ListenOptions
-		told    bool
+		logged  bool
 	}{
 		{httpserver.ListenOptions{Address: "127.0.0.1:0"}, false},
 		{httpserver.ListenOptions{Address: "0.0.0.0:0"}, true},
@@ -256,6 +256,6 @@ func TestPlainAddressThatOthersReachIsTold(t *testing.T) {
 		opened, err := httpserver.Listen(t.Context(), c.options)
 		require.NoError(t, err)
 		require.NoError(t, opened.Close())
-		require.Equal(t, c.told, log.String() != "", "%+v: %s", c.options, log)
+		require.Equal(t, c.logged, log.String() != "", "%+v: %s", c.options, log)
 	}
 }

@@ -7,9 +7,8 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// LogHandler adds to each line that is logged while a request is served which
-// request that is: request_id, trace_id when it is traced, key_hash and order_id
-// as soon as they are known. A line that tells one of them itself keeps its own.
+// LogHandler adds request_id, trace_id, key_hash and order_id, as far as they are known, to each line that is logged during
+// a request. It never overrides a field that the line already has.
 func LogHandler(next slog.Handler) slog.Handler { return logHandler{next} }
 
 type logHandler struct{ slog.Handler }
@@ -24,19 +23,19 @@ func (h logHandler) Handle(ctx context.Context, record slog.Record) error {
 	for _, known := range [...]struct{ name, value string }{
 		{"request_id", info.ID}, {"trace_id", traceID}, {"key_hash", info.KeyHash}, {"order_id", info.OrderID},
 	} {
-		if known.value != "" && !tells(record, known.name) {
+		if known.value != "" && !hasAttr(record, known.name) {
 			record.AddAttrs(slog.String(known.name, known.value))
 		}
 	}
 	return h.Handler.Handle(ctx, record)
 }
 
-func tells(record slog.Record, name string) (told bool) {
+func hasAttr(record slog.Record, name string) (found bool) {
 	record.Attrs(func(attr slog.Attr) bool {
-		told = attr.Key == name
-		return !told
+		found = attr.Key == name
+		return !found
 	})
-	return told
+	return found
 }
 
 // WithAttrs implements slog.Handler.

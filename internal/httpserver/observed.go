@@ -19,12 +19,12 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
-// RequestInfo is what the handlers tell the access log. It holds no secret:
-// of an idempotency key only a hash.
+// RequestInfo is what handlers record for the access log. It must hold no secret, so it has only a hash of the idempotency
+// key.
 type RequestInfo struct {
 	ID    string
 	Scope string
-	// APIKey is the id of the api key that the request was admitted with.
+	// APIKey is the ID of the API key that authenticated the request.
 	APIKey  string
 	OrderID string
 	KeyHash string
@@ -35,7 +35,7 @@ type RequestInfo struct {
 
 type requestInfoKey struct{}
 
-// InfoOf returns what the access log will say of the request.
+// InfoOf returns the RequestInfo of the request that ctx belongs to.
 func InfoOf(ctx context.Context) *RequestInfo {
 	if info, ok := ctx.Value(requestInfoKey{}).(*RequestInfo); ok {
 		return info
@@ -43,14 +43,13 @@ func InfoOf(ctx context.Context) *RequestInfo {
 	return &RequestInfo{}
 }
 
-// ShortHash names a key in the log without telling it.
+// ShortHash identifies a key in the log without revealing it.
 func ShortHash(key string) string {
 	sum := sha256.Sum256([]byte(key))
 	return hex.EncodeToString(sum[:6])
 }
 
-// describe names the request's span, when there is one, by its route and tells
-// what the access log tells.
+// describe names a recording span after its route and adds the request's identifiers and outcome.
 func (info *RequestInfo) describe(span trace.Span, method string) {
 	if !span.IsRecording() {
 		return
@@ -68,50 +67,48 @@ func (info *RequestInfo) describe(span trace.Span, method string) {
 	}
 }
 
-// answered records what was sent, for the access log and so that a recovered
-// panic does not write a second answer.
-type answered struct {
+// responseRecorder records what was sent, for the access log and so that a recovered panic does not write a second response.
+type responseRecorder struct {
 	http.ResponseWriter
 	status int
 	bytes  int64
 }
 
-func (a *answered) WriteHeader(status int) {
-	// An informational answer is not yet the answer; a switch of protocols is.
-	if a.status == 0 && (status >= http.StatusOK || status == http.StatusSwitchingProtocols) {
-		a.status = status
+func (r *responseRecorder) WriteHeader(status int) {
+	// A 1xx status precedes the final response, except for a protocol switch.
+	if r.status == 0 && (status >= http.StatusOK || status == http.StatusSwitchingProtocols) {
+		r.status = status
 	}
-	a.ResponseWriter.WriteHeader(status)
+	r.ResponseWriter.WriteHeader(status)
 }
 
-func (a *answered) Write(body []byte) (int, error) {
-	if a.status == 0 {
-		a.status = http.StatusOK
+func (r *responseRecorder) Write(body []byte) (int, error) {
+	if r.status == 0 {
+		r.status = http.StatusOK
 	}
-	n, err := a.ResponseWriter.Write(body)
-	a.bytes += int64(n)
+	n, err := r.ResponseWriter.Write(body)
+	r.bytes += int64(n)
 	return n, err
 }
 
 // Unwrap lets http.ResponseController reach the connection.
-func (a *answered) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+func (r *responseRecorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
-// Observed gives each request an id, logs and counts its end and turns a panic
-// into a 500. It wraps the router, since middleware inside a mux router does not run
-// for its 404 and 405 answers.
+// Observed gives each request an ID, logs and counts it, and turns a panic into a 500. It wraps the router, because
+// middleware inside a mux router does not run for 404 and 405 responses.
 func Observed(log *slog.Logger, count *metrics.Metrics, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		start := time.Now()
 		info := &RequestInfo{ID: requestID(r)}
 		ctx := context.WithValue(r.Context(), requestInfoKey{}, info)
-		answer := &answered{ResponseWriter: w}
-		answer.Header().Set("X-Request-Id", info.ID)
+		recorder := &responseRecorder{ResponseWriter: w}
+		recorder.Header().Set("X-Request-Id", info.ID)
 		defer func() {
 			took := time.Since(start)
-			count.Request(info.Route, r.Method, answer.status, took)
+			count.Request(info.Route, r.Method, recorder.status, took)
 			info.describe(trace.SpanFromContext(ctx), r.Method)
-			log.InfoContext(ctx, "request", "method", r.Method, "path", Brief(r.URL.Path), "status", answer.status,
-				"bytes", answer.bytes, "duration_ms", milliseconds(took), "scope", info.Scope, "api_key", info.APIKey, "outcome", info.Outcome)
+			log.InfoContext(ctx, "request", "method", r.Method, "path", Truncate(r.URL.Path), "status", recorder.status,
+				"bytes", recorder.bytes, "duration_ms", milliseconds(took), "scope", info.Scope, "api_key", info.APIKey, "outcome", info.Outcome)
 		}()
 		defer func() {
 			thrown := recover()
@@ -123,19 +120,19 @@ func Observed(log *slog.Logger, count *metrics.Metrics, next http.Handler) http.
 				panic(thrown)
 			}
 			log.ErrorContext(ctx, "handler panicked", "panic", thrown, "stack", string(debug.Stack()))
-			if answer.status == 0 {
-				WriteProblem(answer, InternalError.Problem())
+			if recorder.status == 0 {
+				WriteProblem(recorder, InternalError.Problem())
 			}
 		}()
-		next.ServeHTTP(answer, r.WithContext(ctx))
+		next.ServeHTTP(recorder, r.WithContext(ctx))
 	})
 }
 
 // maxLogged bounds what a client can put into one field of the log, in bytes.
 const maxLogged = 512
 
-// Brief is a text that a client made as long as it liked, for the log.
-func Brief(text string) string {
+// Truncate shortens client-controlled text for the log.
+func Truncate(text string) string {
 	if len(text) <= maxLogged {
 		return text
 	}
@@ -144,7 +141,7 @@ func Brief(text string) string {
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// requestID takes over the id of a proxy in front where it is harmless in a log.
+// requestID reuses the ID that a reverse proxy sent, if it is safe to log.
 func requestID(r *http.Request) string {
 	if id := r.Header.Get("X-Request-Id"); id != "" && len(id) <= 128 && Printable(id) {
 		return id
@@ -152,7 +149,7 @@ func requestID(r *http.Request) string {
 	return uuid.NewString()
 }
 
-// RecordRoute tells the access log and the metrics which route a request took.
+// RecordRoute records the matched route for the access log and the metrics.
 func RecordRoute(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if template, err := mux.CurrentRoute(r).GetPathTemplate(); err == nil {

@@ -11,25 +11,24 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// problemBase is where each problem's code has its explanation.
+// problemBase is the page that documents each problem code.
 const problemBase = "https://github.com/payonce/payonce/blob/main/docs/problems.md#"
 
 // Retry tells a client what may be done after a problem.
 type Retry string
 
 const (
-	// RetrySameKey says to send the same request with the same key again, after
-	// Retry-After, with exponential back-off and jitter.
+	// RetrySameKey means to resend the request with the same key after Retry-After, with exponential backoff and jitter.
 	RetrySameKey Retry = "same_key"
-	// RetryChanged says to mend the request; its key was not used up.
+	// RetryChanged means to correct the request. Its key was not used up.
 	RetryChanged Retry = "changed_request"
-	// RetryNewKey says that this key will answer the same for ever.
+	// RetryNewKey means that this key will always get the same response.
 	RetryNewKey Retry = "new_key"
-	// RetryNever says that the request can never succeed.
+	// RetryNever means that the request can never succeed.
 	RetryNever Retry = "never"
 )
 
-// Kind is one row of a table of answers.
+// Kind is a type of problem response.
 type Kind struct {
 	code   string
 	status int
@@ -38,14 +37,12 @@ type Kind struct {
 	retry  Retry
 }
 
-// NewKind makes a row. code never changes once it is released, and has its
-// section in docs/problems.md.
+// NewKind defines a Kind. A released code never changes, and each code has a section in docs/problems.md.
 func NewKind(code string, status int, title string, retry Retry) Kind {
 	return Kind{code: code, status: status, title: title, retry: retry}
 }
 
-// Says adds what such a problem tells in words where there is nothing more special
-// to say: what to do about it.
+// Says sets the default detail, which tells the client what to do.
 func (k Kind) Says(detail string) Kind {
 	k.detail = detail
 	return k
@@ -57,19 +54,19 @@ func (k Kind) Code() string { return k.code }
 // Retry is what a client may do after the problem.
 func (k Kind) Retry() Retry { return k.retry }
 
-// Problem is the problem as any request gets it.
+// Problem returns the problem with its default detail.
 func (k Kind) Problem() Problem {
 	return Problem{Type: problemBase + k.code, Title: k.title, Status: k.status, Code: k.code, Detail: k.detail, Retry: k.retry}
 }
 
-// Detail is the problem with a sentence about this request.
+// Detail returns the problem with a detail that is specific to one request.
 func (k Kind) Detail(text string) Problem {
 	p := k.Problem()
 	p.Detail = text
 	return p
 }
 
-// The problems that any guarded endpoint may answer with.
+// Any guarded endpoint may respond with these problems.
 var (
 	KeyMissing = NewKind("idempotency_key_missing", http.StatusBadRequest, "The Idempotency-Key header is missing", RetryChanged).
 			Says("Generate a random key, such as a UUID, for each operation, and reuse it on every retry.")
@@ -85,8 +82,8 @@ var (
 				Says("The Allow header lists the methods that are allowed.")
 	InternalError = NewKind("internal_error", http.StatusInternalServerError, "Something failed on our side", RetrySameKey).
 			Says("Retry with the same key. The server's log has the reason under this X-Request-Id.")
-	DatabaseAway = NewKind("database_unavailable", http.StatusServiceUnavailable, "The database does not answer, so nothing was begun", RetrySameKey).
-			Says("Retry with the same key in a moment.")
+	DatabaseUnavailable = NewKind("database_unavailable", http.StatusServiceUnavailable, "The database does not answer, so nothing was begun", RetrySameKey).
+				Says("Retry with the same key in a moment.")
 	ServerBusy = NewKind("server_busy", http.StatusServiceUnavailable, "Every database connection is in use, so nothing was begun", RetrySameKey).
 			Says("Retry with the same key in a moment.")
 	Stopping = NewKind("stopping", http.StatusServiceUnavailable, "The server is about to stop and wants no new requests", RetrySameKey).
@@ -101,12 +98,11 @@ var (
 func Kinds() []Kind {
 	return []Kind{
 		KeyMissing, KeyRepeated, KeyInvalid, BodyTooLarge, BodyMalformed, NotFound, MethodNotAllowed, InternalError,
-		DatabaseAway, ServerBusy, Stopping, KeyInProgress, KeyReused,
+		DatabaseUnavailable, ServerBusy, Stopping, KeyInProgress, KeyReused,
 	}
 }
 
-// Problem is an application/problem+json body (RFC 9457) with the members that
-// all of ours have. Embed it to add others.
+// Problem is an application/problem+json body (RFC 9457). Embed it to add members.
 type Problem struct {
 	Type   string `json:"type"`
 	Title  string `json:"title"`
@@ -126,7 +122,7 @@ type AnyProblem interface{ HTTPStatus() int }
 // ProblemType is the media type of a problem.
 const ProblemType = "application/problem+json"
 
-// WriteProblem answers with a problem.
+// WriteProblem writes a problem response.
 func WriteProblem(w http.ResponseWriter, p AnyProblem) {
 	body, err := json.Marshal(p)
 	if err != nil {
@@ -145,13 +141,13 @@ func RetryAfter(w http.ResponseWriter, wait time.Duration) {
 	w.Header().Set("Retry-After", strconv.FormatInt(seconds, 10))
 }
 
-// WriteReplay answers with a response that was stored by an earlier request.
+// WriteReplay writes the response that an earlier request stored, and marks it as a replay.
 func WriteReplay(w http.ResponseWriter, response guard.Response) {
 	w.Header().Set("Idempotency-Replayed", "true")
 	WriteStored(w, response)
 }
 
-// WriteStored answers with a stored response.
+// WriteStored writes a stored response.
 func WriteStored(w http.ResponseWriter, response guard.Response) {
 	w.Header().Set("Cache-Control", "no-store")
 	for name, value := range response.Headers {
