@@ -102,7 +102,7 @@ Exit code: 0 revoked, now or before, 1 failed, 2 there is no such key.`,
 			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
 				key, earlier, err := payments.RevokeAPIKey(cmd.Context(), conn, args[0])
 				if errors.Is(err, payments.ErrUnknownAPIKey) {
-					return exitError{exitRefused, fmt.Errorf("there is no API key with the id %s", shown(args[0]))}
+					return exitError{exitRefused, fmt.Errorf("there is no API key with the id %s", sanitize(args[0]))}
 				}
 				if err != nil {
 					return err
@@ -111,7 +111,7 @@ Exit code: 0 revoked, now or before, 1 failed, 2 there is no such key.`,
 				if earlier {
 					what = "was revoked before, at " + at(*key.RevokedAt)
 				}
-				return printResult(cmd, key, fmt.Sprintf("API key %s of merchant %s (%s) %s", key.ID, shown(key.Merchant), shown(orDash(key.Label)), what))
+				return printResult(cmd, key, fmt.Sprintf("API key %s of merchant %s (%s) %s", key.ID, sanitize(key.Merchant), sanitize(orDash(key.Label)), what))
 			})
 		},
 	}

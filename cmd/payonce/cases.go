@@ -65,7 +65,7 @@ CSV has no row limit.
 }
 
 func newCasesResolve() *cobra.Command {
-	var b byHand
+	var b manualAction
 	cmd := &cobra.Command{
 		Use:   "resolve CASE --reason WHY",
 		Short: "Mark a case as resolved",
@@ -79,7 +79,7 @@ before, or no such case.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 64)
 			if err != nil || id < 1 {
-				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", shown(args[0]))
+				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", sanitize(args[0]))
 			}
 			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error { return b.resolveCase(cmd, desk, id) })
 		},
@@ -88,17 +88,17 @@ before, or no such case.`,
 	return cmd
 }
 
-// resolveCase asks, resolves the case and tells what became of it.
-func (b *byHand) resolveCase(cmd *cobra.Command, desk *operator.Desk, id int64) error {
+// resolveCase asks for confirmation, resolves the case and prints the result.
+func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, id int64) error {
 	found, err := desk.Cases(cmd.Context(), operator.CaseFilter{ID: id, Limit: 1})
 	if err != nil {
 		return err
 	}
-	outcome := operator.CaseGone
+	outcome := operator.CaseNotFound
 	for _, c := range found {
 		if c.ResolvedAt == nil {
 			err = b.confirm(cmd, fmt.Sprintf("Resolve case %d (%s of order %s, open since %s: %s): it will no longer raise alerts.",
-				id, c.Kind, shown(c.OrderID), at(c.OpenedAt), facts(c.Detail)))
+				id, c.Kind, sanitize(c.OrderID), at(c.OpenedAt), facts(c.Detail)))
 			if err != nil {
 				return err
 			}
@@ -108,8 +108,8 @@ func (b *byHand) resolveCase(cmd *cobra.Command, desk *operator.Desk, id int64) 
 		}
 	}
 	why := map[operator.Resolved]string{
-		operator.CaseEnded: "was resolved before; `payonce cases list --state resolved` shows by whom and why",
-		operator.CaseGone:  "does not exist; `payonce cases list` prints those that are open",
+		operator.CaseAlreadyResolved: "was resolved before; `payonce cases list --state resolved` shows by whom and why",
+		operator.CaseNotFound:        "does not exist; `payonce cases list` prints those that are open",
 	}[outcome]
 	result := struct {
 		ID      int64             `json:"case_id"`

@@ -13,7 +13,7 @@ import (
 )
 
 func newCasesDeliver() *cobra.Command {
-	var b byHand
+	var b manualAction
 	var account string
 	cmd := &cobra.Command{
 		Use:   "deliver CASE --account FILE",
@@ -30,7 +30,7 @@ confirmed, no such open case, or the provider rejects the account.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 64)
 			if err != nil || id < 1 {
-				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", shown(args[0]))
+				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", sanitize(args[0]))
 			}
 			fields, err := readAccount(account)
 			if err != nil {
@@ -48,7 +48,7 @@ confirmed, no such open case, or the provider rejects the account.`,
 	return cmd
 }
 
-// readAccount leaves what the file holds out of its errors.
+// readAccount keeps the file's content out of its errors, because it holds account details.
 func readAccount(path string) (map[string]string, error) {
 	content, err := os.ReadFile(path) //nolint:gosec // the operator names the file
 	if err != nil {
@@ -61,7 +61,7 @@ func readAccount(path string) (map[string]string, error) {
 	return fields, nil
 }
 
-func (b *byHand) deliver(cmd *cobra.Command, desk *operator.Desk, id int64, fields map[string]string) error {
+func (b *manualAction) deliver(cmd *cobra.Command, desk *operator.Desk, id int64, fields map[string]string) error {
 	found, err := desk.Cases(cmd.Context(), operator.CaseFilter{ID: id, Limit: 1})
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func (b *byHand) deliver(cmd *cobra.Command, desk *operator.Desk, id int64, fiel
 	if err != nil {
 		return err
 	}
-	if err := b.confirm(cmd, fmt.Sprintf("Send refund %s of order %s to the account in the file.", shown(refundID), shown(order.ID))); err != nil {
+	if err := b.confirm(cmd, fmt.Sprintf("Send refund %s of order %s to the account in the file.", sanitize(refundID), sanitize(order.ID))); err != nil {
 		return err
 	}
 	service, done, err := b.service(cmd.Context())
@@ -82,15 +82,15 @@ func (b *byHand) deliver(cmd *cobra.Command, desk *operator.Desk, id int64, fiel
 		return err
 	}
 	defer done()
-	told, err := service.Deliver(cmd.Context(), order.Merchant, refundID, fields)
+	result, err := service.Deliver(cmd.Context(), order.Merchant, refundID, fields)
 	switch {
 	case err != nil:
 		return err
-	case told.Undelivered:
-		return exitError{exitRefused, fmt.Errorf("nothing was changed: the provider responds %s %s", told.Code, told.Message)}
+	case result.Undelivered:
+		return exitError{exitRefused, fmt.Errorf("nothing was changed: the provider responds %s %s", result.Code, result.Message)}
 	}
-	// What became of it is asked soon, and who had it sent on is journalled with that.
+	// This schedules a status query and journals who redirected the refund.
 	_, err = desk.MakeDue(cmd.Context(), order, "", refundID, b.operation.Actor)
-	_, errPrint := fmt.Fprintf(cmd.OutOrStdout(), "refund %s is on its way (%s)\n", refundID, told.Verdict)
+	_, errPrint := fmt.Fprintf(cmd.OutOrStdout(), "refund %s is on its way (%s)\n", refundID, result.Verdict)
 	return errors.Join(err, errPrint)
 }

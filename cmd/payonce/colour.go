@@ -18,7 +18,7 @@ const (
 	green  colour = "32"
 )
 
-// painter colours text for people.
+// painter colours text if it is true.
 type painter bool
 
 // painterFor colours only what goes to a terminal, and nothing where NO_COLOR

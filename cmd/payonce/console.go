@@ -17,19 +17,16 @@ import (
 	"github.com/payonce/payonce/internal/server"
 )
 
-// devConsolePassword is that of the console of `payonce dev`, which has a
-// simulator's money only.
-const devConsolePassword = "payonce-in-dev" //nolint:gosec // of a server that has no real money
+// devConsolePassword is the default console password of `payonce dev`.
+const devConsolePassword = "payonce-in-dev" //nolint:gosec // payonce dev moves no real money
 
-// consoleConnections bounds what the console takes of the database.
+// consoleConnections limits the console's database pool.
 const consoleConnections = 4
 
-// consoleSettings are those of the operators' console.
 type consoleSettings struct {
-	// password is one that needs no file.
-	password     string
-	passwordFile string
-	// readPasswordFile has the password of those who may only look.
+	// password, if set, overrides the password file and the environment.
+	password         string
+	passwordFile     string
 	readPasswordFile string
 	userHeader       string
 	operators        []string
@@ -53,7 +50,7 @@ func (s *settings) consoleFlags(flags *pflag.FlagSet) {
 	markSecret(flags, "console-database-url")
 }
 
-// consoleLine tells where the console of `payonce dev` is.
+// consoleLine returns the console's part of the welcome text of `payonce dev`.
 func (s *settings) consoleLine(address string) string {
 	line := "The console, with each order's timeline: http://" + address + console.Root + "\n"
 	if s.console.password != "" {
@@ -68,8 +65,7 @@ const (
 	consoleReadPassword = "PAYONCE_CONSOLE_READ_PASSWORD"
 )
 
-// variable reads the environment, where the flags with a password's file stand for their
-// own variables.
+// variable is os.Getenv, except that the password file flags replace their _FILE variables.
 func (c consoleSettings) variable(name string) string {
 	switch name {
 	case consolePassword + secret.FileSuffix:
@@ -80,10 +76,10 @@ func (c consoleSettings) variable(name string) string {
 	return os.Getenv(name)
 }
 
-// access says who may come into the console; nobody where it is not configured.
+// access builds and validates the console's authentication settings.
 func (c consoleSettings) access() (console.Access, error) {
 	access := console.Access{Password: c.password, UserHeader: c.userHeader}
-	for _, name := range c.operators { // ann, bob
+	for _, name := range c.operators { // "ann, bob" has a space after the comma
 		access.Operators = append(access.Operators, strings.TrimSpace(name))
 	}
 	var err error
@@ -101,8 +97,7 @@ func (c consoleSettings) access() (console.Access, error) {
 	return access, access.Check()
 }
 
-// withConsole puts the console beside the API where it is configured. close
-// ends what it opened.
+// withConsole serves the console next to the API, if it is configured. closeConsole closes its database pool.
 func (s *settings) withConsole(
 	ctx context.Context, api http.Handler, databaseURL string, served *server.Server,
 ) (handler http.Handler, closeConsole func(), err error) {

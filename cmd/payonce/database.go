@@ -33,8 +33,8 @@ func (s *settings) openDatabase(ctx context.Context, log *slog.Logger) (string, 
 	return private.URL(), stop, nil
 }
 
-// warnOfPrivateDatabase tells a server that was meant for real money that the
-// setting is missing: beside another server its guard would guard nothing.
+// warnOfPrivateDatabase warns a production server that has no database URL, because its keys would not be shared with any
+// other server.
 func (s *settings) warnOfPrivateDatabase(ctx context.Context, log *slog.Logger) {
 	if s.databaseURL == "" {
 		log.WarnContext(ctx, "PAYONCE_DATABASE_URL is not set: this server uses a private database. Other servers do not see its keys, and could charge again",
@@ -79,8 +79,7 @@ func (s *settings) withPool(ctx context.Context, do func(*pgxpool.Pool) error) e
 	return do(pool)
 }
 
-// checkSchema applies pending migrations where that is wanted, and otherwise
-// refuses a schema that this version was not made for.
+// checkSchema applies pending migrations if autoMigrate is set, and otherwise rejects a schema of another version.
 func (s *settings) checkSchema(ctx context.Context, url string) error {
 	conn, err := postgres.Connect(ctx, url)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 func newDetachCopy() *cobra.Command {
-	var b byHand
+	var b manualAction
 	cmd := &cobra.Command{
 		Use:   "detach-copy",
 		Short: "Keep a copy of a database from acting on the original's payments",

@@ -88,7 +88,7 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 		if dev.Merchants[merchant] == nil {
 			dev.Merchants[merchant], err = s.simulateMerchant(ctx, merchant, options)
 		}
-		return lookupIn(dev.Merchants[merchant]), errors.Join(err, s.leaveSimulated(dev))
+		return lookupIn(dev.Merchants[merchant]), errors.Join(err, s.writeSimulated(dev))
 	}
 	return s.serve(ctx, source.Load, log, func(databaseURL, address string) error {
 		err := withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
@@ -96,7 +96,7 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 		})
 		if err == nil {
 			dev.DatabaseURL = databaseURL
-			err = s.leaveSimulated(dev)
+			err = s.writeSimulated(dev)
 		}
 		if err != nil {
 			return err
@@ -106,13 +106,13 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 	})
 }
 
-func (s *settings) leaveSimulated(dev simulated) error {
+func (s *settings) writeSimulated(dev simulated) error {
 	content, err := json.Marshal(dev)
 	if err == nil {
 		err = os.WriteFile(s.simulatedFile(), content, 0o600)
 	}
 	if err != nil {
-		return fmt.Errorf("write down where the simulator is: %w", err)
+		return fmt.Errorf("save the simulator's settings: %w", err)
 	}
 	return nil
 }

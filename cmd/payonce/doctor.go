@@ -57,8 +57,8 @@ problems or warnings.`,
 	return cmd
 }
 
-// examine looks at the database, and has the providers asked. With them, what was found is
-// worth telling also when the database cannot be reached, and there need be none yet.
+// examine checks the database and, with askProviders, the providers. The providers' findings are returned even if the
+// database is unreachable or does not exist yet.
 func (s *settings) examine(ctx context.Context, askProviders bool) (report doctor.Report, err error) {
 	url, noDatabase := s.findDatabase(ctx)
 	var set merchants.Set

@@ -8,14 +8,13 @@ import (
 // The exit codes of the program.
 const (
 	exitFailed = 1
-	// exitFound: a command that looks for something found it.
+	// exitFound means that a check found something to report.
 	exitFound = 2
-	// exitRefused: what was asked for is not there, or was not done.
+	// exitRefused means that the target does not exist, or that nothing was changed.
 	exitRefused = 2
 )
 
-// exitError ends the program with a code; a nil error says nothing, since the
-// command has printed what there is to say.
+// exitError ends the program with a code. Its err is nil if the command has already printed its result.
 type exitError struct {
 	code int
 	err  error
@@ -30,8 +29,7 @@ func (e exitError) Error() string {
 
 func (e exitError) Unwrap() error { return e.err }
 
-// exitCode tells with which code an error ends the program, and whether it is
-// to be printed.
+// exitCode returns an error's exit code, and whether the error should not be printed.
 func exitCode(err error) (code int, silent bool) {
 	var coded exitError
 	if errors.As(err, &coded) {

@@ -36,7 +36,7 @@ Exit code: 0 found, 1 failed, 2 no match.`,
 					found = append(found, operator.Found{Kind: "key", ID: key.Key, Scope: &key.Scope, Status: key.State, At: key.CreatedAt})
 				}
 				if len(found) == 0 {
-					return exitError{exitRefused, fmt.Errorf("nothing matches %s", shown(text))}
+					return exitError{exitRefused, fmt.Errorf("nothing matches %s", sanitize(text))}
 				}
 				return list[operator.Found]{"numbers", "first", "WHAT\tNUMBER\tORDER\tSTATE\tAMOUNT\tPROVIDER\tMERCHANT\tTIME (UTC)", foundRow}.
 					print(cmd, found, limit)
@@ -52,7 +52,7 @@ Exit code: 0 found, 1 failed, 2 no match.`,
 func foundRow(f operator.Found) []string {
 	sum := "-"
 	if f.Amount != nil {
-		sum = amount(*f.Amount, pointed(f.Currency))
+		sum = amount(*f.Amount, derefOrDash(f.Currency))
 	}
-	return []string{f.Kind, f.ID, orDash(f.OrderID), f.Status, sum, pointed(f.Provider), pointed(f.Scope), at(f.At)}
+	return []string{f.Kind, f.ID, orDash(f.OrderID), f.Status, sum, derefOrDash(f.Provider), derefOrDash(f.Scope), at(f.At)}
 }

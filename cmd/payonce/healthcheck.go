@@ -47,7 +47,7 @@ func healthcheck(ctx context.Context, url string) error {
 	}
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{
 		MinVersion: tls.VersionTLS12,
-		//nolint:gosec // the answer comes from this machine, and nothing that is secret is sent
+		//nolint:gosec // only loopback is unverified, and nothing secret is sent
 		InsecureSkipVerify: net.ParseIP(request.URL.Hostname()).IsLoopback(),
 	}}}
 	defer client.CloseIdleConnections()

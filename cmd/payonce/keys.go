@@ -32,7 +32,6 @@ func newKeys() *cobra.Command {
 	return cmd
 }
 
-// withDesk opens the desk that a command works at.
 func (s *settings) withDesk(ctx context.Context, do func(*operator.Desk) error) error {
 	return s.withPool(ctx, func(pool *pgxpool.Pool) error {
 		desk, err := operator.New(ctx, pool, api.Stored)
@@ -86,12 +85,12 @@ Exit code: 0 shown, 1 failed, 2 there is no such key.`,
 			return s.withDesk(cmd.Context(), func(desk *operator.Desk) error {
 				story, err := desk.Key(cmd.Context(), args[0], args[1])
 				if errors.Is(err, operator.ErrNotFound) {
-					return exitError{exitRefused, fmt.Errorf("there is no key %s in scope %s", shown(args[1]), shown(args[0]))}
+					return exitError{exitRefused, fmt.Errorf("there is no key %s in scope %s", sanitize(args[1]), sanitize(args[0]))}
 				}
 				if err != nil {
 					return err
 				}
-				return printDocument(cmd, story, story.Story, func(out io.Writer) error { return printKeyStory(out, story) })
+				return printDocument(cmd, story, story.Story, func(out io.Writer) error { return printKeyTimeline(out, story) })
 			})
 		},
 	}
@@ -100,14 +99,14 @@ Exit code: 0 shown, 1 failed, 2 there is no such key.`,
 	return cmd
 }
 
-// byHand is what the commands have in common that a person ends something with.
-type byHand struct {
+// manualAction has the settings that the commands for manual changes share.
+type manualAction struct {
 	settings
 	operation guard.Operation
 	yes       bool
 }
 
-func (b *byHand) flags(cmd *cobra.Command) {
+func (b *manualAction) flags(cmd *cobra.Command) {
 	b.databaseFlags(cmd.Flags())
 	cmd.Flags().StringVar(&b.operation.Reason, "reason", "", "reason, for the audit log")
 	cmd.Flags().StringVar(&b.operation.Actor, "actor", accountName(), "operator's name, for the audit log")
@@ -116,13 +115,13 @@ func (b *byHand) flags(cmd *cobra.Command) {
 	_ = cmd.MarkFlagRequired("reason")
 }
 
-func (b *byHand) keyFlags(cmd *cobra.Command) {
+func (b *manualAction) keyFlags(cmd *cobra.Command) {
 	b.flags(cmd)
 	cmd.Flags().BoolVar(&b.operation.Force, "force", false, "take the key over even if its lease is active")
 }
 
-// confirm asks, unless --yes was given.
-func (b *byHand) confirm(cmd *cobra.Command, question string) error {
+// confirm prompts for confirmation, unless --yes was given.
+func (b *manualAction) confirm(cmd *cobra.Command, question string) error {
 	if b.yes || confirmed(cmd.ErrOrStderr(), cmd.InOrStdin(), question+" Type yes to go on: ") {
 		return nil
 	}
@@ -138,20 +137,20 @@ func accountName() string {
 	return account.Username
 }
 
-const exitCodesByHand = `
+const manualExitCodes = `
 
 Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, still held,
 completed already, or no such key.`
 
 func newKeysRelease() *cobra.Command {
-	var b byHand
+	var b manualAction
 	cmd := &cobra.Command{
 		Use:   "release SCOPE KEY --reason WHY",
 		Short: "Release a key whose request had no effect",
 		Long: `Releases an unresolved key, so that a retry runs again. Use it only if you are
 certain that no money moved. Run ` + "`payonce reconcile`" + ` first to query the
 provider. The key's charge or refund is recorded as unsent.
-` + keysHelp + exitCodesByHand,
+` + keysHelp + manualExitCodes,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return b.run(cmd, args, "Release", "the retry moves money again", func(desk *operator.Desk) (operator.Ended, error) {
@@ -164,7 +163,7 @@ provider. The key's charge or refund is recorded as unsent.
 }
 
 func newKeysResolve() *cobra.Command {
-	var b byHand
+	var b manualAction
 	var resolution operator.Resolution
 	var moved, refused bool
 	var bodyFile, contentType string
@@ -174,7 +173,7 @@ func newKeysResolve() *cobra.Command {
 		Long: `Resolves a key. For a charge or refund, give the outcome from the provider's
 dashboard, --moved or --refused; it determines the order, stock, webhooks and
 response. For any other key, give the response with --status and --body-file.
-` + keysHelp + exitCodesByHand,
+` + keysHelp + manualExitCodes,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if moved {
@@ -210,8 +209,8 @@ response. For any other key, give the response with --status and --body-file.
 	return cmd
 }
 
-// run asks, ends the key and tells what became of it.
-func (b *byHand) run(
+// run asks for confirmation, resolves or releases the key, and prints the result.
+func (b *manualAction) run(
 	cmd *cobra.Command, args []string, verb, consequence string, end func(*operator.Desk) (operator.Ended, error),
 ) error {
 	b.operation.Scope, b.operation.Key = args[0], args[1]
@@ -221,13 +220,13 @@ func (b *byHand) run(
 			return err
 		}
 		if story.Key == nil {
-			return b.refused(cmd, operator.Ended{Outcome: guard.Gone})
+			return b.printUnchanged(cmd, operator.Ended{Outcome: guard.Gone})
 		}
 		if story.Key.CompletedAt != nil {
-			return b.refused(cmd, operator.Ended{Outcome: guard.Completed})
+			return b.printUnchanged(cmd, operator.Ended{Outcome: guard.Completed})
 		}
-		if err := b.confirm(cmd, fmt.Sprintf("%s key %s of scope %s (%s, claimed %s ago%s): %s.", verb, shown(args[1]),
-			shown(args[0]), story.Key.State, age(story.Key.Age), ordersOf(story), consequence)); err != nil {
+		if err := b.confirm(cmd, fmt.Sprintf("%s key %s of scope %s (%s, claimed %s ago%s): %s.", verb, sanitize(args[1]),
+			sanitize(args[0]), story.Key.State, age(story.Key.Age), ordersOf(story), consequence)); err != nil {
 			return err
 		}
 		ended, err := end(desk)
@@ -235,18 +234,18 @@ func (b *byHand) run(
 			return err
 		}
 		if ended.Outcome != guard.Taken {
-			return b.refused(cmd, ended)
+			return b.printUnchanged(cmd, ended)
 		}
 		message := strings.ToLower(verb) + "d"
 		if ended.ID != "" {
-			message += fmt.Sprintf("; %s of order %s is %s", shown(ended.ID), shown(ended.OrderID), ended.Status)
+			message += fmt.Sprintf("; %s of order %s is %s", sanitize(ended.ID), sanitize(ended.OrderID), ended.Status)
 		}
 		return printResult(cmd, ended, message)
 	})
 }
 
-// refused tells why nothing was changed.
-func (b *byHand) refused(cmd *cobra.Command, ended operator.Ended) error {
+// printUnchanged prints why nothing was changed.
+func (b *manualAction) printUnchanged(cmd *cobra.Command, ended operator.Ended) error {
 	why := map[guard.Outcome]string{
 		guard.Held:      "a request holds this key: wait for its lease to expire, or give --force",
 		guard.Completed: "this key has its response already, which is what every retry gets",
@@ -255,14 +254,14 @@ func (b *byHand) refused(cmd *cobra.Command, ended operator.Ended) error {
 	return printRefusal(cmd, ended, why)
 }
 
-func ordersOf(story operator.KeyStory) string {
+func ordersOf(story operator.KeyTimeline) string {
 	if len(story.Orders) == 0 {
 		return ""
 	}
-	return ", order " + shown(strings.Join(story.Orders, ", "))
+	return ", order " + sanitize(strings.Join(story.Orders, ", "))
 }
 
-// confirmed asks and takes nothing but yes for one.
+// confirmed prompts and accepts only "yes".
 func confirmed(out io.Writer, in io.Reader, question string) bool {
 	_, _ = fmt.Fprint(out, question)
 	line, err := bufio.NewReader(in).ReadString('\n')

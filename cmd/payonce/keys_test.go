@@ -96,7 +96,7 @@ func TestKeysList(t *testing.T) {
 	require.Contains(t, text, "connect as the owner")
 }
 
-func TestWrongArgumentsAreAnsweredWithTheUsage(t *testing.T) {
+func TestWrongArgumentsShowTheUsage(t *testing.T) {
 	t.Parallel()
 	text, code := command(t, "", "keys", "show", "pay-1")
 	require.Equal(t, exitFailed, code)
@@ -321,7 +321,7 @@ func TestAge(t *testing.T) {
 
 // A person copies the order's number out of the provider's console instead of the
 // payment's. The notification that comes later is not taken for a second payment.
-func TestKeysResolveByTheOrdersOwnNumber(t *testing.T) {
+func TestKeysResolveWithTheMerchantReference(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
 	conn := db.Conn(t)

@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// listing is a command that lists what q asks for.
+// listing is a list command with its filters.
 type listing[T any] struct {
 	settings
 
@@ -71,7 +71,7 @@ CSV has all rows unless you give --limit. Connect as the owner of the schemas.`
 // bounds reads the days and checks the state.
 func (l *listing[T]) bounds() (*time.Location, error) {
 	if l.query.State != "" && !slices.Contains(l.states, l.query.State) {
-		return nil, fmt.Errorf("--state is %s; it may be %s", shown(l.query.State), strings.Join(l.states, ", "))
+		return nil, fmt.Errorf("--state is %s; it may be %s", sanitize(l.query.State), strings.Join(l.states, ", "))
 	}
 	if l.query.Limit < 1 {
 		return nil, errors.New("--limit must be 1 or more")
@@ -121,7 +121,7 @@ func newOrdersList() *cobra.Command {
 		shown: func(v i18n.Locale) list[operator.OrderLine] {
 			return list[operator.OrderLine]{"orders", "newest", "TIME\tORDER\tSTATE\tAMOUNT\tREFUNDED\tPROVIDER\tMERCHANT", func(o operator.OrderLine) []string {
 				return []string{
-					clock(v, o.CreatedAt), o.ID, o.Status, amount(o.Amount, o.Currency), amount(o.Refunded, o.Currency), pointed(o.Provider), o.Merchant,
+					formatTime(v, o.CreatedAt), o.ID, o.Status, amount(o.Amount, o.Currency), amount(o.Refunded, o.Currency), derefOrDash(o.Provider), o.Merchant,
 				}
 			}}
 		},
@@ -162,7 +162,7 @@ func paymentList(
 				if p.Status == "failed" {
 					because = orDash(why(v, p.Provider, text(p.FailureCode), text(p.FailureMessage)))
 				}
-				return []string{clock(v, p.CreatedAt), p.OrderID, p.ID, p.Status, amount(p.Amount, p.Currency), p.Provider, pointed(p.TradeNo), because}
+				return []string{formatTime(v, p.CreatedAt), p.OrderID, p.ID, p.Status, amount(p.Amount, p.Currency), p.Provider, derefOrDash(p.TradeNo), because}
 			}}
 		},
 	}
@@ -175,13 +175,13 @@ func zoneFlag(cmd *cobra.Command, zone *string) {
 func zoneOf(name string) (*time.Location, error) {
 	zone, err := time.LoadLocation(name)
 	if err != nil {
-		return nil, fmt.Errorf("--zone is %s; write it as Asia/Shanghai: %w", shown(name), err)
+		return nil, fmt.Errorf("--zone is %s; write it as Asia/Shanghai: %w", sanitize(name), err)
 	}
 	return zone, nil
 }
 
-// clock is a time for a table, by the clock that the caller has named.
-func clock(v i18n.Locale, t time.Time) string { return t.In(v.Zone).Format(time.DateTime) }
+// formatTime formats a time for a table, in the locale's time zone.
+func formatTime(v i18n.Locale, t time.Time) string { return t.In(v.Zone).Format(time.DateTime) }
 
 func text(pointer *string) string {
 	if pointer == nil {

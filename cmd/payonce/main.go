@@ -122,8 +122,7 @@ func requireSubcommand(cmd *cobra.Command, args []string) error {
 	return fmt.Errorf("unknown command %q for %q (%s)", args[0], cmd.CommandPath(), hint)
 }
 
-// explainInput has the commands below this one answer wrong arguments with those
-// that they take, and what SQL refuses with what to do.
+// explainInput improves the errors of all subcommands: wrong arguments get the usage, and SQL errors get advice.
 func explainInput(cmd *cobra.Command) {
 	for _, below := range cmd.Commands() {
 		explainInput(below)
@@ -140,13 +139,12 @@ func explainInput(cmd *cobra.Command) {
 			}
 			return nil
 		}
-		below.RunE = func(cmd *cobra.Command, args []string) error { return explained(cmd, run(cmd, args)) }
+		below.RunE = func(cmd *cobra.Command, args []string) error { return explainSQLError(cmd, run(cmd, args)) }
 	}
 }
 
-// explained adds what to do about what SQL refuses, and tells of --older-than
-// where SQL tells of p_older_than.
-func explained(cmd *cobra.Command, err error) error {
+// explainSQLError adds advice to an SQL error, and names the flag (--older-than) instead of the parameter (p_older_than).
+func explainSQLError(cmd *cobra.Command, err error) error {
 	var refused *pgconn.PgError
 	if !errors.As(err, &refused) {
 		return err

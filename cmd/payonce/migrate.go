@@ -50,7 +50,7 @@ the upgrade stays in place: fix the cause and run it again (docs/scaling.md).`,
 				if !purge {
 					return nil
 				}
-				return letCronPurge(cmd.Context(), conn)
+				return schedulePurge(cmd.Context(), conn)
 			})
 		},
 	}
@@ -76,7 +76,7 @@ func (s *settings) distribute(cmd *cobra.Command, conn *pgx.Conn) (err error) {
 	return err
 }
 
-func letCronPurge(ctx context.Context, conn *pgx.Conn) error {
+func schedulePurge(ctx context.Context, conn *pgx.Conn) error {
 	_, err := conn.Exec(ctx, "SELECT guard.schedule_purge()")
 	var refused *pgconn.PgError
 	if errors.As(err, &refused) && refused.Hint != "" {

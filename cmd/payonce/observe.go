@@ -11,16 +11,14 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
-// newLog is the log of a server: JSON lines on standard error, each with the
-// request that it is about. Should nobody read it any more, the server goes on:
-// by default Go ends a program that writes to a closed pipe there.
+// newLog returns a server's logger, which writes JSON lines to standard error. It ignores SIGPIPE, because Go would
+// otherwise end the program when the log's reader goes away.
 func newLog() *slog.Logger {
 	signal.Ignore(syscall.SIGPIPE)
 	return slog.New(httpserver.LogHandler(slog.NewJSONHandler(os.Stderr, nil)))
 }
 
-// startTracing starts tracing when the environment wants it; the returned
-// function sends the last spans.
+// startTracing starts tracing if the environment configures it. The returned function flushes the remaining spans.
 func (s *settings) startTracing(ctx context.Context, log *slog.Logger) (stop func(), err error) {
 	s.config.Tracing, err = tracing.FromEnvironment(ctx, log)
 	return func() { s.config.Tracing.Stop(ctx, log) }, err

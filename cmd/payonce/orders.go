@@ -40,7 +40,7 @@ Exit code: 0 shown, 1 failed, 2 there is no such order, or --merchant is needed.
 					return exitError{exitRefused, fmt.Errorf("%w: choose one with --merchant", err)}
 				}
 				if errors.Is(err, operator.ErrNotFound) {
-					return exitError{exitRefused, fmt.Errorf("there is no order %s", shown(args[0]))}
+					return exitError{exitRefused, fmt.Errorf("there is no order %s", sanitize(args[0]))}
 				}
 				if err != nil {
 					return err

@@ -24,7 +24,6 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-// proxySettings are what only the proxy needs to know.
 type proxySettings struct {
 	settings
 
@@ -74,9 +73,7 @@ func (s *proxySettings) proxyFlags(flags *pflag.FlagSet) {
 		"how long an unused connection to the service is kept; shorter than the service keeps it")
 }
 
-// proxy serves until ctx ends, then finishes running requests. ready is called
-// once, with the URL of the database and the proxy's address, when it is about
-// to answer.
+// proxy serves until ctx ends, then finishes running requests. It calls ready once, just before it starts serving.
 func (s *proxySettings) proxy(
 	ctx context.Context, log *slog.Logger, ready func(databaseURL, address string) error,
 ) error {
@@ -119,7 +116,7 @@ func (s *proxySettings) proxy(
 		return err
 	}
 	defer stopProbes()
-	listener, err := s.open(ctx, log)
+	listener, err := s.openListener(ctx, log)
 	if err != nil {
 		return err
 	}
@@ -136,8 +133,8 @@ func (s *proxySettings) proxy(
 	defer stopBackground()
 	log.InfoContext(ctx, "guarding", "upstream", upstream.Redacted(), "address", listener.Addr().String(),
 		"version", version.Get().Version)
-	// No limit on a whole request or answer: what is not guarded may be a stream.
-	// The proxy bounds what it guards.
+	// Whole requests and responses have no timeout, because an unguarded route may stream. The proxy limits guarded requests
+	// itself.
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)
@@ -146,7 +143,7 @@ func (s *proxySettings) proxy(
 		Handler: s.config.Tracing.Handler(handler), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		Protocols: protocols,
 	}
-	return s.runServer(ctx, listener, server, stopping{drain: handler.Drain, halt: handler.Halt})
+	return s.runServer(ctx, listener, server, shutdownHooks{drain: handler.Drain, halt: handler.Halt})
 }
 
 // checkGuard accepts a database that has only the guard, as well as a migrated one.
@@ -198,7 +195,7 @@ func (s *proxySettings) readRoutes() (proxy.Config, error) {
 	return config, nil
 }
 
-// serveProbes answers probes until the returned function is called.
+// serveProbes serves the probes until the returned function is called.
 func (s *proxySettings) serveProbes(ctx context.Context, handler http.Handler, log *slog.Logger) (func(), error) {
 	if s.probeListen == "" {
 		return func() {}, nil

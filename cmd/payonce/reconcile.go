@@ -44,7 +44,7 @@ they are its simulated ones.`,
 				return err
 			}
 			defer done()
-			found, err := reconciler.New(service, api.Stored, warnings()).Once(cmd.Context())
+			found, err := reconciler.New(service, api.Stored, newWarningLog()).Once(cmd.Context())
 			return errors.Join(printInquiries(cmd, found), err, service.CheckWorkers())
 		},
 	}
@@ -56,7 +56,7 @@ they are its simulated ones.`,
 	return cmd
 }
 
-// service works on charges and refunds as serve does.
+// service builds a payments.Service with the same providers and policy as serve.
 func (s *settings) service(ctx context.Context, adjustments ...func(*payments.Policy)) (service *payments.Service, done func(), err error) {
 	url, err := s.findDatabase(ctx)
 	if err != nil {
@@ -70,7 +70,7 @@ func (s *settings) service(ctx context.Context, adjustments ...func(*payments.Po
 	if err != nil {
 		return nil, nil, err
 	}
-	if service, err = payments.NewForCommand(ctx, pool, set[""].Providers, warnings(), append(adjustments, s.applyPrefix)...); err != nil {
+	if service, err = payments.NewForCommand(ctx, pool, set[""].Providers, newWarningLog(), append(adjustments, s.applyPrefix)...); err != nil {
 		pool.Close()
 		return nil, nil, err
 	}
@@ -87,13 +87,13 @@ func (s *settings) applyPrefix(policy *payments.Policy) {
 	policy.NumberPrefix = cmp.Or(s.config.NumberPrefix, policy.NumberPrefix)
 }
 
-// warnings logs what an operator has to know beside a command's output.
-func warnings() *slog.Logger {
+// newWarningLog returns a logger that keeps everything below warnings out of a command's output.
+func newWarningLog() *slog.Logger {
 	return slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }
 
-// simulated is what `payonce dev` leaves beside its keys, for commands that work on
-// the same database and have to ask the same providers.
+// simulated is the file that `payonce dev` writes next to its keys, so that commands on the same database use the same
+// providers.
 type simulated struct {
 	DatabaseURL string                       `json:"database_url"`
 	Providers   map[string]string            `json:"providers"`
@@ -109,7 +109,7 @@ func (s *settings) readSimulated(databaseURL string) (dev simulated, ok bool) {
 	return dev, ok
 }
 
-// inquiryLine is what the command tells of one charge or refund.
+// inquiryLine is the output row for one charge or refund.
 type inquiryLine struct {
 	Merchant string          `json:"merchant"`
 	OrderID  string          `json:"order_id"`

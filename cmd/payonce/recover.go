@@ -19,7 +19,7 @@ import (
 
 // recoverCall is one run of payonce recover.
 type recoverCall struct {
-	byHand
+	manualAction
 
 	sinceText, ordersFile, merchant, automatic string
 	dryRun, end                                bool

@@ -52,7 +52,7 @@ func printRecovery(out io.Writer, report operator.RecoveryReport) error {
 	if window.IsOpen() {
 		var lists []string
 		for _, name := range window.Listed {
-			lists = append(lists, shown(strings.TrimSuffix(name, "/")))
+			lists = append(lists, sanitize(strings.TrimSuffix(name, "/")))
 		}
 		lines = []string{
 			"A recovery window has been open since " + at(window.DetectedAt) + ".", "Earliest end: " + atOrDash(window.EndsAfter),

@@ -92,7 +92,7 @@ func openPrefixedServer(t *testing.T, url string) *server.Server {
 	s := parseServerFlags(t, "--number-prefix", "t")
 	merchants, err := s.loadMerchants(url)
 	require.NoError(t, err)
-	served, _ := servertest.New(t, url, merchants[""].Providers, s.config, warnings())
+	served, _ := servertest.New(t, url, merchants[""].Providers, s.config, newWarningLog())
 	return served
 }
 

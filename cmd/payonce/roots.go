@@ -1,5 +1,4 @@
 package main
 
-// Root certificates for where the system has none, as in an image made from
-// scratch: providers and databases are spoken to over TLS.
+// TLS to providers and databases needs root certificates, which an image built from scratch lacks.
 import _ "golang.org/x/crypto/x509roots/fallback"

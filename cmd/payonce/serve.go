@@ -50,9 +50,7 @@ Run payonce migrate first.`,
 	return cmd
 }
 
-// serve runs the API until ctx ends, then finishes running requests. ready is
-// called once, with the URL of the database and the API's address, when the
-// API is about to answer.
+// serve runs the API until ctx ends, then finishes running requests. It calls ready once, just before it starts serving.
 func (s *settings) serve(
 	ctx context.Context, load merchantLoader, log *slog.Logger, ready func(databaseURL, address string) error,
 ) error {
@@ -92,7 +90,7 @@ func (s *settings) serve(
 		return err
 	}
 	defer closeConsole()
-	listener, err := s.open(ctx, log)
+	listener, err := s.openListener(ctx, log)
 	if err != nil {
 		return fmt.Errorf("serve the API: %w", err)
 	}
@@ -123,30 +121,27 @@ func (s *settings) serve(
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(s.config.HaltAfter(), served.Service.Halt) })()
 	log.InfoContext(ctx, "serving the API", "address", listener.Addr().String(), "providers", served.Service.Providers(),
 		"merchants", len(set)-1, "version", version.Get().Version)
-	return s.run(ctx, listener, handler, stopping{drain: served.API.Drain, halt: served.Service.Halt})
+	return s.run(ctx, listener, handler, shutdownHooks{drain: served.API.Drain, halt: served.Service.Halt})
 }
 
-// stopping is what a server does before and after it waits for running requests.
-type stopping struct {
-	// drain makes it look unready, halt ends what still runs, which is left in
-	// doubt.
+// shutdownHooks run before and after a server waits for running requests.
+type shutdownHooks struct {
+	// drain fails the readiness probe. halt cancels the remaining requests, which are left in doubt.
 	drain, halt func()
 }
 
 // run serves handler until ctx ends, then shuts down gracefully.
-func (s *settings) run(ctx context.Context, listener net.Listener, handler http.Handler, stop stopping) error {
+func (s *settings) run(ctx context.Context, listener net.Listener, handler http.Handler, stop shutdownHooks) error {
 	return s.runServer(ctx, listener, s.newServer(handler), stop)
 }
 
-// newServer bounds what a client can make the server keep: how long it may
-// take, and how large its header is. Handlers bound what they read of a body.
+// newServer limits a request's duration and header size. The handlers limit its body.
 func (s *settings) newServer(handler http.Handler) *http.Server {
 	return &http.Server{
 		Handler:           handler,
 		ReadHeaderTimeout: 10 * time.Second,
 		ReadTimeout:       30 * time.Second,
-		// Above all that a charge may take: the deadline of its provider, and
-		// beginning and ending it in a database that is slow.
+		// This exceeds the longest charge: the provider's deadline, plus starting and finishing it in a slow database.
 		WriteTimeout:   s.config.Clamp().Lease + time.Minute,
 		IdleTimeout:    2 * time.Minute,
 		MaxHeaderBytes: 32 << 10,
@@ -154,7 +149,7 @@ func (s *settings) newServer(handler http.Handler) *http.Server {
 }
 
 // runServer is run for a server with limits of its own.
-func (s *settings) runServer(ctx context.Context, listener net.Listener, web *http.Server, stop stopping) error {
+func (s *settings) runServer(ctx context.Context, listener net.Listener, web *http.Server, stop shutdownHooks) error {
 	httpserver.EvictIdle(ctx, web, s.config.MaxConnections)
 	return httpserver.Serve(ctx, listener, web, httpserver.Shutdown{
 		Drain: stop.drain, DrainDelay: s.config.DrainDelay, Timeout: s.config.StopWithin, Halt: stop.halt,

@@ -49,7 +49,7 @@ func stopWhileRunning(t *testing.T, s *settings, release chan struct{}) *stopped
 	})
 	ctx, stop := context.WithCancel(t.Context())
 	go func() {
-		it.ended <- s.run(ctx, listener, handler, stopping{
+		it.ended <- s.run(ctx, listener, handler, shutdownHooks{
 			drain: func() { it.drained.Store(true) }, halt: func() { close(it.halted) },
 		})
 	}()

@@ -21,15 +21,14 @@ import (
 
 // settings are what the commands share; each command takes the flags it needs.
 type settings struct {
-	databaseURL string
-	dataDir     string
-	autoMigrate bool
-	listen      string
-	tlsCert     string
-	tlsKey      string
-	simListen   string
-	outboxURL   string
-	// outboxSecret signs what is posted there.
+	databaseURL   string
+	dataDir       string
+	autoMigrate   bool
+	listen        string
+	tlsCert       string
+	tlsKey        string
+	simListen     string
+	outboxURL     string
 	outboxSecret  string
 	console       consoleSettings
 	merchantsFile string
@@ -71,14 +70,13 @@ func (b *batchSize) Set(text string) error {
 	return nil
 }
 
-// tlsFlags are for what may stand without a proxy in front that speaks TLS.
+// tlsFlags are for servers that may terminate TLS themselves.
 func (s *settings) tlsFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.tlsCert, "tls-cert", "", "PEM file with the TLS certificate chain; reloaded when it changes")
 	flags.StringVar(&s.tlsKey, "tls-key", "", "PEM file with the private key of --tls-cert")
 }
 
-// open opens the address to serve on.
-func (s *settings) open(ctx context.Context, log *slog.Logger) (net.Listener, error) {
+func (s *settings) openListener(ctx context.Context, log *slog.Logger) (net.Listener, error) {
 	opened, err := httpserver.Listen(ctx, httpserver.ListenOptions{
 		Address: s.listen, CertFile: s.tlsCert, KeyFile: s.tlsKey, MaxConnections: s.config.MaxConnections, Log: log,
 	})
@@ -115,11 +113,11 @@ func (s *settings) serverFlags(flags *pflag.FlagSet) {
 	markSecret(flags, "outbox-url", "outbox-secret")
 }
 
-// secretFlag marks a flag whose value is or may hold a secret. It can be given
-// in a file too: --database-url in the one that PAYONCE_DATABASE_URL_FILE names.
+// secretFlag marks a flag that may hold a secret. Its value can also come from a file, such as the one that
+// PAYONCE_DATABASE_URL_FILE names.
 const secretFlag = "payonce_secret"
 
-// markSecret marks flags of the set; docs/operations.md lists them.
+// markSecret marks flags as secret. docs/operations.md lists them.
 func markSecret(flags *pflag.FlagSet, names ...string) {
 	for _, name := range names {
 		flag := flags.Lookup(name)

@@ -13,7 +13,7 @@ import (
 
 // Whoever has something else on port 8080 learns how to go on, also without flags
 // as in `make run`.
-func TestTakenAddressesAreAnsweredWithTheSettings(t *testing.T) {
+func TestAddressInUseNamesTheSetting(t *testing.T) {
 	t.Parallel()
 	taken, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	require.NoError(t, err)

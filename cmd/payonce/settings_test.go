@@ -56,7 +56,7 @@ func TestEverySecretFlagTakesAFile(t *testing.T) {
 	}, found)
 }
 
-func TestMistakesAreAnsweredWithWhatToDo(t *testing.T) {
+func TestMistakesGetAdvice(t *testing.T) {
 	t.Parallel()
 	empty, newer := pgtest.Empty(t), pgtest.New(t)
 	_, err := newer.Conn(t).Exec(t.Context(), "UPDATE public.payonce_schema_version SET version = version + 1")
@@ -80,11 +80,11 @@ func TestMistakesAreAnsweredWithWhatToDo(t *testing.T) {
 func TestAPoolerInBetweenIsNamed(t *testing.T) {
 	t.Parallel()
 	_, err := pgtest.Empty(t).Conn(t).Exec(t.Context(), "PREPARE s AS SELECT 1; PREPARE s AS SELECT 1")
-	require.ErrorContains(t, explained(newRoot(), err), "a transaction pooler such as PgBouncer is in between")
+	require.ErrorContains(t, explainSQLError(newRoot(), err), "a transaction pooler such as PgBouncer is in between")
 }
 
 // Two servers that each made a database of their own would guard nothing.
-func TestServersTellThatTheirDatabaseIsPrivate(t *testing.T) {
+func TestServersWarnOfAPrivateDatabase(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder
 	log := slog.New(slog.NewTextHandler(&text, nil))

@@ -34,8 +34,8 @@ func accountFlag(flags *pflag.FlagSet, otherwise string) *string {
 	return flags.String("merchant", "", "a merchant of the merchants file; empty: "+otherwise)
 }
 
-// withAccounts opens the books of a listed merchant or, without a name, of all accounts,
-// those of the environment first.
+// withAccounts opens statement reconciliation for one listed merchant or, without a name, for all accounts, starting with
+// those from the environment.
 func (s *settings) withAccounts(ctx context.Context, merchant string, needProviders bool, do func([]*reconciliation.Books) error) error {
 	terms, errFees := s.config.ParseFees()
 	url, errURL := s.findDatabase(ctx)
@@ -49,7 +49,7 @@ func (s *settings) withAccounts(ctx context.Context, merchant string, needProvid
 		set = merchants.Set{"": {}} // a file can be imported without the provider's keys
 	}
 	if listed, found := set[merchant]; !found {
-		return fmt.Errorf("--merchant: %s is not in the file that --merchants names", shown(merchant))
+		return fmt.Errorf("--merchant: %s is not in the file that --merchants names", sanitize(merchant))
 	} else if merchant != "" {
 		set = merchants.Set{merchant: listed}
 	}

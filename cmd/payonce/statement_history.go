@@ -64,7 +64,7 @@ Connect as the owner of the schemas.`,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		id, err := strconv.ParseInt(args[0], 10, 64)
 		if err != nil {
-			return fmt.Errorf("%s is not the number of an import: `payonce statement imports` lists them", shown(args[0]))
+			return fmt.Errorf("%s is not an import ID: `payonce statement imports` lists them", sanitize(args[0]))
 		}
 		return s.withBooks(cmd.Context(), "", func(books *reconciliation.Books) error {
 			if err := books.Undo(cmd.Context(), id, *actor); err != nil {

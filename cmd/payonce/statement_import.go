@@ -56,9 +56,9 @@ before gets the amounts of the newer file.`,
 
 func explainFileError(name string, err error) error {
 	if errors.Is(err, statements.ErrNoTotals) {
-		return fmt.Errorf("%s: %w, or confirm it with --without-totals", shown(name), err)
+		return fmt.Errorf("%s: %w, or confirm it with --without-totals", sanitize(name), err)
 	}
-	return fmt.Errorf("%s: %w", shown(name), err)
+	return fmt.Errorf("%s: %w", sanitize(name), err)
 }
 
 // importedFile is the result of importing one file.
@@ -112,7 +112,7 @@ func importStatement(cmd *cobra.Command, books *reconciliation.Books, name strin
 	case imported.Changed > 0:
 		message += fmt.Sprintf(" Lines that override earlier amounts: %d.", imported.Changed)
 	}
-	return result, fmt.Sprintf("%s: %s %s, %s", shown(name), result.Provider, result.Report, message), nil
+	return result, fmt.Sprintf("%s: %s %s, %s", sanitize(name), result.Provider, result.Report, message), nil
 }
 
 // showProgress keeps a percentage in the last line of a terminal, until end clears it.
@@ -126,7 +126,7 @@ func showProgress(out io.Writer) (progress func(done float64), end func()) {
 
 // openStatement opens a file that can be read twice.
 func openStatement(name string) (*os.File, int64, error) {
-	file, err := os.Open(name) //nolint:gosec // the person names it
+	file, err := os.Open(name) //nolint:gosec // the operator names the file
 	if err != nil {
 		return nil, 0, err
 	}

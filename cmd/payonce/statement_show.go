@@ -62,13 +62,13 @@ Connect as the owner of the schemas.`,
 func parseDay(text string) (time.Time, error) {
 	day, err := time.Parse(time.DateOnly, text)
 	if err != nil {
-		return day, fmt.Errorf("%s is not a date: write it as 2026-12-19", shown(text))
+		return day, fmt.Errorf("%s is not a date: write it as 2026-12-19", sanitize(text))
 	}
 	return day, nil
 }
 
-// summed is a sum with its number of lines.
-func summed(sum reconciliation.Sum, currency string) string {
+// formatSum formats a sum with its number of lines.
+func formatSum(sum reconciliation.Sum, currency string) string {
 	if sum.Count == 0 && sum.Amount == 0 {
 		return "0"
 	}
@@ -83,8 +83,8 @@ func printStatementReport(report reconciliation.Report, out io.Writer) error {
 		for _, d := range a.Totals {
 			in := d.Currency
 			sums = append(sums, []string{
-				name, d.Zone(), in, summed(d.Payments, in), summed(d.Refunds, in), summed(d.Disputes, in), d.Fees.Text(in), summed(d.Payout, in),
-				summed(d.Others, in), money.Format(d.Difference, in), summed(d.Other, in), money.Format(d.Coupons, in),
+				name, d.Zone(), in, formatSum(d.Payments, in), formatSum(d.Refunds, in), formatSum(d.Disputes, in), d.Fees.Text(in), formatSum(d.Payout, in),
+				formatSum(d.Others, in), money.Format(d.Difference, in), formatSum(d.Other, in), money.Format(d.Coupons, in),
 				money.Format(d.Converted, in), d.Net.Text(in),
 			})
 		}
@@ -96,7 +96,7 @@ func printStatementReport(report reconciliation.Report, out io.Writer) error {
 			balances = append(balances, row)
 		}
 		for _, finding := range append(a.Findings(i18n.English), a.Caveats(i18n.English)...) {
-			verdict += "\n  " + shown(name) + ": " + finding
+			verdict += "\n  " + sanitize(name) + ": " + finding
 		}
 	}
 	err := cmp.Or(

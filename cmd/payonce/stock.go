@@ -85,7 +85,7 @@ func newStockCommand(use, short string, arguments int, run func(stockCall, []str
 				return fmt.Errorf("%w; for the stock that unlisted merchants share, leave --merchant out", err)
 			}
 			return s.withPool(cmd.Context(), func(pool *pgxpool.Pool) error {
-				service, err := payments.NewForCommand(cmd.Context(), pool, nil, warnings())
+				service, err := payments.NewForCommand(cmd.Context(), pool, nil, newWarningLog())
 				if err != nil {
 					return err
 				}

@@ -33,8 +33,8 @@ func (p painter) state(text string) string {
 	return p.paint(c, text)
 }
 
-// shown makes text from outside safe for a terminal.
-func shown(text string) string {
+// sanitize quotes untrusted text that is not safe to print on a terminal.
+func sanitize(text string) string {
 	for _, r := range text {
 		if !unicode.IsPrint(r) {
 			return strconv.Quote(text)
@@ -43,8 +43,7 @@ func shown(text string) string {
 	return text
 }
 
-// table prints rows under a head; the cells of a column end at the same place,
-// and those under STATE have its colour.
+// table prints aligned columns under a header, and colours the STATE column.
 func table(out io.Writer, p painter, head string, rows [][]string) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	names := strings.Split(head, "\t")
@@ -59,15 +58,15 @@ func table(out io.Writer, p painter, head string, rows [][]string) error {
 	for _, row := range rows {
 		line(func(column int, cell string) string {
 			if names[column] == "STATE" {
-				return p.state(shown(cell))
+				return p.state(sanitize(cell))
 			}
-			return p.paint(plain, shown(cell))
+			return p.paint(plain, sanitize(cell))
 		}, row)
 	}
 	return w.Flush()
 }
 
-// list is how things of one kind are listed.
+// list describes how items of one kind are printed.
 type list[T any] struct {
 	what  string // plural, such as keys
 	order string // which come first, such as newest
@@ -105,7 +104,7 @@ func printKeys(cmd *cobra.Command, keys []operator.Key, limit int) error {
 	}}.print(cmd, keys, limit)
 }
 
-// printCases says what to do about each case, or who has settled it.
+// printCases prints the next step for each case, or who resolved it.
 func printCases(cmd *cobra.Command, cases []operator.Case, limit int) error {
 	return list[operator.Case]{"cases", "first", "CASE\tORDER\tOPENED\tRESPOND BY\tWHAT HAPPENED\tWHAT TO DO\tMERCHANT", func(c operator.Case) []string {
 		advice := adviceOn(c)
@@ -114,7 +113,7 @@ func printCases(cmd *cobra.Command, cases []operator.Case, limit int) error {
 			todo = "Nothing: resolved " + at(*c.ResolvedAt)
 		}
 		if c.ResolvedBy != nil {
-			todo += fmt.Sprintf(" by %s: %s", *c.ResolvedBy, pointed(c.Reason))
+			todo += fmt.Sprintf(" by %s: %s", *c.ResolvedBy, derefOrDash(c.Reason))
 		}
 		return []string{strconv.FormatInt(c.ID, 10), c.OrderID, at(c.OpenedAt), atOrDash(c.RespondBy), advice.Title, todo, orDash(c.Merchant)}
 	}}.print(cmd, cases, limit)
@@ -131,36 +130,35 @@ func statusOf(key operator.Key) string {
 	return strconv.Itoa(*key.ResponseStatus)
 }
 
-func printKeyStory(out io.Writer, story operator.KeyStory) error {
+func printKeyTimeline(out io.Writer, story operator.KeyTimeline) error {
 	p := painterFor(out)
 	text := "the key is gone: released or purged\n"
 	if key := story.Key; key != nil {
 		text = fmt.Sprintf("key %s of scope %s is %s\n%s, fence %d, claimed %s ago, lease until %s, expires %s\n",
-			shown(key.Key), shown(key.Scope), p.state(key.State), shown(key.RequestPath), key.Fence, age(key.Age),
+			sanitize(key.Key), sanitize(key.Scope), p.state(key.State), sanitize(key.RequestPath), key.Fence, age(key.Age),
 			at(key.LeaseUntil), at(key.ExpiresAt))
 	}
 	if len(story.Orders) > 0 {
-		text += "order " + shown(strings.Join(story.Orders, ", ")) + "\n"
+		text += "order " + sanitize(strings.Join(story.Orders, ", ")) + "\n"
 	}
 	if _, err := io.WriteString(out, text); err != nil {
 		return err
 	}
-	return printStory(out, p, story.Story)
+	return printTimeline(out, p, story.Story)
 }
 
-// printOrder says whether it is paid, what to do, and what happened, by the clock of the
-// locale.
+// printOrder prints an order's summary, open cases and timeline, in the locale's time zone.
 func printOrder(out io.Writer, v i18n.Locale, order operator.Order) error {
 	p := painterFor(out)
-	text := fmt.Sprintf("order %s of merchant %s: %s, %s\n%s\n", shown(order.ID), shown(order.Merchant),
-		amount(order.Amount, order.Currency), p.state(order.Status), shown(timeline.Answer(v, order).Text))
+	text := fmt.Sprintf("order %s of merchant %s: %s, %s\n%s\n", sanitize(order.ID), sanitize(order.Merchant),
+		amount(order.Amount, order.Currency), p.state(order.Status), sanitize(timeline.Summarize(v, order).Text))
 	for _, item := range order.Items {
-		text += fmt.Sprintf("  %d x %s (stock %s)\n", item.Quantity, shown(item.SKU), item.Stock)
+		text += fmt.Sprintf("  %d x %s (stock %s)\n", item.Quantity, sanitize(item.SKU), item.Stock)
 	}
 	for _, c := range order.Cases {
 		if c.ResolvedAt == nil {
 			advice := adviceOn(c)
-			text += fmt.Sprintf("%s %d: %s\n  %s\n", p.paint(red, "open case"), c.ID, shown(advice.Happened), shown(advice.ToDo))
+			text += fmt.Sprintf("%s %d: %s\n  %s\n", p.paint(red, "open case"), c.ID, sanitize(advice.Happened), sanitize(advice.ToDo))
 		}
 	}
 	if _, err := io.WriteString(out, text); err != nil {
@@ -171,7 +169,7 @@ func printOrder(out io.Writer, v i18n.Locale, order operator.Order) error {
 	}
 	var rows [][]string
 	for _, line := range timeline.Lines(v, order) {
-		rows = append(rows, []string{clock(v, line.At), line.Text})
+		rows = append(rows, []string{formatTime(v, line.At), line.Text})
 	}
 	if _, err := fmt.Fprintln(out); err != nil {
 		return err
@@ -194,8 +192,8 @@ func printMovements(out io.Writer, p painter, movements []operator.Movement) err
 			due = at(*m.DueAt)
 		}
 		rows = append(rows, []string{
-			kind, m.ID(), m.Status, amount(m.Amount, m.Currency), orDash(m.Provider), pointed(m.TradeNo),
-			pointed(m.FailureCode), due, m.IdempotencyKey,
+			kind, m.ID(), m.Status, amount(m.Amount, m.Currency), orDash(m.Provider), derefOrDash(m.TradeNo),
+			derefOrDash(m.FailureCode), due, m.IdempotencyKey,
 		})
 	}
 	if _, err := fmt.Fprintln(out); err != nil {
@@ -204,7 +202,7 @@ func printMovements(out io.Writer, p painter, movements []operator.Movement) err
 	return table(out, p, "KIND\tID\tSTATE\tAMOUNT\tPROVIDER\tTRADE NO\tCODE\tNEXT QUERY\tKEY", rows)
 }
 
-func printStory(out io.Writer, p painter, story []operator.Event) error {
+func printTimeline(out io.Writer, p painter, story []operator.Event) error {
 	if len(story) == 0 {
 		return nil
 	}
@@ -224,7 +222,7 @@ func printStory(out io.Writer, p painter, story []operator.Event) error {
 func facts(detail map[string]any) string {
 	var parts []string
 	for _, fact := range operator.Facts(detail) {
-		parts = append(parts, shown(fact.Name+"="+fact.Value))
+		parts = append(parts, sanitize(fact.Name+"="+fact.Value))
 	}
 	return strings.Join(parts, " ")
 }
@@ -249,7 +247,7 @@ func orDash(text string) string {
 	return text
 }
 
-func pointed(text *string) string {
+func derefOrDash(text *string) string {
 	if text == nil {
 		return "-"
 	}

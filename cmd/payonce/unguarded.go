@@ -39,7 +39,7 @@ func newUnguarded() *cobra.Command {
 				return err
 			}
 			shop := unguarded.NewShop(pool, s.outboxURL, slog.New(slog.NewJSONHandler(os.Stderr, nil)), all...)
-			return s.run(ctx, listener, shop, stopping{drain: func() {}, halt: func() {}})
+			return s.run(ctx, listener, shop, shutdownHooks{drain: func() {}, halt: func() {}})
 		},
 	}
 	cmd.Flags().StringVar(&s.databaseURL, "database-url", "", "libpq URL of the database")

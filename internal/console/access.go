@@ -13,36 +13,31 @@ import (
 	"unicode/utf8"
 )
 
-// minPassword is the shortest operator password in characters: with the
-// throttle on logins nobody guesses it in a lifetime, if it was made at random.
+// minPassword is the minimum password length in characters. With throttled logins, a random password of this length cannot
+// be guessed.
 const minPassword = 12
 
 // maxName bounds an operator's name, in characters.
 const maxName = 100
 
-// Access says who may come in. The zero value lets nobody in: the console is
-// off.
+// Access configures authentication. The zero value turns the console off.
 type Access struct {
-	// Password is the operators' password, ReadPassword that of people who may look and
-	// change nothing; empty: nobody logs in with it.
+	// Password gives full access and ReadPassword gives read-only access. An empty password is disabled.
 	Password, ReadPassword string
-	// UserHeader is the header in which a proxy in front names the person that
-	// it has authenticated; empty: none does.
+	// UserHeader, if set, is the header in which a reverse proxy names the authenticated user.
 	UserHeader string
-	// Operators are those of them who may refund and resolve, the others may look; empty:
-	// all may.
+	// Operators are the users of UserHeader who may refund and resolve; the others are read-only. If it is empty, all may.
 	Operators []string
-	// TrustedProxies are the addresses that UserHeader and X-Forwarded-For are
-	// believed from.
+	// TrustedProxies are the addresses from which UserHeader and X-Forwarded-For are trusted.
 	TrustedProxies []netip.Prefix
 }
 
-// Enabled tells whether anybody may come in.
+// Enabled reports whether any form of authentication is configured.
 func (a Access) Enabled() bool { return a.hasLogin() || a.UserHeader != "" }
 
 func (a Access) hasLogin() bool { return a.Password != "" || a.ReadPassword != "" }
 
-// Check refuses settings under which the wrong people could come in.
+// Check rejects insecure settings.
 func (a Access) Check() error {
 	for _, password := range []string{a.Password, a.ReadPassword} {
 		if password != "" && utf8.RuneCountInString(password) < minPassword {
@@ -100,9 +95,9 @@ func peer(r *http.Request) netip.Addr {
 	return address.Unmap()
 }
 
-// client is the address that a request was made from: the last one that a
-// trusted proxy names and that is no trusted proxy itself.
-func (a Access) client(r *http.Request) netip.Addr {
+// clientAddress returns the last address in X-Forwarded-For that a trusted proxy added and that is not itself a trusted
+// proxy. Without such a proxy, it is the peer's address.
+func (a Access) clientAddress(r *http.Request) netip.Addr {
 	address := peer(r)
 	hops := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")
 	for i := len(hops) - 1; i >= 0 && a.trusts(address); i-- {
@@ -115,13 +110,13 @@ func (a Access) client(r *http.Request) netip.Addr {
 	return address
 }
 
-// acts tells whether a person that the proxy named may refund and resolve.
-func (a Access) acts(person string) bool {
+// canWrite reports whether a user that the proxy named may refund and resolve.
+func (a Access) canWrite(person string) bool {
 	return len(a.Operators) == 0 || slices.Contains(a.Operators, person)
 }
 
-// person is who the proxy in front says it is, or empty.
-func (a Access) person(r *http.Request) string {
+// proxyUser returns the user that a trusted reverse proxy names, or "".
+func (a Access) proxyUser(r *http.Request) string {
 	if a.UserHeader == "" || !a.trusts(peer(r)) {
 		return ""
 	}
@@ -138,7 +133,7 @@ func (a Access) person(r *http.Request) string {
 
 var errName = errors.New("not a name")
 
-// readName takes a name of 1 to maxName printable characters.
+// readName accepts a name of 1 to maxName printable characters.
 func readName(text string) (string, error) {
 	name := strings.TrimSpace(text)
 	if name == "" || !utf8.ValidString(name) || utf8.RuneCountInString(name) > maxName ||
@@ -148,8 +143,8 @@ func readName(text string) (string, error) {
 	return name, nil
 }
 
-// onLoopback tells a request over plain HTTP to this machine itself, where a
-// cookie needs no TLS: browsers show such an address as secure.
+// onLoopback reports whether a request uses plain HTTP to a loopback address. Browsers treat such an address as secure, so
+// its cookies need no TLS.
 func onLoopback(r *http.Request) bool { return r.TLS == nil && loopback(r.Host) }
 
 func loopback(hostPort string) bool {
@@ -161,8 +156,7 @@ func loopback(hostPort string) bool {
 	return err == nil && address.Unmap().IsLoopback()
 }
 
-// overPlainHTTP tells that the browser reached us without TLS on the way: its
-// cookie would be for everybody on the network to read.
+// overPlainHTTP reports whether the browser connected without TLS, which would expose its cookie to the network.
 func overPlainHTTP(r *http.Request) bool {
 	if loopback(r.Host) {
 		return false

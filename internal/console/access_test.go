@@ -53,7 +53,7 @@ func TestNobodyComesInWithoutThePassword(t *testing.T) {
 
 	page := guest.submit(login, "/console/login", url.Values{"name": {"eve"}, "password": {"a password of teats"}})
 	require.Equal(t, http.StatusForbidden, page.status)
-	require.Contains(t, page.text(), "the password is not right")
+	require.Contains(t, page.text(), "the password is wrong")
 	page = guest.submit(login, "/console/login", url.Values{"name": {"\x07"}, "password": {password}})
 	require.Equal(t, http.StatusForbidden, page.status, "what is done is journalled under a name")
 	for _, forged := range []string{"x", ".", "eyJuIjoiZXZlIiwidSI6OTk5OTk5OTk5OSwiaSI6IngifQ.AAAA", strings.Repeat("a", 5000)} {
@@ -194,7 +194,7 @@ func (name asHost) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // A proxy in front names the person; nobody else may.
-func TestAProxyNamesThePerson(t *testing.T) {
+func TestProxyNamesTheUser(t *testing.T) {
 	t.Parallel()
 	loopback := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	h := setupWith(t, console.Access{UserHeader: "X-Forwarded-User", TrustedProxies: loopback}, pgtest.New(t))
@@ -202,7 +202,7 @@ func TestAProxyNamesThePerson(t *testing.T) {
 	v := h.visitor()
 	page := v.get("/console")
 	require.Equal(t, http.StatusForbidden, page.status)
-	require.Contains(t, page.text(), "takes nobody who was not named by the proxy")
+	require.Contains(t, page.text(), "admits only users that its reverse proxy has authenticated")
 	for _, names := range [][]string{{""}, {"ann", "bob"}, {"a\tb"}, {strings.Repeat("x", 101)}} {
 		v.header["X-Forwarded-User"] = names
 		require.Equal(t, http.StatusForbidden, v.get("/console").status, names)

@@ -40,7 +40,7 @@ func accessibility(t *testing.T, program string) {
 	b.fill("#name", "Ann")
 	b.fill("#password", "wrong")
 	b.submit("main form button")
-	require.Contains(t, b.text(".problem"), "the password is not right")
+	require.Contains(t, b.text(".problem"), "the password is wrong")
 	b.looksWell("a login that failed")
 	b.logIn("Ann", password)
 

@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// What may be wrong with an amount that a person typed.
+// These are the errors of readAmount.
 var (
 	errNoAmount      = errors.New("no amount")
 	errUnclearAmount = errors.New("an amount that can be read in two ways, or in none")
@@ -18,26 +18,26 @@ var (
 )
 
 var (
-	// typed is a number with what stands around it: ¥12.34, 12.34 CNY, 12.34元.
-	typed = regexp.MustCompile(`^(\pL*\p{Sc}?|\pL+) ?([0-9](?:[0-9.,' ]*[0-9])?) ?(\p{Sc}|\pL*)$`)
-	// grouped is a whole number with its thousands apart, all by the same sign.
-	grouped = regexp.MustCompile(`^[0-9]{1,3}(?:(?:,[0-9]{3})+|(?:\.[0-9]{3})+|(?:'[0-9]{3})+|(?: [0-9]{3})+)$`)
+	// amountPattern matches a number with an optional currency: ¥12.34, 12.34 CNY, 12.34元.
+	amountPattern = regexp.MustCompile(`^(\pL*\p{Sc}?|\pL+) ?([0-9](?:[0-9.,' ]*[0-9])?) ?(\p{Sc}|\pL*)$`)
+	// groupedPattern matches an integer with one kind of thousands separator.
+	groupedPattern = regexp.MustCompile(`^[0-9]{1,3}(?:(?:,[0-9]{3})+|(?:\.[0-9]{3})+|(?:'[0-9]{3})+|(?: [0-9]{3})+)$`)
 )
 
-// signs are what people write for a currency beside its code.
-var signs = map[string]string{
+// currencySigns are the symbols and names that people write instead of a currency code.
+var currencySigns = map[string]string{
 	"CNY": "¥ CN¥ RMB 元 圆 块 人民币", "JPY": "¥ JP¥ 円 日元", "USD": "$ US$ 美元", "HKD": "$ HK$ 港币 港元", "SGD": "$ S$", "TWD": "$ NT$",
 	"EUR": "€", "GBP": "£", "THB": "฿ บาท", "KRW": "₩", "VND": "₫ đ", "PHP": "₱", "MYR": "RM", "IDR": "Rp", "AUD": "$ A$", "CAD": "$ CA$",
 }
 
-// readAmount reads an amount as people type it, in full-width digits too. What can be
-// read in two ways is refused: 1.234 is a thousand and more to some, and to others not.
+// readAmount parses a typed amount, also in full-width digits. It rejects ambiguous input such as 1.234, where the point may
+// be a decimal point or a thousands separator.
 func readAmount(text, currency string) (money.Money, error) {
 	text = strings.Join(strings.Fields(norm.NFKC.String(text)), " ")
 	if text == "" {
 		return money.Money{}, errNoAmount
 	}
-	parts := typed.FindStringSubmatch(text)
+	parts := amountPattern.FindStringSubmatch(text)
 	if parts == nil {
 		return money.Money{}, errUnclearAmount
 	}
@@ -50,7 +50,7 @@ func readAmount(text, currency string) (money.Money, error) {
 	if err != nil {
 		return money.Money{}, errUnclearAmount
 	}
-	plain, ok := plainNumber(parts[2], decimals)
+	plain, ok := normalizeNumber(parts[2], decimals)
 	if !ok {
 		return money.Money{}, errUnclearAmount
 	}
@@ -65,7 +65,7 @@ func readAmount(text, currency string) (money.Money, error) {
 }
 
 func isSign(sign, currency string) bool {
-	for one := range strings.FieldsSeq(signs[currency]) {
+	for one := range strings.FieldsSeq(currencySigns[currency]) {
 		if strings.EqualFold(norm.NFKC.String(one), sign) {
 			return true
 		}
@@ -73,11 +73,11 @@ func isSign(sign, currency string) bool {
 	return false
 }
 
-// plainNumber writes a number with a point for its decimals and nothing else.
-func plainNumber(text string, decimals int) (string, bool) {
+// normalizeNumber removes thousands separators and turns a decimal comma into a point.
+func normalizeNumber(text string, decimals int) (string, bool) {
 	bare := func(whole string) (string, bool) {
 		return strings.NewReplacer(",", "", ".", "", "'", "", " ", "").Replace(whole),
-			grouped.MatchString(whole) || strings.Trim(whole, "0123456789") == ""
+			groupedPattern.MatchString(whole) || strings.Trim(whole, "0123456789") == ""
 	}
 	last := strings.LastIndexAny(text, ".,")
 	if last < 0 {
@@ -87,12 +87,12 @@ func plainNumber(text string, decimals int) (string, bool) {
 	alone := strings.Count(text, text[last:last+1]) == 1
 	if alone && len(fraction) <= decimals && strings.Trim(fraction, "0123456789") == "" {
 		if len(fraction) == 3 && strings.Trim(whole, "0123456789") == "" && len(whole) <= 3 && whole != "0" {
-			return "", false // of a currency with three decimals: 1,234 is both
+			return "", false // 1,234 is ambiguous in a currency with three decimals
 		}
 		number, ok := bare(whole)
 		return number + "." + fraction, ok && !strings.Contains(whole, text[last:last+1])
 	}
-	// Not its decimals, so its thousands. A lone point is more often a slip.
+	// The separator can only group thousands here, but a single point is more likely a typo.
 	if alone && text[last] == '.' {
 		return "", false
 	}

@@ -1,7 +1,5 @@
-// Package console is where the people who run payonce look and act, in the
-// browser: live figures, keys in flight, what is in doubt, the story of an
-// order or a key. It works as the owner of the schemas, as the commands do, and
-// shows no more than they do: no secret, no stored body, no payment link.
+// Package console is the operators' web interface: live figures, keys in flight or in doubt, and the timeline of an order or
+// key. Like the commands, it connects as the owner of the schemas and shows no secret, stored response body or payment link.
 package console
 
 import (
@@ -26,11 +24,11 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// Root is the path of the console; all else is below it.
+// Root is the path prefix of the console.
 const Root = "/console"
 
-// listed bounds each list that a page shows.
-const listed = 100
+// maxListed limits each list that a page shows.
+const maxListed = 100
 
 // maxForm bounds a form, in bytes.
 const maxForm = 64 << 10
@@ -38,18 +36,18 @@ const maxForm = 64 << 10
 //go:embed pages/*.html assets/*
 var files embed.FS
 
-// Options are what a Console works with.
+// Options configure a Console.
 type Options struct {
 	Access Access
 	// Pool connects as the owner of the schemas.
 	Pool *pgxpool.Pool
-	// Reconciler asks the providers.
+	// Reconciler runs the status queries that operators request.
 	Reconciler *reconciler.Reconciler
-	// Refund gives money back; nil: the console has no refunds.
+	// Refund makes refunds. If it is nil, the console offers none.
 	Refund Refunder
 	// Respond builds the response that is stored with an idempotency key.
 	Respond payments.Respond
-	// Books lists the accounts that statements can be uploaded to; nil: only the shared one.
+	// Books lists the accounts that statements can be uploaded to. If it is nil, there is only the shared one.
 	Books func() []*reconciliation.Books
 	// Figures are what this server has counted.
 	Figures func() metrics.Figures
@@ -57,7 +55,7 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Console serves the pages. Safe for use by several goroutines.
+// Console serves the pages. It is safe for concurrent use.
 type Console struct {
 	Options
 
@@ -100,7 +98,7 @@ func New(ctx context.Context, options Options) (*Console, error) {
 			return nil, err
 		}
 	}
-	c.handler = httpserver.Observed(options.Log, options.Metrics, c.routes()) //nolint:contextcheck // a visit has its own
+	c.handler = httpserver.Observed(options.Log, options.Metrics, c.routes()) //nolint:contextcheck // each request has its own context
 	return c, nil
 }
 
@@ -108,42 +106,42 @@ func (c *Console) routes() http.Handler {
 	router := mux.NewRouter()
 	get := []string{http.MethodGet, http.MethodHead}
 	router.HandleFunc(Root+"/assets/{name}", c.asset).Methods(get...)
-	router.HandleFunc(Root+"/login", c.anybody(c.showLogin)).Methods(get...)
-	router.HandleFunc(Root+"/login", c.anybody(c.logIn)).Methods(http.MethodPost)
-	router.HandleFunc(Root+"/logout", c.operators(c.logOut)).Methods(http.MethodPost)
-	router.HandleFunc(Root, c.operators(c.start)).Methods(get...)
-	router.HandleFunc(Root+"/live", c.operators(c.live)).Methods(get...)
+	router.HandleFunc(Root+"/login", c.public(c.showLogin)).Methods(get...)
+	router.HandleFunc(Root+"/login", c.public(c.logIn)).Methods(http.MethodPost)
+	router.HandleFunc(Root+"/logout", c.requireLogin(c.logOut)).Methods(http.MethodPost)
+	router.HandleFunc(Root, c.requireLogin(c.start)).Methods(get...)
+	router.HandleFunc(Root+"/live", c.requireLogin(c.live)).Methods(get...)
 	for what := range lists {
-		router.HandleFunc(Root+"/"+what, c.operators(c.list(what))).Methods(get...)
+		router.HandleFunc(Root+"/"+what, c.requireLogin(c.list(what))).Methods(get...)
 	}
 	if c.Refund != nil {
-		router.HandleFunc(Root+"/refund", c.acting(c.askRefund)).Methods(get...)
-		router.HandleFunc(Root+"/refund", c.acting(c.refund)).Methods(http.MethodPost)
+		router.HandleFunc(Root+"/refund", c.requireWrite(c.confirmRefund)).Methods(get...)
+		router.HandleFunc(Root+"/refund", c.requireWrite(c.refund)).Methods(http.MethodPost)
 	}
-	router.HandleFunc(Root+"/in-doubt", c.operators(c.inDoubt)).Methods(get...)
-	router.HandleFunc(Root+"/search", c.operators(c.search)).Methods(get...)
-	router.HandleFunc(Root+"/order", c.operators(c.order)).Methods(get...)
-	router.HandleFunc(Root+"/key", c.operators(c.key)).Methods(get...)
-	router.HandleFunc(Root+"/key", c.acting(c.endKey)).Methods(http.MethodPost)
-	router.HandleFunc(Root+"/ask", c.acting(c.ask)).Methods(http.MethodPost)
-	router.HandleFunc(Root+"/resend", c.acting(c.resend)).Methods(http.MethodPost)
-	router.HandleFunc(Root+"/case", c.acting(c.resolveCase)).Methods(http.MethodPost)
-	router.HandleFunc(Root+"/upkeep", c.operators(c.upkeep)).Methods(get...)
-	router.HandleFunc(statementsPath, c.acting(c.uploadStatement)).Methods(http.MethodPost)
-	router.HandleFunc(statementsPath+"/undo", c.acting(c.undoStatement)).Methods(http.MethodPost)
-	router.HandleFunc(statementsPath, c.operators(c.statements)).Methods(get...)
+	router.HandleFunc(Root+"/in-doubt", c.requireLogin(c.inDoubt)).Methods(get...)
+	router.HandleFunc(Root+"/search", c.requireLogin(c.search)).Methods(get...)
+	router.HandleFunc(Root+"/order", c.requireLogin(c.order)).Methods(get...)
+	router.HandleFunc(Root+"/key", c.requireLogin(c.key)).Methods(get...)
+	router.HandleFunc(Root+"/key", c.requireWrite(c.resolveKey)).Methods(http.MethodPost)
+	router.HandleFunc(Root+"/ask", c.requireWrite(c.queryStatus)).Methods(http.MethodPost)
+	router.HandleFunc(Root+"/resend", c.requireWrite(c.resend)).Methods(http.MethodPost)
+	router.HandleFunc(Root+"/case", c.requireWrite(c.resolveCase)).Methods(http.MethodPost)
+	router.HandleFunc(Root+"/upkeep", c.requireLogin(c.upkeep)).Methods(get...)
+	router.HandleFunc(statementsPath, c.requireWrite(c.uploadStatement)).Methods(http.MethodPost)
+	router.HandleFunc(statementsPath+"/undo", c.requireWrite(c.undoStatement)).Methods(http.MethodPost)
+	router.HandleFunc(statementsPath, c.requireLogin(c.statements)).Methods(get...)
 	router.HandleFunc(Root+"/", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, Root, http.StatusPermanentRedirect)
 	}).Methods(get...)
 	router.Use(httpserver.RecordRoute)
-	router.NotFoundHandler = c.anybody(func(v *visit) error { return v.fail(http.StatusNotFound, "error.not_found") })
-	router.MethodNotAllowedHandler = c.anybody(func(v *visit) error {
+	router.NotFoundHandler = c.public(func(v *visit) error { return v.fail(http.StatusNotFound, "error.not_found") })
+	router.MethodNotAllowedHandler = c.public(func(v *visit) error {
 		return v.fail(http.StatusMethodNotAllowed, "error.method")
 	})
 	return router
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP implements http.Handler.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header := w.Header()
 	header.Set("Content-Security-Policy", strings.Join([]string{
@@ -151,7 +149,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		"form-action 'self'", "base-uri 'none'", "frame-ancestors 'none'",
 	}, "; "))
 	header.Set("X-Content-Type-Options", "nosniff")
-	// Not no-referrer: with that a browser sends "Origin: null" with our own forms.
+	// With no-referrer, a browser would send "Origin: null" with our own forms.
 	header.Set("Referrer-Policy", "same-origin")
 	header.Set("Cross-Origin-Opener-Policy", "same-origin")
 	header.Set("Cross-Origin-Resource-Policy", "same-origin")
@@ -159,35 +157,33 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.handler.ServeHTTP(w, r)
 }
 
-// snapshot is what the overview shows of the database. Reading it costs a scan
-// of all keys.
+// snapshot caches the database's figures, because reading them scans all keys.
 type snapshot struct {
 	operator.Counts
 	Held []operator.Key
-	// read is when, by this server's clock, and cost how long that took.
+	// read is when the snapshot was taken, by this server's clock, and cost is how long that took.
 	read time.Time
 	cost time.Duration
 }
 
-// A snapshot is shown for as long as freshFor, or costShare times as long as it
-// took to read, so that many open pages cost a large table no more than one.
+// A snapshot is reused for freshFor, or for costFactor times its cost if that is longer. Many open pages therefore put no
+// more load on a large table than one.
 const (
-	freshFor  = time.Second
-	costShare = 20
+	freshFor   = time.Second
+	costFactor = 20
 )
 
-// snapshot returns a snapshot that is fresh enough. Its Now is the database's
-// clock at this moment.
+// snapshot returns a sufficiently fresh snapshot, with Now advanced to the database's current time.
 func (c *Console) snapshot(ctx context.Context) (snapshot, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if age := time.Since(c.recent.read); c.recent.read.IsZero() || age > max(freshFor, costShare*c.recent.cost) {
+	if age := time.Since(c.recent.read); c.recent.read.IsZero() || age > max(freshFor, costFactor*c.recent.cost) {
 		started := time.Now()
 		counts, err := c.desk.Count(ctx)
 		if err != nil {
 			return snapshot{}, err
 		}
-		held, err := c.desk.Keys(ctx, operator.Filter{State: "held", Limit: listed})
+		held, err := c.desk.Keys(ctx, operator.Filter{State: "held", Limit: maxListed})
 		if err != nil {
 			return snapshot{}, err
 		}
@@ -198,8 +194,7 @@ func (c *Console) snapshot(ctx context.Context) (snapshot, error) {
 	return now, nil
 }
 
-// changed has the next page look anew.
-func (c *Console) changed() {
+func (c *Console) invalidateSnapshot() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.recent = snapshot{}

@@ -57,7 +57,7 @@ func TestOverviewCountsWhatItPrevented(t *testing.T) {
 
 // An operator finds a payment in doubt, asks the provider again, and reads the
 // answer in the order's timeline.
-func TestAskAgain(t *testing.T) {
+func TestStatusQuery(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	h.chargeInDoubt("pay-1", "order-1")
@@ -69,12 +69,12 @@ func TestAskAgain(t *testing.T) {
 	page = ann.submit(page, "/console/ask", nil)
 	require.Equal(t, http.StatusOK, page.status)
 	require.Equal(t, "/console/order?id=order-1&merchant=shop", page.path)
-	require.Contains(t, page.text(), "The provider answered, and its answer is recorded.")
-	require.Contains(t, page.text(), "ann had Alipay asked again.")
+	require.Contains(t, page.text(), "The provider responded, and the outcome is recorded.")
+	require.Contains(t, page.text(), "ann requested the status from Alipay.")
 	require.Contains(t, page.text(), "actor ann")
 	require.Equal(t, "completed", h.one(`SELECT state FROM guard.inspect(p_scope => 'shop', p_key => 'pay-1')`))
 	require.Equal(t, "ann", h.one(`SELECT detail ->> 'actor' FROM payments.journal WHERE event = 'operator_ask'`))
-	require.NotContains(t, ann.get(page.path).text(), "The provider answered", "told once")
+	require.NotContains(t, ann.get(page.path).text(), "The provider responded", "told once")
 
 	require.Contains(t, ann.get("/console/in-doubt").text(), "No charge and no refund is in doubt.")
 	require.Equal(t, http.StatusCreated, h.charge("pay-1", "order-1"), "the retry gets the stored answer")
@@ -83,13 +83,13 @@ func TestAskAgain(t *testing.T) {
 
 // A refund in doubt is asked about too. What has its end, and what is not there,
 // is left alone.
-func TestAskAgainAboutARefund(t *testing.T) {
+func TestStatusQueryOfARefund(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	require.Equal(t, http.StatusCreated, h.charge("pay-1", "order-1"))
 	ann := h.ann()
 	page := ann.submit(ann.get("/console/order?id=order-1"), "/console/ask", nil)
-	require.Contains(t, page.text(), "The provider was asked, and what it said is recorded.", "a pending charge without its notification")
+	require.Contains(t, page.text(), "The provider was queried, and its response is recorded.", "a pending charge without its notification")
 	require.Equal(t, "paid", h.one(`SELECT status FROM payments.orders`))
 
 	require.NoError(t, h.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "refund", Fault: "drop_after", Times: 1}))
@@ -98,11 +98,11 @@ func TestAskAgainAboutARefund(t *testing.T) {
 	inDoubt := ann.get("/console/in-doubt")
 	require.Contains(t, inDoubt.text(), "Refund")
 	page = ann.submit(inDoubt, "/console/ask", nil)
-	require.Contains(t, page.text(), "The provider answered, and its answer is recorded.")
+	require.Contains(t, page.text(), "The provider responded, and the outcome is recorded.")
 	require.Equal(t, "succeeded", h.one(`SELECT status FROM payments.refunds`))
 
 	page = ann.submit(inDoubt, "/console/ask", nil)
-	require.Contains(t, page.text(), "It has its end already. There is nothing to ask.")
+	require.Contains(t, page.text(), "This payment or refund already has a final status.")
 	page = ann.submit(inDoubt, "/console/ask", url.Values{"refund": {"re_none"}})
 	require.Contains(t, page.text(), "There is no such charge or refund.")
 	for name, form := range map[string]url.Values{
@@ -114,17 +114,17 @@ func TestAskAgainAboutARefund(t *testing.T) {
 }
 
 // The provider does not tell either: it stays in doubt, and a person ends it.
-func TestAskAgainInVainAndResolve(t *testing.T) {
+func TestResolveAfterAnInconclusiveQuery(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	h.chargeInDoubt("pay-1", "order-1")
 	require.NoError(t, h.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "error_before", Times: 1}))
 	ann := h.ann()
 	page := ann.submit(ann.get("/console/in-doubt"), "/console/ask", nil)
-	require.Contains(t, page.text(), "The provider did not tell. It stays in doubt and is asked again later.")
+	require.Contains(t, page.text(), "The provider reported no outcome. It stays in doubt and will be queried again.")
 
 	page = ann.get("/console/key?scope=shop&key=pay-1")
-	require.Contains(t, page.text(), "End it by hand")
+	require.Contains(t, page.text(), "Resolve manually")
 	refused := ann.submit(page, "/console/key", url.Values{"reason": {" "}, "what": {"whatever"}})
 	require.Equal(t, http.StatusUnprocessableEntity, refused.status)
 	for _, problem := range []string{
@@ -141,7 +141,7 @@ func TestAskAgainInVainAndResolve(t *testing.T) {
 	require.Contains(t, page.text(), "reason paid in its console, ticket 4711")
 	require.Equal(t, "paid", h.one(`SELECT status FROM payments.orders`))
 	require.Equal(t, "ann", h.one(`SELECT actor FROM guard.operator_log`))
-	require.NotContains(t, page.text(), "End it by hand")
+	require.NotContains(t, page.text(), "Resolve manually")
 	require.Contains(t, ann.get("/console/search?q=T1").text(), "order-1")
 
 	again := ann.submit(refused, "/console/key", url.Values{"what": {"refused"}, "reason": {"again"}, "confirm": {"yes"}})
@@ -163,16 +163,16 @@ func TestReleaseByHand(t *testing.T) {
 	for _, key := range []string{"pay-1", "other"} {
 		page = ann.get("/console/key?scope=shop&key=" + key)
 		page = ann.submit(page, "/console/key", url.Values{"what": {"release"}, "reason": {"no such trade"}, "confirm": {"yes"}})
-		require.Contains(t, page.text(), "The key is free.")
-		require.Contains(t, page.text(), "The key is gone")
-		require.Contains(t, page.text(), "Released by a person")
+		require.Contains(t, page.text(), "The key is released.")
+		require.Contains(t, page.text(), "The key was released or purged")
+		require.Contains(t, page.text(), "Released by an operator")
 	}
 	require.Equal(t, "0", h.one(`SELECT count(*)::text FROM guard.idempotency_keys`))
 	require.Equal(t, "unsent", h.one(`SELECT failure_kind FROM payments.charges`))
 }
 
 // A verdict on a key of other work changes nothing.
-func TestAVerdictNeedsACharge(t *testing.T) {
+func TestOutcomeNeedsACharge(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	require.Equal(t, "claimed", h.one(`
@@ -197,10 +197,10 @@ func TestAHeldKeyIsLeftAlone(t *testing.T) {
 	_, err := h.conn.Exec(t.Context(), `UPDATE guard.idempotency_keys SET lease_until = pg_catalog.now() + interval '1 hour'`)
 	require.NoError(t, err)
 	page := ann.submit(before, "/console/key", url.Values{"what": {"release"}, "reason": {"why"}, "confirm": {"yes"}})
-	require.Contains(t, page.text(), "A holder is at work on this key. Nothing was changed.")
-	require.Contains(t, page.text(), "Nothing is to be done by hand before.")
+	require.Contains(t, page.text(), "A request holds this key. Nothing was changed.")
+	require.Contains(t, page.text(), "It cannot be resolved manually until the lease expires.")
 	page = ann.submit(inDoubt, "/console/ask", nil)
-	require.Contains(t, page.text(), "A holder is at work on it. Nothing was asked.")
+	require.Contains(t, page.text(), "A request is still working on it, so the provider was not queried.")
 	require.Equal(t, "0", h.one(`SELECT count(*)::text FROM payments.journal WHERE event LIKE 'operator%'`))
 }
 
@@ -262,7 +262,7 @@ func TestSearch(t *testing.T) {
 	require.Contains(t, ann.get("/console/search?q=%3Cscript%3E").body, "Nothing was found for &lt;script&gt;.")
 	require.Equal(t, http.StatusUnprocessableEntity, ann.get("/console/search?q=a%00b").status)
 	require.Equal(t, http.StatusUnprocessableEntity, ann.get("/console/search?q="+strings.Repeat("a", 5000)).status)
-	require.Contains(t, ann.get("/console/search").text(), "Paste any number")
+	require.Contains(t, ann.get("/console/search").text(), "Paste an order ID")
 	require.Equal(t, http.StatusNotFound, ann.get("/console/order?id=none").status)
 	require.Equal(t, http.StatusNotFound, ann.get("/console/order?id=%ff").status)
 	require.Equal(t, http.StatusNotFound, ann.get("/console/key?scope=shop&key=none").status)

@@ -238,15 +238,15 @@ func operatorInAConsole(t *testing.T, program string) {
 	require.LessOrEqual(t, eval[float64](b, `document.querySelector("tbody form button").getBoundingClientRect().right`), 375.0,
 		"a phone shows the button without scrolling")
 	b.do(chromedp.EmulateViewport(1200, 800))
-	b.ask("order-1", "The provider answered, and its answer is recorded.", "succeeded")
+	b.ask("order-1", "The provider responded, and the outcome is recorded.", "succeeded")
 	require.Equal(t, "Order order-1", b.text("h1"))
-	require.Contains(t, b.text(".timeline"), "Ann had Alipay asked again.")
+	require.Contains(t, b.text(".timeline"), "Ann requested the status from Alipay.")
 	require.Equal(t, "completed", r.one(`SELECT state FROM guard.inspect(p_scope => 'shop', p_key => 'pay-1')`))
 
 	b.submit("nav a[href='/console/in-doubt']")
 	require.NotContains(t, b.text("main"), "order-1")
 	require.NoError(t, r.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "drop_after", Times: 1000}))
-	b.ask("order-2", "The provider did not tell.", "in doubt")
+	b.ask("order-2", "The provider reported no outcome.", "in doubt")
 	b.do(chromedp.Click(css(".technical summary")))
 	b.submit(".technical a[href*='/console/key']")
 	require.Equal(t, "Key pay-2", b.text("h1"))
@@ -271,7 +271,7 @@ func operatorInAConsole(t *testing.T, program string) {
 func (b *browser) ask(orderID, notice, state string) {
 	b.t.Helper()
 	b.submit("form:has(input[value='" + orderID + "']) button")
-	if !strings.Contains(b.text(".notice"), "Somebody is asking the provider right now.") {
+	if !strings.Contains(b.text(".notice"), "A status query is already running.") {
 		require.Contains(b.t, b.text(".notice"), notice)
 	}
 	for start := time.Now(); b.text("td .state") != state; time.Sleep(100 * time.Millisecond) {
@@ -327,7 +327,7 @@ func withoutJavaScript(t *testing.T, program string) {
 	b.submit("nav a[href='/console/live']")
 	require.Equal(t, "Refresh", b.text("a.refresh"), "instead of live updates")
 	b.submit("nav a[href='/console/in-doubt']")
-	b.ask("order-1", "The provider answered", "succeeded")
+	b.ask("order-1", "The provider responded", "succeeded")
 	b.submit("a[hreflang]")
 	require.Equal(t, "订单 order-1", b.text("h1"))
 	b.submit(".person button")

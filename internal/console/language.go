@@ -7,7 +7,7 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 )
 
-// chooseLanguage is what the visitor chose before, or else the browser's.
+// chooseLanguage returns the language that the user chose earlier, or else the browser's.
 func (v *visit) chooseLanguage() i18n.Language {
 	if cookie, err := v.r.Cookie(cookieName(v.r, languageCookie)); err == nil {
 		if chosen, ok := i18n.ParseLanguage(cookie.Value); ok {
@@ -17,9 +17,9 @@ func (v *visit) chooseLanguage() i18n.Language {
 	return i18n.Negotiate(v.r.Header.Get("Accept-Language"))
 }
 
-// switchedLanguage takes ?lang= for the visitor's choice, and goes back to the
-// page without it.
-func (v *visit) switchedLanguage() bool {
+// switchLanguage stores a ?lang= parameter in a cookie and redirects to the page without it. It reports whether it has done
+// so.
+func (v *visit) switchLanguage() bool {
 	query := v.r.URL.Query()
 	chosen, ok := i18n.ParseLanguage(query.Get("lang"))
 	if !ok || !v.reads() {
@@ -33,12 +33,11 @@ func (v *visit) switchedLanguage() bool {
 	return true
 }
 
-// inOtherLanguage is the address of this page in the other language.
-func (v *visit) inOtherLanguage() string {
+func (v *visit) otherLanguageURL() string {
 	there := *v.r.URL
 	query := there.Query()
 	if !v.reads() {
-		// The answer to a form: its own fields name the page.
+		// After a POST, the form's fields identify the page.
 		for _, name := range []string{"scope", "key"} {
 			if value := v.form.Get(name); value != "" {
 				query.Set(name, value)
@@ -50,7 +49,6 @@ func (v *visit) inOtherLanguage() string {
 	return there.RequestURI()
 }
 
-// text is a text in the visitor's language.
 func (v *visit) text(name string, args ...any) string { return translate(v.language, name, args...) }
 
 // translate formats the console text with the given name.

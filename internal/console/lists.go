@@ -21,25 +21,24 @@ const pageRows = 50
 type listRow struct {
 	Merchant, OrderID, State, Provider, TradeNo, Currency string
 	Amount, Refunded                                      int64
-	// Why tells why it failed.
+	// Why is the reason for a failure.
 	Why string
 	At  time.Time
 }
 
-// listBody is a page of a list, and what it was filtered by.
+// listBody is a page of a list with its filters.
 type listBody struct {
-	// What is listed; it names the page too.
+	// What names both the list and its page.
 	What                           string
 	Merchant, State, Provider, Day string
 	States, Providers              []string
 	Problem                        string
 	Rows                           []listRow
 	Cases                          []caseCard
-	// Next, First and CSV are addresses; Next and First are empty where there is no such page.
+	// Next, First and CSV are URLs. Next and First are empty if there is no such page.
 	Next, First, CSV string
 }
 
-// lists are what can be listed, by its name.
 var lists = map[string]struct {
 	states []string
 	read   func(*visit, operator.Query, *listBody) (next string, err error)
@@ -63,7 +62,7 @@ func (c *Console) list(what string) func(*visit) error {
 		if body.Day != "" {
 			query.From, query.Until, err = operator.Day(body.Day, v.zone)
 		}
-		if err != nil || !valid(body.Provider) || body.State != "" && !slices.Contains(own.states, body.State) {
+		if err != nil || !storable(body.Provider) || body.State != "" && !slices.Contains(own.states, body.State) {
 			body.Problem = v.text("list_problem")
 			return v.render(http.StatusUnprocessableEntity, "list", v.text(what), body)
 		}
@@ -87,7 +86,7 @@ func (c *Console) list(what string) func(*visit) error {
 	}
 }
 
-// address is that of the same list with one thing more.
+// address returns the URL of the same list with one more parameter.
 func (b listBody) address(name, value string) string {
 	query := url.Values{}
 	for name, value := range map[string]string{"merchant": b.Merchant, "state": b.State, "provider": b.Provider, "day": b.Day, name: value} {
@@ -98,17 +97,17 @@ func (b listBody) address(name, value string) string {
 	return Root + "/" + b.What + "?" + query.Encode()
 }
 
-// download streams all that the filters let through.
+// download streams all matching rows as CSV.
 func (v *visit) download(list operator.List, query operator.Query, name string) error {
-	if err := http.NewResponseController(v.w).SetWriteDeadline(time.Now().Add(downloadFor)); err != nil {
-		return fmt.Errorf("give a download its time: %w", err)
+	if err := http.NewResponseController(v.w).SetWriteDeadline(time.Now().Add(transferTimeout)); err != nil {
+		return fmt.Errorf("extend the download's deadline: %w", err)
 	}
 	query.Limit = 0
 	v.w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 	v.w.Header().Set("Content-Disposition", `attachment; filename="`+name+`.csv"`)
 	if err := v.desk.WriteCSV(v.r.Context(), v.w, list, query, v.zone); err != nil {
 		v.Log.ErrorContext(v.r.Context(), "could not finish a list export", "list", name, "error", err)
-		panic(http.ErrAbortHandler) // so that the browser does not take a part for the whole
+		panic(http.ErrAbortHandler) // so that the browser does not keep a partial file
 	}
 	return nil
 }
@@ -117,7 +116,7 @@ func readOrders(v *visit, query operator.Query, body *listBody) (string, error) 
 	page, err := v.desk.Orders(v.r.Context(), query)
 	for _, o := range page.Rows {
 		body.Rows = append(body.Rows, listRow{
-			Merchant: o.Merchant, OrderID: o.ID, State: o.Status, Provider: known(o.Provider), Amount: o.Amount, Refunded: o.Refunded, Currency: o.Currency, At: o.CreatedAt,
+			Merchant: o.Merchant, OrderID: o.ID, State: o.Status, Provider: orEmpty(o.Provider), Amount: o.Amount, Refunded: o.Refunded, Currency: o.Currency, At: o.CreatedAt,
 		})
 	}
 	return page.Next, err
@@ -138,10 +137,10 @@ func readRefunds(v *visit, query operator.Query, body *listBody) (string, error)
 func (b *listBody) add(locale i18n.Locale, lines []operator.PaymentLine, why func(locale i18n.Locale, provider, code, message string) string) {
 	for _, m := range lines {
 		row := listRow{
-			Merchant: m.Merchant, OrderID: m.OrderID, State: m.Status, Provider: m.Provider, TradeNo: known(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
+			Merchant: m.Merchant, OrderID: m.OrderID, State: m.Status, Provider: m.Provider, TradeNo: orEmpty(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
 		}
 		if m.Status == "failed" {
-			row.Why = why(locale, m.Provider, known(m.FailureCode), known(m.FailureMessage))
+			row.Why = why(locale, m.Provider, orEmpty(m.FailureCode), orEmpty(m.FailureMessage))
 		}
 		b.Rows = append(b.Rows, row)
 	}
@@ -156,8 +155,7 @@ func readCases(v *visit, query operator.Query, body *listBody) (string, error) {
 	return page.Next, err
 }
 
-// known is a text that may be missing.
-func known(text *string) string {
+func orEmpty(text *string) string {
 	if text == nil {
 		return ""
 	}

@@ -15,7 +15,7 @@ func TestLists(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	ann := h.ann()
-	require.Contains(t, ann.get("/console/orders").text(), "Nothing fits.")
+	require.Contains(t, ann.get("/console/orders").text(), "Nothing matches.")
 	h.paidOrder(ann, "order-1")
 	require.Equal(t, http.StatusCreated, h.post("/v1/refunds", "back", `{"order_id":"order-1","amount":250}`))
 	_, err := h.conn.Exec(t.Context(), `
@@ -40,9 +40,9 @@ func TestLists(t *testing.T) {
 	require.Len(t, seen, 61)
 
 	for path, want := range map[string]string{
-		"/payments?state=succeeded&provider=alipay": "order-1 shop ¥10.50 succeeded Alipay", "/payments?provider=wechat": "Nothing fits.",
-		"/refunds": "order-1 shop ¥2.50 succeeded Alipay", "/orders?day=2026-01-01&state=closed": "old-60", "/orders?day=2026-01-02": "Nothing fits.",
-		"/cases": "Nothing is waiting for you.", "/cases?state=resolved": "Nothing fits.",
+		"/payments?state=succeeded&provider=alipay": "order-1 shop ¥10.50 succeeded Alipay", "/payments?provider=wechat": "Nothing matches.",
+		"/refunds": "order-1 shop ¥2.50 succeeded Alipay", "/orders?day=2026-01-01&state=closed": "old-60", "/orders?day=2026-01-02": "Nothing matches.",
+		"/cases": "Nothing is waiting for you.", "/cases?state=resolved": "Nothing matches.",
 	} {
 		require.Contains(t, ann.get("/console"+path).text(), want, path)
 	}

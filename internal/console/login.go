@@ -10,13 +10,12 @@ import (
 // loginForm is what the login page shows.
 type loginForm struct {
 	Name, Next, Problem string
-	// Password tells that there is a password to log in with, PlainHTTP that
-	// it must not be given over this connection.
+	// Password means that password login is configured, and PlainHTTP that this connection is too insecure for it.
 	Password, PlainHTTP bool
 }
 
-// ours keeps a page of the console to go to after the login, and nothing else.
-func ours(next string) string {
+// safeRedirect returns next if it is a console page, and Root otherwise, so that the login is no open redirect.
+func safeRedirect(next string) string {
 	to, err := url.Parse(next)
 	if err != nil || to.Scheme != "" || to.Host != "" || (to.Path != Root && !strings.HasPrefix(to.Path, Root+"/")) ||
 		to.Path == Root+"/login" {
@@ -26,7 +25,7 @@ func ours(next string) string {
 }
 
 func (c *Console) showLogin(v *visit) error {
-	next := ours(v.r.URL.Query().Get("next"))
+	next := safeRedirect(v.r.URL.Query().Get("next"))
 	if v.person != "" {
 		v.redirect(next)
 		return nil
@@ -45,7 +44,7 @@ func (v *visit) loginPage(status int, form loginForm) error {
 
 func (c *Console) logIn(v *visit) error {
 	now := time.Now()
-	form := loginForm{Name: v.form.Get("name"), Next: ours(v.form.Get("next"))}
+	form := loginForm{Name: v.form.Get("name"), Next: safeRedirect(v.form.Get("next"))}
 	if !c.Access.hasLogin() {
 		return v.loginPage(http.StatusForbidden, form)
 	}
@@ -53,7 +52,7 @@ func (c *Console) logIn(v *visit) error {
 		form.PlainHTTP = true
 		return v.loginPage(http.StatusForbidden, form)
 	}
-	from := c.Access.client(v.r)
+	from := c.Access.clientAddress(v.r)
 	if wait := c.throttle.attempt(from, now); wait > 0 {
 		form.Problem = v.text("login_throttled", formatPeriod(v.language, wait+time.Second))
 		return v.loginPage(http.StatusTooManyRequests, form)
@@ -61,7 +60,7 @@ func (c *Console) logIn(v *visit) error {
 	name, err := readName(form.Name)
 	var login *sessions
 	for _, one := range c.logins {
-		if one.right(v.form.Get("password")) {
+		if one.matches(v.form.Get("password")) {
 			login = one
 		}
 	}
@@ -70,12 +69,12 @@ func (c *Console) logIn(v *visit) error {
 		form.Problem = v.text("login_wrong")
 		return v.loginPage(http.StatusForbidden, form)
 	}
-	c.throttle.passed(from, now)
+	c.throttle.reset(from, now)
 	token, err := login.begin(name, now)
 	if err != nil {
 		return err
 	}
-	c.Log.InfoContext(v.r.Context(), "logged in to the console", "operator", name, "from", from.String(), "may_act", login.acts)
+	c.Log.InfoContext(v.r.Context(), "logged in to the console", "operator", name, "from", from.String(), "may_act", login.canWrite)
 	http.SetCookie(v.w, cookieFor(v.r, sessionCookie, token, sessionLife))
 	v.redirect(form.Next)
 	return nil

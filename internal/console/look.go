@@ -12,7 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// liveBody is what this server does right now.
+// liveBody is the page with this server's current activity.
 type liveBody struct {
 	snapshot
 
@@ -25,10 +25,10 @@ func (c *Console) live(v *visit) error {
 	if err != nil {
 		return err
 	}
-	return v.render(http.StatusOK, "live", v.text("live"), liveBody{now, c.Figures(), listed})
+	return v.render(http.StatusOK, "live", v.text("live"), liveBody{now, c.Figures(), maxListed})
 }
 
-// inDoubtBody is what a person has to look at.
+// inDoubtBody is the page that lists everything in doubt.
 type inDoubtBody struct {
 	Now    time.Time
 	Doubts []operator.Doubt
@@ -39,12 +39,12 @@ type inDoubtBody struct {
 
 func (c *Console) inDoubt(v *visit) error {
 	ctx := v.r.Context()
-	body := inDoubtBody{Now: time.Now(), Listed: listed}
+	body := inDoubtBody{Now: time.Now(), Listed: maxListed}
 	var err error
-	if body.Doubts, err = c.desk.InDoubt(ctx, listed); err != nil {
+	if body.Doubts, err = c.desk.InDoubt(ctx, maxListed); err != nil {
 		return err
 	}
-	keys, err := c.desk.Keys(ctx, operator.Filter{State: "in_doubt", Limit: listed})
+	keys, err := c.desk.Keys(ctx, operator.Filter{State: "in_doubt", Limit: maxListed})
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (c *Console) inDoubt(v *visit) error {
 	return v.render(http.StatusOK, "in_doubt", v.text("in_doubt_page"), body)
 }
 
-// upkeepBody tells how purge and pg_cron fare, and what the doctor finds.
+// upkeepBody is the page with the state of the purge job and the doctor's findings.
 type upkeepBody struct {
 	snapshot
 
@@ -65,7 +65,7 @@ type upkeepBody struct {
 	Report doctor.Report
 }
 
-// DueInquiries are charges and refunds that the reconciler should ask about.
+// DueInquiries counts the charges and refunds whose status query is due.
 func (b upkeepBody) DueInquiries() int64 { return b.DueCharges + b.DueRefunds }
 
 func (c *Console) upkeep(v *visit) error {

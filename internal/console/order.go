@@ -13,39 +13,39 @@ import (
 	"github.com/payonce/payonce/internal/outbox"
 )
 
-// orderBody is the page of an order: the answer first, then what to do, then why.
+// orderBody is the page of an order: its summary, the next step and its timeline.
 type orderBody struct {
 	operator.Order
 
 	Answer timeline.Line
 	Next   string
-	// Refunded tells what became of the refund that the person came from.
+	// Refunded is the result of the refund that the user has just made.
 	Refunded *timeline.Line
 	Cases    []caseCard
 	Open     []openWork
-	// Refund is nil where nothing can go back, or the person may not refund.
+	// Refund is nil if nothing is refundable or the user may not refund.
 	Refund *refundForm
 	Days   []day
 	Events []outbox.Delivery
 }
 
-// day is a part of the time line.
+// day is one day of the timeline.
 type day struct {
 	Name  string
 	Lines []timeline.Line
 }
 
-// openWork is a charge or refund that the provider can be asked about.
+// openWork is a charge or refund whose status can be queried.
 type openWork struct{ Kind, ID, OrderID, Provider, Text string }
 
 func (c *Console) order(v *visit) error {
 	id := v.r.URL.Query().Get("id")
-	if !valid(id) {
+	if !storable(id) {
 		return refusal{http.StatusNotFound, "error.not_found"}
 	}
 	order, err := c.desk.Order(v.r.Context(), v.merchant(), id)
 	if err != nil {
-		return v.noOrder(id, err)
+		return v.failOrderLookup(id, err)
 	}
 	return v.orderPage(http.StatusOK, order, newRefundForm(order))
 }
@@ -56,7 +56,7 @@ func (v *visit) merchant() string {
 	if v.reads() {
 		name = v.r.URL.Query().Get("merchant")
 	}
-	if !valid(name) {
+	if !storable(name) {
 		return "\uFFFD" // matches nothing
 	}
 	return name
@@ -65,21 +65,21 @@ func (v *visit) merchant() string {
 // resend delivers a merchant webhook again.
 func (c *Console) resend(v *visit) error {
 	filter := outbox.Filter{Merchant: v.merchant(), OrderID: v.form.Get("order")}
-	if filter.OrderID == "" || !valid(filter.OrderID) {
+	if filter.OrderID == "" || !storable(filter.OrderID) {
 		return refusal{http.StatusBadRequest, "error.bad_form"}
 	}
 	back := orderURL(filter.Merchant, filter.OrderID)
 	switch err := outbox.Resend(v.r.Context(), c.Pool, filter, v.form.Get("event"), v.person); {
 	case errors.Is(err, outbox.ErrUnknownEvent), errors.Is(err, outbox.ErrWithdrawn):
-		return v.say("resend_refused", back)
+		return v.redirectWithNotice("resend_refused", back)
 	case err != nil:
 		return err
 	}
-	return v.say("resend", back)
+	return v.redirectWithNotice("resend", back)
 }
 
-// noOrder answers where there is no order to show.
-func (v *visit) noOrder(id string, err error) error {
+// failOrderLookup responds to an error of Desk.Order.
+func (v *visit) failOrderLookup(id string, err error) error {
 	if errors.Is(err, operator.ErrNotFound) {
 		return v.fail(http.StatusNotFound, "order_gone", id)
 	}
@@ -96,15 +96,15 @@ func (v *visit) orderPage(status int, order operator.Order, refund refundForm) e
 	}
 	locale := v.locale()
 	body := orderBody{
-		Order: order, Answer: timeline.Answer(locale, order), Next: timeline.Next(locale, order), Days: days(locale, timeline.Lines(locale, order)),
+		Order: order, Answer: timeline.Summarize(locale, order), Next: timeline.Next(locale, order), Days: groupByDay(locale, timeline.Lines(locale, order)),
 		Open: v.openWork(order), Events: events,
 	}
-	if v.acts && v.Refund != nil && refund.Left.Amount > 0 {
+	if v.canWrite && v.Refund != nil && refund.Left.Amount > 0 {
 		body.Refund = &refund
 	}
 	if id := v.r.URL.Query().Get("refund"); id != "" && status == http.StatusOK {
 		if found, ok := refundOf(order, id); ok {
-			body.Refunded = v.refunded(order, found)
+			body.Refunded = v.describeRefund(order, found)
 		}
 	}
 	for _, one := range order.Cases {
@@ -114,7 +114,7 @@ func (v *visit) orderPage(status int, order operator.Order, refund refundForm) e
 			body.Cases = append(body.Cases, card)
 		}
 	}
-	slices.SortStableFunc(body.Cases, func(a, b caseCard) int { // what is due first
+	slices.SortStableFunc(body.Cases, func(a, b caseCard) int { // earliest deadline first, cases without one last
 		if a.Due.IsZero() || b.Due.IsZero() {
 			return b.Due.Compare(a.Due)
 		}
@@ -123,8 +123,7 @@ func (v *visit) orderPage(status int, order operator.Order, refund refundForm) e
 	return v.render(status, "order", v.text("order_title", order.ID), body)
 }
 
-// days splits a time line where a day begins.
-func days(locale i18n.Locale, lines []timeline.Line) []day {
+func groupByDay(locale i18n.Locale, lines []timeline.Line) []day {
 	var all []day
 	for _, line := range lines {
 		name := locale.Day(line.At)
@@ -137,11 +136,11 @@ func days(locale i18n.Locale, lines []timeline.Line) []day {
 	return all
 }
 
-// openWork is what has no end yet at its provider.
+// openWork lists the charges and refunds that have no final status yet.
 func (v *visit) openWork(order operator.Order) []openWork {
 	var open []openWork
 	for _, m := range movements(order) {
-		if m.Kind == "dispute" { // which has a case
+		if m.Kind == "dispute" { // a dispute is shown as a case
 			continue
 		}
 		name := "open." + m.Kind
@@ -160,14 +159,13 @@ func (v *visit) openWork(order operator.Order) []openWork {
 	return open
 }
 
-// refunded tells what became of a refund.
-func (v *visit) refunded(order operator.Order, refund operator.Movement) *timeline.Line {
+func (v *visit) describeRefund(order operator.Order, refund operator.Movement) *timeline.Line {
 	locale := v.locale()
 	charge := chargeOf(order, refund.ChargeID)
 	amount, provider := locale.Money(refund.Amount, refund.Currency), casetext.ProviderName(locale, charge.Provider)
 	switch refund.Status {
 	case "succeeded":
-		return &timeline.Line{Mood: timeline.Good, Text: v.sentences(v.text("refunded_succeeded", amount), casetext.RefundArrival(locale, charge.Provider))}
+		return &timeline.Line{Mood: timeline.Good, Text: v.joinSentences(v.text("refunded_succeeded", amount), casetext.RefundArrival(locale, charge.Provider))}
 	case "failed":
 		var code, message string
 		if refund.FailureCode != nil {
@@ -176,7 +174,7 @@ func (v *visit) refunded(order operator.Order, refund operator.Movement) *timeli
 		if refund.FailureMessage != nil {
 			message = *refund.FailureMessage
 		}
-		return &timeline.Line{Mood: timeline.Bad, Text: v.sentences(v.text("refunded_failed", amount), casetext.ExplainRefundFailure(locale, charge.Provider, code, message))}
+		return &timeline.Line{Mood: timeline.Bad, Text: v.joinSentences(v.text("refunded_failed", amount), casetext.ExplainRefundFailure(locale, charge.Provider, code, message))}
 	case "pending":
 		return &timeline.Line{Mood: timeline.Waiting, Text: v.text("refunded_pending", amount, provider)}
 	default:
@@ -184,8 +182,8 @@ func (v *visit) refunded(order operator.Order, refund operator.Movement) *timeli
 	}
 }
 
-// sentences puts one behind the other.
-func (v *visit) sentences(one, another string) string {
+// joinSentences joins two sentences. Chinese has no space between them.
+func (v *visit) joinSentences(one, another string) string {
 	if v.language == i18n.English {
 		return strings.TrimSpace(one + " " + another)
 	}

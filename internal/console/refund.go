@@ -25,17 +25,15 @@ import (
 // Refunder makes a refund: payments.Service.RefundOrder, as for POST /v1/refunds.
 type Refunder func(context.Context, payments.RefundRequest, payments.Respond) (payments.Result, error)
 
-// refundPath is the request that a key of the console stands for.
+// refundPath is the request path that is stored with the idempotency key of a console refund.
 const refundPath = "POST /v1/refunds"
 
-// maxReason bounds what the buyer may read with a refund, in characters.
+// maxReason limits a refund's reason, in characters. The buyer may see it.
 const maxReason = 80
 
-// refundForm asks for a refund.
 type refundForm struct {
 	OrderID string
-	// ID is the refund's number, made with the form: however often that is sent, it is one
-	// refund.
+	// ID is the refund ID. It is generated with the form, so repeated submissions make one refund.
 	ID             string
 	Amount, Reason string
 	Problem        string
@@ -49,7 +47,7 @@ func newRefundForm(order operator.Order) refundForm {
 	return refundForm{OrderID: order.ID, ID: "rf_" + hex.EncodeToString(id), Left: refundable(order)}
 }
 
-// refundable is what can still go back of what paid an order.
+// refundable returns how much of an order's payment can still be refunded.
 func refundable(order operator.Order) money.Money {
 	left := money.Money{Currency: order.Currency}
 	if order.PaidChargeID == nil || timeline.Disputed(order) {
@@ -66,18 +64,18 @@ func refundable(order operator.Order) money.Money {
 
 var refundIDs = regexp.MustCompile(`^rf_[0-9a-f]{32}$`)
 
-// readRefundForm reads what the order's page, or the page that asks once more, sent.
+// readRefundForm reads the form of the order page or of the confirmation page.
 func readRefundForm(sent url.Values) (refundForm, error) {
 	form := refundForm{
 		OrderID: sent.Get("order"), ID: sent.Get("refund"), Amount: sent.Get("amount"), Reason: strings.TrimSpace(sent.Get("reason")),
 	}
-	if form.OrderID == "" || !refundIDs.MatchString(form.ID) || !valid(form.OrderID+form.Amount+form.Reason) {
+	if form.OrderID == "" || !refundIDs.MatchString(form.ID) || !storable(form.OrderID+form.Amount+form.Reason) {
 		return form, refusal{http.StatusBadRequest, "error.bad_form"}
 	}
 	return form, nil
 }
 
-// check finds what is wrong with a form, and reads its amount.
+// check returns the form's amount, and sets Problem if the form is invalid.
 func (f *refundForm) check(v *visit) money.Money {
 	left := v.locale().Money(f.Left.Amount, f.Left.Currency)
 	amount, err := readAmount(f.Amount, f.Left.Currency)
@@ -96,28 +94,26 @@ func (f *refundForm) check(v *visit) money.Money {
 	return amount
 }
 
-// refundBody is the page that asks once more.
+// refundBody is the confirmation page of a refund.
 type refundBody struct {
-	Merchant string
-	Form     refundForm
-	Amount   money.Money
-	// Provider gives the money back.
+	Merchant          string
+	Form              refundForm
+	Amount            money.Money
 	Provider, Arrival string
-	// All tells that nothing is left after it.
+	// All means that the refund covers the whole remaining amount.
 	All bool
 }
 
-// askRefund shows what is going to be refunded.
-func (c *Console) askRefund(v *visit) error {
+func (c *Console) confirmRefund(v *visit) error {
 	form, err := readRefundForm(v.r.URL.Query())
 	if err != nil {
 		return err
 	}
 	order, err := c.desk.Order(v.r.Context(), v.merchant(), form.OrderID)
 	if err != nil {
-		return v.noOrder(form.OrderID, err)
+		return v.failOrderLookup(form.OrderID, err)
 	}
-	if _, made := refundOf(order, form.ID); made { // the browser's way back, after it was sent
+	if _, made := refundOf(order, form.ID); made { // the user navigated back after submitting
 		v.redirect(refundedURL(order, form.ID))
 		return nil
 	}
@@ -141,10 +137,10 @@ func (c *Console) refund(v *visit) error {
 	}
 	order, err := c.desk.Order(ctx, v.merchant(), form.OrderID)
 	if err != nil {
-		return v.noOrder(form.OrderID, err)
+		return v.failOrderLookup(form.OrderID, err)
 	}
 	form.Left = refundable(order)
-	amount, err := money.ParseDecimal(form.Amount, order.Currency) // as the page before wrote it
+	amount, err := money.ParseDecimal(form.Amount, order.Currency) // the confirmation page has normalized it
 	if err != nil || amount.Amount <= 0 {
 		return refusal{http.StatusBadRequest, "error.bad_form"}
 	}
@@ -163,13 +159,13 @@ func (c *Console) refund(v *visit) error {
 	if err != nil {
 		return err
 	}
-	c.changed()
+	c.invalidateSnapshot()
 	c.Log.InfoContext(ctx, "refunded from the console", "operator", v.person, "order_id", order.ID, "refund_id", form.ID,
 		"amount", amount.Amount, "currency", amount.Currency, "outcome", result.Outcome)
 	if slices.Contains([]guard.Outcome{
 		guard.Completed, guard.Replay, guard.Conflict, guard.Gone, payments.LeftInDoubt, payments.RefundExists,
 	}, result.Outcome) {
-		// Its own page tells what became of it, also while nobody knows.
+		// The order's page shows the refund's status, even while it is in doubt.
 		v.redirect(refundedURL(order, form.ID))
 		return nil
 	}
@@ -186,7 +182,6 @@ func refundedURL(order operator.Order, refundID string) string {
 	return orderURL(order.Merchant, order.ID) + "&refund=" + url.QueryEscape(refundID)
 }
 
-// chargeOf finds a charge of an order.
 func chargeOf(order operator.Order, id string) operator.Movement {
 	for _, charge := range order.Charges {
 		if charge.ChargeID == id {

@@ -67,7 +67,7 @@ func TestRefundOnce(t *testing.T) {
 	require.Equal(t, "1 200", h.refunds())
 	done := ann.submit(confirm, "/console/refund", nil)
 	require.Contains(t, done.text(), "¥2.00 was refunded. The buyer has it at once in the Alipay balance")
-	require.Contains(t, done.text(), "; ¥2.00 of it went back.")
+	require.Contains(t, done.text(), "; ¥2.00 of it was refunded.")
 	require.Contains(t, done.text(), "ann asked for a refund of ¥2.00: broken.")
 	require.Contains(t, ann.fill(order, "3").path, "&refund=rf_", "the way back, and the form once more")
 	_, err := h.conn.Exec(t.Context(), `DELETE FROM guard.idempotency_keys`)
@@ -106,7 +106,7 @@ func TestRefundIsRefused(t *testing.T) {
 	ann := h.ann()
 	order := h.paidOrder(ann, "order-1")
 	for typed, says := range map[string]string{
-		"": "How much shall go back?", "1.234": "This amount is not clear.", "10.51": "No more than ¥10.50 can go back.",
+		"": "Enter the amount to refund", "1.234": "This amount is not clear.", "10.51": "At most ¥10.50 can be refunded.",
 		"$2": "This order is in CNY.", `"><b>`: "This amount is not clear.",
 	} {
 		page := ann.fill(order, typed)

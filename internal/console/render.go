@@ -29,7 +29,7 @@ import (
 type pages map[string]*template.Template
 
 func parsePages(l i18n.Language, assets map[string]asset) (pages, error) {
-	layout, err := template.New("layout").Funcs(functions(l, assets)).Funcs(voiced(i18n.Locale{})).Option("missingkey=error").
+	layout, err := template.New("layout").Funcs(functions(l, assets)).Funcs(localeFunctions(i18n.Locale{})).Option("missingkey=error").
 		ParseFS(files, "pages/layout.html", "pages/parts.html")
 	if err != nil {
 		return nil, fmt.Errorf("read the console's pages: %w", err)
@@ -55,13 +55,13 @@ func parsePages(l i18n.Language, assets map[string]asset) (pages, error) {
 	return parsed, nil
 }
 
-// render writes a page as the locale tells it.
+// render writes a page in the given locale.
 func (p pages) render(out io.Writer, name string, locale i18n.Locale, content page) error {
-	own, err := p[name].Clone() // one that was executed takes no other locale
+	own, err := p[name].Clone() // a template cannot be cloned for another locale once it has been executed
 	if err != nil {
 		return fmt.Errorf("make the console's page %s: %w", name, err)
 	}
-	if err := own.Funcs(voiced(locale)).ExecuteTemplate(out, "layout", content); err != nil {
+	if err := own.Funcs(localeFunctions(locale)).ExecuteTemplate(out, "layout", content); err != nil {
 		return fmt.Errorf("make the console's page %s: %w", name, err)
 	}
 	return nil
@@ -79,8 +79,7 @@ func functions(l i18n.Language, assets map[string]asset) template.FuncMap {
 			}
 			return translate(l, name, args...), nil
 		},
-		// named is the text for a value from the database; one without a text
-		// is shown as it is.
+		// named translates a value from the database. A value without a text is shown as it is.
 		"named": func(kind, value string) string {
 			if found, ok := texts[kind+"."+value]; ok {
 				return found[l]
@@ -89,7 +88,7 @@ func functions(l i18n.Language, assets map[string]asset) template.FuncMap {
 		},
 		"other":   func() string { return l.Other().Tag() },
 		"asset":   func(name string) string { return Root + "/assets/" + name + "?v=" + assets[name].version },
-		"known":   known,
+		"known":   orEmpty,
 		"decimal": money.Money.Decimal,
 		"facts":   operator.Facts,
 		"instant": func(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") },
@@ -114,8 +113,8 @@ func functions(l i18n.Language, assets map[string]asset) template.FuncMap {
 	}
 }
 
-// voiced are the functions whose text depends on a person's clock too.
-func voiced(locale i18n.Locale) template.FuncMap {
+// localeFunctions are the template functions that also depend on the user's time zone.
+func localeFunctions(locale i18n.Locale) template.FuncMap {
 	in := func(t time.Time) time.Time { return t.In(cmp.Or(locale.Zone, time.UTC)) }
 	return template.FuncMap{
 		"money":    locale.Money,
@@ -129,10 +128,10 @@ func voiced(locale i18n.Locale) template.FuncMap {
 	}
 }
 
-// menuItem is a page that the layout leads to; Name is that of its text.
+// menuItem is a navigation link. Name is the name of its text.
 type menuItem struct{ Path, Name string }
 
-// menu has the pages by whom they are for.
+// menu groups the pages by audience.
 var menu = map[string][]menuItem{
 	"people": {
 		{Root, "start"}, {Root + "/cases", "cases"}, {Root + "/orders", "orders"}, {Root + "/payments", "payments"}, {Root + "/refunds", "refunds"},
@@ -148,7 +147,7 @@ type movementOf struct {
 	Kind, Merchant string
 }
 
-// movements are all charges and refunds of an order.
+// movements lists the charges, refunds and disputes of an order.
 func movements(order operator.Order) []movementOf {
 	var all []movementOf
 	for _, m := range append(slices.Clone(order.Charges), order.Refunds...) {
@@ -203,7 +202,7 @@ func readAssets() (map[string]asset, error) {
 	return assets, nil
 }
 
-// asset answers with a file; its address changes with its content.
+// asset serves a static file. Its URL changes with its content, so it can be cached indefinitely.
 func (c *Console) asset(w http.ResponseWriter, r *http.Request) {
 	found, ok := c.assets[mux.Vars(r)["name"]]
 	if !ok {

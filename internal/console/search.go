@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// searchBody is what was found, where that is not one order.
+// searchBody is the result page of a search that did not find exactly one match.
 type searchBody struct {
 	Text, Problem string
 	// Orders has one row for each order that was found.
@@ -19,31 +19,31 @@ type searchBody struct {
 	Now    time.Time
 }
 
-// maxSearch is the longest number that anything has, in characters.
-const maxSearch = 255
+// maxIDLength is the maximum length of any identifier, in characters.
+const maxIDLength = 255
 
-// search goes to the order that a pasted text names, or shows what else it may be.
+// search redirects to the only match of a pasted text, or lists the matches.
 func (c *Console) search(v *visit) error {
 	body := searchBody{Text: strings.TrimSpace(v.r.URL.Query().Get("q")), Now: time.Now()}
 	switch {
 	case body.Text == "":
 		return v.render(http.StatusOK, "search", v.text("search"), body)
-	case !valid(body.Text) || utf8.RuneCountInString(body.Text) > operator.MaxSearch:
+	case !storable(body.Text) || utf8.RuneCountInString(body.Text) > operator.MaxSearch:
 		body.Problem, body.Text = v.text("search_too_long"), ""
 		return v.render(http.StatusUnprocessableEntity, "search", v.text("search"), body)
 	}
-	found, keys, err := c.desk.Find(v.r.Context(), body.Text, listed)
+	found, keys, err := c.desk.Find(v.r.Context(), body.Text, maxListed)
 	if err != nil {
 		return err
 	}
 	for _, one := range found {
-		if !slices.ContainsFunc(body.Orders, func(o operator.Found) bool { return o.OrderID == one.OrderID && known(o.Scope) == known(one.Scope) }) {
+		if !slices.ContainsFunc(body.Orders, func(o operator.Found) bool { return o.OrderID == one.OrderID && orEmpty(o.Scope) == orEmpty(one.Scope) }) {
 			body.Orders = append(body.Orders, one)
 		}
 	}
 	if len(body.Orders) == 1 {
-		to := orderURL(known(found[0].Scope), found[0].OrderID)
-		if found[0].Kind == "case" { // of an order that is not here
+		to := orderURL(orEmpty(found[0].Scope), found[0].OrderID)
+		if found[0].Kind == "case" { // the case has no known order
 			to = Root + "/cases#case-" + found[0].ID
 		}
 		v.redirect(to)
@@ -53,7 +53,7 @@ func (c *Console) search(v *visit) error {
 		v.redirect(keyURL(keys[0].Scope, keys[0].Key))
 		return nil
 	}
-	if len(body.Orders) == 0 { // keys are for technicians, who look for nothing else
+	if len(body.Orders) == 0 { // keys are listed only if no order matches
 		body.Keys = keys
 	}
 	return v.render(http.StatusOK, "search", v.text("search"), body)

@@ -16,17 +16,14 @@ import (
 )
 
 const (
-	// sessionLife is how long a login lasts.
 	sessionLife = 8 * time.Hour
-	// derivations makes each guess at the password from a stolen cookie slow:
-	// OWASP's number for PBKDF2 with HMAC-SHA-256,
+	// pbkdf2Iterations slows down guessing the password from a stolen cookie. It is OWASP's value for HMAC-SHA-256:
 	// https://cheatsheetseries.owasp.org/cheatsheets/Password_Storage_Cheat_Sheet.html
-	derivations = 600_000
+	pbkdf2Iterations = 600_000
 )
 
-// session is a login. It lives in the browser's cookie, signed with a key that
-// is derived from the password: every server with that password takes it, and
-// none after the password has changed.
+// session is stored in a cookie, signed with a key that is derived from the password. Every server with that password
+// accepts it, and changing the password revokes it.
 type session struct {
 	Name  string `json:"n"`
 	Until int64  `json:"u"` // seconds since 1970
@@ -35,28 +32,28 @@ type session struct {
 
 // sessions makes and reads the sessions of one password.
 type sessions struct {
-	// acts tells that who has the password may refund and resolve.
-	acts     bool
+	// canWrite means that this password allows refunding and resolving.
+	canWrite bool
 	password [sha256.Size]byte
 	key      func() ([]byte, error)
 
 	mu sync.Mutex
-	// ended are logins that were logged out here, with the end of their life.
+	// ended has the expiry of each session that was logged out on this server.
 	ended map[string]time.Time
 }
 
-func newSessions(password string, acts bool) *sessions {
+func newSessions(password string, canWrite bool) *sessions {
 	return &sessions{
-		acts: acts, password: sha256.Sum256([]byte(password)),
+		canWrite: canWrite, password: sha256.Sum256([]byte(password)),
 		key: sync.OnceValues(func() ([]byte, error) {
-			return pbkdf2.Key(sha256.New, password, []byte("payonce console session"), derivations, sha256.Size)
+			return pbkdf2.Key(sha256.New, password, []byte("payonce console session"), pbkdf2Iterations, sha256.Size)
 		}),
 		ended: map[string]time.Time{},
 	}
 }
 
-// right compares a password in constant time.
-func (s *sessions) right(password string) bool {
+// matches compares a password in constant time.
+func (s *sessions) matches(password string) bool {
 	sum := sha256.Sum256([]byte(password))
 	return subtle.ConstantTimeCompare(sum[:], s.password[:]) == 1
 }
@@ -82,7 +79,7 @@ func (s *sessions) begin(name string, now time.Time) (string, error) {
 	return payload + "." + signature, err
 }
 
-// read returns the session of a token that is ours, lasts and was not ended.
+// read returns a token's session if it is authentic, unexpired and not logged out.
 func (s *sessions) read(token string, now time.Time) (session, bool) {
 	payload, signature, ok := strings.Cut(token, ".")
 	if !ok || len(token) > 4096 {
@@ -106,7 +103,7 @@ func (s *sessions) read(token string, now time.Time) (session, bool) {
 	return found, !over
 }
 
-// end logs a session out, as far as this server is concerned.
+// applyResolution logs a session out on this server only.
 func (s *sessions) end(ending session, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,14 +115,13 @@ func (s *sessions) end(ending session, now time.Time) {
 	s.ended[ending.ID] = time.Unix(ending.Until, 0)
 }
 
-// sessionCookie is the plain name of the session's cookie.
+// sessionCookie is the cookie's name without the __Host- prefix.
 const sessionCookie = "payonce_console"
 
-// cookieFor is a cookie of the console: for this browser session when life is
-// 0, gone when it is negative. Its __Host- name lets no other host of the domain
-// set it; that needs TLS, which a loopback address has not.
+// cookieFor builds a console cookie. A life of zero makes a session cookie, and a negative one deletes the cookie. The
+// __Host- prefix keeps other hosts of the domain from setting it. It requires TLS, so it is omitted on loopback.
 func cookieFor(r *http.Request, name, value string, life time.Duration) *http.Cookie {
-	cookie := &http.Cookie{ //nolint:gosec // not Secure on a loopback address alone
+	cookie := &http.Cookie{ //nolint:gosec // Secure is off only on a loopback address
 		Name: cookieName(r, name), Value: value, Path: "/", MaxAge: int(life.Seconds()), HttpOnly: true,
 		Secure: !onLoopback(r), SameSite: http.SameSiteStrictMode,
 	}

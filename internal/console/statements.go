@@ -39,7 +39,7 @@ type statementsBody struct {
 // Month is the month that contains the period.
 func (b statementsBody) Month() string { return statements.MonthOf(b.Period.First).String() }
 
-// Mood is the style of the verdict.
+// Mood is the CSS class of the reconciliation result.
 func (b statementsBody) Mood() string {
 	switch {
 	case b.Reconciled():
@@ -61,7 +61,7 @@ func (c *Console) statements(v *visit) error {
 	if query.Get("format") == "csv" {
 		return downloadStatements(v, &books, period, query.Has("log"))
 	}
-	report, err := books.Report(ctx, period, listed)
+	report, err := books.Report(ctx, period, maxListed)
 	if err != nil {
 		return err
 	}
@@ -71,12 +71,12 @@ func (c *Console) statements(v *visit) error {
 	}
 	return v.render(http.StatusOK, "statements", v.text("statements"), statementsBody{
 		Report: report, Language: v.language, Merchant: books.Account,
-		Imports: imports[:min(len(imports), listed)], MoreImports: len(imports) > listed, Uploads: c.uploadAccounts(),
+		Imports: imports[:min(len(imports), maxListed)], MoreImports: len(imports) > maxListed, Uploads: c.uploadAccounts(),
 	})
 }
 
 func downloadStatements(v *visit, books *reconciliation.Books, period statements.Period, movements bool) error {
-	_ = http.NewResponseController(v.w).SetWriteDeadline(time.Now().Add(downloadFor))
+	_ = http.NewResponseController(v.w).SetWriteDeadline(time.Now().Add(transferTimeout))
 	name, write := "movements", func(out io.Writer) error { return books.WriteLogCSV(v.r.Context(), out, period) }
 	if !movements {
 		report, err := books.Report(v.r.Context(), period, reconciliation.AllDifferences)
@@ -103,14 +103,14 @@ func (c *Console) uploadAccounts() []*reconciliation.Books {
 
 // parseForm reads the request body. Only a person who may upload can send a large one.
 func (v *visit) parseForm() error {
-	if v.r.URL.Path != statementsPath || !v.acts {
+	if v.r.URL.Path != statementsPath || !v.canWrite {
 		v.r.Body = http.MaxBytesReader(v.w, v.r.Body, maxForm)
 		if err := v.r.ParseForm(); err != nil {
 			return refusal{http.StatusBadRequest, "error.bad_form"}
 		}
 		return nil
 	}
-	control, deadline := http.NewResponseController(v.w), time.Now().Add(downloadFor)
+	control, deadline := http.NewResponseController(v.w), time.Now().Add(transferTimeout)
 	_, _ = control.SetReadDeadline(deadline), control.SetWriteDeadline(deadline)
 	v.r.Body = http.MaxBytesReader(v.w, v.r.Body, maxUpload+maxForm)
 	var tooLarge *http.MaxBytesError
@@ -172,5 +172,5 @@ func (v *visit) finishStatementChange(err error, notice string, back url.Values)
 	if err != nil {
 		return err
 	}
-	return v.say(notice, statementsPath+"?"+back.Encode())
+	return v.redirectWithNotice(notice, statementsPath+"?"+back.Encode())
 }

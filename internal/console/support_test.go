@@ -54,7 +54,7 @@ func supportStaff(t *testing.T, program string) {
 	require.Contains(t, b.text("#refunded"), "The refund of ¥2.50 is on its way: WeChat Pay is working on it.")
 	click("form[action='/console/ask'] button") // its notification is lost here
 	b.eventually("#refunded", "¥2.50 was refunded.")
-	require.Contains(t, b.text(".answer"), "¥2.50 of it went back.")
+	require.Contains(t, b.text(".answer"), "¥2.50 of it was refunded.")
 	require.LessOrEqual(t, clicks, mostClicks)
 	require.Equal(t, "250", r.one(`SELECT pg_catalog.sum(amount)::text FROM payments.refunds WHERE status = 'succeeded'`))
 

@@ -58,12 +58,12 @@ func TestThrottle(t *testing.T) {
 	for range burst {
 		require.Zero(t, throttled.attempt(eve, now))
 	}
-	require.Equal(t, everyGuess, throttled.attempt(eve, now))
+	require.Equal(t, guessInterval, throttled.attempt(eve, now))
 	require.Zero(t, throttled.attempt(netip.MustParseAddr("192.0.2.2"), now), "another address")
-	require.Zero(t, throttled.attempt(eve, now.Add(everyGuess)), "one more after a while")
-	require.NotZero(t, throttled.attempt(eve, now.Add(everyGuess)))
-	throttled.passed(eve, now)
-	require.Zero(t, throttled.attempt(eve, now.Add(everyGuess)))
+	require.Zero(t, throttled.attempt(eve, now.Add(guessInterval)), "one more after a while")
+	require.NotZero(t, throttled.attempt(eve, now.Add(guessInterval)))
+	throttled.reset(eve, now)
+	require.Zero(t, throttled.attempt(eve, now.Add(guessInterval)))
 
 	for range burst {
 		require.Zero(t, throttled.attempt(netip.MustParseAddr("2001:db8::1"), now))

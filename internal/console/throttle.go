@@ -11,8 +11,8 @@ import (
 const (
 	// burst is how many passwords one address may try in a row.
 	burst = 5
-	// everyGuess is how long it then waits for each further one.
-	everyGuess = 10 * time.Second
+	// guessInterval is how long it must then wait for each further attempt.
+	guessInterval = 10 * time.Second
 	// maxThrottled bounds the memory: beyond it the remaining addresses share
 	// one allowance.
 	maxThrottled = 10_000
@@ -26,33 +26,32 @@ type throttle struct {
 
 func newThrottle() *throttle { return &throttle{byAddr: map[netip.Prefix]*rate.Limiter{}} }
 
-// attempt counts one attempt and returns how long the address has to wait for
-// it; 0: it may try.
+// attempt counts a login attempt. It returns how long the address must wait, or zero if the attempt is allowed.
 func (t *throttle) attempt(from netip.Addr, now time.Time) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	name := t.named(from, now)
+	name := t.bucketFor(from, now)
 	limiter, ok := t.byAddr[name]
 	if !ok {
-		limiter = rate.NewLimiter(rate.Every(everyGuess), burst)
+		limiter = rate.NewLimiter(rate.Every(guessInterval), burst)
 		t.byAddr[name] = limiter
 	}
 	if limiter.AllowN(now, 1) {
 		return 0
 	}
-	return time.Duration((1 - limiter.TokensAt(now)) * float64(everyGuess))
+	return time.Duration((1 - limiter.TokensAt(now)) * float64(guessInterval))
 }
 
-// passed forgets the attempts of an address that knew the password.
-func (t *throttle) passed(from netip.Addr, now time.Time) {
+// reset forgets the attempts of an address after a successful login.
+func (t *throttle) reset(from netip.Addr, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.byAddr, t.named(from, now))
+	delete(t.byAddr, t.bucketFor(from, now))
 }
 
-// named is what an address is remembered by: the network of an IPv6 customer,
-// or nothing once too many are remembered. The caller holds the lock.
-func (t *throttle) named(from netip.Addr, now time.Time) netip.Prefix {
+// bucketFor returns the prefix that an address is throttled under: the address itself, the /64 of an IPv6 address, or the
+// shared zero prefix if the table is full. The caller must hold the lock.
+func (t *throttle) bucketFor(from netip.Addr, now time.Time) netip.Prefix {
 	bits := from.BitLen()
 	if from.Is6() {
 		bits = 64

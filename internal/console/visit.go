@@ -17,7 +17,7 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 )
 
-// The console's cookies beside the session's, and the field that repeats one.
+// formField repeats the value of formCookie, as a defense against cross-site request forgery.
 const (
 	formCookie     = "payonce_form"
 	formField      = "form_token"
@@ -28,42 +28,40 @@ const (
 )
 
 const (
-	// lookFor bounds how long a page may look into the database.
-	lookFor = 30 * time.Second
-	// downloadFor does so for a file with a whole list.
-	downloadFor = 30 * time.Minute
+	// pageTimeout limits the database queries of a page.
+	pageTimeout = 30 * time.Second
+	// transferTimeout limits a CSV download or a statement upload.
+	transferTimeout = 30 * time.Minute
 )
 
-// visit is one request, and what was found out about it.
+// visit is the state of one request.
 type visit struct {
 	*Console
 	w        http.ResponseWriter
 	r        *http.Request
 	language i18n.Language
-	// zone is whose clock the pages show.
+	// zone is the time zone in which times are shown.
 	zone *time.Location
-	// person is who it is; empty before the login. acts tells that the person may refund
-	// and resolve, and not only look.
-	person string
-	acts   bool
-	// login is what the person came in by with a password, and can log out of; nil: the
-	// proxy in front named the person.
+	// proxyUser is the user's name, which is empty before login. canWrite means that the user may refund and resolve.
+	person   string
+	canWrite bool
+	// login belongs to the password that the user logged in with. It is nil if a reverse proxy named the user.
 	login   *sessions
 	session session
-	// formToken is what each form repeats from the visitor's cookie.
+	// formToken is the value of formCookie, which every form must repeat.
 	formToken string
 	form      url.Values
 }
 
-// anybody serves a page to whoever comes.
-func (c *Console) anybody(serve func(*visit) error) http.HandlerFunc {
+// public serves a page without requiring a login.
+func (c *Console) public(serve func(*visit) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		// Looking ends when nobody waits any more; what is done is done to its end.
+		// A read is cancelled when the client disconnects, but a change always runs to completion.
 		ctx := context.WithoutCancel(r.Context())
 		if reads(r) {
-			limit := lookFor
+			limit := pageTimeout
 			if r.URL.Query().Get("format") == "csv" {
-				limit = downloadFor
+				limit = transferTimeout
 			}
 			looking, cancel := context.WithTimeout(r.Context(), limit)
 			defer cancel()
@@ -72,7 +70,7 @@ func (c *Console) anybody(serve func(*visit) error) http.HandlerFunc {
 		r = r.WithContext(ctx)
 		v := &visit{Console: c, w: w, r: r}
 		v.language, v.zone = v.chooseLanguage(), v.chooseZone()
-		if v.switchedLanguage() {
+		if v.switchLanguage() {
 			return
 		}
 		v.identify()
@@ -81,24 +79,24 @@ func (c *Console) anybody(serve func(*visit) error) http.HandlerFunc {
 			err = serve(v)
 		}
 		if err != nil {
-			v.failed(err) //nolint:contextcheck // a visit has its own
+			v.handleError(err) //nolint:contextcheck // each request has its own context
 		}
 	}
 }
 
-// acting serves what changes something to those who may do so.
-func (c *Console) acting(serve func(*visit) error) http.HandlerFunc {
-	return c.operators(func(v *visit) error {
-		if !v.acts {
+// requireWrite serves a page only to users who may refund and resolve.
+func (c *Console) requireWrite(serve func(*visit) error) http.HandlerFunc {
+	return c.requireLogin(func(v *visit) error {
+		if !v.canWrite {
 			return refusal{http.StatusForbidden, "error.read_only"}
 		}
 		return serve(v)
 	})
 }
 
-// operators serves a page to those who may come in.
-func (c *Console) operators(serve func(*visit) error) http.HandlerFunc {
-	return c.anybody(func(v *visit) error {
+// requireLogin redirects anonymous users to the login page.
+func (c *Console) requireLogin(serve func(*visit) error) http.HandlerFunc {
+	return c.public(func(v *visit) error {
 		if v.person != "" {
 			return serve(v)
 		}
@@ -111,7 +109,6 @@ func (c *Console) operators(serve func(*visit) error) http.HandlerFunc {
 	})
 }
 
-// locale tells things in the visitor's language and by the visitor's clock.
 func (v *visit) locale() i18n.Locale {
 	return i18n.Locale{Language: v.language, Zone: v.zone}
 }
@@ -130,11 +127,10 @@ func (v *visit) reads() bool { return reads(v.r) }
 
 func reads(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 
-// identify finds out who it is: the person that the proxy names, or the one
-// who logged in.
+// identify authenticates the user by the reverse proxy's header, or else by the session cookie.
 func (v *visit) identify() {
-	if v.person = v.Access.person(v.r); v.person != "" {
-		v.acts = v.Access.acts(v.person)
+	if v.person = v.Access.proxyUser(v.r); v.person != "" {
+		v.canWrite = v.Access.canWrite(v.person)
 		return
 	}
 	cookie, err := v.r.Cookie(cookieName(v.r, sessionCookie))
@@ -143,12 +139,12 @@ func (v *visit) identify() {
 	}
 	for _, login := range v.logins {
 		if found, ok := login.read(cookie.Value, time.Now()); ok {
-			v.session, v.person, v.login, v.acts = found, found.Name, login, login.acts
+			v.session, v.person, v.login, v.canWrite = found, found.Name, login, login.canWrite
 		}
 	}
 }
 
-// refusal is an answer of its own: a status and the text that tells why.
+// refusal is an error that is shown as a page with this status and text.
 type refusal struct {
 	status int
 	text   string
@@ -156,9 +152,8 @@ type refusal struct {
 
 func (r refusal) Error() string { return r.text }
 
-// readForm reads a form that a page of ours was sent from, and refuses any
-// other: a browser tells where a request comes from, and the form repeats a
-// cookie that no other site can read or set.
+// readForm parses a submitted form and rejects cross-site requests. It checks the origin that the browser reports, and that
+// the form repeats a cookie that no other site can read or set.
 func (v *visit) readForm() error {
 	cookie, err := v.r.Cookie(cookieName(v.r, formCookie))
 	if err == nil && len(cookie.Value) >= 26 {
@@ -191,29 +186,27 @@ type page struct {
 	Here     string
 	Person   string
 	LoggedIn bool
-	// Acts tells that the person may refund and resolve.
-	Acts bool
-	// Zone names the clock that times are shown by.
+	// Acts means that the user may refund and resolve.
+	Acts      bool
 	Zone      string
 	FormToken string
-	// Notice is the text for what was done just now.
+	// Notice reports the result of the previous action.
 	Notice string
 	// Recovering says that a recovery window is open.
 	Recovering bool
 	// Other is the address of this page in the other language.
 	Other string
 	Query string
-	// First tells that it is the start page, which has its search box in the middle.
+	// First marks the start page, which has its search box in the middle.
 	First bool
 	Body  any
 }
 
-// render answers with a page.
 func (v *visit) render(status int, name, title string, body any) error {
 	var out bytes.Buffer
 	p := page{
-		Title: title, Here: v.r.URL.Path, Person: v.person, LoggedIn: v.login != nil, Acts: v.acts, Zone: v.zone.String(), FormToken: v.formToken,
-		Notice: v.takeNotice(), Other: v.inOtherLanguage(), Query: v.r.URL.Query().Get("q"), First: name == "start", Body: body,
+		Title: title, Here: v.r.URL.Path, Person: v.person, LoggedIn: v.login != nil, Acts: v.canWrite, Zone: v.zone.String(), FormToken: v.formToken,
+		Notice: v.takeNotice(), Other: v.otherLanguageURL(), Query: v.r.URL.Query().Get("q"), First: name == "start", Body: body,
 	}
 	if v.person != "" && status < http.StatusInternalServerError {
 		p.Recovering, _ = v.desk.IsRecovering(v.r.Context()) // the page is worth showing without its banner
@@ -231,15 +224,15 @@ func (v *visit) render(status int, name, title string, body any) error {
 
 func (v *visit) redirect(to string) { http.Redirect(v.w, v.r, to, http.StatusSeeOther) }
 
-// say has the next page tell what was done, and goes there.
-func (v *visit) say(notice, to string) error {
+// redirectWithNotice redirects to a page, which then shows the notice once.
+func (v *visit) redirectWithNotice(notice, to string) error {
 	http.SetCookie(v.w, cookieFor(v.r, noticeCookie, notice, time.Minute))
-	v.changed()
+	v.invalidateSnapshot()
 	v.redirect(to)
 	return nil
 }
 
-// takeNotice is what the page before wanted said.
+// takeNotice returns and clears the notice that redirectWithNotice left.
 func (v *visit) takeNotice() string {
 	cookie, err := v.r.Cookie(cookieName(v.r, noticeCookie))
 	if err != nil {
@@ -252,13 +245,13 @@ func (v *visit) takeNotice() string {
 	return ""
 }
 
-// fail answers with a page that says what is wrong.
+// fail renders the error page with the named text.
 func (v *visit) fail(status int, name string, args ...any) error {
 	return v.render(status, "error", v.text("error.title"), v.text(name, args...))
 }
 
-// failed answers where a page could not be made.
-func (v *visit) failed(err error) {
+// handleError renders the error page for a handler's error.
+func (v *visit) handleError(err error) {
 	var refused refusal
 	var pgErr *pgconn.PgError
 	switch {

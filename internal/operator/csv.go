@@ -25,14 +25,13 @@ const (
 // csvPage is how many rows are in memory at a time.
 const csvPage = 1000
 
-// WriteCSV writes a whole list for spreadsheets, from q.After on, with times in a zone:
-// all of it, however long it is, or at most q.Limit rows where that is above 0.
+// WriteCSV writes a list from q.After on, with times in the given zone. A q.Limit of zero writes all rows.
 func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, zone *time.Location) error {
 	at := func(t time.Time) string { return t.In(zone).Format(time.DateTime) }
 	switch list {
 	case ListOrders:
 		return writeCSV(ctx, out, d.Orders, q, func(o OrderLine) ([]string, []string) {
-			return []string{at(o.CreatedAt), o.Merchant, o.ID, o.Status, text(o.Provider), o.Currency},
+			return []string{at(o.CreatedAt), o.Merchant, o.ID, o.Status, orEmpty(o.Provider), o.Currency},
 				[]string{money.Format(o.Amount, o.Currency), money.Format(o.Refunded, o.Currency)}
 		}, "time ("+zone.String()+")", "merchant", "order", "state", "provider", "currency", "amount", "refunded")
 	case ListPayments, ListRefunds:
@@ -42,8 +41,8 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 		}
 		return writeCSV(ctx, out, lines, q, func(p PaymentLine) ([]string, []string) {
 			return []string{
-				at(p.CreatedAt), p.Merchant, p.OrderID, p.ID, p.Status, p.Provider, text(p.Number), text(p.TradeNo), text(p.FailureCode),
-				text(p.FailureMessage), p.Currency,
+				at(p.CreatedAt), p.Merchant, p.OrderID, p.ID, p.Status, p.Provider, orEmpty(p.Number), orEmpty(p.TradeNo), orEmpty(p.FailureCode),
+				orEmpty(p.FailureMessage), p.Currency,
 			}, []string{money.Format(p.Amount, p.Currency)}
 		}, "time ("+zone.String()+")", "merchant", "order", string(list[:len(list)-1]), "state", "provider", "number at the provider",
 			"provider's number", "failure", "failure message", "currency", "amount")
@@ -62,8 +61,8 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 			}
 			number, _ := c.Detail["trade_no"].(string)
 			return []string{
-				at(c.OpenedAt), due, strconv.FormatInt(c.ID, 10), c.Kind, c.Merchant, c.OrderID, c.Provider, number, resolved, text(c.ResolvedBy),
-				text(c.Reason), c.Currency,
+				at(c.OpenedAt), due, strconv.FormatInt(c.ID, 10), c.Kind, c.Merchant, c.OrderID, c.Provider, number, resolved, orEmpty(c.ResolvedBy),
+				orEmpty(c.Reason), c.Currency,
 			}, []string{money.Format(int64(amount), c.Currency)}
 		}, "opened ("+zone.String()+")", "answer until", "case", "kind", "merchant", "order", "provider", "provider's number", "resolved", "by",
 			"reason", "currency", "amount")
@@ -101,7 +100,7 @@ func writeCSV[T any](
 	}
 }
 
-func text(text *string) string {
+func orEmpty(text *string) string {
 	if text == nil {
 		return ""
 	}

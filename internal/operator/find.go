@@ -8,13 +8,13 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Found is something that carries a number which was searched for.
+// Found is a search result.
 type Found struct {
 	// Kind is order, charge, refund, dispute or case.
 	Kind    string `json:"kind"`
 	ID      string `json:"id"`
 	OrderID string `json:"order_id"`
-	// Scope is the merchant. It, Key, Provider and TradeNo are nil where there is none.
+	// Scope is the merchant. Scope, Key, Provider and TradeNo are nil if they do not apply.
 	Scope    *string   `json:"merchant"`
 	Key      *string   `json:"idempotency_key"`
 	Provider *string   `json:"provider"`
@@ -25,16 +25,15 @@ type Found struct {
 	At       time.Time `json:"created_at"`
 }
 
-// maxKeyParts bounds how many parts of a text are looked for as the beginning of a key.
-const maxKeyParts = 5
+// maxKeyTerms limits how many search terms are tried as a key prefix.
+const maxKeyTerms = 5
 
-// Find looks for what carries a number that stands in a text of at most MaxSearch
-// characters: an order's, a charge's, a refund's, a provider's or an idempotency key.
-// The text may be a whole line from somewhere else. Keys are those that begin so.
+// Find searches for the order, charge, refund and provider transaction IDs in a text of at most MaxSearch characters, which
+// may be a whole pasted line. It also returns the idempotency keys that start with one of them.
 func (d *Desk) Find(ctx context.Context, text string, limit int) ([]Found, []Key, error) {
-	numbers := parts(text)
+	numbers := searchTerms(text)
 	var keys []Key
-	for i, number := range numbers[:min(len(numbers), maxKeyParts)] {
+	for i, number := range numbers[:min(len(numbers), maxKeyTerms)] {
 		if i > 0 && len(number) < longNumber {
 			continue
 		}
@@ -56,8 +55,8 @@ func (d *Desk) Find(ctx context.Context, text string, limit int) ([]Found, []Key
 		SELECT kind, id, order_id, scope, key, provider, trade_no, status, amount, currency, at
 		  FROM payments.operator_find(p_numbers => $1::text[], p_limit => $2::int)`, numbers, limit)
 	if err != nil {
-		return nil, nil, doing("search", err)
+		return nil, nil, wrapError("search", err)
 	}
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Found])
-	return found, keys, doing("search", err)
+	return found, keys, wrapError("search", err)
 }

@@ -9,23 +9,22 @@ import (
 	"time"
 )
 
-// ErrCursor is returned for a Query.After that no page has given.
-var ErrCursor = errors.New("that is not where a page ended: begin with the first page")
+// ErrCursor reports an invalid Query.After.
+var ErrCursor = errors.New("invalid page cursor: start with the first page")
 
-// pageTime is how long a page looks for rows that are rare before it ends with
-// what it has.
+// pageTime is how long a page keeps searching for sparse rows before it returns what it has.
 const pageTime = 50 * time.Millisecond
 
-// Query says what to list; an empty field is no condition.
+// Query selects the rows of a list. An empty field matches all.
 type Query struct {
 	Merchant, Provider string
 	// State is one of OrderStates, PaymentStates or CaseStates.
 	State string
-	// Kind is that of cases.
+	// Kind applies only to cases.
 	Kind string
-	// From and Until bound when it began: at From or later, and before Until.
+	// From (inclusive) and Until (exclusive) limit the creation time.
 	From, Until time.Time
-	// After is the Next of the page before.
+	// After is Page.Next of the previous page.
 	After string
 	// Limit is 1 to 1000.
 	Limit int
@@ -38,7 +37,7 @@ var (
 	CaseStates    = []string{"open", "resolved"}
 )
 
-// Day bounds a day, such as 2026-12-20, in a time zone.
+// Day returns the start and end of a day, such as 2026-12-20, in a time zone.
 func Day(text string, zone *time.Location) (from, until time.Time, err error) {
 	from, err = time.ParseInLocation(time.DateOnly, text, zone)
 	if err != nil {
@@ -50,8 +49,8 @@ func Day(text string, zone *time.Location) (from, until time.Time, err error) {
 // Page is a part of a list.
 type Page[T any] struct {
 	Rows []T
-	// Next is the Query.After of the page that follows; empty on the last one. Where
-	// what is listed is rare, a page may have few rows, or none, and others follow.
+	// Next is the Query.After of the next page, or empty on the last one. If matches are sparse, a page may have few rows or
+	// none and still not be the last.
 	Next string
 }
 
@@ -63,7 +62,7 @@ type OrderLine struct {
 	Amount   int64  `json:"amount"`
 	Currency string `json:"currency"`
 	Refunded int64  `json:"refunded"`
-	// Provider is where it was paid or is being paid; nil: nowhere.
+	// Provider is where the order was paid or is being paid, or nil.
 	Provider  *string   `json:"provider"`
 	CreatedAt time.Time `json:"created_at"`
 	UpdatedAt time.Time `json:"updated_at"`
@@ -79,10 +78,10 @@ type PaymentLine struct {
 	Method   string `json:"method"`
 	Amount   int64  `json:"amount"`
 	Currency string `json:"currency"`
-	// Number is ours at the provider, TradeNo the provider's own.
+	// Number is the merchant reference, and TradeNo the provider transaction ID.
 	Number  *string `json:"number"`
 	TradeNo *string `json:"trade_no"`
-	// ChargeID is the charge whose money a refund gives back; nil for a charge.
+	// ChargeID is the charge that a refund belongs to. It is nil for a charge.
 	ChargeID       *string   `json:"charge_id"`
 	FailureKind    *string   `json:"failure_kind"`
 	FailureCode    *string   `json:"failure_code"`
@@ -102,28 +101,28 @@ const (
 
 // Orders lists orders, the newest first.
 func (d *Desk) Orders(ctx context.Context, q Query) (Page[OrderLine], error) {
-	return fill[OrderLine](ctx, d, "list the orders", listOrdersSQL, q)
+	return fillPage[OrderLine](ctx, d, "list the orders", listOrdersSQL, q)
 }
 
 // Payments lists charges, the newest first.
 func (d *Desk) Payments(ctx context.Context, q Query) (Page[PaymentLine], error) {
-	return fill[PaymentLine](ctx, d, "list the payments", listMovementsSQL, q, "charge")
+	return fillPage[PaymentLine](ctx, d, "list the payments", listMovementsSQL, q, "charge")
 }
 
 // Refunds lists refunds, the newest first.
 func (d *Desk) Refunds(ctx context.Context, q Query) (Page[PaymentLine], error) {
-	return fill[PaymentLine](ctx, d, "list the refunds", listMovementsSQL, q, "refund")
+	return fillPage[PaymentLine](ctx, d, "list the refunds", listMovementsSQL, q, "refund")
 }
 
-// fill asks until the page is full, the list at its end or the time over.
-func fill[T any](ctx context.Context, d *Desk, doing, sql string, q Query, more ...any) (Page[T], error) {
+// fillPage queries until the page is full, the list ends or pageTime has passed.
+func fillPage[T any](ctx context.Context, d *Desk, doing, sql string, q Query, more ...any) (Page[T], error) {
 	page := Page[T]{Next: q.After, Rows: []T{}}
 	if !d.payments {
 		return page, ErrNoPayments
 	}
 	for start, limit := time.Now(), q.Limit; ; {
 		q.After, q.Limit = page.Next, limit-len(page.Rows)
-		rows, next, err := ask[T](ctx, d, sql, q, more...)
+		rows, next, err := queryPage[T](ctx, d, sql, q, more...)
 		if err != nil {
 			return page, fmt.Errorf("%s: %w", doing, err)
 		}
@@ -134,7 +133,7 @@ func fill[T any](ctx context.Context, d *Desk, doing, sql string, q Query, more 
 	}
 }
 
-func ask[T any](ctx context.Context, d *Desk, sql string, q Query, more ...any) (rows []T, next string, err error) {
+func queryPage[T any](ctx context.Context, d *Desk, sql string, q Query, more ...any) (rows []T, next string, err error) {
 	var after *string // Bytes would be sent as bytea with default_query_exec_mode=exec.
 	if q.After != "" {
 		cursor, err := base64.RawURLEncoding.DecodeString(q.After)
@@ -143,7 +142,7 @@ func ask[T any](ctx context.Context, d *Desk, sql string, q Query, more ...any) 
 		}
 		after = new(string(cursor))
 	}
-	args := append([]any{q.Merchant, q.State, q.Provider, bound(q.From), bound(q.Until), after, q.Limit}, more...)
+	args := append([]any{q.Merchant, q.State, q.Provider, nilIfZero(q.From), nilIfZero(q.Until), after, q.Limit}, more...)
 	var document []byte
 	if err := d.pool.QueryRow(ctx, sql, args...).Scan(&document); err != nil {
 		return nil, "", err
@@ -161,8 +160,7 @@ func ask[T any](ctx context.Context, d *Desk, sql string, q Query, more ...any) 
 	return found.Rows, next, nil
 }
 
-// bound is nil for no bound.
-func bound(at time.Time) *time.Time {
+func nilIfZero(at time.Time) *time.Time {
 	if at.IsZero() {
 		return nil
 	}

@@ -1,6 +1,5 @@
-// Package operator is what a person may see and do: list keys, read the story
-// of a key or an order, end a key by hand. It works as the owner of the
-// schemas, also where the guard is installed alone.
+// Package operator implements what the console and the commands do: list keys, read the timeline of a key or order, and
+// resolve a key manually. It connects as the owner of the schemas, and also works if only the guard is installed.
 package operator
 
 import (
@@ -20,16 +19,16 @@ import (
 	"github.com/payonce/payonce/internal/payments"
 )
 
-// ErrNotFound is returned for a key or an order that is not there.
+// ErrNotFound reports that a key or order does not exist.
 var ErrNotFound = errors.New("not found")
 
-// ErrNoPayments is returned for orders where the guard is installed alone.
+// ErrNoPayments reports an operation on orders in a database that has only the guard.
 var ErrNoPayments = errors.New("schema payments is not installed in this database: it has keys and no orders")
 
-// Desk is where a person works.
+// Desk runs an operator's queries and actions.
 type Desk struct {
 	pool     *pgxpool.Pool
-	db       postgres.Storing // the same, for what a person writes
+	db       postgres.Storing // wraps pool for statements that store operator input
 	payments bool
 	respond  payments.Respond
 }
@@ -61,7 +60,7 @@ type Key struct {
 	Age time.Duration `json:"-"`
 }
 
-// Filter says which keys to list; an empty field is no condition.
+// Filter selects keys. An empty field matches all.
 type Filter struct {
 	Scope, Prefix, State string
 	OlderThan            time.Duration
@@ -71,8 +70,8 @@ type Filter struct {
 const keyColumns = `k.scope, k.key, k.state, k.request_path, k.fence, k.response_status, k.created_at, k.lease_until,
        k.completed_at, k.expires_at, pg_catalog.clock_timestamp() - k.created_at`
 
-// Keys lists the newest keys first. Those whose payment is known are not in doubt,
-// though their client may have no answer yet.
+// Keys lists keys, newest first. The in_doubt filter omits keys whose payment has a known outcome, even if their client has
+// no response yet.
 func (d *Desk) Keys(ctx context.Context, f Filter) ([]Key, error) {
 	undecided := ""
 	if d.payments && f.State == "in_doubt" {
@@ -84,13 +83,13 @@ func (d *Desk) Keys(ctx context.Context, f Filter) ([]Key, error) {
 		       p_state => nullif($3::text, ''), p_older_than => nullif($4::interval, '0'), p_limit => $5::int) AS k`+undecided,
 		f.Scope, f.Prefix, f.State, f.OlderThan, f.Limit)
 	if err != nil {
-		return nil, doing("list the keys", err)
+		return nil, wrapError("list the keys", err)
 	}
 	keys, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Key])
-	return keys, doing("list the keys", err)
+	return keys, wrapError("list the keys", err)
 }
 
-// Event is one entry of a story.
+// Event is one entry of a timeline.
 type Event struct {
 	At      time.Time `json:"at"`
 	Source  string    `json:"source"`
@@ -116,25 +115,24 @@ func Facts(detail map[string]any) []Fact {
 	return facts
 }
 
-// KeyStory is a key with what is known of it. Key is nil when it was released
-// or purged and only its traces are left.
-type KeyStory struct {
+// KeyTimeline is a key with its history. Key is nil if the key was released or purged.
+type KeyTimeline struct {
 	Key      *Key     `json:"key"`
 	Merchant string   `json:"merchant,omitempty"`
 	Orders   []string `json:"orders"`
 	Story    []Event  `json:"story"`
 }
 
-// Key tells the story of one key, or ErrNotFound.
-func (d *Desk) Key(ctx context.Context, scope, key string) (KeyStory, error) {
-	story := KeyStory{Orders: []string{}, Story: []Event{}}
+// Key returns the timeline of a key, or ErrNotFound.
+func (d *Desk) Key(ctx context.Context, scope, key string) (KeyTimeline, error) {
+	story := KeyTimeline{Orders: []string{}, Story: []Event{}}
 	rows, err := d.pool.Query(ctx, `SELECT `+keyColumns+` FROM guard.inspect(p_scope => $1, p_key => $2) AS k`, scope, key)
 	if err != nil {
-		return story, doing("look the key up", err)
+		return story, wrapError("look the key up", err)
 	}
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Key])
 	if err != nil {
-		return story, doing("look the key up", err)
+		return story, wrapError("look the key up", err)
 	}
 	if len(found) == 1 {
 		story.Key = &found[0]
@@ -145,7 +143,7 @@ func (d *Desk) Key(ctx context.Context, scope, key string) (KeyStory, error) {
 	if len(story.Orders) > 0 {
 		err := d.pool.QueryRow(ctx, `SELECT coalesce(payments.operator_key_merchant(p_scope => $1, p_key => $2), '')`, scope, key).Scan(&story.Merchant)
 		if err != nil {
-			return story, doing("find the key's merchant", err)
+			return story, wrapError("find the key's merchant", err)
 		}
 	}
 	if story.Story, err = d.keyEvents(ctx, scope, key, story.Merchant, story.Orders); err != nil {
@@ -163,13 +161,13 @@ func (d *Desk) ordersOf(ctx context.Context, scope, key string) ([]string, error
 	}
 	rows, err := d.pool.Query(ctx, `SELECT payments.operator_orders_of(p_scope => $1, p_key => $2) AS o ORDER BY o`, scope, key)
 	if err != nil {
-		return nil, doing("look for the key's orders", err)
+		return nil, wrapError("look for the key's orders", err)
 	}
 	orders, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	return orders, doing("look for the key's orders", err)
+	return orders, wrapError("look for the key's orders", err)
 }
 
-// keyEventsSQL merges what the key's row, its operators and its orders tell.
+// keyEventsSQL lists the events of the key's own row and the operators' actions on it.
 const keyEventsSQL = `
 SELECT e.at, e.source, e.event, e.subject, e.detail
   FROM (SELECT 0, h.at, 'operator', 'operator_' || h.action, $2::text,
@@ -190,7 +188,7 @@ SELECT e.at, e.source, e.event, e.subject, e.detail
        ) AS e (place, at, source, event, subject, detail)
  ORDER BY e.at, e.place`
 
-// keyOrdersSQL has what the orders of a key tell beside the key's own events.
+// keyOrdersSQL lists the events of a key's orders, except those that keyEventsSQL covers.
 const keyOrdersSQL = `
 SELECT e.at, e.source, e.event, e.subject, e.detail
   FROM pg_catalog.unnest($1::text[]) AS o (order_id)
@@ -210,14 +208,13 @@ func (d *Desk) keyEvents(ctx context.Context, scope, key, merchant string, order
 func (d *Desk) events(ctx context.Context, sql string, args ...any) ([]Event, error) {
 	rows, err := d.pool.Query(ctx, sql, args...)
 	if err != nil {
-		return nil, doing("read the timeline", err)
+		return nil, wrapError("read the timeline", err)
 	}
 	events, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Event])
-	return events, doing("read the timeline", err)
+	return events, wrapError("read the timeline", err)
 }
 
-// merge joins two stories that are in time order; at the same moment a comes
-// first.
+// merge joins two sorted timelines. On equal times, a comes first.
 func merge(a, b []Event) []Event {
 	merged := make([]Event, 0, len(a)+len(b))
 	for len(a) > 0 && len(b) > 0 {
@@ -230,7 +227,7 @@ func merge(a, b []Event) []Event {
 	return append(append(merged, a...), b...)
 }
 
-// Order is an order with all that belongs to it.
+// Order is an order with its items, movements, cases and timeline.
 type Order struct {
 	ID           string  `json:"order_id"`
 	Merchant     string  `json:"merchant"`
@@ -240,9 +237,8 @@ type Order struct {
 	PaidChargeID *string `json:"paid_charge_id"`
 	// OpenChargeID is the charge that the buyer is asked to pay.
 	OpenChargeID *string `json:"open_charge_id"`
-	// Refunded is how much of it went back.
-	Refunded int64 `json:"refunded"`
-	// ExpiresAt is when it closes if it is not paid; nil: never.
+	Refunded     int64   `json:"refunded"`
+	// ExpiresAt is when the order closes if it is unpaid. Nil means never.
 	ExpiresAt   *time.Time `json:"expires_at"`
 	CancelledAt *time.Time `json:"cancelled_at"`
 	CreatedAt   time.Time  `json:"created_at"`
@@ -255,7 +251,7 @@ type Order struct {
 	Metadata map[string]string `json:"metadata,omitempty"`
 	Charges  []Movement        `json:"charges"`
 	Refunds  []Movement        `json:"refunds"`
-	// Disputes are of the buyers' banks: one that has succeeded is lost.
+	// Disputes are chargebacks. The status succeeded means that the merchant lost.
 	Disputes []Movement `json:"disputes"`
 	Cases    []Case     `json:"cases"`
 	Story    []Event    `json:"story"`
@@ -285,7 +281,7 @@ type Movement struct {
 	UpdatedAt      time.Time  `json:"updated_at"`
 }
 
-// ID is the number of the refund, or else of the charge.
+// ID returns the refund ID, or else the charge ID.
 func (m Movement) ID() string {
 	if m.RefundID != "" {
 		return m.RefundID
@@ -312,7 +308,7 @@ func (d *Desk) Order(ctx context.Context, merchant, id string) (Order, error) {
 	if merchant == "" {
 		var owners []string
 		if err := d.pool.QueryRow(ctx, `SELECT payments.operator_merchants(p_order_id => $1)`, id).Scan(&owners); err != nil {
-			return order, doing("look the order up", err)
+			return order, wrapError("look the order up", err)
 		}
 		switch len(owners) {
 		case 0:
@@ -325,7 +321,7 @@ func (d *Desk) Order(ctx context.Context, merchant, id string) (Order, error) {
 	}
 	var document []byte
 	if err := d.pool.QueryRow(ctx, `SELECT payments.operator_order(p_merchant => $1, p_order_id => $2)`, merchant, id).Scan(&document); err != nil {
-		return order, doing("look the order up", err)
+		return order, wrapError("look the order up", err)
 	}
 	if document == nil {
 		return order, ErrNotFound
@@ -336,8 +332,8 @@ func (d *Desk) Order(ctx context.Context, merchant, id string) (Order, error) {
 	return order, nil
 }
 
-// doing tells what failed, if anything did.
-func doing(what string, err error) error {
+// wrapError adds context to err and passes nil through.
+func wrapError(what string, err error) error {
 	if err == nil {
 		return nil
 	}

@@ -60,7 +60,7 @@ func (d *Desk) IsRecovering(ctx context.Context) (open bool, err error) {
 	if d.payments {
 		err = d.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM payments.list_recoveries() WHERE ended_at IS NULL)`).Scan(&open)
 	}
-	return open, doing("look for a recovery window", err)
+	return open, wrapError("look for a recovery window", err)
 }
 
 // GetRecovery returns the latest window or nil, after noticing a loss that no server has seen yet.
@@ -71,19 +71,19 @@ func (d *Desk) GetRecovery(ctx context.Context) (window *RecoveryWindow, err err
 	if _, err = d.pool.Exec(ctx, `SELECT payments.get_recovery(), count(*) FROM payments.run_on_workers('SELECT payments.get_recovery()')`); err == nil {
 		err = d.pool.QueryRow(ctx, `SELECT (SELECT pg_catalog.to_json(s) FROM payments.recovery_status() AS s)`).Scan(&window)
 	}
-	return window, doing("read the recovery window", err)
+	return window, wrapError("read the recovery window", err)
 }
 
 // OpenRecovery declares that commits after since may be lost.
 func (d *Desk) OpenRecovery(ctx context.Context, since time.Time) error {
 	var done bool
-	return doing("open a recovery window", d.db.QueryRow(ctx, `SELECT true FROM payments.open_recovery(p_since => $1)`, since).Scan(&done))
+	return wrapError("open a recovery window", d.db.QueryRow(ctx, `SELECT true FROM payments.open_recovery(p_since => $1)`, since).Scan(&done))
 }
 
 // EndRecovery ends the open window, if there is one.
 func (d *Desk) EndRecovery(ctx context.Context) error {
 	var done bool
-	return doing("end the recovery window", d.db.QueryRow(ctx, `SELECT payments.end_recovery()`).Scan(&done))
+	return wrapError("end the recovery window", d.db.QueryRow(ctx, `SELECT payments.end_recovery()`).Scan(&done))
 }
 
 // SetAutomaticRecovery sets whether a detected crash, failover or restore opens a window.
@@ -93,13 +93,13 @@ func (d *Desk) SetAutomaticRecovery(ctx context.Context, on bool) error {
 	if err == nil {
 		err = d.db.QueryRow(ctx, update).Scan(&on)
 	}
-	return doing("store the setting", err)
+	return wrapError("store the setting", err)
 }
 
 // ListMerchants names the merchants that have, or had, an API key.
 func (d *Desk) ListMerchants(ctx context.Context) (names []string, err error) {
 	err = d.pool.QueryRow(ctx, `SELECT pg_catalog.array_agg(DISTINCT merchant) FROM payments.api_keys`).Scan(&names)
-	return names, doing("list the merchants", err)
+	return names, wrapError("list the merchants", err)
 }
 
 // QueueLookups has the servers look orders up in the open window. One transaction each keeps
@@ -107,14 +107,14 @@ func (d *Desk) ListMerchants(ctx context.Context) (names []string, err error) {
 func (d *Desk) QueueLookups(ctx context.Context, merchant string, orderIDs []string) error {
 	for _, orderID := range orderIDs {
 		if err := d.db.QueryRow(ctx, `SELECT payments.needs_lookup(p_merchant => $1, p_order_id => $2)`, merchant, orderID).Scan(new(bool)); err != nil {
-			return doing("queue the orders", err)
+			return wrapError("queue the orders", err)
 		}
 	}
 	return nil
 }
 
 // ReportRecovery describes the latest window. Its refunds include those made in a provider's
-// dashboard meanwhile, which cannot be told from lost ones.
+// dashboard meanwhile, which are indistinguishable from lost ones.
 func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err error) {
 	if report.Window, err = d.GetRecovery(ctx); err != nil {
 		return report, err
@@ -123,7 +123,7 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	err = d.pool.QueryRow(ctx, `SELECT i.automatic_recovery, b.open_cases FROM payments.installation AS i, payments.backlog() AS b`).
 		Scan(&report.Automatic, &report.OpenCases)
 	if err != nil || report.Window == nil {
-		return report, doing("report on the recovery", err)
+		return report, wrapError("report on the recovery", err)
 	}
 	// An adopted charge has the time in its ID, which a server's clock may have set early.
 	rows, err := d.pool.Query(ctx, `
@@ -138,7 +138,7 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	if err == nil {
 		report.Recovered, err = pgx.CollectRows(rows, pgx.RowToStructByPos[RecoveredMovement])
 	}
-	return report, doing("list what was recovered", err)
+	return report, wrapError("list what was recovered", err)
 }
 
 // FindUnrecorded returns the payment or refund that an event reports, if it may be ours and
@@ -158,7 +158,7 @@ func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix str
 	evidence["account"] = account
 	document, err := json.Marshal(evidence)
 	if err != nil {
-		return found, false, doing("encode an event", err)
+		return found, false, wrapError("encode an event", err)
 	}
 	var missing bool
 	err = d.pool.QueryRow(ctx, `
@@ -168,7 +168,7 @@ func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix str
 		  FROM pg_catalog.jsonb_populate_record(NULL::payments.evidence, $1) AS e, payments.match_attempt(p_evidence => e, p_attempt => NULL) AS m,
 		       payments.find_charge_owner(p_charge_id => e.mark, p_prefix => $2, p_order_id => e.order_id) AS owner`,
 		string(document), prefix).Scan(&found.Merchant, &found.OrderID, &missing)
-	return found, missing, doing("match an event", err)
+	return found, missing, wrapError("match an event", err)
 }
 
 // ErrDatabaseInUse means that other sessions are connected, as they are in production.
@@ -185,7 +185,7 @@ func DetachCopy(ctx context.Context, conn *pgx.Conn) (attempts, events int64, er
 			err = conn.QueryRow(ctx, `SELECT attempts, events FROM payments.detach_copy()`).Scan(&attempts, &events)
 		}
 		if alone || err != nil {
-			return attempts, events, doing("detach the copy", err)
+			return attempts, events, wrapError("detach the copy", err)
 		}
 		time.Sleep(200 * time.Millisecond)
 	}

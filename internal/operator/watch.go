@@ -8,8 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Counts tell how the keys and the work stand. Times are by the database's
-// clock; Now is that clock.
+// Counts are the numbers of keys and of pending work. All times, including Now, are by the database's clock.
 type Counts struct {
 	Now                                        time.Time
 	Total, Held, InDoubt, Completed, Expired   int64
@@ -31,18 +30,17 @@ func (d *Desk) Count(ctx context.Context) (Counts, error) {
 	err := d.pool.QueryRow(ctx, keyCountsSQL).Scan(&c.Now, &c.Total, &c.Held, &c.InDoubt, &c.Completed, &c.Expired,
 		&c.OldestExpired, &c.InDoubtSince)
 	if err != nil {
-		return c, doing("count the keys", err)
+		return c, wrapError("count the keys", err)
 	}
 	if !d.payments {
 		return c, nil
 	}
 	err = d.pool.QueryRow(ctx, workCountsSQL).Scan(&c.DueCharges, &c.DueRefunds, &c.Undelivered, &c.Cases,
 		&c.OldestEffect, &c.OldestCase)
-	return c, doing("count the open work", err)
+	return c, wrapError("count the open work", err)
 }
 
-// Doubt is a charge or a refund that was begun, has no end, and has nobody at
-// work on it.
+// Doubt is a charge or refund with an unknown outcome and no lease holder.
 type Doubt struct {
 	// Kind is charge or refund.
 	Kind, ID, OrderID, Scope, Key, Provider string
@@ -50,7 +48,7 @@ type Doubt struct {
 	Currency, Status                        string
 	Code                                    *string
 	Since                                   time.Time
-	// DueAt is when the reconciler asks next.
+	// DueAt is the time of the next status query.
 	DueAt     time.Time
 	Inquiries int
 }
@@ -64,14 +62,13 @@ func (d *Desk) InDoubt(ctx context.Context, limit int) ([]Doubt, error) {
 		SELECT kind, id, order_id, scope, key, provider, amount, currency, status, failure_code, since, due_at, inquiries
 		  FROM payments.operator_in_doubt(p_limit => $1::int)`, limit)
 	if err != nil {
-		return nil, doing("list what is in doubt", err)
+		return nil, wrapError("list what is in doubt", err)
 	}
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Doubt])
-	return found, doing("list what is in doubt", err)
+	return found, wrapError("list what is in doubt", err)
 }
 
-// PurgeJob tells how pg_cron's purge fares; guard.purge_job says what each
-// field means.
+// PurgeJob is the state of pg_cron's purge job. guard.purge_job documents the fields.
 type PurgeJob struct {
 	Extension               string
 	Database, Schedule      *string
@@ -81,43 +78,39 @@ type PurgeJob struct {
 	LogRows                 *int64
 }
 
-// Runs tells that pg_cron purges, so that no server does.
+// Runs reports whether pg_cron purges, in which case the servers do not.
 func (j PurgeJob) Runs() bool { return j.Active != nil && *j.Active }
 
-// PurgeJob looks at pg_cron's job.
+// PurgeJob returns the state of pg_cron's purge job.
 func (d *Desk) PurgeJob(ctx context.Context) (PurgeJob, error) {
 	var job PurgeJob
 	err := d.pool.QueryRow(ctx, `
 		SELECT extension, database, schedule, active, last_status, last_message, last_run_at, log_rows FROM guard.purge_job()`).
 		Scan(&job.Extension, &job.Database, &job.Schedule, &job.Active, &job.LastStatus, &job.LastMessage, &job.LastRunAt, &job.LogRows)
-	return job, doing("look at pg_cron", err)
+	return job, wrapError("look at pg_cron", err)
 }
 
-// Asked tells whether a provider can be asked about a charge or refund now.
-type Asked string
+// QueryState says whether the status of a charge or refund can be queried now.
+type QueryState string
 
-// What MakeDue finds.
+// The results of MakeDue.
 const (
-	// AskDue: the inquiry is due.
-	AskDue Asked = "due"
-	// AskHeld: somebody is at work on it.
-	AskHeld Asked = "held"
-	// AskEnded: nothing is left to ask.
-	AskEnded Asked = "ended"
-	// AskGone: there is no such charge or refund.
-	AskGone Asked = "gone"
+	QueryDue      QueryState = "due"
+	QueryHeld     QueryState = "held"
+	QueryFinal    QueryState = "ended"
+	QueryNotFound QueryState = "gone"
 )
 
-// MakeDue makes the inquiry about a charge or a refund (the other id is empty)
-// due now; who wanted it is journalled.
-func (d *Desk) MakeDue(ctx context.Context, order Order, chargeID, refundID, actor string) (Asked, error) {
+// MakeDue schedules the status query of a charge or refund for now, and journals the actor. One of the two IDs must be
+// empty.
+func (d *Desk) MakeDue(ctx context.Context, order Order, chargeID, refundID, actor string) (QueryState, error) {
 	var asked string
 	err := d.db.QueryRow(ctx, `
 		SELECT payments.operator_ask(p_charge_id => nullif($1::text, ''), p_refund_id => nullif($2::text, ''), p_actor => $3::text,
 		       p_merchant => $4::text, p_order_id => $5::text)`,
 		chargeID, refundID, actor, order.Merchant, order.ID).Scan(&asked)
 	if err != nil {
-		return "", doing(fmt.Sprintf("schedule the status query of %s%s", chargeID, refundID), err)
+		return "", wrapError(fmt.Sprintf("schedule the status query of %s%s", chargeID, refundID), err)
 	}
-	return Asked(asked), nil
+	return QueryState(asked), nil
 }

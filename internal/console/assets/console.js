@@ -1,10 +1,10 @@
-// Pages work without this: it counts leases down and reads live pages anew.
+// This script counts down leases and refreshes live pages. The pages also work without it.
 (() => {
   "use strict";
   const refreshEvery = 5000; // milliseconds
   const loaded = new WeakMap();
 
-  // The server shows times by this clock from the next page on.
+  // The server uses this time zone from the next page on.
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
   if (zone) document.cookie = `payonce_zone=${zone}; path=/console; max-age=31536000; samesite=strict`;
 
@@ -19,15 +19,15 @@
 
   const live = document.querySelector("[data-live]");
   let paused = false;
-  // Whoever is at work in the live part, or reads a part of it aside, keeps it.
+  // A refresh must not discard what the user is typing, selecting or has expanded.
   const typed = () => [...live.querySelectorAll("input")].some((field) => field.value !== field.defaultValue);
   const busy = () => document.hidden || live.contains(document.activeElement) || typed() || live.querySelector("details[open]") !== null || String(getSelection()) !== "";
 
   const refresh = async () => {
     if (paused || busy()) return;
-    const answer = await fetch(location.href, { headers: { Accept: "text/html" }, redirect: "error" });
-    if (!answer.ok) return;
-    const page = new DOMParser().parseFromString(await answer.text(), "text/html");
+    const response = await fetch(location.href, { headers: { Accept: "text/html" }, redirect: "error" });
+    if (!response.ok) return;
+    const page = new DOMParser().parseFromString(await response.text(), "text/html");
     const fresh = page.querySelector("[data-live]");
     if (!fresh || paused || busy()) return;
     const scrolled = [...live.querySelectorAll(".scroll")].map((table) => table.scrollLeft);

@@ -9,28 +9,27 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-type told struct {
+type eventText struct {
 	text i18n.Text
 	mood Mood
 }
 
-// events has what is told of each event of payments.order_story. One without a text is
-// of interest to technicians only. An ending that was found by asking, or that the
-// provider told by itself, has a text of its own behind a slash.
-var events = map[string]told{
+// events has the text for each event of payments.order_story. Events without a text are technical and are omitted. A suffix
+// selects a variant: /asked for the result of a status query, and /told for that of a provider webhook.
+var events = map[string]eventText{
 	"order_created":   {i18n.Text{"The order was placed: {amount}.", "创建订单，金额{amount}。"}, Calm},
 	"order_cancelled": {i18n.Text{"The shop cancelled the order.", "商家取消了订单。"}, Calm},
 	"order_closed":    {i18n.Text{"The order closed and takes no payment any more.", "订单已关闭，不再接受付款。"}, Calm},
 
 	"charge_started":         {i18n.Text{"A payment of {amount} with {provider} began.", "买家发起{provider}付款{amount}。"}, Calm},
-	"charge_unanswered":      {i18n.Text{"{provider} did not answer.", "{provider}没有响应。"}, Waiting},
-	"charge_unanswered/code": {i18n.Text{"{provider} gave no clear answer ({code}).", "{provider}未返回明确结果（{code}）。"}, Waiting},
+	"charge_unanswered":      {i18n.Text{"{provider} did not respond.", "{provider}没有响应。"}, Waiting},
+	"charge_unanswered/code": {i18n.Text{"{provider} gave no clear result ({code}).", "{provider}未返回明确结果（{code}）。"}, Waiting},
 	"charge_in_doubt":        {i18n.Text{"Nobody knows yet whether the buyer paid. We keep asking {provider}.", "尚不清楚买家是否已付款，系统会持续向{provider}查询。"}, Waiting},
 	"charge_pending":         {i18n.Text{"The buyer still has to pay.", "等待买家付款。"}, Waiting},
 	"charge_pending/asked":   {i18n.Text{"We asked; the buyer still has to pay.", "经查询，买家尚未付款。"}, Waiting},
 	"charge_succeeded":       {i18n.Text{"The buyer paid {amount}.", "买家已支付{amount}。"}, Good},
 	"charge_succeeded/asked": {i18n.Text{"We asked; the buyer had paid {amount}.", "经查询，买家已支付{amount}。"}, Good},
-	"charge_succeeded/told":  {i18n.Text{"{provider} told us that the buyer paid {amount}.", "{provider}通知：买家已支付{amount}。"}, Good},
+	"charge_succeeded/told":  {i18n.Text{"{provider} reported that the buyer paid {amount}.", "{provider}通知：买家已支付{amount}。"}, Good},
 	"charge_failed":          {i18n.Text{"The payment did not go through.[ {why}]", "付款未成功。[{why}]"}, Bad},
 	"charge_failed/asked":    {i18n.Text{"We asked; the payment had not gone through.[ {why}]", "经查询，付款未成功。[{why}]"}, Bad},
 	"charge_failed/closed":   {i18n.Text{"This payment was closed; nobody had paid it.", "该笔付款已关闭，未收款。"}, Calm},
@@ -39,8 +38,8 @@ var events = map[string]told{
 	"charge_released/asked":  {i18n.Text{"We asked; no money had moved. The buyer can try again.", "经查询，未发生扣款，买家可以重新付款。"}, Calm},
 
 	"refund_started":         {i18n.Text{"A refund of {amount} began.", "发起退款{amount}。"}, Calm},
-	"refund_unanswered":      {i18n.Text{"{provider} did not answer.", "{provider}没有响应。"}, Waiting},
-	"refund_unanswered/code": {i18n.Text{"{provider} gave no clear answer ({code}).", "{provider}未返回明确结果（{code}）。"}, Waiting},
+	"refund_unanswered":      {i18n.Text{"{provider} did not respond.", "{provider}没有响应。"}, Waiting},
+	"refund_unanswered/code": {i18n.Text{"{provider} gave no clear result ({code}).", "{provider}未返回明确结果（{code}）。"}, Waiting},
 	"refund_in_doubt":        {i18n.Text{"Nobody knows yet whether the refund was made. We keep asking {provider}.", "尚不清楚退款是否成功，系统会持续向{provider}查询。"}, Waiting},
 	"refund_pending":         {i18n.Text{"{provider} is working on the refund of {amount}.", "{provider}正在处理退款{amount}。"}, Waiting},
 	"refund_succeeded":       {i18n.Text{"{provider} sent {amount} back to the buyer.", "{provider}已将{amount}退还给买家。"}, Good},
@@ -50,49 +49,49 @@ var events = map[string]told{
 	"refund_released":        {i18n.Text{"The refund was not made. It can be tried again.", "退款未执行，可以重新发起。"}, Calm},
 	"refund_released/asked":  {i18n.Text{"We asked; the refund had not been made. It can be tried again.", "经查询，退款未执行，可以重新发起。"}, Calm},
 
-	"payment_goes_back":       {i18n.Text{"The order could not take this payment: {amount} goes back to the buyer.", "订单无法接受该笔付款，{amount}将自动退还给买家。"}, Waiting},
-	"second_payment_refunded": {i18n.Text{"The second payment went back to the buyer.", "重复付款已退还给买家。"}, Good},
+	"payment_goes_back":       {i18n.Text{"The order could not take this payment: {amount} is being refunded.", "订单无法接受该笔付款，{amount}将自动退还给买家。"}, Waiting},
+	"second_payment_refunded": {i18n.Text{"The second payment was refunded.", "重复付款已退还给买家。"}, Good},
 	"dispute_opened":          {i18n.Text{"The buyer disputed the payment, and the bank took {amount} back.", "买家拒付，银行划回{amount}。"}, Bad},
 	"dispute_won":             {i18n.Text{"You won the dispute: {amount} came back.", "拒付申诉成功，{amount}已退回。"}, Good},
 	"dispute_lost":            {i18n.Text{"You lost the dispute: {amount} is gone.", "拒付申诉失败，{amount}无法收回。"}, Bad},
 
-	"case": {i18n.Text{"This needs a person: {title}.", "需要人工处理：{title}。"}, Bad},
+	"case": {i18n.Text{"This needs review: {title}.", "需要人工处理：{title}。"}, Bad},
 
-	"operator_ask":          {i18n.Text{"{actor} had {provider} asked again.", "{actor}再次向{provider}查询。"}, Calm},
+	"operator_ask":          {i18n.Text{"{actor} requested the status from {provider}.", "{actor}再次向{provider}查询。"}, Calm},
 	"operator_refund":       {i18n.Text{"{actor} asked for a refund[ of {amount}][: {reason}].", "{actor}发起了退款[{amount}][：{reason}]。"}, Calm},
 	"operator_release":      {i18n.Text{"{actor} recorded that no money had moved[: {reason}].", "{actor}确认未发生资金变动[：{reason}]。"}, Calm},
 	"operator_resend":       {i18n.Text{"{actor} resent a webhook to the shop.", "{actor}重新发送了商户通知。"}, Calm},
-	"operator_resolve":      {i18n.Text{"{actor} recorded how it ended[: {reason}].", "{actor}手动登记了结果[：{reason}]。"}, Calm},
+	"operator_resolve":      {i18n.Text{"{actor} recorded the outcome[: {reason}].", "{actor}手动登记了结果[：{reason}]。"}, Calm},
 	"operator_resolve_case": {i18n.Text{"{actor} closed the case “{title}”[: {reason}].", "{actor}处理了事项“{title}”[：{reason}]。"}, Good},
 
-	"delivered": {i18n.Text{"Your shop was told.", "已通知商家。"}, Calm},
+	"delivered": {i18n.Text{"Your shop was notified.", "已通知商家。"}, Calm},
 }
 
-// Lines tells what happened to an order, in plain words.
+// Lines returns an order's timeline in plain language.
 func Lines(v i18n.Locale, order operator.Order) []Line {
-	t := teller{v, order}
+	t := describer{v, order}
 	var lines []Line
 	byHand := map[string]bool{}
-	asked := map[string]bool{} // by charge or refund: the provider was asked what became of it
+	asked := map[string]bool{} // the charges and refunds whose next result comes from a status query
 	for i, event := range order.Story {
 		name := event.Event
 		work, what, _ := strings.Cut(name, "_")
 		if work == "charge" || work == "refund" {
 			switch what {
 			case "unanswered", "in_doubt", "taken_over":
-				if code := event.Detail["code"]; code != nil && code != "unanswered" && code != "interrupted" { // which are ours
+				if code := event.Detail["code"]; code != nil && code != "unanswered" && code != "interrupted" { // payonce sets these two codes itself
 					name += "/code"
 				}
 				asked[event.Subject] = true
 			default:
-				name = t.ended(name, event, i, asked[event.Subject])
+				name = t.variantOf(name, event, i, asked[event.Subject])
 				asked[event.Subject] = false
 			}
 		}
 		if name == "operator_refund" {
 			byHand[event.Subject] = true
 		} else if name == "refund_started" && byHand[event.Subject] {
-			continue // it was told already, and by whom
+			continue // operator_refund has already reported it, with the actor
 		}
 		if line, ok := t.line(name, event); ok && (len(lines) == 0 || lines[len(lines)-1].Text != line.Text) {
 			lines = append(lines, line)
@@ -101,8 +100,8 @@ func Lines(v i18n.Locale, order operator.Order) []Line {
 	return lines
 }
 
-// ended finds out how we know of an end.
-func (t teller) ended(name string, event operator.Event, i int, asked bool) string {
+// variantOf adds the suffix that says how an outcome became known.
+func (t describer) variantOf(name string, event operator.Event, i int, asked bool) string {
 	switch {
 	case i > 0 && t.order.Story[i-1].Event == "notified" && t.order.Story[i-1].Subject == event.Subject:
 		return name + "/told"
@@ -114,8 +113,8 @@ func (t teller) ended(name string, event operator.Event, i int, asked bool) stri
 	return name
 }
 
-// line tells one event, if it is for people.
-func (t teller) line(name string, event operator.Event) (Line, bool) {
+// line describes an event, unless it has no text.
+func (t describer) line(name string, event operator.Event) (Line, bool) {
 	facts := t.factsOf(event)
 	if kind, isCase := strings.CutPrefix(name, "case_"); isCase && event.Source == "journal" {
 		name = "case"
@@ -134,8 +133,8 @@ func (t teller) line(name string, event operator.Event) (Line, bool) {
 	return Line{At: event.At, Text: t.Sentence(found.text, facts), Mood: found.mood}, true
 }
 
-// factsOf are what an event tells, and what is known of its charge or refund.
-func (t teller) factsOf(event operator.Event) i18n.Facts {
+// factsOf returns the placeholder values of an event and of its charge or refund.
+func (t describer) factsOf(event operator.Event) i18n.Facts {
 	text := func(name string) string {
 		if value, ok := event.Detail[name]; ok && value != nil {
 			return fmt.Sprint(value)
@@ -152,8 +151,8 @@ func (t teller) factsOf(event operator.Event) i18n.Facts {
 	}
 	facts["actor"], facts["reason"], facts["code"] = text("actor"), strings.TrimRight(text("reason"), ".。"), text("code")
 	code, message := text("failure_code"), ""
-	if code == value(movement.FailureCode) {
-		message = value(movement.FailureMessage)
+	if code == orEmpty(movement.FailureCode) {
+		message = orEmpty(movement.FailureMessage)
 	}
 	if facts["why"] = casetext.ExplainDecline(t.Locale, t.providerOf(movement), code, message); movement.RefundID != "" {
 		facts["why"] = casetext.ExplainRefundFailure(t.Locale, t.providerOf(movement), code, message)

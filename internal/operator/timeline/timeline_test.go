@@ -32,13 +32,13 @@ func read(t *testing.T, order string) operator.Order {
 	return found
 }
 
-func TestAnswer(t *testing.T) {
+func TestSummarize(t *testing.T) {
 	t.Parallel()
 	const paid = `{"status":"paid","amount":1234,"paid_charge_id":"c1","charges":[{"charge_id":"c1","provider":"alipay","status":"succeeded","amount":1234}]`
 	for want, order := range map[string]string{
-		"Paid ¥12.34 with Alipay on 20 December.":                        paid + `}`,
-		"Paid ¥12.34 with Alipay on 20 December; ¥2.00 of it went back.": paid + `,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"succeeded","amount":200},{"refund_id":"r2","charge_id":"c1","status":"failed","amount":200}]}`,
-		"Paid ¥12.34 with Alipay on 20 December, and refunded in full.":  paid + `,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"succeeded","amount":1234}]}`,
+		"Paid ¥12.34 with Alipay on 20 December.":                           paid + `}`,
+		"Paid ¥12.34 with Alipay on 20 December; ¥2.00 of it was refunded.": paid + `,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"succeeded","amount":200},{"refund_id":"r2","charge_id":"c1","status":"failed","amount":200}]}`,
+		"Paid ¥12.34 with Alipay on 20 December, and refunded in full.":     paid + `,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"succeeded","amount":1234}]}`,
 		"Paid ¥12.34 with Alipay on 20 December. A refund of ¥2.00 is not complete yet.": paid +
 			`,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"pending","amount":200}]}`,
 		"Paid ¥12.34 with Alipay on 20 December. The buyer disputes it, and the bank took ¥12.34 back.": paid +
@@ -54,8 +54,8 @@ func TestAnswer(t *testing.T) {
 			{"charge_id":"c1","provider":"stripe","status":"failed","failure_code":"expired_card","amount":1234}]}`,
 		"Not paid yet: nobody has tried to pay the ¥12.34.": `{"status":"pending","amount":1234}`,
 	} {
-		require.Equal(t, want, timeline.Answer(english, read(t, order)).Text)
-		require.Regexp(t, `[。]$`, timeline.Answer(i18n.Locale{Language: i18n.Chinese}, read(t, order)).Text)
+		require.Equal(t, want, timeline.Summarize(english, read(t, order)).Text)
+		require.Regexp(t, `[。]$`, timeline.Summarize(i18n.Locale{Language: i18n.Chinese}, read(t, order)).Text)
 	}
 }
 
@@ -96,11 +96,11 @@ func TestLines(t *testing.T) {
 	}
 	require.Equal(t, []string{
 		"12:03:09 A payment of ¥12.34 with Alipay began.",
-		"12:03:10 Alipay did not answer.",
+		"12:03:10 Alipay did not respond.",
 		"12:03:12 We asked; the buyer had paid ¥12.34.",
 		"12:04:00 A refund of ¥2.00 began.",
 		"12:04:01 The refund of ¥2.00 failed. The provider says: “no such card” (X1).",
-		"12:04:01 This needs a person: Refund did not arrive.",
+		"12:04:01 This needs review: Refund did not arrive.",
 		"12:05:00 Ann closed the case “Refund did not arrive”: paid by bank.",
 	}, told)
 	told = nil
@@ -121,17 +121,17 @@ func TestWhoRefunded(t *testing.T) {
 	require.Equal(t, "ann asked for a refund of ¥2.00: broken pot.", lines[0].Text)
 }
 
-func TestTheShopWasTold(t *testing.T) {
+func TestMerchantWebhookIsListed(t *testing.T) {
 	t.Parallel()
 	lines := timeline.Lines(english, operator.Order{Story: []operator.Event{
 		{Source: "outbox", Event: "case_opened_written"}, {Source: "outbox", Event: "case_opened_delivered"}, {Source: "outbox", Event: "order_confirmation_delivered"},
 	}})
 	require.Len(t, lines, 1, "once is enough")
-	require.Equal(t, "Your shop was told.", lines[0].Text)
+	require.Equal(t, "Your shop was notified.", lines[0].Text)
 }
 
 // Whatever the journal can hold of an order is told, or is known to be for technicians.
-func TestEveryEventIsTold(t *testing.T) {
+func TestEveryEventIsDescribed(t *testing.T) {
 	t.Parallel()
 	technical := map[string]bool{"notified": true, "charge_taken_over": true, "refund_taken_over": true}
 	for _, event := range pgtest.New(t).JournalEvents(t) {

@@ -29,7 +29,7 @@ func TestParts(t *testing.T) {
 		"ORD-1001\nORD-1002":     {"ORD-1001 ORD-1002", "ORD-1001ORD-1002", "ORD-1001", "ORD-1002"},
 		strings.Repeat("7", 300): {},
 	} {
-		got := parts(text)
+		got := searchTerms(text)
 		for _, part := range want {
 			require.Contains(t, got, part, "of %q", text)
 		}
@@ -37,7 +37,7 @@ func TestParts(t *testing.T) {
 			require.Equal(t, want, got, "of %q", text)
 		}
 	}
-	require.Equal(t, []string{trade, "order-1"}, parts("已付款："+trade+"（"+"order-1"+"） 2026-12-20 12:03:10 ¥12.34 x2"))
+	require.Equal(t, []string{trade, "order-1"}, searchTerms("已付款："+trade+"（"+"order-1"+"） 2026-12-20 12:03:10 ¥12.34 x2"))
 }
 
 // TestPartsFindWhatWasPasted: a number that stands in other text is one of its parts.
@@ -56,12 +56,12 @@ func TestPartsFindWhatWasPasted(t *testing.T) {
 	for range 5000 {
 		number := "o" + of("0123456789abcXYZ_-", 6+random.IntN(50)) + "7"
 		text := of("支付成功交易 \t", random.IntN(20)) + around[random.IntN(len(around))] + number + around[random.IntN(len(around))] + of("订单号¥ ", random.IntN(20))
-		got := parts(text)
+		got := searchTerms(text)
 		require.Contains(t, got, number, "of %q", text)
 
-		for _, part := range parts(of(text+"0123456789 .:/\x00\xff", random.IntN(200))) {
+		for _, part := range searchTerms(of(text+"0123456789 .:/\x00\xff", random.IntN(200))) {
 			require.NotEmpty(t, part)
-			require.LessOrEqual(t, len(part), maxNumber)
+			require.LessOrEqual(t, len(part), maxIDLength)
 			require.NotContains(t, part, "\x00")
 		}
 	}

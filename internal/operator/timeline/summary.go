@@ -1,5 +1,4 @@
-// Package timeline tells an order to a person: whether it is paid, in one sentence, and
-// what happened, in one time line.
+// Package timeline describes an order in plain language, as a short summary and as a list of events.
 package timeline
 
 import (
@@ -10,7 +9,7 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// Mood is how something stands: for a colour.
+// Mood selects the color of a line.
 type Mood string
 
 // The moods.
@@ -21,17 +20,17 @@ const (
 	Bad     Mood = "bad"
 )
 
-// Line is one thing that is told.
+// Line is a summary or one entry of a timeline.
 type Line struct {
 	At   time.Time `json:"at"`
 	Text string    `json:"text"`
 	Mood Mood      `json:"mood"`
 }
 
-// The answers to "did this customer pay?".
+// These texts summarize whether the buyer has paid.
 var (
 	isPaid = i18n.Text{
-		"Paid {amount} with {provider} on {day}[; {back} of it went back].",
+		"Paid {amount} with {provider} on {day}[; {back} of it was refunded].",
 		"已支付{amount}（{provider}，{day}）[，其中{back}已退款]。",
 	}
 	isReturned = i18n.Text{
@@ -57,14 +56,14 @@ var (
 	paidAgain  = i18n.Text{" The buyer also paid {amount} with {provider}, which this order did not need.", "买家另外通过{provider}支付了{amount}，属于多付款项。"}
 )
 
-// What there is to do next, where no case says otherwise.
+// These texts give the next step for an order, apart from its cases.
 var (
 	doNothing = i18n.Text{"Nothing has to be done.", "无需处理。"}
 	doPay     = i18n.Text{
 		"The buyer can still pay in your shop, also in another way.", "买家仍可在店铺中付款，也可更换付款方式。",
 	}
 	doWait = i18n.Text{
-		"Wait a moment: we ask the provider by ourselves. Do not have the buyer pay again yet.",
+		"Wait a moment: we query the provider automatically. Do not have the buyer pay again yet.",
 		"请稍候，系统会自动向支付渠道查询。暂时不要让买家重新付款。",
 	}
 	doRetry = i18n.Text{
@@ -73,62 +72,62 @@ var (
 	doOrder = i18n.Text{"If the buyer still wants it, a new order is needed.", "如买家仍需购买，请重新下单。"}
 )
 
-// teller tells one order.
-type teller struct {
+// describer describes one order in one locale.
+type describer struct {
 	i18n.Locale
 
 	order operator.Order
 }
 
-// Answer tells in one sentence, or two, whether the buyer paid and what went back.
-func Answer(v i18n.Locale, order operator.Order) Line {
-	t := teller{v, order}
-	told, _ := t.unpaid()
-	if paid, ok := t.movement(value(order.PaidChargeID)); ok {
-		back, underway := t.returned(paid.ChargeID)
+// Summarize says whether the buyer paid and how much was refunded or disputed.
+func Summarize(v i18n.Locale, order operator.Order) Line {
+	t := describer{v, order}
+	summary, _ := t.unpaid()
+	if paid, ok := t.movement(orEmpty(order.PaidChargeID)); ok {
+		back, underway := t.refunded(paid.ChargeID)
 		text, facts := isPaid, t.facts(paid)
 		if back >= paid.Amount {
 			text = isReturned
 		} else if back > 0 {
 			facts["back"] = t.Money(back, order.Currency)
 		}
-		told = Line{At: paid.UpdatedAt, Text: t.Format(text, facts), Mood: Good}
+		summary = Line{At: paid.UpdatedAt, Text: t.Format(text, facts), Mood: Good}
 		if underway > 0 {
-			told.Text += t.Format(comesBack, i18n.Facts{"amount": t.Money(underway, order.Currency)})
+			summary.Text += t.Format(comesBack, i18n.Facts{"amount": t.Money(underway, order.Currency)})
 		}
 	}
 	for _, charge := range order.Charges {
-		back, underway := t.returned(charge.ChargeID)
-		if charge.Status == "succeeded" && charge.ChargeID != value(order.PaidChargeID) && back+underway < charge.Amount {
-			told.Text += t.Format(paidAgain, t.facts(charge))
-			told.Mood = Bad
+		back, underway := t.refunded(charge.ChargeID)
+		if charge.Status == "succeeded" && charge.ChargeID != orEmpty(order.PaidChargeID) && back+underway < charge.Amount {
+			summary.Text += t.Format(paidAgain, t.facts(charge))
+			summary.Mood = Bad
 		}
 	}
 	if text, amount := t.disputed(); amount > 0 {
-		told.Text += t.Format(text, i18n.Facts{"amount": t.Money(amount, order.Currency)})
-		told.Mood = Bad
+		summary.Text += t.Format(text, i18n.Facts{"amount": t.Money(amount, order.Currency)})
+		summary.Mood = Bad
 	}
-	return told
+	return summary
 }
 
-// Next tells what there is to do about an order, beside its cases.
+// Next returns the next step for an order, apart from its cases.
 func Next(v i18n.Locale, order operator.Order) string {
 	todo := doNothing
 	if order.PaidChargeID == nil {
-		_, todo = teller{v, order}.unpaid()
+		_, todo = describer{v, order}.unpaid()
 	}
 	return v.Format(todo, nil)
 }
 
-func value(text *string) string {
+func orEmpty(text *string) string {
 	if text == nil {
 		return ""
 	}
 	return *text
 }
 
-// unpaid tells of an order that nothing has paid.
-func (t teller) unpaid() (Line, i18n.Text) {
+// unpaid returns the summary and the next step of an unpaid order.
+func (t describer) unpaid() (Line, i18n.Text) {
 	facts := i18n.Facts{"amount": t.Money(t.order.Amount, t.order.Currency), "day": t.Day(t.order.UpdatedAt)}
 	if t.order.Status == "closed" {
 		return Line{t.order.UpdatedAt, t.Format(isClosed, facts), Calm}, doOrder
@@ -148,14 +147,14 @@ func (t teller) unpaid() (Line, i18n.Text) {
 		return Line{last.UpdatedAt, t.Format(isInDoubt, t.facts(last)), Waiting}, doWait
 	case "failed":
 		facts = t.facts(last)
-		facts["why"] = casetext.ExplainDecline(t.Locale, last.Provider, value(last.FailureCode), value(last.FailureMessage))
+		facts["why"] = casetext.ExplainDecline(t.Locale, last.Provider, orEmpty(last.FailureCode), orEmpty(last.FailureMessage))
 		return Line{last.UpdatedAt, t.Format(isFailed, facts), Bad}, doRetry
 	}
 	return Line{t.order.UpdatedAt, t.Format(isUntried, facts), Waiting}, doPay
 }
 
 // movement finds a charge or a refund.
-func (t teller) movement(id string) (operator.Movement, bool) {
+func (t describer) movement(id string) (operator.Movement, bool) {
 	for _, movements := range [][]operator.Movement{t.order.Charges, t.order.Refunds} {
 		for _, m := range movements {
 			if id != "" && m.ID() == id {
@@ -167,21 +166,21 @@ func (t teller) movement(id string) (operator.Movement, bool) {
 }
 
 // providerOf returns the provider of a charge, or of the charge that a refund belongs to.
-func (t teller) providerOf(m operator.Movement) string {
+func (t describer) providerOf(m operator.Movement) string {
 	if charge, ok := t.movement(m.ChargeID); ok {
 		return charge.Provider
 	}
 	return m.Provider
 }
 
-// facts are those of a charge or a refund.
-func (t teller) facts(m operator.Movement) i18n.Facts {
+// facts returns the placeholder values for a charge or refund.
+func (t describer) facts(m operator.Movement) i18n.Facts {
 	provider := t.providerOf(m)
 	return i18n.Facts{"amount": t.Money(m.Amount, m.Currency), "provider": casetext.ProviderName(t.Locale, provider), "day": t.Day(m.UpdatedAt)}
 }
 
-// returned is how much of a charge went back, and how much is on its way.
-func (t teller) returned(chargeID string) (back, underway int64) {
+// refunded returns how much of a charge has been refunded, and how much is being refunded.
+func (t describer) refunded(chargeID string) (back, underway int64) {
 	for _, refund := range t.order.Refunds {
 		switch {
 		case refund.ChargeID != chargeID || refund.Status == "failed":
@@ -194,14 +193,14 @@ func (t teller) returned(chargeID string) (back, underway int64) {
 	return back, underway
 }
 
-// Disputed tells that the buyer's bank has the money, so that nothing can be refunded.
+// Disputed reports whether an open or lost dispute blocks refunds.
 func Disputed(order operator.Order) bool {
-	_, amount := teller{order: order}.disputed()
+	_, amount := describer{order: order}.disputed()
 	return amount > 0
 }
 
-// disputed is how much the buyer's bank took back and has not given back.
-func (t teller) disputed() (i18n.Text, int64) {
+// disputed returns the text and the total amount of the open and lost disputes.
+func (t describer) disputed() (i18n.Text, int64) {
 	text, sum := isDisputed, int64(0)
 	for _, dispute := range t.order.Disputes {
 		switch dispute.Status {

@@ -11,31 +11,29 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Verdict is what a person found out at the provider.
+// Verdict is the outcome that an operator found at the provider.
 type Verdict string
 
 // The verdicts on a charge or refund.
 const (
 	// Moved means that the money moved.
 	Moved Verdict = "moved"
-	// Refused means that the provider refused for good.
+	// Refused means that the provider definitively declined.
 	Refused Verdict = "refused"
 )
 
-// Errors of a resolution that does not fit its key. The key is in doubt as before.
+// These errors reject a resolution. After the first two, the key is still in doubt.
 var (
 	ErrNeedsVerdict  = errors.New("the key started a charge or refund: say --moved or --refused, the response follows from it")
 	ErrNeedsResponse = errors.New("the key started no charge or refund: give the response with --status and --body-file")
-	// ErrOvertaken: what the person found out is not what counts.
-	ErrOvertaken = errors.New("nothing was recorded: somebody else has just taken this key over, or a webhook says otherwise; look at the key again")
+	// ErrSuperseded means that another request or a provider webhook decided first.
+	ErrSuperseded = errors.New("nothing was recorded: somebody else has just taken this key over, or a webhook says otherwise; look at the key again")
 )
 
-// errUnrecorded: whether it was recorded shows when the lease of the person's own
-// claim is over.
+// errUnrecorded leaves the result unknown until the operator's own lease has expired.
 var errUnrecorded = errors.New("the database did not respond, so nobody knows whether this was recorded; look at the key again in a minute")
 
-// Resolution says how the work of a key ended: Verdict for a charge or refund,
-// Response for anything else.
+// Resolution is the result of a key's request: Verdict for a charge or refund, and Response for anything else.
 type Resolution struct {
 	Verdict  Verdict
 	TradeNo  string
@@ -43,41 +41,38 @@ type Resolution struct {
 	Response guard.Response
 }
 
-// Ended is what became of a key.
+// Ended is the result of Release or Resolve.
 type Ended struct {
-	// Outcome is taken when it was ended; else held, completed or gone, and
-	// nothing changed.
+	// Outcome is taken on success. If it is held, completed or gone, nothing changed.
 	Outcome guard.Outcome `json:"outcome"`
-	// OrderID and ID name the charge or refund that was ended with it, Status
-	// what it then is.
+	// OrderID and ID identify the key's charge or refund, and Status is its new status.
 	OrderID string          `json:"order_id,omitempty"`
 	ID      string          `json:"id,omitempty"`
 	Status  payments.Status `json:"status,omitempty"`
 }
 
-// Release frees an open key whose work surely had no effect; its charge or
-// refund is recorded as unsent.
+// Release frees an unresolved key whose request certainly had no effect. Its charge or refund is recorded as unsent.
 func (d *Desk) Release(ctx context.Context, o guard.Operation) (Ended, error) {
 	o.Action = "release"
-	service, taken, err := d.take(ctx, o)
+	service, taken, err := d.takeOver(ctx, o)
 	if err != nil || taken.Outcome != guard.Taken {
 		return Ended{Outcome: taken.Outcome}, err
 	}
-	ctx = context.WithoutCancel(ctx) // once it is begun it is ended
+	ctx = context.WithoutCancel(ctx) // a key that was taken over must be finished
 	if taken.Movement.ID == "" {
 		held, err := guard.Release(ctx, d.pool, taken.Holder)
 		if err == nil && !held {
-			err = ErrOvertaken
+			err = ErrSuperseded
 		}
 		return Ended{Outcome: taken.Outcome}, err
 	}
-	return d.end(ctx, service, taken, psp.Result{Verdict: psp.NotFound, Code: "operator"})
+	return d.finish(ctx, service, taken, psp.Result{Verdict: psp.NotFound, Code: "operator"})
 }
 
-// Resolve ends an open key with a response.
+// Resolve completes an unresolved key with a response.
 func (d *Desk) Resolve(ctx context.Context, o guard.Operation, r Resolution) (Ended, error) {
 	o.Action = "resolve"
-	service, taken, err := d.take(ctx, o)
+	service, taken, err := d.takeOver(ctx, o)
 	if err != nil || taken.Outcome != guard.Taken {
 		return Ended{Outcome: taken.Outcome}, err
 	}
@@ -85,57 +80,57 @@ func (d *Desk) Resolve(ctx context.Context, o guard.Operation, r Resolution) (En
 	hasMovement := taken.Movement.ID != ""
 	switch {
 	case hasMovement && r.Verdict == "":
-		return d.giveBack(ctx, service, taken, ErrNeedsVerdict)
+		return d.abandon(ctx, service, taken, ErrNeedsVerdict)
 	case !hasMovement && r.Verdict != "":
-		return d.giveBack(ctx, service, taken, ErrNeedsResponse)
+		return d.abandon(ctx, service, taken, ErrNeedsResponse)
 	case !hasMovement:
 		done, err := guard.Complete(ctx, d.pool, taken.Holder, r.Response)
 		if err != nil {
-			return d.giveBack(ctx, service, taken, err)
+			return d.abandon(ctx, service, taken, err)
 		}
 		if done.Outcome != guard.Completed {
-			err = ErrOvertaken
+			err = ErrSuperseded
 		}
 		return Ended{Outcome: taken.Outcome}, err
 	}
 	if r.TradeNo == taken.Movement.Number {
-		// Providers' consoles show it beside their own, by which the notification that is
-		// still to come would be of another payment.
+		// The operator copied the merchant reference, which dashboards show next to the transaction ID. If it were stored, a
+		// later webhook with the real transaction ID would look like another payment.
 		r.TradeNo = ""
 	}
 	verdict := psp.Result{Verdict: psp.Succeeded, TradeNo: r.TradeNo}
 	if r.Verdict == Refused {
 		verdict = psp.Result{Verdict: psp.Terminal, TradeNo: r.TradeNo, Code: r.Code, Message: "recorded by an operator"}
 	}
-	return d.end(ctx, service, taken, verdict)
+	return d.finish(ctx, service, taken, verdict)
 }
 
-func (d *Desk) take(ctx context.Context, o guard.Operation) (*payments.Service, payments.ByHand, error) {
+func (d *Desk) takeOver(ctx context.Context, o guard.Operation) (*payments.Service, payments.ByHand, error) {
 	if !d.payments {
 		outcome, holder, err := guard.TakeByHand(ctx, d.db, o)
-		return nil, payments.ByHand{Outcome: outcome, Holder: holder}, doing("resolve the key", err)
+		return nil, payments.ByHand{Outcome: outcome, Holder: holder}, wrapError("resolve the key", err)
 	}
 	service, err := payments.NewForCommand(ctx, d.pool, nil, slog.Default())
 	if err != nil {
 		return nil, payments.ByHand{}, fmt.Errorf("resolve the key: %w", err)
 	}
 	taken, err := service.TakeByHand(ctx, o)
-	return service, taken, doing("resolve the key", err)
+	return service, taken, wrapError("resolve the key", err)
 }
 
-func (d *Desk) end(
+func (d *Desk) finish(
 	ctx context.Context, service *payments.Service, taken payments.ByHand, verdict psp.Result,
 ) (Ended, error) {
 	done, err := service.EndByHand(ctx, taken, verdict, d.respond)
 	switch {
 	case err != nil:
-		return Ended{}, fmt.Errorf("end the work of the key: %w", err)
+		return Ended{}, fmt.Errorf("finish the key's charge or refund: %w", err)
 	case done.Outcome == payments.LeftInDoubt:
 		return Ended{}, errUnrecorded
 	case done.Outcome != guard.Completed && done.Outcome != payments.Released:
-		return Ended{}, ErrOvertaken
+		return Ended{}, ErrSuperseded
 	case done.Outcome == guard.Completed && verdict.Verdict == psp.NotFound:
-		// A notification had decided before: the key has its response and is not free.
+		// A provider webhook decided first, so the key has a response and was not released.
 		return Ended{Outcome: guard.Completed}, nil
 	}
 	ended := Ended{Outcome: taken.Outcome, OrderID: taken.Movement.OrderID, ID: taken.Movement.ID}
@@ -151,8 +146,8 @@ func (d *Desk) end(
 	return ended, nil
 }
 
-// giveBack leaves a taken key, and what it started, in doubt again.
-func (d *Desk) giveBack(ctx context.Context, service *payments.Service, taken payments.ByHand, because error) (Ended, error) {
+// abandon puts a key that was taken over, and its charge or refund, back in doubt.
+func (d *Desk) abandon(ctx context.Context, service *payments.Service, taken payments.ByHand, because error) (Ended, error) {
 	if taken.Movement.ID != "" {
 		_, err := service.EndByHand(ctx, taken, psp.Result{Verdict: psp.InDoubt, Code: "operator"}, d.respond)
 		return Ended{}, errors.Join(because, err)
