@@ -67,7 +67,7 @@ linters:
         # Only entry points and services import the core.
         core:
           files:
-            - "**/internal/{casetext,httpserver,guard,providers}/**"
+            - "**/internal/{apikeys,casetext,httpserver,guard,providers}/**"
             - "**/internal/{clock,config,csvexport,database,i18n,money,statements,telemetry,version}/**"
             - "!$test"
           deny:
@@ -75,7 +75,7 @@ linters:
         # The same for the rest of the core.
         core-helpers:
           files:
-            - "**/internal/{casetext,httpserver,payments,guard,providers}/**"
+            - "**/internal/{apikeys,casetext,httpserver,payments,guard,providers}/**"
             - "**/internal/{clock,config,csvexport,database,i18n,money,statements,telemetry,version}/**"
             - "!$test"
           deny:

@@ -17,6 +17,7 @@ import (
 
 	"github.com/payonce/payonce/bench/internal/lab"
 	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/lab/unguarded"
@@ -113,7 +114,7 @@ func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out
 	addSQLRoutes(routes, plain)
 	routes.Handle("/unguarded/", unguarded.New(plain, instant{}))
 	routes.Handle("/guarded/", unguarded.Retrofit(plain, instant{}))
-	routes.Handle("/", api.New(service, payments.NewAPIKeys(guarded), log))
+	routes.Handle("/", api.New(service, apikeys.NewAuthenticator(guarded), log))
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("listen: %w", err)

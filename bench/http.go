@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -119,7 +119,7 @@ func measureHTTP(ctx context.Context, s *suite.Suite) error {
 }
 
 func storeAPIKey(ctx context.Context, db *lab.DB) error {
-	return db.With(ctx, func(conn *pgx.Conn) error { return payments.StoreAPIKey(ctx, conn, apiKey, merchant, "benchmark") })
+	return db.With(ctx, func(conn *pgx.Conn) error { return apikeys.Store(ctx, conn, apiKey, merchant, "benchmark") })
 }
 
 // chargedOnce holds what is stored against what was asked for: in the API one

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
-	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/apikeys"
 )
 
 func newAPIKey() *cobra.Command {
@@ -34,7 +34,7 @@ cancelling orders. --may refund also allows refunds and stock changes.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
-				apiKey, err := payments.CreateAPIKey(cmd.Context(), conn, merchant, label, payments.Right(may))
+				apiKey, err := apikeys.Create(cmd.Context(), conn, merchant, label, apikeys.Permission(may))
 				if err != nil {
 					return err
 				}
@@ -49,7 +49,7 @@ cancelling orders. --may refund also allows refunds and stock changes.`,
 	s.databaseFlags(cmd.Flags())
 	cmd.Flags().StringVar(&merchant, "merchant", "", "merchant that owns the key")
 	cmd.Flags().StringVar(&label, "label", "", "what the key is for")
-	cmd.Flags().StringVar(&may, "may", string(payments.MayRefund), "permission: read, charge (and read) or refund (all)")
+	cmd.Flags().StringVar(&may, "may", string(apikeys.MayRefund), "permission: read, charge (and read) or refund (all)")
 	addFormatFlags(cmd)
 	_ = cmd.MarkFlagRequired("merchant")
 	return cmd
@@ -67,7 +67,7 @@ The time of last use is rounded down to the hour.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
-				keys, err := payments.ListAPIKeys(cmd.Context(), conn, merchant)
+				keys, err := apikeys.List(cmd.Context(), conn, merchant)
 				if err != nil {
 					return err
 				}
@@ -81,8 +81,8 @@ The time of last use is rounded down to the hour.`,
 	return cmd
 }
 
-func printAPIKeys(cmd *cobra.Command, keys []payments.APIKey) error {
-	return list[payments.APIKey]{what: "API keys", head: "ID\tMERCHANT\tLABEL\tMAY\tCREATED\tLAST USED\tREVOKED", row: func(key payments.APIKey) []string {
+func printAPIKeys(cmd *cobra.Command, keys []apikeys.Key) error {
+	return list[apikeys.Key]{what: "API keys", head: "ID\tMERCHANT\tLABEL\tMAY\tCREATED\tLAST USED\tREVOKED", row: func(key apikeys.Key) []string {
 		return []string{key.ID, key.Merchant, orDash(key.Label), string(key.May), at(key.CreatedAt), atOrDash(key.LastUsedAt), atOrDash(key.RevokedAt)}
 	}}.print(cmd, keys, 0)
 }
@@ -100,8 +100,8 @@ Exit code: 0 revoked, now or before, 1 failed, 2 there is no such key.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
-				key, earlier, err := payments.RevokeAPIKey(cmd.Context(), conn, args[0])
-				if errors.Is(err, payments.ErrUnknownAPIKey) {
+				key, earlier, err := apikeys.Revoke(cmd.Context(), conn, args[0])
+				if errors.Is(err, apikeys.ErrUnknown) {
 					return exitError{exitRefused, fmt.Errorf("there is no API key with the id %s", sanitize(args[0]))}
 				}
 				if err != nil {

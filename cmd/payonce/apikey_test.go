@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/payments"
 )
 
 // A key is made, found by its hash, and refused everywhere once it is revoked.
@@ -42,27 +42,27 @@ func TestAPIKeyIsMadeAndRevoked(t *testing.T) {
 	pool, err := pgxpool.New(t.Context(), db.AppURL)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	server := payments.NewAPIKeys(pool)
+	server := apikeys.NewAuthenticator(pool)
 	caller, err := server.Caller(t.Context(), apiKey)
 	require.NoError(t, err)
-	require.Equal(t, payments.Caller{Merchant: "shop", May: payments.MayRefund}, caller)
+	require.Equal(t, apikeys.Caller{Merchant: "shop", May: apikeys.MayRefund}, caller)
 	_, err = server.Caller(t.Context(), apiKey+"x")
-	require.ErrorIs(t, err, payments.ErrUnknownAPIKey)
+	require.ErrorIs(t, err, apikeys.ErrUnknown)
 
 	text, code = command(t, "", "apikey", "list", "--merchant", "shop", "--database-url", db.URL)
 	require.Zero(t, code)
-	id := payments.APIKeyID(apiKey)
+	id := apikeys.DeriveID(apiKey)
 	require.Regexp(t, `(?m)^`+id+` +shop +till 3 +refund +\S+Z +\S+:00:00Z +-$`, text)
 	require.NotContains(t, text, apiKey)
 
 	text, code = command(t, "", "apikey", "revoke", id, "--database-url", db.URL)
 	require.Zero(t, code, text)
 	require.Equal(t, "API key "+id+" of merchant shop (till 3) revoked\n", text)
-	_, err = payments.NewAPIKeys(pool).Caller(t.Context(), apiKey)
-	require.ErrorIs(t, err, payments.ErrUnknownAPIKey, "a server that never saw it refuses it at once")
+	_, err = apikeys.NewAuthenticator(pool).Caller(t.Context(), apiKey)
+	require.ErrorIs(t, err, apikeys.ErrUnknown, "a server that never saw it refuses it at once")
 	require.Eventually(t, func() bool {
 		_, err := server.Caller(t.Context(), apiKey)
-		return errors.Is(err, payments.ErrUnknownAPIKey)
+		return errors.Is(err, apikeys.ErrUnknown)
 	}, 30*time.Second, 100*time.Millisecond, "a server that knew it still takes it")
 	caller, err = server.Caller(t.Context(), strings.TrimSuffix(other, "\n"))
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ func TestAPIKeyIsMadeAndRevoked(t *testing.T) {
 	require.Contains(t, text, "was revoked before, at ")
 	text, code = command(t, "", "apikey", "list", "--json", "--database-url", db.URL)
 	require.Zero(t, code)
-	var first payments.APIKey
+	var first apikeys.Key
 	require.NoError(t, json.Unmarshal([]byte(strings.SplitN(text, "\n", 2)[0]), &first))
 	require.Equal(t, id, first.ID)
 	require.NotNil(t, first.RevokedAt)

@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/servertest"
-	"github.com/payonce/payonce/internal/payments"
 )
 
 // A refund that the buyer's card does not take is sent on by a person.
@@ -36,7 +36,7 @@ func TestCasesDeliver(t *testing.T) {
 	set, err := s.loadMerchants(db.URL)
 	require.NoError(t, err)
 	served, pool := servertest.New(t, db.URL, set[""].Providers, s.config, slog.New(slog.DiscardHandler))
-	require.NoError(t, payments.StoreAPIKey(t.Context(), pool, "sk_test_shop", "shop", ""))
+	require.NoError(t, apikeys.Store(t.Context(), pool, "sk_test_shop", "shop", ""))
 	handler := served.API
 	post := func(path, key, body string) {
 		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, strings.NewReader(body))

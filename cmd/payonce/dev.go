@@ -16,8 +16,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers"
 )
 
@@ -92,7 +92,7 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 	}
 	return s.serve(ctx, source.Load, log, func(databaseURL, address string) error {
 		err := withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
-			return payments.StoreAPIKey(ctx, conn, apiKey, devMerchant, devKeyLabel)
+			return apikeys.Store(ctx, conn, apiKey, devMerchant, devKeyLabel)
 		})
 		if err == nil {
 			dev.DatabaseURL = databaseURL

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/merchants"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/server"
 )
@@ -46,7 +46,7 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	require.NoError(t, err)
 	db := pgtest.New(t)
 	owner := db.Conn(t)
-	require.NoError(t, payments.StoreAPIKey(t.Context(), owner, "sk_test_of_cafe", "cafe", ""))
+	require.NoError(t, apikeys.Store(t.Context(), owner, "sk_test_of_cafe", "cafe", ""))
 	signals, stop := notifyHangups()
 	defer stop()
 	log, applied, started := make(logChannel, 10), make(chan merchants.Set, 10), make(chan merchants.Set, 10)

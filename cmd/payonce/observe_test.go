@@ -16,12 +16,12 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers"
 )
 
@@ -58,7 +58,7 @@ func TestServeIsTraced(t *testing.T) {
 		ended <- s.serve(ctx, sharedOnly(all), log, func(databaseURL, address string) error {
 			ready <- address
 			return withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
-				return payments.StoreAPIKey(ctx, conn, "sk_test", "shop", "")
+				return apikeys.Store(ctx, conn, "sk_test", "shop", "")
 			})
 		})
 	}()

@@ -15,10 +15,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/servertest"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/server"
 )
 
@@ -113,7 +113,7 @@ func backUpThenPay(t *testing.T) *pspsim.Simulator {
 	t.Setenv("PAYONCE_NUMBER_PREFIX", "t")
 	t.Setenv("PAYONCE_DATABASE_URL", db.URL)
 	pool := db.Pool(t)
-	require.NoError(t, payments.StoreAPIKey(t.Context(), pool, "sk_test_shop", "shop", ""))
+	require.NoError(t, apikeys.Store(t.Context(), pool, "sk_test_shop", "shop", ""))
 	handler := openPrefixedServer(t, db.AppURL).API
 	post := func(path, key, body string) {
 		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, strings.NewReader(body))

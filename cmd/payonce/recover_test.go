@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/payments"
 )
 
 func writeOrders(t *testing.T, content string) string {
@@ -21,7 +21,7 @@ func writeOrders(t *testing.T, content string) string {
 func TestRecoverOpensAndEndsAWindow(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
-	require.NoError(t, payments.StoreAPIKey(t.Context(), db.Pool(t), "sk_test_shop", "shop", ""))
+	require.NoError(t, apikeys.Store(t.Context(), db.Pool(t), "sk_test_shop", "shop", ""))
 	orders := writeOrders(t, "a\nb\na\n")
 	for _, step := range []struct {
 		args string

@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/payments"
 )
 
 // shop is a database with an API key, and a simulator that sends no webhooks.
@@ -37,7 +37,7 @@ func newShop(t *testing.T, buyer pspsim.Buyer) *shop {
 	t.Cleanup(provider.Close)
 	t.Cleanup(s.simulator.Close)
 	s.providers = keys.Environment(provider.URL, "https://pay.example")
-	require.NoError(t, payments.StoreAPIKey(t.Context(), s.db.Conn(t), "sk_test_shop", "shop", ""))
+	require.NoError(t, apikeys.Store(t.Context(), s.db.Conn(t), "sk_test_shop", "shop", ""))
 	return s
 }
 

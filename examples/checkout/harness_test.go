@@ -15,10 +15,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/servertest"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/server"
@@ -53,7 +53,7 @@ func open(t *testing.T) *street {
 	web := httptest.NewUnstartedServer(nil)
 	address := "http://" + web.Listener.Addr().String()
 	s := &street{t: t, simulator: pspsim.New(pspsim.Options{Keys: keys, NotifyURL: address, Buyer: pspsim.BuyerWaits}), db: db.Conn(t)}
-	require.NoError(t, payments.StoreAPIKey(t.Context(), s.db, apiKey, "shop", ""))
+	require.NoError(t, apikeys.Store(t.Context(), s.db, apiKey, "shop", ""))
 	providersAt := httptest.NewServer(s.simulator.Handler())
 	t.Cleanup(func() {
 		s.simulator.Close()

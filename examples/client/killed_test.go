@@ -8,11 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
-	"github.com/payonce/payonce/internal/payments"
 )
 
 // The server is a process that is killed with kill -9 while the provider takes
@@ -50,7 +50,7 @@ func startProcess(t *testing.T, binary string) (*stage.Server, *stage.Simulator)
 	t.Helper()
 	ctx := t.Context()
 	db := pgtest.New(t)
-	require.NoError(t, payments.StoreAPIKey(ctx, db.Conn(t), apiKey, "shop", ""))
+	require.NoError(t, apikeys.Store(ctx, db.Conn(t), apiKey, "shop", ""))
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
 	address, err := freeport.Address(ctx)

@@ -27,10 +27,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/servertest"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers"
 	payonce "github.com/payonce/payonce/internal/server"
 )
@@ -79,7 +79,7 @@ func serve(t *testing.T, options pspsim.Options, script ...action) *server {
 	t.Helper()
 	ctx := t.Context()
 	db := pgtest.New(t)
-	require.NoError(t, payments.StoreAPIKey(ctx, db.Conn(t), apiKey, "shop", ""))
+	require.NoError(t, apikeys.Store(ctx, db.Conn(t), apiKey, "shop", ""))
 
 	keys, err := simulatorKeys()
 	require.NoError(t, err)

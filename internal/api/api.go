@@ -13,6 +13,7 @@ import (
 
 	"github.com/gorilla/mux"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
@@ -25,14 +26,14 @@ type API struct {
 	metrics   http.Handler
 	draining  atomic.Bool
 	payments  *payments.Service
-	apiKeys   *payments.APIKeys
+	apiKeys   *apikeys.Authenticator
 	log       *slog.Logger
 	counters  counters
 	admission httpserver.Admission
 }
 
 // New makes the handler of the payment API.
-func New(service *payments.Service, apiKeys *payments.APIKeys, log *slog.Logger) *API {
+func New(service *payments.Service, apiKeys *apikeys.Authenticator, log *slog.Logger) *API {
 	api := &API{payments: service, apiKeys: apiKeys, log: log, metrics: service.Metrics().Handler(), counters: counters{since: time.Now()}}
 	api.admission.Backlog = service.Batcher().Backlog
 	api.handler = httpserver.Observed(log, service.Metrics(), api.routes())
@@ -132,7 +133,7 @@ func (api *API) authenticate(w http.ResponseWriter, r *http.Request) (string, bo
 	}
 	caller, err := api.apiKeys.Caller(r.Context(), apiKey)
 	switch {
-	case errors.Is(err, payments.ErrUnknownAPIKey):
+	case errors.Is(err, apikeys.ErrUnknown):
 		api.refuseUnauthorized(w)
 		return "", false
 	case err != nil:
@@ -140,7 +141,7 @@ func (api *API) authenticate(w http.ResponseWriter, r *http.Request) (string, bo
 		return "", false
 	}
 	info := httpserver.InfoOf(r.Context())
-	info.Scope, info.APIKey = caller.Merchant, payments.APIKeyID(apiKey)
+	info.Scope, info.APIKey = caller.Merchant, apikeys.DeriveID(apiKey)
 	if !caller.May.Includes(requiredPermission(r)) {
 		httpserver.WriteProblem(w, notPermitted.Detail(permissionDetails[caller.May]))
 		return "", false
@@ -148,20 +149,20 @@ func (api *API) authenticate(w http.ResponseWriter, r *http.Request) (string, bo
 	return caller.Merchant, true
 }
 
-func requiredPermission(r *http.Request) payments.Right {
+func requiredPermission(r *http.Request) apikeys.Permission {
 	switch {
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
-		return payments.MayRead
+		return apikeys.MayRead
 	case r.URL.Path == "/v1/refunds", strings.HasPrefix(r.URL.Path, "/v1/stock/"):
-		return payments.MayRefund
+		return apikeys.MayRefund
 	}
-	return payments.MayCharge
+	return apikeys.MayCharge
 }
 
 // permissionDetails has the 403 detail for each restricted permission.
-var permissionDetails = map[payments.Right]string{
-	payments.MayRead:   "This API key may read; it may not charge, change an order or refund.",
-	payments.MayCharge: "This API key may read and charge; it may not refund or change stock.",
+var permissionDetails = map[apikeys.Permission]string{
+	apikeys.MayRead:   "This API key may read; it may not charge, change an order or refund.",
+	apikeys.MayCharge: "This API key may read and charge; it may not refund or change stock.",
 }
 
 // authenticateWithKey returns the merchant and the idempotency key. If it is not ok, it has written the response.

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/servertest"
@@ -128,8 +129,8 @@ func setupOn(t *testing.T, ownerURL, appURL string, options ...option) *harness 
 	owner, err := pgxpool.New(ctx, ownerURL)
 	require.NoError(t, err)
 	t.Cleanup(owner.Close)
-	require.NoError(t, payments.StoreAPIKey(ctx, owner, apiKey, "merchant", ""))
-	require.NoError(t, payments.StoreAPIKey(ctx, owner, otherAPIKey, "other", ""))
+	require.NoError(t, apikeys.Store(ctx, owner, apiKey, "merchant", ""))
+	require.NoError(t, apikeys.Store(ctx, owner, otherAPIKey, "other", ""))
 
 	keys, err := simulatorKeys()
 	require.NoError(t, err)

@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/merchants"
-	"github.com/payonce/payonce/internal/payments"
 )
 
 // tenant is one listed merchant's view of a harness: its API key, and its own simulator.
@@ -40,7 +40,7 @@ func (h *harness) newTenant(name, digit string) *tenant {
 	}
 	m := &tenant{harness: &view, name: name, settings: map[string]map[string]string{}}
 	m.webhooksTo.Store(name)
-	require.NoError(h.t, payments.StoreAPIKey(h.t.Context(), h.owner, "sk_listed_"+name, name, ""))
+	require.NoError(h.t, apikeys.Store(h.t.Context(), h.owner, "sk_listed_"+name, name, ""))
 	m.api = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Set("Authorization", "Bearer sk_listed_"+name)
 		if strings.HasPrefix(r.URL.Path, "/webhooks/") {

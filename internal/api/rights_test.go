@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/apikeys"
 )
 
 // TestRights: a key does what it was made for and no more, and learns what that is.
@@ -18,19 +18,19 @@ func TestRights(t *testing.T) {
 	order := `{"amount":1000,"currency":"CNY"}`
 	calls := []struct {
 		method, path, body string
-		needs              payments.Right
+		needs              apikeys.Permission
 	}{
-		{http.MethodGet, "/v1/orders/order-1", "", payments.MayRead},
-		{http.MethodGet, "/v1/orders", "", payments.MayRead},
-		{http.MethodPost, "/v1/orders", order, payments.MayCharge},
-		{http.MethodPost, "/v1/charges", chargeBody("order-2", 1000), payments.MayCharge},
-		{http.MethodPost, "/v1/orders/nobodys/cancel", "", payments.MayCharge},
-		{http.MethodPost, "/v1/refunds", `{"order_id":"nobodys","amount":1}`, payments.MayRefund},
+		{http.MethodGet, "/v1/orders/order-1", "", apikeys.MayRead},
+		{http.MethodGet, "/v1/orders", "", apikeys.MayRead},
+		{http.MethodPost, "/v1/orders", order, apikeys.MayCharge},
+		{http.MethodPost, "/v1/charges", chargeBody("order-2", 1000), apikeys.MayCharge},
+		{http.MethodPost, "/v1/orders/nobodys/cancel", "", apikeys.MayCharge},
+		{http.MethodPost, "/v1/refunds", `{"order_id":"nobodys","amount":1}`, apikeys.MayRefund},
 	}
-	for may, says := range map[payments.Right]string{
-		payments.MayRead: "This API key may read;", payments.MayCharge: "This API key may read and charge;", payments.MayRefund: "",
+	for may, says := range map[apikeys.Permission]string{
+		apikeys.MayRead: "This API key may read;", apikeys.MayCharge: "This API key may read and charge;", apikeys.MayRefund: "",
 	} {
-		apiKey, err := payments.CreateAPIKey(t.Context(), h.owner, "merchant", "", may)
+		apiKey, err := apikeys.Create(t.Context(), h.owner, "merchant", "", may)
 		require.NoError(t, err)
 		for _, call := range calls {
 			header := key(string(may) + call.path)
@@ -45,7 +45,7 @@ func TestRights(t *testing.T) {
 			require.Equal(t, "not_permitted", got.field(t, "code"))
 			require.Contains(t, got.field(t, "detail"), says)
 		}
-		require.Equal(t, may == payments.MayRefund, h.sum(`SELECT count(payments.authenticate(sha256($1::text::bytea)))`, apiKey) == 1)
+		require.Equal(t, may == apikeys.MayRefund, h.sum(`SELECT count(payments.authenticate(sha256($1::text::bytea)))`, apiKey) == 1)
 	}
 	require.Zero(t, h.sum(`SELECT count(*) FROM guard.idempotency_keys WHERE key LIKE 'read%'`), "what is refused claims nothing")
 }

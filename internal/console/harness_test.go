@@ -18,11 +18,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/console"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/servertest"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/server"
 )
@@ -58,7 +58,7 @@ func setupWith(t *testing.T, access console.Access, db *pgtest.DB) *harness {
 	t.Helper()
 	ctx := t.Context()
 	h := &harness{t: t, db: db, conn: db.Conn(t), log: &strings.Builder{}}
-	require.NoError(t, payments.StoreAPIKey(ctx, h.conn, apiKey, "shop", ""))
+	require.NoError(t, apikeys.Store(ctx, h.conn, apiKey, "shop", ""))
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
 

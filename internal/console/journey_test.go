@@ -20,11 +20,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
-	"github.com/payonce/payonce/internal/payments"
 )
 
 // Journeys through the console of the program itself, in a real browser.
@@ -65,7 +65,7 @@ func serve(t *testing.T, program string) *running {
 	t.Helper()
 	db := pgtest.New(t)
 	r := &running{t: t, program: program, db: db, conn: db.Conn(t)}
-	require.NoError(t, payments.StoreAPIKey(t.Context(), r.conn, apiKey, "shop", ""))
+	require.NoError(t, apikeys.Store(t.Context(), r.conn, apiKey, "shop", ""))
 	address, err := freeport.Address(t.Context())
 	require.NoError(t, err)
 	keys, err := simulatorKeys()

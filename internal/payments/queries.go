@@ -3,6 +3,7 @@ package payments
 import (
 	"time"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/postgres"
 )
 
@@ -44,15 +45,6 @@ const (
 	listOrdersSQL = `SELECT ` + orderColumns + `
   FROM payments.list_orders(p_merchant => $1::text, p_from => $2::timestamptz, p_before => $3::timestamptz,
        p_before_id => $4::text, p_status => nullif($5::text, ''), p_provider => nullif($6::text, ''), p_limit => $7::int) AS o`
-
-	authorizeSQL = `SELECT coalesce(a.merchant, ''), coalesce(a.may, '') FROM payments.authorize(p_key_hash => $1::bytea) AS a`
-
-	createAPIKeySQL = `SELECT payments.create_api_key(p_key_hash => $1::bytea, p_merchant => $2::text, p_label => $3::text, p_may => $4::text)`
-
-	listKeysSQL = `SELECT k.key_id, k.merchant, k.label, k.created_at, k.revoked_at, k.last_used_at, k.may
-  FROM payments.list_api_keys(p_merchant => nullif($1::text, '')) AS k`
-
-	revokeAPIKeySQL = `SELECT k.outcome, k.merchant, k.label, k.revoked_at FROM payments.revoke_api_key(p_key_id => $1::text) AS k`
 )
 
 // Statements lists the statements that the server runs, to be prepared when a
@@ -61,7 +53,7 @@ func Statements() []string {
 	return []string{
 		startCharge.SQL, startRefund.SQL, finishAttempt.SQL, journalUnanswered.SQL,
 		listDueSQL, claimDueMovement.SQL, recordEvidence.SQL, applyWebhook.SQL, getInstallationSQL,
-		createOrder.SQL, cancelOrderSQL, getMovementSQL, getOrderSQL, listOrdersSQL, authorizeSQL,
+		createOrder.SQL, cancelOrderSQL, getMovementSQL, getOrderSQL, listOrdersSQL, apikeys.AuthorizeSQL,
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/money"
@@ -89,7 +90,7 @@ func TestReferencesFollowFromTheInstallation(t *testing.T) {
 		pool := pgtest.New(t).Pool(t)
 		_, err := pool.Exec(t.Context(), "UPDATE payments.installation SET installation_id = $1", installation)
 		require.NoError(t, err)
-		require.NoError(t, payments.StoreAPIKey(t.Context(), pool, "sk_test_merchant", "m", ""))
+		require.NoError(t, apikeys.Store(t.Context(), pool, "sk_test_merchant", "m", ""))
 		service, provider := newService(t, pool, payments.DefaultConfig())
 		chargeOrder(t, service, "k", "o/1")
 		_, err = service.RefundOrder(t.Context(), payments.RefundRequest{Guard: keyed("r"), OrderID: "o/1", Amount: 300}, respond)

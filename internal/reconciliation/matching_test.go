@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/statementtest"
 	"github.com/payonce/payonce/internal/lab/upgrade"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
 	"github.com/payonce/payonce/migrations"
@@ -48,7 +48,7 @@ func TestWhatALineMeans(t *testing.T) {
 	s.Record("dp-1", "dispute", "1", chargeID, "stripe", "du_1", 7000, "USD", "du_1", noon)
 	s.Commit()
 	const disputed, won = "-70.00,dispute,pi_1,du_1", "70.00,dispute_reversal,pi_1,du_1"
-	require.NoError(t, payments.StoreAPIKey(t.Context(), s.Conn, "sk_test_of_the_tea_shop_0123456789", "tea", ""))
+	require.NoError(t, apikeys.Store(t.Context(), s.Conn, "sk_test_of_the_tea_shop_0123456789", "tea", ""))
 	markOf := func(prefix string) string {
 		return s.Query("SELECT 'ch_000000000000800000000000' || left(payments.derive_digits(ARRAY[$1, 'tea', 'order-1']), 8)", prefix)[0]
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/console"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/doctor"
@@ -83,7 +84,7 @@ func New(ctx context.Context, pool *pgxpool.Pool, set merchants.Set, config Conf
 	}
 	s.Sender = outbox.NewSender(pool, nil, config.Webhooks, log)
 	s.Sender.SetBatcher(s.Service.Batcher())
-	s.API = api.New(s.Service, payments.NewAPIKeys(pool), log)
+	s.API = api.New(s.Service, apikeys.NewAuthenticator(pool), log)
 	s.API.LimitRequests(config.MaxRequests())
 	s.Reconciler = reconciler.New(s.Service, api.Stored, log)
 	s.SetMerchants(set)

@@ -20,6 +20,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/cluster"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
@@ -58,7 +59,7 @@ type world struct {
 func newWorld(t *testing.T, db *pgtest.DB) *world {
 	t.Helper()
 	w := &world{t: t, db: db, server: httptest.NewUnstartedServer(nil)}
-	require.NoError(t, payments.StoreAPIKey(t.Context(), db.Pool(t), apiKey, "shop", ""))
+	require.NoError(t, apikeys.Store(t.Context(), db.Pool(t), apiKey, "shop", ""))
 	config, err := pgxpool.ParseConfig(db.AppURL)
 	require.NoError(t, err)
 	config.ConnConfig.Tracer = w

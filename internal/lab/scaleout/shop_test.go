@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/lab/stage"
-	"github.com/payonce/payonce/internal/payments"
 )
 
 // shop is a listed merchant with its own Stripe account and webhook endpoint.
@@ -40,7 +40,7 @@ func (p *platform) addShop(name string) *shop {
 	// The path that the simulator appends ends up in the fragment.
 	added := &shop{platform: p, name: name, mailbox: mailbox, simulator: p.simulate("/webhooks/stripe/" + name + "#")}
 	p.shops = append(p.shops, added)
-	require.NoError(p.t, payments.StoreAPIKey(p.t.Context(), p.connect(0, owner), "sk_"+name, name, ""))
+	require.NoError(p.t, apikeys.Store(p.t.Context(), p.connect(0, owner), "sk_"+name, name, ""))
 	keys, err := simulatorKeys()
 	require.NoError(p.t, err)
 	file := []byte("merchants:\n")

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/apikeys"
 )
 
 // shop is a merchant's program: it calls the API and receives merchant webhooks.
@@ -55,7 +55,7 @@ func (s *shop) newRefundID(prefixes bool) string {
 
 func (w *world) openShop(in *installation, name, account string) {
 	s := &shop{name: name, account: account, installation: in, seen: map[string]bool{}, sequences: map[string]int64{}}
-	require.NoError(w.t, payments.StoreAPIKey(w.t.Context(), in.db.owner, s.apiKey(), name, "simulation"))
+	require.NoError(w.t, apikeys.Store(w.t.Context(), in.db.owner, s.apiKey(), name, "simulation"))
 	in.shops = append(in.shops, s)
 	for n, plan := range w.plans {
 		w.orders = append(w.orders, &order{

@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/stage"
-	"github.com/payonce/payonce/internal/payments"
 )
 
 // A server is paused while the database claims the key for it, and goes on when the
@@ -24,7 +24,7 @@ func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
 	simulator, db, dir := newSimulator(t), pgtest.New(t), t.TempDir()
 	db.WaitForLocks(t)
 	owner := db.Conn(t)
-	require.NoError(t, payments.StoreAPIKey(t.Context(), owner, "sk_test", "merchant", ""))
+	require.NoError(t, apikeys.Store(t.Context(), owner, "sk_test", "merchant", ""))
 	binary, err := stage.Build(t.Context(), dir)
 	require.NoError(t, err)
 	start := func(name string) *stage.Server {

@@ -17,9 +17,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/migrations"
 )
 
@@ -119,7 +119,7 @@ func Prepare(ctx context.Context, conn *pgx.Conn, stock map[string]int64, tamper
 	if err := migrations.Apply(ctx, conn); err != nil {
 		return err
 	}
-	if err := payments.StoreAPIKey(ctx, conn, APIKey, "stage", "stage"); err != nil {
+	if err := apikeys.Store(ctx, conn, APIKey, "stage", "stage"); err != nil {
 		return err
 	}
 	for sku, pieces := range stock {

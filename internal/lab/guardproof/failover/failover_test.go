@@ -22,12 +22,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/cluster"
 	"github.com/payonce/payonce/internal/database/cluster/freeport"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/lab/stage"
-	"github.com/payonce/payonce/internal/payments"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -55,7 +55,7 @@ func newWorld(t *testing.T) *world {
 	settings := map[string]string{"max_connections": "300", "shared_preload_libraries": ""}
 	w.primary = pgtest.Server(t, pgtest.Durable(), pgtest.WithSetting("shared_preload_libraries", ""))
 	db := w.primary.New(t)
-	require.NoError(t, payments.StoreAPIKey(t.Context(), db.Conn(t), "sk_test", "merchant", ""))
+	require.NoError(t, apikeys.Store(t.Context(), db.Conn(t), "sk_test", "merchant", ""))
 	dir, err := os.MkdirTemp("", "payonce-failover-")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })

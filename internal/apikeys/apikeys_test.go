@@ -1,4 +1,4 @@
-package payments
+package apikeys
 
 import (
 	"context"
@@ -23,15 +23,15 @@ func TestGuessingLeavesConnectionsForOthers(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
 	owner := db.Conn(t)
-	require.NoError(t, StoreAPIKey(t.Context(), owner, "known", "shop", ""))
+	require.NoError(t, Store(t.Context(), owner, "known", "shop", ""))
 	config, err := pgxpool.ParseConfig(db.AppURL)
 	require.NoError(t, err)
 	config.MaxConns = 8
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	keys := NewAPIKeys(pool)
-	keys.life = time.Hour
+	keys := NewAuthenticator(pool)
+	keys.ttl = time.Hour
 	_, err = keys.Caller(t.Context(), "known")
 	require.NoError(t, err)
 	first, err := pool.Acquire(t.Context())
@@ -67,10 +67,10 @@ func TestGuessingLeavesConnectionsForOthers(t *testing.T) {
 	require.NoError(t, held.Rollback(t.Context()))
 	guesses.Wait()
 	for range 2 {
-		require.ErrorIs(t, <-refused, ErrUnknownAPIKey)
+		require.ErrorIs(t, <-refused, ErrUnknown)
 	}
 	_, err = keys.Caller(t.Context(), "guess again")
-	require.ErrorIs(t, err, ErrUnknownAPIKey, "guessing is let in again")
+	require.ErrorIs(t, err, ErrUnknown, "guessing is let in again")
 }
 
 // counting counts the queries of a database.
@@ -88,16 +88,16 @@ func (c *counting) QueryRow(ctx context.Context, sql string, args ...any) pgx.Ro
 func TestManyWithOneKeyAtOnce(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
-	require.NoError(t, StoreAPIKey(t.Context(), db.Conn(t), "known", "shop", ""))
+	require.NoError(t, Store(t.Context(), db.Conn(t), "known", "shop", ""))
 	config, err := pgxpool.ParseConfig(db.AppURL)
 	require.NoError(t, err)
-	config.MaxConns = strangersPart
+	config.MaxConns = unknownKeyPoolDivisor
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	require.NoError(t, pool.Ping(t.Context())) // the look-up does not wait for a connection to be made
-	keys := NewAPIKeys(pool)
-	keys.life = time.Hour
+	keys := NewAuthenticator(pool)
+	keys.ttl = time.Hour
 	counted := &counting{DB: keys.db}
 	keys.db = counted
 
@@ -115,3 +115,5 @@ func TestManyWithOneKeyAtOnce(t *testing.T) {
 	}
 	require.EqualValues(t, 1, counted.queries.Load())
 }
+
+func TestMain(m *testing.M) { pgtest.Main(m) }
