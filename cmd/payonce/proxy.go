@@ -175,7 +175,7 @@ func (s *proxySettings) openPool(ctx context.Context, url string) (*pgxpool.Pool
 	if err != nil {
 		return nil, err
 	}
-	config.AfterConnect = postgres.Rehearse(guard.Rehearse)
+	config.AfterConnect = postgres.WarmUp(guard.WarmUp)
 	s.config.Tracing.Pool(config)
 	return postgres.OpenForServer(ctx, config, guard.Statements()...)
 }

@@ -220,7 +220,7 @@ func (api *API) readyz(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err == nil:
 		writeJSON(w, map[string]string{"status": "ready"})
-	case postgres.Unanswered(err):
+	case postgres.IsRetryable(err):
 		api.failDatabase(w, r, err)
 	default:
 		api.log.ErrorContext(r.Context(), "not ready: the database refuses what a charge needs; run `payonce doctor`", "error", err)

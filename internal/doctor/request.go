@@ -19,7 +19,7 @@ func checkRequest(ctx context.Context, p *target) ([]Finding, error) {
 	}
 	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }()
 	var refused *pgconn.PgError
-	switch err := guard.Rehearse(ctx, tx); {
+	switch err := guard.WarmUp(ctx, tx); {
 	case err == nil:
 		return nil, nil
 	case !errors.As(err, &refused):

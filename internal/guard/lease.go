@@ -69,7 +69,7 @@ func (l *Lease) stop() {
 // retry. The call carries the fence, so that repeating it changes nothing.
 func (l *Lease) End(ctx context.Context, call func(context.Context) error) error {
 	l.stop()
-	err := postgres.Again(context.WithoutCancel(ctx), endWithin, callWithin, call)
+	err := postgres.Retry(context.WithoutCancel(ctx), endWithin, callWithin, call)
 	l.ended = true
 	return err
 }
@@ -80,5 +80,5 @@ func (l *Lease) Ended() bool { return l.ended }
 // Insist calls until the database answers, for as long as a lease: for what
 // nobody waits for any more.
 func Insist(ctx context.Context, lease time.Duration, call func(context.Context) error) error {
-	return postgres.Again(ctx, max(lease, endWithin), callWithin, call)
+	return postgres.Retry(ctx, max(lease, endWithin), callWithin, call)
 }

@@ -32,7 +32,7 @@ func Purge(ctx context.Context, pool *pgxpool.Pool, interval time.Duration, log 
 	for interval > 0 {
 		wait := interval
 		if err := purgeOnce(ctx, pool); err != nil && ctx.Err() == nil {
-			if postgres.Unanswered(err) {
+			if postgres.IsRetryable(err) {
 				wait = min(interval, purgeAgainAfter)
 			}
 			log.ErrorContext(ctx, "could not delete expired keys, will retry", "after", wait, "error", err)

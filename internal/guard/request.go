@@ -150,8 +150,8 @@ func (r *responseRow) decode() (Result, error) {
 	return result, nil
 }
 
-// Rehearse warms a connection up by claiming and completing an unused key. The caller rolls back.
-func Rehearse(ctx context.Context, tx pgx.Tx) error {
+// WarmUp warms a connection up by claiming and completing an unused key. The caller rolls back.
+func WarmUp(ctx context.Context, tx pgx.Tx) error {
 	hash := sha256.Sum256(nil)
 	attempt := Attempt{Request: Request{Scope: "rehearsal", Key: rand.Text(), Path: "POST /", Hash: hash[:]}, Lease: time.Minute, TTL: time.Minute}
 	if _, err := attempt.Open(ctx, tx); err != nil {

@@ -18,7 +18,7 @@ func FailDatabase(w http.ResponseWriter, r *http.Request, log *slog.Logger, err 
 	info := InfoOf(r.Context())
 	log.ErrorContext(r.Context(), "database failed", "error", err)
 	kind := DatabaseUnavailable
-	if !postgres.Unanswered(err) {
+	if !postgres.IsRetryable(err) {
 		kind = InternalError
 	}
 	info.Outcome = kind.Code()

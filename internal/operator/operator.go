@@ -28,7 +28,7 @@ var ErrNoPayments = errors.New("schema payments is not installed in this databas
 // Desk runs an operator's queries and actions.
 type Desk struct {
 	pool     *pgxpool.Pool
-	db       postgres.Storing // wraps pool for statements that store operator input
+	db       postgres.SanitizingDB // wraps pool for statements that store operator input
 	payments bool
 	respond  payments.Respond
 }
@@ -36,7 +36,7 @@ type Desk struct {
 // New makes a Desk over a pool whose role owns the schemas. respond builds the
 // stored response of a charge or refund that is resolved manually.
 func New(ctx context.Context, pool *pgxpool.Pool, respond payments.Respond) (*Desk, error) {
-	d := &Desk{pool: pool, db: postgres.Storing{DB: pool}, respond: respond}
+	d := &Desk{pool: pool, db: postgres.SanitizingDB{DB: pool}, respond: respond}
 	err := pool.QueryRow(ctx, `SELECT pg_catalog.to_regnamespace('payments') IS NOT NULL`).Scan(&d.payments)
 	if err != nil {
 		return nil, fmt.Errorf("look for schema payments: %w", err)

@@ -45,7 +45,7 @@ type Endpoints map[string]Receiver
 
 // Sender delivers webhooks. Several servers may run one at the same time.
 type Sender struct {
-	db        postgres.Storing
+	db        postgres.SanitizingDB
 	calls     chan struct{} // leaves connections for the API
 	queue     postgres.Queue
 	woken     signal
@@ -58,7 +58,7 @@ type Sender struct {
 // NewSender creates a Sender. A nil transport is the default one.
 func NewSender(pool *pgxpool.Pool, endpoints Endpoints, transport http.RoundTripper, log *slog.Logger) *Sender {
 	s := &Sender{
-		db: postgres.Storing{DB: pool}, calls: make(chan struct{}, max(2, pool.Config().MaxConns/2)), woken: newSignal(), log: log,
+		db: postgres.SanitizingDB{DB: pool}, calls: make(chan struct{}, max(2, pool.Config().MaxConns/2)), woken: newSignal(), log: log,
 		client: &http.Client{
 			Transport: cmp.Or(transport, httpclient.Transport), Timeout: sendTimeout,
 			// A redirect could point into our own network.
@@ -138,7 +138,7 @@ func (s *Sender) send(ctx context.Context, receiver Receiver, row eventRow) reco
 }
 
 func (s *Sender) record(ctx context.Context, result recordParams) error {
-	db := postgres.Storing{DB: s.queue.For(result.OrderID)}
+	db := postgres.SanitizingDB{DB: s.queue.For(result.OrderID)}
 	if err := db.QueryRow(ctx, recordDelivery.SQL, recordDelivery.Args(result)...).Scan(new(bool)); err != nil {
 		return fmt.Errorf("record a delivery: %w", err)
 	}

@@ -36,11 +36,11 @@ func (s *Service) begin(
 	first, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	err = call(first, s.starting(orderID), false)
-	if err == nil || postgres.Unsent(err) || !postgres.Unanswered(err) || postgres.Locked(err) {
-		return postgres.Locked(err), err
+	if err == nil || postgres.IsUnsent(err) || !postgres.IsRetryable(err) || postgres.IsLockTimeout(err) {
+		return postgres.IsLockTimeout(err), err
 	}
-	err = postgres.Again(ctx, beginTime, callTime, func(ctx context.Context) error { return call(ctx, s.finishing(orderID, busyWait), true) })
-	if postgres.Locked(err) {
+	err = postgres.Retry(ctx, beginTime, callTime, func(ctx context.Context) error { return call(ctx, s.finishing(orderID, busyWait), true) })
+	if postgres.IsLockTimeout(err) {
 		return false, errNotEnded
 	}
 	return false, err
@@ -53,7 +53,7 @@ var errNotEnded = errors.New("the database is still busy with an earlier call")
 // busyOr returns OrderBusy for a locked order, and otherwise the error. The lock may belong to a commit that waits
 // for an absent standby, which is an outage. A commit of our own then waits too, which tells the two apart.
 func (s *Service) busyOr(ctx context.Context, err error, merchant, doing string) (Result, error) {
-	if err == nil || postgres.Locked(err) {
+	if err == nil || postgres.IsLockTimeout(err) {
 		ctx, cancel := context.WithTimeout(ctx, callTime)
 		defer cancel()
 		var waited bool

@@ -85,7 +85,7 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, respond
 			row, params.Again = resultRow{}, again
 			return db.QueryRow(ctx, startCharge.SQL, startCharge.Args(params)...).Scan(row.targets()...)
 		})
-		if params.Number != "" && postgres.Taken(err, "movements_number") {
+		if params.Number != "" && postgres.IsUniqueViolation(err, "movements_number") {
 			params.Number = ""
 			continue
 		}

@@ -133,7 +133,7 @@ func New(pool *pgxpool.Pool, providers []psp.Provider, config Config, log *slog.
 	measured := metrics.New(pool, log, guard.KeyMetrics, BacklogMetrics)
 	halted, halt := context.WithCancel(context.Background())
 	s := &Service{
-		db: postgres.Storing{DB: postgres.NewBounded(pool, busyWait)}, settling: postgres.Storing{DB: postgres.NewBounded(pool, settleTime)},
+		db: postgres.SanitizingDB{DB: postgres.NewBounded(pool, busyWait)}, settling: postgres.SanitizingDB{DB: postgres.NewBounded(pool, settleTime)},
 		pool: pool, metrics: measured, config: config, log: log, halted: halted, halt: halt,
 	}
 	s.batcher = postgres.NewBatcher(pool, config.BatchSize)
@@ -149,12 +149,12 @@ func (s *Service) Batcher() *postgres.Batcher { return s.batcher }
 
 // starting is the database for a call that starts new work on an order.
 func (s *Service) starting(orderID string) guard.DB {
-	return postgres.Storing{DB: s.batcher.Queue(postgres.Starting, busyWait).For(orderID)}
+	return postgres.SanitizingDB{DB: s.batcher.Queue(postgres.Starting, busyWait).For(orderID)}
 }
 
 // finishing is the database for a call that continues work on an order.
 func (s *Service) finishing(orderID string, wait time.Duration) guard.DB {
-	return postgres.Storing{DB: s.batcher.Queue(postgres.Finishing, wait).For(orderID)}
+	return postgres.SanitizingDB{DB: s.batcher.Queue(postgres.Finishing, wait).For(orderID)}
 }
 
 // Metrics returns the service's metrics, to which the server adds those of its requests.

@@ -113,7 +113,7 @@ func buy(ctx context.Context, server *payments.Service, orderID string) error {
 		if result.Response.Status != 0 || result.Outcome == payments.OutOfStock {
 			return nil
 		}
-		if err != nil && !postgres.Unanswered(err) || time.Now().After(deadline) {
+		if err != nil && !postgres.IsRetryable(err) || time.Now().After(deadline) {
 			return errors.Join(fmt.Errorf("order %s: %s", orderID, result.Outcome), err)
 		}
 	}

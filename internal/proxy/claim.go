@@ -18,7 +18,7 @@ func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result
 	for guard.SQLState(err) == lockNotAvailable && ctx.Err() == nil {
 		result, err = attempt.Open(ctx, p.claims.For(attempt.Key))
 	}
-	if err != nil && !postgres.Unsent(err) {
+	if err != nil && !postgres.IsUnsent(err) {
 		p.retryInBackground(ctx, err, attempt, func(ctx context.Context) error { return attempt.Cancel(ctx, p.ends.For(attempt.Key)) })
 	}
 	return result, err
@@ -26,7 +26,7 @@ func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result
 
 // retryInBackground repeats a call that got no result, for as long as a lease, while the client already has its response.
 func (p *Proxy) retryInBackground(ctx context.Context, err error, attempt *guard.Attempt, call func(context.Context) error) {
-	if !postgres.Unanswered(err) {
+	if !postgres.IsRetryable(err) {
 		return
 	}
 	p.retries.Go(func() {

@@ -51,7 +51,7 @@ func OpenPool(ctx context.Context, url string, config Config) (*pgxpool.Pool, er
 	if err != nil {
 		return nil, err
 	}
-	pool.AfterConnect = postgres.Rehearse(payments.Rehearse)
+	pool.AfterConnect = postgres.WarmUp(payments.WarmUp)
 	config.Tracing.Pool(pool)
 	return postgres.OpenForServer(ctx, pool, append(guard.Statements(), payments.Statements()...)...)
 }

@@ -276,7 +276,7 @@ func (d *DB) Pool(ctx context.Context, size int, statements ...string) (*pgxpool
 	if err != nil {
 		return nil, fmt.Errorf("read the app role's URL: %w", err)
 	}
-	config.AfterConnect = postgres.Rehearse(payments.Rehearse)
+	config.AfterConnect = postgres.WarmUp(payments.WarmUp)
 	pool, err := postgres.OpenConfig(ctx, config, append(all, statements...)...)
 	if err != nil {
 		return nil, err

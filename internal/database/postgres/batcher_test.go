@@ -103,8 +103,8 @@ func (r *batchRig) count(sql string) (n int) {
 
 func (r *batchRig) requireLost(results []claimResult) {
 	for _, result := range results {
-		require.True(r.t, postgres.Unanswered(result.err), result.err)
-		require.False(r.t, postgres.Unsent(result.err))
+		require.True(r.t, postgres.IsRetryable(result.err), result.err)
+		require.False(r.t, postgres.IsUnsent(result.err))
 		require.Empty(r.t, result.outcome, "no row without a confirmed commit")
 	}
 }

@@ -93,26 +93,26 @@ func (r *releasing) Scan(into ...any) error {
 	return r.row.Scan(into...)
 }
 
-// Unsent reports whether a failed call never reached the database.
-func Unsent(err error) bool {
+// IsUnsent reports whether a failed call never reached the database.
+func IsUnsent(err error) bool {
 	return errors.Is(err, ErrBusy) || pgconn.SafeToRetry(err)
 }
 
-// Locked reports whether a call was rolled back because it waited too long for a lock.
-func Locked(err error) bool {
+// IsLockTimeout reports whether a call was rolled back because it waited too long for a lock.
+func IsLockTimeout(err error) bool {
 	var reported *pgconn.PgError
 	return errors.As(err, &reported) && reported.Code == "55P03"
 }
 
-// Taken reports whether err is a violation of the named unique index.
-func Taken(err error, index string) bool {
+// IsUniqueViolation reports whether err is a violation of the named unique index.
+func IsUniqueViolation(err error, index string) bool {
 	var reported *pgconn.PgError
 	return errors.As(err, &reported) && reported.Code == "23505" && strings.Contains(reported.Message, index) // Citus drops ConstraintName
 }
 
-// Unanswered reports whether a failed call is worth repeating: its result is unknown, the server is unavailable,
+// IsRetryable reports whether a failed call is worth repeating: its result is unknown, the server is unavailable,
 // it conflicted with another transaction, or a migration changed the schema during the call.
-func Unanswered(err error) bool {
+func IsRetryable(err error) bool {
 	var reported *pgconn.PgError
 	var unconnected *pgconn.ConnectError
 	if !errors.As(err, &reported) || errors.As(err, &unconnected) {
@@ -127,5 +127,5 @@ func Unanswered(err error) bool {
 		return true
 	}
 	// Class 08 is connection failures. Class 53 is a full disk, and a lack of memory or connections.
-	return overtaken(reported) || strings.HasPrefix(reported.Code, "08") || strings.HasPrefix(reported.Code, "53")
+	return isStaleCatalog(reported) || strings.HasPrefix(reported.Code, "08") || strings.HasPrefix(reported.Code, "53")
 }

@@ -80,7 +80,7 @@ func TestCallThatGivesUpLeavesTheQueue(t *testing.T) {
 	require.ErrorIs(t, b.Queue(Starting, time.Millisecond).QueryRow(t.Context(), "").Scan(), ErrBusy)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
-	require.True(t, Unsent(b.Queue(Finishing, time.Hour).QueryRow(ctx, "").Scan()))
+	require.True(t, IsUnsent(b.Queue(Finishing, time.Hour).QueryRow(ctx, "").Scan()))
 	require.Zero(t, b.Stats().Queued)
 }
 

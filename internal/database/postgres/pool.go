@@ -47,7 +47,7 @@ func ParseServerConfig(url string) (*pgxpool.Config, error) {
 func OpenConfig(ctx context.Context, config *pgxpool.Config, statements ...string) (*pgxpool.Pool, error) {
 	afterConnect := config.AfterConnect
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		err := hearsWarnings(ctx, conn)
+		err := checkWarningsEnabled(ctx, conn)
 		if err != nil || conn.Config().DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
 			return err
 		}
@@ -58,7 +58,7 @@ func OpenConfig(ctx context.Context, config *pgxpool.Config, statements ...strin
 	}
 	config.ConnConfig.BuildFrontend = newFrontend
 	stays := config.ConnConfig.OnPgError
-	config.ConnConfig.OnPgError = func(conn *pgconn.PgConn, err *pgconn.PgError) bool { return !outdated(err) && stays(conn, err) }
+	config.ConnConfig.OnPgError = func(conn *pgconn.PgConn, err *pgconn.PgError) bool { return !isStaleStatement(err) && stays(conn, err) }
 	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
 	config.PrepareConn = func(_ context.Context, conn *pgx.Conn) (bool, error) {
 		return alive(conn.PgConn().Conn()), nil

@@ -69,7 +69,7 @@ func isCancelledWait(body []byte) bool {
 // ErrWarningsHidden says that this connection would not be warned of a commit that did not reach the standby.
 var ErrWarningsHidden = errors.New("client_min_messages hides warnings: PostgreSQL could not report that a payment did not reach its standby")
 
-func hearsWarnings(ctx context.Context, conn *pgx.Conn) error {
+func checkWarningsEnabled(ctx context.Context, conn *pgx.Conn) error {
 	var lowest, role string
 	err := conn.QueryRow(ctx, "SELECT pg_catalog.current_setting('client_min_messages'), current_user").Scan(&lowest, &role)
 	if err != nil {

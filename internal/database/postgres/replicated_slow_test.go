@@ -105,7 +105,7 @@ func TestCommitThatTheStandbyMayLackIsAnError(t *testing.T) {
 			}
 		}
 		require.Error(t, err, name)
-		require.True(t, postgres.Unanswered(err), "%s: %v", name, err)
-		require.False(t, postgres.Unsent(err), name)
+		require.True(t, postgres.IsRetryable(err), "%s: %v", name, err)
+		require.False(t, postgres.IsUnsent(err), name)
 	}
 }

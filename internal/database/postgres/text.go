@@ -14,15 +14,15 @@ func Text(text string) string {
 	return strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", "\uFFFD"), "\uFFFD")
 }
 
-// Storing applies Text to every string argument.
-type Storing struct {
+// SanitizingDB applies Text to every string argument.
+type SanitizingDB struct {
 	DB interface {
 		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	}
 }
 
 // QueryRow calls DB.
-func (s Storing) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+func (s SanitizingDB) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	for i, arg := range args {
 		if text, ok := arg.(string); ok {
 			if stored := Text(text); stored != text {

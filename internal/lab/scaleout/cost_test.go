@@ -44,7 +44,7 @@ func readCPU(t *testing.T, servers ...*cluster.Cluster) (total time.Duration) {
 	return total
 }
 
-// autocommit has payments.Rehearse commit the server's own two statements.
+// autocommit has payments.WarmUp commit the server's own two statements.
 type autocommit struct {
 	pgx.Tx
 
@@ -89,7 +89,7 @@ func TestCostOfCharge(t *testing.T) {
 			path := &paths[i]
 			total, atEntry := readCPU(t, path.nodes...), readCPU(t, path.entry)
 			for range charges {
-				require.NoError(t, payments.Rehearse(t.Context(), autocommit{conn: path.conn}))
+				require.NoError(t, payments.WarmUp(t.Context(), autocommit{conn: path.conn}))
 			}
 			path.total = append(path.total, (readCPU(t, path.nodes...)-total)/charges)
 			path.atEntry = append(path.atEntry, (readCPU(t, path.entry)-atEntry)/charges)

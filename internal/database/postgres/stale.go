@@ -6,9 +6,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// overtaken reports whether a migration changed the schema during a call. PostgreSQL has rolled the call back,
+// isStaleCatalog reports whether a migration changed the schema during a call. PostgreSQL has rolled the call back,
 // and a retry sees the new schema.
-func overtaken(reported *pgconn.PgError) bool {
+func isStaleCatalog(reported *pgconn.PgError) bool {
 	switch reported.Code {
 	case "42703", "42883", "42P01", "42704": // no such column, function, table, type
 		return true
@@ -17,10 +17,10 @@ func overtaken(reported *pgconn.PgError) bool {
 			strings.HasPrefix(reported.Message, "could not find valid entry for shard ") || // Citus split it
 			strings.HasPrefix(reported.Message, "cache lookup failed for ")
 	}
-	return outdated(reported)
+	return isStaleStatement(reported)
 }
 
-// outdated reports whether a prepared statement's result type has changed. It then fails for as long as its connection lives.
-func outdated(reported *pgconn.PgError) bool {
+// isStaleStatement reports whether a prepared statement's result type has changed. It then fails for as long as its connection lives.
+func isStaleStatement(reported *pgconn.PgError) bool {
 	return reported.Code == "0A000" && reported.Routine == "RevalidateCachedQuery"
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/cenkalti/backoff/v5"
 )
 
-// Again repeats call after a retryable error, for up to within in all and up to each per call.
+// Retry repeats call after a retryable error, for up to within in all and up to each per call.
 // The call must be idempotent, because an earlier one may have taken effect.
-func Again(ctx context.Context, within, each time.Duration, call func(context.Context) error) error {
+func Retry(ctx context.Context, within, each time.Duration, call func(context.Context) error) error {
 	until := time.Now().Add(within)
 	last := bounded(ctx, min(within, each), call)
-	if last == nil || !Unanswered(last) {
+	if last == nil || !IsRetryable(last) {
 		return last
 	}
 	ctx, cancel := context.WithDeadline(ctx, until)
@@ -21,7 +21,7 @@ func Again(ctx context.Context, within, each time.Duration, call func(context.Co
 	pace.InitialInterval, pace.MaxInterval = 20*time.Millisecond, time.Second
 	_, _ = backoff.Retry(ctx, func() (struct{}, error) {
 		last = bounded(ctx, each, call)
-		if last != nil && !Unanswered(last) {
+		if last != nil && !IsRetryable(last) {
 			return struct{}{}, backoff.Permanent(last)
 		}
 		return struct{}{}, last

@@ -66,7 +66,7 @@ func TestCallsThatAMigrationOvertakes(t *testing.T) {
 		require.NoError(t, tx.Commit(t.Context()))
 		err = <-asked
 		require.Equal(t, test.state, guard.SQLState(err), "%s: %v", name, err)
-		require.True(t, postgres.Unanswered(err), "%s: %v", name, err)
+		require.True(t, postgres.IsRetryable(err), "%s: %v", name, err)
 		if prepared != nil {
 			require.NoError(t, ask(), "its connection is not used again")
 		}
@@ -81,5 +81,5 @@ func TestRefusedConnectionIsNoFaultOfTheCall(t *testing.T) {
 	config.Database = "not_here_yet"
 	_, err = pgx.ConnectConfig(t.Context(), config)
 	require.Equal(t, "3D000", guard.SQLState(err), "%v", err)
-	require.True(t, postgres.Unanswered(err))
+	require.True(t, postgres.IsRetryable(err))
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Rehearse warms up a connection with a charge on a new order, without a provider. The caller rolls it back.
-func Rehearse(ctx context.Context, tx pgx.Tx) error {
+// WarmUp warms up a connection with a charge on a new order, without a provider. The caller rolls it back.
+func WarmUp(ctx context.Context, tx pgx.Tx) error {
 	const merchant, path = "rehearsal", "POST /v1/charges"
 	id, hash := rand.Text(), sha256.Sum256(nil)
 	var started, finished resultRow

@@ -22,15 +22,15 @@ func TestConnectionHasRehearsedBeforeItsFirstCustomer(t *testing.T) {
 		work       func(context.Context, pgx.Tx) error
 		statements []string
 	}{
-		"a charge": {payments.Rehearse, payments.Statements()},
-		"a claim":  {guard.Rehearse, guard.Statements()},
+		"a charge": {payments.WarmUp, payments.Statements()},
+		"a claim":  {guard.WarmUp, guard.Statements()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			db := pgtest.New(t)
 			config, err := pgxpool.ParseConfig(db.AppURL)
 			require.NoError(t, err)
-			config.AfterConnect = postgres.Rehearse(rehearsed.work)
+			config.AfterConnect = postgres.WarmUp(rehearsed.work)
 			pool, err := postgres.OpenConfig(t.Context(), config, rehearsed.statements...)
 			require.NoError(t, err)
 			t.Cleanup(pool.Close)
@@ -60,7 +60,7 @@ func TestRehearsalThatTheDatabaseRefusesIsTold(t *testing.T) {
 	require.NoError(t, err)
 	config, err := pgxpool.ParseConfig(db.AppURL)
 	require.NoError(t, err)
-	config.AfterConnect = postgres.Rehearse(guard.Rehearse)
+	config.AfterConnect = postgres.WarmUp(guard.WarmUp)
 	_, err = postgres.OpenConfig(t.Context(), config, guard.Statements()...)
 	require.ErrorContains(t, err, "response_body")
 }
