@@ -114,6 +114,9 @@ func mayPrepare(ctx context.Context, db pgxQuerier) bool {
 func (g *Guard) call(ctx context.Context, timeout time.Duration, name string, args []any, into ...any) (sent int, err error) {
 	err = retry(ctx, timeout, func(ctx context.Context) error {
 		conn, err := acquire(ctx, g.claims)
+		if sent > 0 && errors.Is(err, errPoolFull) {
+			return ctx.Err() // The database used up the time, not the wait for a connection.
+		}
 		if err != nil {
 			return err
 		}

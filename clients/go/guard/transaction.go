@@ -154,7 +154,7 @@ func acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
 	if err == nil || ctx.Err() == nil {
 		return conn, err
 	}
-	if stat := pool.Stat(); stat.AcquiredConns() > 0 && stat.TotalConns() >= stat.MaxConns() {
+	if stat := pool.Stat(); stat.IdleConns() == 0 && stat.AcquiredConns() > 0 && stat.TotalConns() >= stat.MaxConns() {
 		err = fmt.Errorf("%w (%d): %w", errPoolFull, stat.MaxConns(), err)
 	}
 	return nil, err
