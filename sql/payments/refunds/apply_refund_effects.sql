@@ -9,7 +9,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_before text := p_before.status;
+    v_before text := p_before.status::text;
 BEGIN
     IF (p_after.status, p_after.failure_kind) IS DISTINCT FROM (p_before.status, p_before.failure_kind) AND p_after.status <> 'in_doubt' THEN
         IF p_before.status = 'failed' AND p_after.status <> 'failed' AND p_before.direct AND NOT isfinite(p_before.sent_at) THEN
