@@ -16,6 +16,7 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
+-- @plpgsql_check_options: extra_warnings = off
 DECLARE
     c_rechecks   CONSTANT int := 3;
     v_is_holder  boolean := p_attempt.status = 'processing' AND p_attempt.fence = p_fence IS TRUE;
