@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -71,7 +72,9 @@ func (r requestDB) QueryRowInSet(ctx context.Context, set *postgres.SetStatement
 	return scanFunc(func(into ...any) error {
 		arrays := make([]any, set.Arguments)
 		for i := range arrays {
-			arrays[i] = []any{args[i], args[i]}
+			// The slice needs its element type: behind a pooler, pgx does not learn it from the server.
+			value := reflect.ValueOf(args[i])
+			arrays[i] = reflect.Append(reflect.Zero(reflect.SliceOf(value.Type())), value, value).Interface()
 		}
 		var writes int
 		err := r.QueryRow(ctx, `SELECT count(*) FILTER (WHERE outcome IN ('claimed', 'completed')) OVER (), *
