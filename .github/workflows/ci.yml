@@ -61,7 +61,7 @@ jobs:
     container:
       image: debian:bookworm
       options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined # one test mounts a small tmpfs
-    timeout-minutes: 45
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
