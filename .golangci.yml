@@ -46,7 +46,7 @@ linters:
             - "!**/bench/**"
             - "!$test"
           deny:
-            - {pkg: github.com/payonce/payonce/internal/api, desc: entry point}
+            - {pkg: github.com/payonce/payonce/internal/api$, desc: entry point}
             - {pkg: github.com/payonce/payonce/internal/console, desc: entry point}
             - {pkg: github.com/payonce/payonce/internal/merchants, desc: entry point}
             - {pkg: github.com/payonce/payonce/internal/proxy, desc: entry point}
