@@ -58,7 +58,7 @@ func (s *Route) wrap(scope func(*http.Request) string) func(http.Handler) http.H
 				return
 			}
 			defer attempt.End()
-			_ = attempt.Run(func(r *http.Request) error {
+			_ = attempt.Run(func(r *http.Request) error { //nolint:contextcheck // Run derives the context from the request
 				next.ServeHTTP(attempt, r)
 				return nil
 			})
