@@ -60,3 +60,18 @@ func TestUnfundedBankTransferIsCancelledWithItsOrder(t *testing.T) {
 	require.False(t, p.simulator.Trades()[0].Payable)
 	p.expectOrder("status", "closed")
 }
+
+// The link cannot be closed because nobody has opened it, and the older page must be closed before a debit.
+func TestDebitGoesAheadAfterTwoPagesWereChecked(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, bankDebitMethods, func(t *testing.T, p *purchase) {
+		p.start()
+		p.fail("query", "drop_after", 1)
+		p.expect(p.chargeBy("k1", alipayLink), http.StatusCreated, "status", "pending")
+		require.True(t, p.simulator.Trades()[0].Payable)
+		p.simulator.SetBuyer(pspsim.BuyerAtOnce)
+		p.expect(p.chargeBy("k2", stripeVisa), http.StatusCreated, "status", "succeeded")
+		require.False(t, p.simulator.Trades()[0].Payable)
+		p.expectLedger("charge 1000")
+	})
+}

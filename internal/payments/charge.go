@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -81,6 +82,7 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, respond
 	}
 	params.Number, params.Stem = provider.Numbers(request.Method).For(account.NumberPrefix, request.OrderID, params.ChargeID)
 	var checked report
+	var checkedIDs []string
 	for {
 		claimedAt := clock.Now()
 		claim := claimant{Merchant: params.Merchant, Key: params.Key, OrderID: params.OrderID, Token: params.ChargeID}
@@ -100,7 +102,8 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, respond
 			if checked, _, err = s.checkFirst(ctx, started); err != nil {
 				return Result{}, err
 			}
-			params.Checked = started.Movement.ID
+			checkedIDs = append(checkedIDs, started.Movement.ID)
+			params.Checked = strings.Join(checkedIDs, ",")
 			continue
 		}
 		charge := started.Movement

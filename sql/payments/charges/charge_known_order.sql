@@ -10,7 +10,7 @@
 --      checked or the charge was queried in the last three seconds. A matching request then gets charge_open.
 --   5. Another charge may be moving money (blocks_order), the open charge's first request is still running (at another
 --      provider: for five seconds at most), or the open charge is pending after the caller's check and is either
---      direct or not the one that was checked: charge_in_progress.
+--      direct or not among those that were checked: charge_in_progress.
 --   6. The open charge is pending and the caller has checked nothing: close_first.
 --   7. The request is a direct debit, and any charge is pending at a provider whose pages can start a bank debit:
 --      close_first, or charge_in_progress if the caller could not close it. In a recovery window the same holds for the
@@ -24,7 +24,7 @@ CREATE OR REPLACE FUNCTION payments.charge_known_order(
     p_recovered   boolean,
     p_stem        text,
     p_lease       interval,
-    p_checked     text,
+    p_checked     text[],
     p_bank_debits text[]
 )
 RETURNS payments.movement_result
@@ -113,7 +113,7 @@ BEGIN
         OR v_row.status = 'processing' AND v_row.earlier_sent_at IS NULL
            AND (v_row.provider = p_request.provider OR v_row.sent_at > v_now - c_patience)
         -- A card that awaited authentication may have been debited, unless its close is confirmed.
-        OR v_row.status = 'pending' AND p_checked IS NOT NULL AND (v_row.direct OR v_row.movement_id <> p_checked)
+        OR v_row.status = 'pending' AND p_checked IS NOT NULL AND (v_row.direct OR v_row.movement_id <> ALL (p_checked))
     THEN
         v_outcome := 'charge_in_progress';
     ELSIF v_row.status = 'pending' AND p_checked IS NULL THEN
@@ -121,7 +121,7 @@ BEGIN
     ELSIF v_page.movement_id IS NOT NULL THEN
         -- The buyer may have started a bank debit there whose webhook is lost. Only a confirmed close rules that out.
         v_row := v_page;
-        v_outcome := CASE WHEN v_page.movement_id = p_checked THEN 'charge_in_progress' ELSE 'close_first' END;
+        v_outcome := CASE WHEN v_page.movement_id = ANY (p_checked) THEN 'charge_in_progress' ELSE 'close_first' END;
     ELSE
         -- The reconciler closes the pending charge that the new one replaces.
         IF v_row.status = 'pending' THEN
@@ -137,5 +137,5 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.charge_known_order(payments.movements, boolean, text, interval, text, text[]) IS
+COMMENT ON FUNCTION payments.charge_known_order(payments.movements, boolean, text, interval, text[], text[]) IS
 'Internal: the part of start_charge for an order that exists. p_request is the attempt that is asked for.';

@@ -103,7 +103,8 @@ BEGIN
            v_request.provider, v_request.account, v_request.method, v_request.parameter_hash, v_request.number, v_request.direct,
            v_request.amount, v_request.currency, v_request.metadata, v_request.subject, v_request.payable_until;
     RETURN payments.charge_known_order(p_request => v_request, p_recovered => v_claim.recovered IS TRUE, p_stem => p_stem,
-                                       p_lease => p_lease, p_checked => p_checked, p_bank_debits => string_to_array(p_bank_debits, ','));
+                                       p_lease => p_lease, p_checked => string_to_array(p_checked, ','),
+                                       p_bank_debits => string_to_array(p_bank_debits, ','));
 END;
 $function$;
 
@@ -111,7 +112,8 @@ COMMENT ON FUNCTION payments.start_charge(text, text, text, bytea, text, text, t
 'Claims the key and starts a charge on the order, which is created if it does not exist. Outcomes beside those of guard.claim:
   claimed             call the provider, then finish_attempt. If movement is set, continue with that attempt: when recovered, query
                       the provider first; when its status is not processing, it only needs its response.
-  query_first         query movement at its provider, call record_evidence, and call again with its ID as p_checked.
+  query_first         query movement at its provider, call record_evidence, and call again with its ID added to p_checked,
+                      a comma-separated list.
   close_first         the same, but close movement: the buyer chose another way to pay.
   charge_open         movement is the pending charge that the request asks for: call store_response.
   look_first          commits may be lost: look the order up at the providers, call record_lookup, and call again.
