@@ -19,6 +19,29 @@ func lookedUp(unchecked string) step {
 	return step{`payments.record_lookup('m', 'o', ` + openWindow + `, '` + unchecked + `')`, "true"}
 }
 
+func TestOnlyAlipayPaymentsNearALossAreRechecked(t *testing.T) {
+	t.Parallel()
+	rechecks := func(want string) step { return step{`rechecks FROM payments.movements WHERE kind = 'charge'`, want} }
+	paid := step{`test.event('paid')`, "applied"}
+	runScenarios(t, map[string][]step{
+		"without a loss":              then(codeShown, paid, rechecks("0")),
+		"a page from before the loss": then(codeShown, commitsLost, paid, rechecks("3")),
+		"an adopted payment": then(merchantKnown, commitsLost,
+			step{`test.event('paid', jsonb_build_object('order_id', 'o', 'mark', ` + ownMark + `))`, "applied"}, rechecks("3")),
+		"a page from long after the loss": then(codeShown,
+			step{`count(*) FROM guard.mark_loss(now() - interval '1 hour')`, "1"}, paid, rechecks("0")),
+		"another provider's payment": {
+			{`test.start('o', 'k', 'wechat', false)`, "claimed"}, commitsLost,
+			{`test.event('paid', '{"provider": "wechat"}')`, "applied"}, rechecks("0"),
+		},
+		"a full refund of our own that has no result yet is no reversal": then(codeShown, commitsLost, paid, lookedUp("{}"),
+			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000)`, "claimed"},
+			step{`status FROM payments.apply_evidence('m', 'ch_k', jsonb_populate_record(NULL::payments.evidence,
+				'{"source": "query", "result": "succeeded", "refunded_total": 1000}'))`, "succeeded"},
+			step{`test.summary()`, "paid 0; charge succeeded, refund processing"}),
+	})
+}
+
 func TestOnlyOurOwnPaymentIsAdopted(t *testing.T) {
 	t.Parallel()
 	adopted := then(merchantKnown, step{`test.event('paid', jsonb_build_object('order_id', 'o', 'mark', ` + ownMark + `))`, "applied"})

@@ -16,6 +16,7 @@ AS $function$
 DECLARE
     v_moved    boolean := (p_after.status, p_after.failure_kind) IS DISTINCT FROM (p_before.status, p_before.failure_kind);
     v_evidence payments.evidence := p_evidence;
+    v_reversed boolean;
 BEGIN
     IF p_after.status <> 'succeeded' THEN
         IF v_moved OR p_before.debiting AND NOT p_after.debiting THEN
@@ -38,10 +39,12 @@ BEGIN
     IF p_evidence.source <> 'webhook' AND p_evidence.refunded_total >= p_after.amount THEN
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = p_after.merchant AND o.order_id = p_after.order_id AND o.paid_charge_id = p_after.movement_id AND o.refunded = 0;
-        IF FOUND AND NOT v_moved AND p_after.direct THEN
-            PERFORM payments.open_payment_case(p_charge => p_after, p_kind => 'refunded_at_provider');
+        -- A late cancel may have returned the payment after the shop was told to deliver.
+        v_reversed := FOUND AND NOT v_moved
+                      AND (p_after.direct OR payments.may_meet_lost_cancel(p_charge => p_after, p_lost_before => p_after.updated_at));
+        IF payments.record_refunded_total(p_charge => p_after, p_total => p_evidence.refunded_total) THEN
+            PERFORM payments.open_payment_case(p_charge => p_after, p_kind => 'refunded_at_provider') WHERE v_reversed;
         END IF;
-        PERFORM payments.record_refunded_total(p_charge => p_after, p_total => p_evidence.refunded_total);
     END IF;
 END;
 $function$;

@@ -20,6 +20,7 @@ DECLARE
     v_row      payments.movements;
     v_evidence payments.evidence;
     v_decision record;
+    v_at_risk  boolean := false;
 BEGIN
     SELECT * INTO STRICT v_old FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id FOR NO KEY UPDATE;
     v_evidence := payments.screen_evidence(p_attempt => v_old, p_evidence => p_evidence);
@@ -29,8 +30,11 @@ BEGIN
     THEN
         v_evidence.resending := v_evidence.spent IS NOT TRUE AND payments.may_resend_refund(p_refund => v_old);
     END IF;
+    IF v_evidence.result = 'succeeded' AND v_old.status <> 'succeeded' THEN
+        v_at_risk := payments.may_meet_lost_cancel(p_charge => v_old, p_lost_before => 'infinity');
+    END IF;
     v_now := clock_timestamp();
-    v_decision := payments.decide_attempt(p_attempt => v_old, p_evidence => v_evidence, p_fence => p_fence, p_now => v_now);
+    v_decision := payments.decide_attempt(p_attempt => v_old, p_evidence => v_evidence, p_fence => p_fence, p_now => v_now, p_lost_cancel => v_at_risk);
     v_row := v_decision.attempt;
     v_evidence := v_decision.evidence;
     IF v_decision.ignored THEN

@@ -5,6 +5,7 @@ CREATE OR REPLACE FUNCTION payments.decide_attempt(
     p_evidence        payments.evidence,
     p_fence           bigint,
     p_now             timestamptz,
+    p_lost_cancel     boolean DEFAULT false,
     OUT attempt       payments.movements,
     OUT evidence      payments.evidence,
     OUT ignored       boolean,
@@ -52,7 +53,8 @@ BEGIN
             attempt.request_state := 'settled';
         END IF;
         attempt.rechecks := CASE
-            WHEN payments.needs_rechecks(p_before => p_attempt, p_after => attempt, p_evidence => evidence, p_now => p_now) THEN c_rechecks
+            WHEN payments.needs_rechecks(p_before => p_attempt, p_after => attempt, p_evidence => evidence, p_now => p_now,
+                                         p_lost_cancel => p_lost_cancel) THEN c_rechecks
             ELSE 0 END;
         attempt.unmarked := attempt.kind = 'charge' AND attempt.status = 'succeeded' AND attempt.number = attempt.order_id IS TRUE;
         attempt.debiting := false;
@@ -82,6 +84,7 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.decide_attempt(payments.movements, payments.evidence, bigint, timestamptz) IS
+COMMENT ON FUNCTION payments.decide_attempt(payments.movements, payments.evidence, bigint, timestamptz, boolean) IS
 'Internal: the attempt after p_evidence, and the evidence as weighed. p_fence: the caller holds the attempt under this fencing token.
+p_lost_cancel: the result of may_meet_lost_cancel.
 ignored: nothing is stored. journal_event: null unless the state changes. reschedule: the next status query is planned anew.';

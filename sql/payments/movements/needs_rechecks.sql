@@ -1,10 +1,11 @@
 -- Decides whether the reconciler keeps querying an attempt that has just reached a final state. It does so in the
--- three situations below, in which that state can still be overturned. This function reads and writes no table.
+-- four situations below, in which that state can still be overturned. This function reads and writes no table.
 CREATE OR REPLACE FUNCTION payments.needs_rechecks(
-    p_before   payments.movements,
-    p_after    payments.movements,
-    p_evidence payments.evidence,
-    p_now      timestamptz
+    p_before      payments.movements,
+    p_after       payments.movements,
+    p_evidence    payments.evidence,
+    p_now         timestamptz,
+    p_lost_cancel boolean
 )
 RETURNS boolean
 LANGUAGE plpgsql
@@ -22,9 +23,11 @@ BEGIN
         WHEN p_after.status = 'succeeded' AND p_after.kind = 'charge' AND p_before.direct
             AND (p_before.status = 'failed' OR payments.blocks_order(p_charge => p_before))
             AND p_before.created_at < p_now - interval '1 minute' THEN true
+        -- So may any payment soon after a loss of commits (may_meet_lost_cancel).
+        WHEN p_after.status = 'succeeded' AND p_lost_cancel THEN true
         ELSE false END;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.needs_rechecks(payments.movements, payments.movements, payments.evidence, timestamptz) IS
+COMMENT ON FUNCTION payments.needs_rechecks(payments.movements, payments.movements, payments.evidence, timestamptz, boolean) IS
 'Internal: whether the reconciler keeps querying an attempt that has just reached a final state.';

@@ -1,0 +1,23 @@
+-- Decides whether a cancel that the database has lost may return a payment. Only Alipay's cancel does that: it refunds
+-- whatever is paid under its reference when it arrives, even a later charge that was given the same reference.
+CREATE OR REPLACE FUNCTION payments.may_meet_lost_cancel(p_charge payments.movements, p_lost_before timestamptz)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    c_in_flight CONSTANT interval := interval '15 minutes'; -- This is the in-flight window with a margin for the deadlines.
+BEGIN
+    IF p_charge.kind <> 'charge' OR p_charge.provider <> 'alipay' THEN
+        RETURN false;
+    END IF;
+    PERFORM payments.get_recovery();
+    PERFORM 1 FROM payments.recoveries AS r WHERE r.detected_at BETWEEN p_charge.created_at - c_in_flight AND p_lost_before;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.may_meet_lost_cancel(payments.movements, timestamptz) IS
+'Internal: whether a cancel from before a loss of commits may reverse this charge. Only losses detected until p_lost_before count.';
