@@ -142,7 +142,10 @@ func (w *world) findDiscrepancies(o *order, recorded response) (found []discrepa
 	}
 	for _, t := range o.payments() {
 		if t != o.view.payment && t.kept() > 0 {
-			add("payment_kept/"+t.Provider, aboutPayment(t, paymentCases...), "%s pays nothing and was not refunded", t.name)
+			add("payment_kept/"+t.Provider, func(c reportedCase) bool {
+				// Only a statement may show that the refund of this payment failed.
+				return aboutPayment(t, paymentCases...)(c) || t.bounced && aboutPayment(t, "refund_failed")(c) && c.Detail.Amount >= t.kept()
+			}, "%s pays nothing and was not refunded", t.name)
 		}
 	}
 	t := o.view.payment
