@@ -117,6 +117,8 @@ type intent struct {
 	// moved is how often the ledger has this money, less reversals. overdue is the
 	// part that moved after its in-flight window.
 	moved, overdue int
+	// movedOn are the payments on which its money has moved.
+	movedOn []*trade
 	// bounced means that the provider failed a refund of the order after accepting this one.
 	bounced bool
 }

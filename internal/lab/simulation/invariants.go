@@ -32,6 +32,12 @@ func (w *world) checkDebit(t *trade) {
 
 // checkMovement runs when the money of an intent moves (invariants 1 and 2).
 func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
+	isOtherPayment := !slices.Contains(i.movedOn, t)
+	i.movedOn = append(i.movedOn, t)
+	// After a loss, the buyer's other payment may pay the order. The extra one is owed in full, and its refund is a part of that.
+	if i.op == opRefund && i.moved > 0 && isOtherPayment && !w.lostAt.IsZero() {
+		return
+	}
 	if i.moved++; overdue {
 		i.overdue++
 		return
