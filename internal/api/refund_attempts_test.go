@@ -88,6 +88,28 @@ func TestRefundsAreQueuedAgainAfterTheWindow(t *testing.T) {
 	p.expectLedger("charge 1000", "refund 300", "refund 300")
 }
 
+func TestRefundIsQueuedInAWindowAndQueriedBeforeItIsSent(t *testing.T) {
+	t.Parallel()
+	for refundID, calls := range map[string]int{"lost": 2, "new": 3} {
+		t.Run(refundID, func(t *testing.T) {
+			t.Parallel()
+			p := newPurchase(t, wechatQR)
+			p.complete()
+			p.expect(p.refund("lost", "lost"), http.StatusCreated)
+			p.age(time.Hour)
+			p.exec("DELETE FROM payments.movements WHERE kind = 'refund'")
+			p.exec("DELETE FROM guard.idempotency_keys")
+			p.exec("SELECT guard.mark_loss(now() - interval '20 minutes')")
+			p.expect(p.refund("k1", "R1"), http.StatusCreated)
+			p.expect(p.refund(refundID, refundID), http.StatusCreated, "status", "pending")
+			require.Equal(t, 2, p.calls("refund"))
+			p.advance(61 * time.Second)
+			require.Equal(t, calls, p.calls("refund"))
+			require.Zero(t, p.sum("SELECT count(*) FROM payments.movements WHERE kind = 'refund' AND trade_no IS NULL"))
+		})
+	}
+}
+
 func TestLostRefundIsFoundAlthoughItsChargeWasStoredAgain(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {

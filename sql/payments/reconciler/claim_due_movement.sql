@@ -85,7 +85,8 @@ BEGIN
     END IF;
     IF v_task.task <> 'skip' AND (v_task.fence IS NOT NULL OR v_row.status IN ('processing', 'in_doubt')) THEN
         IF v_row.kind = 'refund' AND v_row.status IN ('processing', 'in_doubt') AND payments.may_resend_refund(p_refund => v_row) THEN
-            v_task.task := CASE WHEN v_row.request_state = 'unsent' THEN 'send' ELSE 'resend' END;
+            v_task.task := CASE WHEN v_row.request_state = 'unsent' AND NOT payments.may_have_lost_refund(p_charge => v_task.charge)
+                                THEN 'send' ELSE 'resend' END;
         ELSIF v_row.request_state = 'unsent' THEN
             -- Lost commits may hide that it was sent.
             v_row.request_state := 'in_flight';

@@ -61,10 +61,7 @@ BEGIN
         RETURNING m.* INTO v_row;
     END IF;
     v_result := payments.build_result(p_outcome => 'claimed', p_fence => p_request.fence, p_attempt => v_row);
-    -- The provider is asked first if a lost request may have used this reference. That outlasts the window: no list restores a
-    -- pending refund, and Stripe forgets its idempotency keys. A charge from the window may be a lost one that was stored again.
-    v_result.recovered := (SELECT p_charge.created_at < coalesce(r.ended_at, 'infinity')
-                             FROM payments.recoveries AS r ORDER BY r.detected_at DESC LIMIT 1) IS TRUE;
+    v_result.recovered := payments.may_have_lost_refund(p_charge => p_charge);
     RETURN v_result;
 END;
 $function$;

@@ -127,11 +127,8 @@ BEGIN
     END IF;
     v_result := payments.add_refund(p_order => v_order, p_charge => v_charge, p_request => v_request, p_failed => v_row, p_lease => p_lease,
                                     p_prefix => v_prefix);
-    -- A reference that an earlier request may have used, before this one or before the loss of an open window, needs a status
-    -- query now. Later the queue is safe without one, because providers with such an interval never forget a reference.
-    IF v_wait > interval '0' AND v_result.outcome = 'claimed' AND (v_result.movement).earlier_sent_at IS NULL
-        AND (v_charge.created_at < (payments.get_recovery()).detected_at) IS NOT TRUE
-    THEN
+    -- A reference under which an earlier request may be in flight is not unsent, and needs a status query now.
+    IF v_wait > interval '0' AND v_result.outcome = 'claimed' AND (v_result.movement).earlier_sent_at IS NULL THEN
         v_result.movement := payments.queue_refund(p_refund => v_result.movement, p_turn => v_turn);
         v_result.recovered := false;
     END IF;
