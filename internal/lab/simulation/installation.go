@@ -87,6 +87,7 @@ func (w *world) startServer(in *installation) {
 	in.halt, in.handler, in.reconciler, in.sender = served.Service.Halt, served.API, served.Reconciler, served.Sender
 	if in.recovery != nil {
 		in.restartedAt = clock.Now()
+		w.endLeftovers(in, true)
 	}
 	in.recovery = served.Recovery
 }
@@ -144,8 +145,11 @@ func (w *world) reconcile(in *installation) int {
 	in.calls, in.stop = 0, stop
 	in.db.syncClock()
 	var err error
-	if struck := w.exposeToFaults(in, func() { _, err = in.reconciler.Once(ctx) }); err != nil && struck == "" && !w.aborted {
-		w.violatef("server_error/reconciler", "%v", err)
+	if struck := w.exposeToFaults(in, func() { _, err = in.reconciler.Once(ctx) }); struck == "" && !w.aborted {
+		w.endLeftovers(in, false)
+		if err != nil {
+			w.violatef("server_error/reconciler", "%v", err)
+		}
 	}
 	in.stop = nil
 	if in.calls > 0 {

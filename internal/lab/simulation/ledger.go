@@ -22,6 +22,8 @@ type order struct {
 	mayBlock bool
 	// debitUnknown means that a fault may have hidden the result of a direct debit.
 	debitUnknown bool
+	// debitUnwritten means that only its server's memory may hold that result.
+	debitUnwritten bool
 	touchedAt    []time.Time
 	// view is what the shop has concluded from its webhooks.
 	view view

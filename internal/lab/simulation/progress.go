@@ -58,9 +58,19 @@ func (w *world) noteFault(fault string) {
 	w.leased = w.leased || isCrash(fault) || fault == "rate_limit" || inDatabase && sent == nil
 	if sent != nil && inDatabase {
 		sent.intent.order.mayBlock = true // Its claim may stand until the reconciler's next round.
+		sent.intent.order.debitUnwritten = sent.intent.order.debitUnwritten || sent.intent.method.direct
 	}
 	if sent != nil && sent.intent.method.direct && (!inDatabase || isCrash(fault)) && fault != responseLost {
 		sent.intent.order.debitUnknown = true
+	}
+}
+
+// endLeftovers notes that a server has written what it remembered of interrupted debits, or has died with it.
+func (w *world) endLeftovers(in *installation, died bool) {
+	for _, o := range w.orders {
+		if o.shop.installation == in && o.debitUnwritten {
+			o.debitUnwritten, o.debitUnknown = false, o.debitUnknown || died
+		}
 	}
 }
 
