@@ -81,3 +81,28 @@ func TestReorderedDashboardRefundsKeepTheirAmounts(t *testing.T) {
 	p.expectOrder("refunded", 350)
 	p.expectEvents("refund_notice", 2)
 }
+
+func TestDebitAfterTheCancelIsNotTakenWhicheverWebhookReportsIt(t *testing.T) {
+	t.Parallel()
+	for name, next := range map[string]func(*purchase){
+		"dispute": func(p *purchase) { p.act("dispute") },
+		"refund": func(p *purchase) {
+			require.NoError(p.t, p.simulator.RefundInCardDashboard("stripe", p.simulator.Trades()[0].TradeNo, 300))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPurchase(t, stripeVisa)
+			p.fail("charge", "error_then_apply", 1)
+			p.expect(p.tap("k1"), http.StatusGatewayTimeout)
+			p.cancel()
+			p.age(time.Minute)
+			p.runLateWork()
+			p.takeWebhooks()
+			next(p)
+			p.deliver(p.takeWebhooks())
+			p.expectEvents("order_confirmation", 0)
+			p.expectEvents("payment_not_taken", 1)
+		})
+	}
+}

@@ -194,7 +194,8 @@ func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, reported 
 	if err != nil {
 		return false, lookupError("payment intent "+of.ID, err)
 	}
-	reported.TradeNo = intent.ID
+	// This event may be the first report of the payment, and the payment's time decides whether it pays a cancelled order.
+	reported.TradeNo, reported.PaidAt = intent.ID, classifyIntent(intent).PaidAt
 	reported.Number, reported.Mark, ours = readOwner(intent.Metadata)
 	return ours, nil
 }

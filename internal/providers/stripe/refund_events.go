@@ -60,7 +60,7 @@ func (p *Provider) parseRefundedCharge(ctx context.Context, ignored psp.Notifica
 	for _, refund := range slices.DeleteFunc(refunds, isOpenRefund) {
 		report, err := reportRefund(psp.Notification{
 			Key: "webhook:stripe:" + refund.ID + ":" + string(refund.Status), Code: ignored.Code,
-			Number: number, Mark: mark, TradeNo: charge.PaymentIntent.ID,
+			Number: number, Mark: mark, TradeNo: charge.PaymentIntent.ID, PaidAt: addChargeDetails(psp.Result{}, &charge).PaidAt,
 		}, refund)
 		if err != nil {
 			return ignored, err
