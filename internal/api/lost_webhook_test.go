@@ -93,6 +93,7 @@ func TestDebitAfterTheCancelIsNotTakenWhicheverWebhookReportsIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := newPurchase(t, stripeVisa)
+			p.simulator.SetBuyer(pspsim.BuyerAtOnce)
 			p.fail("charge", "error_then_apply", 1)
 			p.expect(p.tap("k1"), http.StatusGatewayTimeout)
 			p.cancel()
