@@ -24,7 +24,7 @@ type order struct {
 	debitUnknown bool
 	// debitUnwritten means that only its server's memory may hold that result.
 	debitUnwritten bool
-	touchedAt    []time.Time
+	touchedAt      []time.Time
 	// view is what the shop has concluded from its webhooks.
 	view view
 }
