@@ -274,11 +274,21 @@ func (w *world) findUnexplained(in *installation) (unexplained []discrepancy) {
 // checkBackoff runs after an hour without requests: by then nothing may be polled
 // every few seconds (invariant 6).
 func (w *world) checkBackoff() {
-	const rounds, interval = 20, 10 * time.Second
-	for range rounds {
-		if w.wait(interval) == 0 {
-			return
+	const rounds = 20
+	rests := func(interval time.Duration) bool {
+		for range rounds {
+			if w.wait(interval) == 0 {
+				return true
+			}
 		}
+		return false
 	}
-	w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds, %s apart", rounds, interval)
+	if rests(10 * time.Second) {
+		return
+	}
+	// Card payments wait for their account's event list, so each is tried every 15 seconds. Several can fill all those rounds.
+	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
+	if unread < 2 || !rests(15*time.Second/time.Duration(unread+2)) {
+		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)
+	}
 }
