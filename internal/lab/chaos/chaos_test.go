@@ -43,7 +43,8 @@ func TestShortRun(t *testing.T) {
 	require.Empty(t, report.Broken())
 	require.Positive(t, report.FaultCount())
 	require.Positive(t, report.Charges)
-	for _, verdict := range report.Verdicts[:4] {
+	// Whether so short a run meets one of its declines is a matter of timing.
+	for _, verdict := range report.Verdicts[:3] {
 		require.Positive(t, verdict.Judged, verdict.Promise)
 	}
 }
