@@ -283,12 +283,9 @@ func (w *world) checkBackoff() {
 		}
 		return false
 	}
-	if rests(10 * time.Second) {
-		return
-	}
 	// Card payments wait for their account's event list, so each is tried every 15 seconds. Several can fill all those rounds.
 	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
-	if unread < 2 || !rests(15*time.Second/time.Duration(unread+2)) {
+	if !rests(10*time.Second) && (unread < 2 || !rests(15*time.Second/time.Duration(unread+2))) {
 		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)
 	}
 }
