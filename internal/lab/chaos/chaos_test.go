@@ -43,8 +43,12 @@ func TestShortRun(t *testing.T) {
 	require.Empty(t, report.Broken())
 	require.Positive(t, report.FaultCount())
 	require.Positive(t, report.Charges)
+	exercised := report.Verdicts[:4]
 	// Whether so short a run meets one of its declines is a matter of timing.
-	for _, verdict := range report.Verdicts[:3] {
+	if report.Statuses["402"] == 0 {
+		exercised = exercised[:3]
+	}
+	for _, verdict := range exercised {
 		require.Positive(t, verdict.Judged, verdict.Promise)
 	}
 }

@@ -123,6 +123,22 @@ func TestRefundFailedWebhookNeedsAFailedRefund(t *testing.T) {
 }
 
 // Neither order's confirmation was delivered, and only the one that is paid twice lost commits.
+// After a crash, a window waits up to 10 seconds for a server that has stopped. Its webhook is sent only then.
+func TestAProvisionalWindowIsNotSettled(t *testing.T) {
+	t.Parallel()
+	conn := pgtest.New(t).Conn(t)
+	checkAfter := func(sql string) []string {
+		_, err := conn.Exec(t.Context(), sql)
+		require.NoError(t, err)
+		verdicts, err := CheckDatabase(t.Context(), conn, nil)
+		require.NoError(t, err)
+		return verdicts["unfinished"].Broken
+	}
+	require.Equal(t, []string{"1 recovery windows are neither dismissed nor announced"},
+		checkAfter("INSERT INTO payments.recoveries (detected_at, since, awaited) VALUES (now(), now(), '{stopped}')"))
+	require.Empty(t, checkAfter("SELECT payments.add_recovery(detected_at, since) FROM payments.recoveries"))
+}
+
 func TestLostCommitsExcuseOneOrderAndNoDoublePayment(t *testing.T) {
 	t.Parallel()
 	e := inventEvidence(t, pgtest.New(t).Conn(t), openCaseSQL("oversold", paidTwice, "A"), "")

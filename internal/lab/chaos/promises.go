@@ -189,6 +189,7 @@ func (e *evidence) allEnded() Verdict {
 	v.check(e.unended.charges == 0, "%d charges have no end", e.unended.charges)
 	v.check(e.unended.refunds == 0, "%d refunds have no end", e.unended.refunds)
 	v.check(e.unended.mails == 0, "%d mails are not delivered", e.unended.mails)
+	v.check(e.unended.windows == 0, "%d recovery windows are neither dismissed nor announced", e.unended.windows)
 	return v
 }
 

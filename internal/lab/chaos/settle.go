@@ -54,18 +54,19 @@ func (w *world) shortenWindows(ctx context.Context) {
 	}
 }
 
-// openSQL counts what has no end yet.
+// openSQL counts what has no end yet. A provisional recovery window is still to be dismissed or announced.
 const openSQL = `SELECT (SELECT count(*) FROM payments.movements WHERE kind = 'charge' AND due_at IS NOT NULL)
        + (SELECT count(*) FROM payments.orders WHERE due_at = reserved_until),
        (SELECT count(*) FROM payments.movements WHERE kind = 'refund' AND due_at IS NOT NULL),
        (SELECT count(*) FROM payments.outbox WHERE delivered_at IS NULL AND withdrawn_at IS NULL),
-       (SELECT count(*) FROM guard.idempotency_keys WHERE completed_at IS NULL)`
+       (SELECT count(*) FROM guard.idempotency_keys WHERE completed_at IS NULL),
+       (SELECT count(*) FROM payments.recoveries WHERE ended_at IS NULL AND awaited IS NOT NULL)`
 
 // unended is what openSQL counts.
-type unended struct{ charges, refunds, mails, keys int }
+type unended struct{ charges, refunds, mails, keys, windows int }
 
 func (u *unended) read(ctx context.Context, conn *pgx.Conn) error {
-	return conn.QueryRow(ctx, openSQL).Scan(&u.charges, &u.refunds, &u.mails, &u.keys)
+	return conn.QueryRow(ctx, openSQL).Scan(&u.charges, &u.refunds, &u.mails, &u.keys, &u.windows)
 }
 
 func (w *world) unended(ctx context.Context) (u unended, err error) {
@@ -107,8 +108,8 @@ func (w *world) settle(ctx context.Context) error {
 			return err
 		}
 		if left == (unended{}) || time.Since(began) > settleWithin {
-			w.say("without an end after %.1f s: %d charges, %d refunds, %d mails, %d keys", time.Since(began).Seconds(),
-				left.charges, left.refunds, left.mails, left.keys)
+			w.say("without an end after %.1f s: %d charges, %d refunds, %d mails, %d keys, %d provisional windows",
+				time.Since(began).Seconds(), left.charges, left.refunds, left.mails, left.keys, left.windows)
 			return nil
 		}
 	}
