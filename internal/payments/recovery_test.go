@@ -42,6 +42,24 @@ func TestOnlyAlipayPaymentsNearALossAreRechecked(t *testing.T) {
 	})
 }
 
+func TestReversalThatAnEventReportsOpensACase(t *testing.T) {
+	t.Parallel()
+	paid := step{`test.event('paid')`, "applied"}
+	named := step{`test.event('refund_full', '{"refund_number": "back", "refund_amount": 1000}')`, "applied"}
+	total := step{`test.event('refund_full', '{"refunded_total": 1000}')`, "applied"}
+	const refunded = "refunded 1000; charge succeeded, refund succeeded"
+	withCase, withoutCase := step{`test.summary()`, refunded + "; case refunded_at_provider"}, step{`test.summary()`, refunded}
+	runScenarios(t, map[string][]step{
+		"as a named refund":          then(codeShown, commitsLost, paid, named, withCase),
+		"as a total":                 then(codeShown, commitsLost, paid, total, withCase),
+		"no cancel can be in flight": then(codeShown, paid, named, withoutCase),
+		"a full refund of our own": then(codeShown, commitsLost, paid, lookedUp("{}"),
+			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000)`, "claimed"},
+			step{`test.event('refund_full', jsonb_build_object('refund_number', number)) FROM payments.movements WHERE kind = 'refund'`, "applied"},
+			withoutCase),
+	})
+}
+
 func TestOnlyOurOwnPaymentIsAdopted(t *testing.T) {
 	t.Parallel()
 	adopted := then(merchantKnown, step{`test.event('paid', jsonb_build_object('order_id', 'o', 'mark', ` + ownMark + `))`, "applied"})

@@ -163,6 +163,7 @@ func TestAutomaticRefundsNeedProof(t *testing.T) {
 	paidElsewhere := then(codeShown,
 		step{`test.start('o', 'k2', 'wechat', false, 'ch_k')`, "claimed"},
 		step{`test.finish('k2', '{"result": "succeeded", "mark": "ch_k2"}')`, "completed succeeded"})
+	const openCases = `count(*) FROM payments.cases WHERE kind = 'second_payment' AND resolved_at IS NULL`
 	runScenarios(t, map[string][]step{
 		"paid before the cancel": then(cancelled,
 			step{`test.event('paid', jsonb_build_object('paid_at', now()))`, "applied"},
@@ -182,6 +183,15 @@ func TestAutomaticRefundsNeedProof(t *testing.T) {
 			step{`test.event('refund_failed', jsonb_build_object('refund_number', number)) FROM payments.movements WHERE kind = 'refund'`, "applied"},
 			step{`test.summary()`, "paid 0; charge succeeded, charge succeeded, refund returned; case second_payment"},
 			step{`test.events()`, "order_confirmation, payment_not_taken"}),
+		"an automatic refund that fails twice opens a case each time": then(paidElsewhere,
+			step{`test.event('paid')`, "applied"},
+			step{`status FROM payments.apply_evidence('m', (SELECT movement_id FROM payments.movements WHERE kind = 'refund'),
+				jsonb_populate_record(NULL::payments.evidence, '{"source": "operator", "result": "not_applied"}'))`, "failed"},
+			step{openCases, "1"},
+			step{`test.event('refund_full', jsonb_build_object('refund_number', number)) FROM payments.movements WHERE kind = 'refund'`, "applied"},
+			step{openCases, "0"},
+			step{`test.event('refund_failed', jsonb_build_object('refund_number', number)) FROM payments.movements WHERE kind = 'refund'`, "applied"},
+			step{openCases, "1"}),
 		"a second payment with our mark": then(paidElsewhere,
 			step{`test.event('paid')`, "applied"},
 			step{`test.summary()`, "paid 0; charge succeeded, charge succeeded, refund processing"}),

@@ -1,5 +1,4 @@
--- Decides whether a cancel that the database has lost may return a payment. Only Alipay's cancel does that: it refunds
--- whatever is paid under its reference when it arrives, even a later charge that was given the same reference.
+-- Decides whether a cancel that the database has lost may return a payment.
 CREATE OR REPLACE FUNCTION payments.may_meet_lost_cancel(p_charge payments.movements, p_lost_before timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -10,7 +9,7 @@ AS $function$
 DECLARE
     c_in_flight CONSTANT interval := interval '15 minutes'; -- This is the in-flight window with a margin for the deadlines.
 BEGIN
-    IF p_charge.kind <> 'charge' OR p_charge.provider <> 'alipay' THEN
+    IF NOT payments.is_reversed_by_cancel(p_charge => p_charge) THEN
         RETURN false;
     END IF;
     PERFORM payments.get_recovery();

@@ -8,19 +8,11 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
-DECLARE
-    v_resolved bigint;
 BEGIN
-    IF p_kind = 'refund_failed' THEN
-        -- A retry can reopen an attempt, which can then fail again after its case was resolved.
-        SELECT count(*) INTO v_resolved
-          FROM payments.cases AS c
-         WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.kind = 'refund_failed' AND c.resolved_at IS NOT NULL
-           AND (c.event_key = p_refund.movement_id OR starts_with(c.event_key, p_refund.movement_id || '#'));
-    END IF;
     PERFORM payments.open_case(
         p_merchant => p_refund.merchant, p_kind => p_kind, p_order_id => p_refund.order_id, p_charge_id => p_refund.of_id,
-        p_event_key => p_refund.movement_id || CASE WHEN v_resolved > 0 THEN '#' || v_resolved + 1 ELSE '' END,
+        p_event_key => CASE WHEN p_kind = 'refund_failed' THEN payments.derive_case_key(p_attempt => p_refund, p_kind => p_kind)
+                            ELSE p_refund.movement_id END,
         p_detail => jsonb_strip_nulls(jsonb_build_object(
             'refund_id', coalesce(p_refund.retry_of, p_refund.movement_id), 'trade_no', p_refund.trade_no, 'amount', p_refund.amount,
             'failure_code', p_code)));

@@ -16,6 +16,7 @@ DECLARE
     v_current  payments.movements;
     v_charge   payments.movements;
     v_repeated boolean;
+    v_kind     text;
     -- Only the client of a refund's first, still running request is sure to see a failure. Any other client was told that the
     -- refund is accepted or in doubt, and may have left.
     v_unseen   boolean := p_unattended IS TRUE OR p_before <> 'processing' OR p_refund.request_state = 'in_flight' OR p_refund.inquiries > 0
@@ -75,10 +76,10 @@ BEGIN
           WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
             AND c.kind IN ('second_payment', 'paid_after_close', 'unverified_payment');
         IF NOT FOUND AND v_total < v_charge.amount THEN
-            PERFORM payments.open_payment_case(
-                p_charge => v_charge, p_paid_by => v_order.paid_charge_id, p_event_key => p_refund.movement_id,
-                p_kind => CASE WHEN v_charge.unmarked THEN 'unverified_payment' WHEN v_order.paid_charge_id IS NULL THEN 'paid_after_close'
-                               ELSE 'second_payment' END);
+            v_kind := CASE WHEN v_charge.unmarked THEN 'unverified_payment' WHEN v_order.paid_charge_id IS NULL THEN 'paid_after_close'
+                           ELSE 'second_payment' END;
+            PERFORM payments.open_payment_case(p_charge => v_charge, p_kind => v_kind, p_paid_by => v_order.paid_charge_id,
+                                               p_event_key => payments.derive_case_key(p_attempt => p_refund, p_kind => v_kind));
         END IF;
     ELSIF p_before <> 'failed' AND (p_refund.failure_kind <> 'unsent' OR v_unseen) THEN
         -- Only a refund that was certainly not sent has no event: its client is waiting, and gets 502 or 503.

@@ -17,6 +17,7 @@ DECLARE
     v_name     text := coalesce(p_evidence.refund_number, p_evidence.refund_trade_no);
     v_match    payments.match;
     v_refund   payments.movements;
+    v_returned boolean;
 BEGIN
     v_evidence.kind := 'refund';
     v_evidence.result := CASE WHEN p_event = 'refund_failed' THEN 'returned' WHEN p_event = 'refund_undelivered' THEN 'pending' ELSE 'succeeded' END;
@@ -24,15 +25,23 @@ BEGIN
     v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => p_charge);
     v_refund := v_match.refund;
 
+    -- payonce returned this payment for a reason that is lost, such as a cancel of the order.
+    v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result = 'succeeded'
+                  AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge);
+    IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0 AND payments.is_reversed_by_cancel(p_charge => p_charge) THEN
+        -- The rechecks look for a late cancel at the provider. This event reports one before they do, unless a known refund explains it.
+        PERFORM 1 FROM payments.movements AS m
+          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
+            AND m.kind = 'refund' AND m.status <> 'failed';
+        v_returned := v_returned OR NOT FOUND;
+    END IF;
+    IF v_returned THEN
+        PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'refunded_at_provider')
+           FROM payments.orders AS o
+          WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id AND o.paid_charge_id = p_charge.movement_id;
+    END IF;
+
     IF v_match.outcome = 'unknown_refund' THEN
-        IF v_evidence.result = 'succeeded' AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge) THEN
-            -- payonce returned this payment for a reason that is lost, such as a cancel.
-            PERFORM 1 FROM payments.orders AS o
-              WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id AND o.paid_charge_id = p_charge.movement_id;
-            IF FOUND THEN
-                PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'refunded_at_provider');
-            END IF;
-        END IF;
         -- A released version replaced the reference of a returned refund in its row: this event is about that earlier try.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.movement_id = v_name AND m.of_id = p_charge.movement_id AND m.key_hash IS NULL;

@@ -1,0 +1,24 @@
+-- An attempt can fail, succeed after all, and fail again. open_case would drop the second failure as a duplicate of the
+-- resolved case, so each further failure gets a key of its own.
+--
+-- The caller has locked the order.
+CREATE OR REPLACE FUNCTION payments.derive_case_key(p_attempt payments.movements, p_kind text)
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_resolved bigint;
+BEGIN
+    SELECT count(*) INTO v_resolved
+      FROM payments.cases AS c
+     WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.kind = p_kind AND c.resolved_at IS NOT NULL
+       AND (c.event_key = p_attempt.movement_id OR starts_with(c.event_key, p_attempt.movement_id || '#'));
+    RETURN p_attempt.movement_id || CASE WHEN v_resolved > 0 THEN '#' || v_resolved + 1 ELSE '' END;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.derive_case_key(payments.movements, text) IS
+'Internal: the event key for a case about the current failure of an attempt. It changes whenever such a case is resolved.';
