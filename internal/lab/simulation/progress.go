@@ -28,9 +28,10 @@ const (
 	promptly    = 5 * time.Second
 	afterLease  = 90 * time.Second
 	afterWindow = 15 * time.Minute
-	// refundsSent allows for a lease and for several refunds at WeChat Pay's interval.
 	refundsSent = 6 * time.Minute
-	maxBackoff  = time.Hour
+	// refundTurn is WeChat Pay's interval between two refunds of a payment, and a margin.
+	refundTurn = 65 * time.Second
+	maxBackoff = time.Hour
 )
 
 // rateLimitPause is how long payonce makes no call of a kind that a simulated provider has rate-limited.
@@ -107,7 +108,11 @@ func (w *world) checkProgress() {
 		}
 	}
 	if slices.ContainsFunc(w.intents, w.isRefundOwed) {
+		queued := w.countQueuedRefunds()
 		waitUntil(refundsSent + backoff)
+		for ; queued > 1 && w.countQueuedRefunds() > 0 && !w.aborted; queued-- {
+			w.wait(refundTurn)
+		}
 		w.finishAtBanks()
 		for _, i := range w.intents {
 			if w.isRefundOwed(i) {
@@ -162,6 +167,18 @@ func (w *world) canRefund(i *intent) bool {
 
 func (w *world) isRefundOwed(i *intent) bool {
 	return w.canRefund(i) && i.wasAccepted() && !i.bounced && !i.order.view.failed[i.amount] && w.lostAt.IsZero()
+}
+
+// countQueuedRefunds returns the most refunds that one WeChat Pay payment still owes. They can only go out one after another.
+func (w *world) countQueuedRefunds() (longest int) {
+	owed := map[*order]int{}
+	for _, i := range w.intents {
+		if w.isRefundOwed(i) && i.provider() == "wechat" {
+			owed[i.order]++
+			longest = max(longest, owed[i.order])
+		}
+	}
+	return longest
 }
 
 func (w *world) checkRefundRetries() {

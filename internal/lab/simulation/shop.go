@@ -91,6 +91,8 @@ type view struct {
 	confirmed, closed bool
 	// repeated is what cases report as refunded a second time, possibly under the same refund_id.
 	repeated int64
+	// firstRepeated is the first of those amounts. That case may be about a late first success, which refund_notice has booked.
+	firstRepeated int64
 	// status is that of the event with the highest sequence.
 	status            string
 	sequence          int64
@@ -184,6 +186,7 @@ func (w *world) applyEvent(s *shop, e event) {
 	case "case_opened":
 		if p.Kind == "refunded_twice" {
 			o.view.repeated += p.Detail.Amount
+			o.view.firstRepeated = cmp.Or(o.view.firstRepeated, p.Detail.Amount)
 		}
 		p.name = w.newName("case")
 		s.inbox = append(s.inbox, &p.reportedCase)
@@ -219,7 +222,8 @@ func (w *world) checkShop(o *order, recorded response) {
 	if !o.view.confirmed || len(o.payments()) != 1 {
 		return // the order's totals leave out extra payments
 	}
-	if booked := sum(o.view.refunds); booked != recorded.Refunded && booked+o.view.repeated != recorded.Refunded {
+	explained := []int64{0, o.view.repeated, o.view.repeated - o.view.firstRepeated}
+	if booked := sum(o.view.refunds); !slices.Contains(explained, recorded.Refunded-booked) {
 		w.violateOrderf(o, "shop_state/refund", "%s has refunded %d; the shop has booked %d", o, recorded.Refunded, booked)
 	}
 	if booked := sum(o.view.disputes); booked != recorded.Disputed {
