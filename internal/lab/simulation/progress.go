@@ -147,7 +147,13 @@ func (w *world) checkBuyerCanPay(o *order, passed time.Duration) {
 	}
 	isBeingDebited := slices.ContainsFunc(o.trades, func(t *trade) bool { return t.debiting || t.Payable && t.debit != nil })
 	if i.last.wantsSameKey() && i.last.Problem != "out_of_stock" && (i.last.Problem != "charge_in_progress" || !isBeingDebited) {
-		w.violateOrderf(o, "buyer_blocked/"+i.provider(), "%s still gets %s, %s after the faults", i.name, i.last, passed)
+		cause := i.provider()
+		if i.last.Problem == "charge_in_progress" && slices.ContainsFunc(listCases(o.shop.installation), func(c reportedCase) bool {
+			return c.Kind == "earlier_payment" && c.ResolvedAt == nil && c.Merchant == o.shop.name && c.OrderID == o.id
+		}) {
+			cause = "earlier_payment" // That attempt blocks the order, whichever provider the buyer tries next.
+		}
+		w.violateOrderf(o, "buyer_blocked/"+cause, "%s still gets %s, %s after the faults", i.name, i.last, passed)
 	}
 }
 
