@@ -313,3 +313,13 @@ func TestALostRetryOfAFailedRefundBelongsToThatRefund(t *testing.T) {
 		"which a dashboard refund lacks": then(failed, step{fmt.Sprintf(report, `'other'`), "applied"}, step{status, "failed"}),
 	})
 }
+
+func TestRefundThatAWebhookFailsBeforeItsResponseOpensACase(t *testing.T) {
+	t.Parallel()
+	runScenarios(t, map[string][]step{
+		"the response is never stored": then(codeShown, step{`test.event('paid')`, "applied"},
+			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 400)`, "claimed"},
+			step{`test.event('refund_failed', jsonb_build_object('refund_number', number)) FROM payments.movements WHERE kind = 'refund'`, "applied"},
+			step{`test.summary()`, "paid 0; charge succeeded, refund returned; case refund_failed"}),
+	})
+}

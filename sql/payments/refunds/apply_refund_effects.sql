@@ -19,7 +19,9 @@ BEGIN
             PERFORM 1 FROM payments.recoveries AS r WHERE r.detected_at > p_before.updated_at;
             v_before := CASE WHEN FOUND THEN 'processing' ELSE 'failed' END;
         END IF;
-        PERFORM payments.settle_refund(p_refund => p_after, p_before => v_before, p_unattended => p_evidence.unattended);
+        -- A webhook can come first, while the request that is still open ends in 504.
+        PERFORM payments.settle_refund(p_refund => p_after, p_before => v_before,
+                                       p_unattended => p_evidence.unattended OR p_evidence.source = 'webhook');
     END IF;
     IF p_evidence.undelivered AND p_after.status = 'pending' THEN
         PERFORM payments.open_refund_case(p_refund => p_after, p_kind => 'refund_undelivered', p_code => p_evidence.code);
