@@ -158,7 +158,8 @@ func (w *world) findDiscrepancies(o *order, recorded response) (found []discrepa
 	if t == nil {
 		return found
 	}
-	if t.reversed && t.refunded == t.paid && o.view.confirmed {
+	returnedByStaff := t.bounced && t.staffRefunded // after payonce's own refund had failed
+	if t.reversed && t.refunded == t.paid && o.view.confirmed && !returnedByStaff {
 		cases := []string{"refunded_at_provider"}
 		if !w.lostAt.IsZero() {
 			cases = append(cases, "unverified_payment") // the extra payment was found first
