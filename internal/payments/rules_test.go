@@ -3,6 +3,7 @@ package payments_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -310,6 +311,15 @@ func TestALostRetryOfAFailedRefundBelongsToThatRefund(t *testing.T) {
 		"by its derived reference": then(failed,
 			step{fmt.Sprintf(report, `'rf_' || payments.derive_digits('{m,o,r,2}')`), "applied"}, step{status, "succeeded"},
 			step{`test.summary()`, "partially_refunded 300; charge succeeded, refund returned, refund succeeded"}),
+		"reported before the failure": then(refunded,
+			step{fmt.Sprintf(report, `'rf_' || payments.derive_digits('{m,o,r,2}')`), "applied"}, failed[len(failed)-1], step{status, "succeeded"},
+			step{`count(*) FROM payments.cases`, "0"}),
+		"while it is pending": then(failed,
+			step{fmt.Sprintf(strings.Replace(report, "partial", "pending", 1), `'rf_' || payments.derive_digits('{m,o,r,2}')`), "applied"},
+			step{status, "pending"}, step{`count(*) FROM payments.cases WHERE resolved_at IS NULL`, "0"}),
+		"an old report that the failed attempt is pending": then(failed,
+			step{`test.event('refund_pending', '{"refund_number": "r", "refund_trade_no": "re_1", "refund_amount": 300}')`, "applied"},
+			step{status, "failed"}),
 		"which a dashboard refund lacks": then(failed, step{fmt.Sprintf(report, `'other'`), "applied"}, step{status, "failed"}),
 	})
 }

@@ -182,6 +182,8 @@ const (
 	EventRefundPartial Event = "refund_partial"
 	EventRefundFull    Event = "refund_full"
 	EventRefundFailed  Event = "refund_failed"
+	// EventRefundPending is a refund of ours without a result yet. Only lists report it, to reveal a refund whose row was lost.
+	EventRefundPending Event = "refund_pending"
 	// EventRefundUndelivered: see Result.Undelivered.
 	EventRefundUndelivered Event = "refund_undelivered"
 	// EventDisputeOpened means that the buyer's bank took the money back, which the merchant may contest. It

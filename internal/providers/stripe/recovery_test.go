@@ -77,3 +77,14 @@ func TestObjectsAreListedWithoutPermissionToReadEvents(t *testing.T) {
 	require.Equal(t, []string{"paid order-1", "refund_failed order-1"}, found)
 	require.Equal(t, ours, s.provider.Query(t.Context(), psp.Trade{TradeNo: "pi_1"}).Mark)
 }
+
+func TestListReportsAPendingRefund(t *testing.T) {
+	t.Parallel()
+	provider, simulator, _ := setup(t, nil)
+	provider.Charge(t.Context(), order("order-1", 1000))
+	require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "stripe", Op: "refund", Fault: "pending"}))
+	require.Equal(t, psp.Pending, provider.Refund(t.Context(), refundOf("r1", 300)).Verdict)
+	found, err := listEvents(t, provider)
+	require.NoError(t, err)
+	require.Equal(t, []string{"paid order-1", "refund_pending order-1"}, found)
+}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	sdk "github.com/stripe/stripe-go/v85"
@@ -21,7 +20,7 @@ func (p *Provider) parseRefund(ctx context.Context, ignored psp.Notification, ob
 	if err := json.Unmarshal(object, refund); err != nil {
 		return ignored, fmt.Errorf("read the refund: %w", err)
 	}
-	if isOpenRefund(refund) {
+	if !isReportable(ctx, refund) {
 		return ignored, nil
 	}
 	n := ignored
@@ -57,7 +56,10 @@ func (p *Provider) parseRefundedCharge(ctx context.Context, ignored psp.Notifica
 		return ignored, lookupError("the refunds of "+charge.PaymentIntent.ID, err)
 	}
 	var reports []psp.Notification
-	for _, refund := range slices.DeleteFunc(refunds, isOpenRefund) {
+	for _, refund := range refunds {
+		if !isReportable(ctx, refund) {
+			continue
+		}
 		report, err := reportRefund(psp.Notification{
 			Key: "webhook:stripe:" + refund.ID + ":" + string(refund.Status), Code: ignored.Code,
 			Number: number, Mark: mark, TradeNo: charge.PaymentIntent.ID, PaidAt: addChargeDetails(psp.Result{}, &charge).PaidAt,
@@ -65,7 +67,9 @@ func (p *Provider) parseRefundedCharge(ctx context.Context, ignored psp.Notifica
 		if err != nil {
 			return ignored, err
 		}
-		reports = append(reports, report)
+		if report.Event != psp.EventOther {
+			reports = append(reports, report)
+		}
 	}
 	if len(reports) == 0 {
 		return ignored, nil
@@ -78,12 +82,24 @@ func isOpenRefund(refund *sdk.Refund) bool {
 	return refund.Status == sdk.RefundStatusPending || refund.Status == sdk.RefundStatusRequiresAction
 }
 
-// reportRefund adds an ended refund to an event of its charge. A refund from the
+// isReportable leaves out an open refund, unless it has a reference of ours and is read after lost commits. It may then be
+// the lost retry of a refund that would otherwise read failed.
+func isReportable(ctx context.Context, refund *sdk.Refund) bool {
+	return !isOpenRefund(refund) || isListing(ctx) && refund.Metadata[metaRefund] != ""
+}
+
+// reportRefund adds a refund to an event of its charge. A refund from the
 // dashboard has no reference of ours and goes by Stripe's id.
 func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, error) {
 	switch refund.Status {
 	case sdk.RefundStatusSucceeded:
 		n.Event = psp.EventRefundPartial
+	case sdk.RefundStatusPending, sdk.RefundStatusRequiresAction:
+		if refund.Metadata[metaOrder] != n.Mark.OrderID {
+			return psp.Notification{Event: psp.EventOther, Key: n.Key}, nil
+		}
+		// The event's own key may be stored already, by a webhook that was ignored.
+		n.Event, n.Key = psp.EventRefundPending, "webhook:stripe:"+refund.ID+":pending"
 	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
 		n.Event, n.Code = psp.EventRefundFailed, cmp.Or(string(refund.FailureReason), string(refund.Status))
 	default:

@@ -15,12 +15,11 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    c_lost_attempts CONSTANT int := 20;
-    v_now     timestamptz := clock_timestamp();
-    v_id      text;
-    v_ref     text;
-    v_attempt int;
-    v_row     payments.movements;
+    v_now    timestamptz := clock_timestamp();
+    v_id     text;
+    v_ref    text;
+    v_failed payments.movements;
+    v_row    payments.movements;
 BEGIN
     -- Where it is free, the provider's reference becomes the refund ID, so that start_refund knows that this refund exists.
     FOREACH v_ref IN ARRAY ARRAY[p_number, 'rf_' || replace(gen_random_uuid()::text, '-', '')] LOOP
@@ -38,21 +37,13 @@ BEGIN
         EXIT WHEN FOUND;
     END LOOP;
 
-    -- A reference that only this installation derives reveals a lost retry of a failed refund. Unless the two are
-    -- linked, that refund still reads failed, and its merchant would refund again.
-    SELECT coalesce(f.retry_of, f.movement_id), f.attempt INTO v_id, v_attempt
-      FROM payments.movements AS f
-     WHERE f.merchant = p_charge.merchant AND f.order_id = p_charge.order_id AND f.of_id = p_charge.movement_id AND f.kind = 'refund'
-       AND f.status = 'failed' AND NOT f.superseded AND f.amount = p_amount
-     ORDER BY f.updated_at DESC
-     LIMIT 1;
-    FOR v_next IN coalesce(v_attempt + 1, 1)..coalesce(v_attempt + c_lost_attempts, 0) LOOP
-        CONTINUE WHEN (p_number = ANY (payments.list_refund_references(
-            p_charge => p_charge, p_refund_id => v_id, p_attempt => v_next, p_prefix => p_prefix))) IS NOT TRUE;
-        v_attempt := v_next;
-        UPDATE payments.movements AS m SET retry_of = v_id, attempt = v_attempt WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id
-        RETURNING m.* INTO v_row;
-        EXIT;
+    FOR v_failed IN
+        SELECT * FROM payments.movements AS f
+         WHERE f.merchant = p_charge.merchant AND f.order_id = p_charge.order_id AND f.of_id = p_charge.movement_id AND f.kind = 'refund'
+           AND f.status = 'failed' AND NOT f.superseded AND f.amount = p_amount
+    LOOP
+        PERFORM payments.link_lost_retries(p_failed => v_failed, p_prefix => p_prefix);
+        SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id;
     END LOOP;
     RETURN v_row;
 END;

@@ -19,6 +19,9 @@ BEGIN
             PERFORM 1 FROM payments.recoveries AS r WHERE r.detected_at > p_before.updated_at;
             v_before := CASE WHEN FOUND THEN 'processing' ELSE 'failed' END;
         END IF;
+        IF p_after.status = 'failed' THEN
+            PERFORM payments.link_lost_retries(p_failed => p_after, p_prefix => p_evidence.prefix);
+        END IF;
         -- A webhook can come first, while the request that is still open ends in 504.
         PERFORM payments.settle_refund(p_refund => p_after, p_before => v_before,
                                        p_unattended => p_evidence.unattended OR p_evidence.source = 'webhook');

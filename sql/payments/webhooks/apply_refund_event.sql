@@ -20,10 +20,14 @@ DECLARE
     v_returned boolean;
 BEGIN
     v_evidence.kind := 'refund';
-    v_evidence.result := CASE WHEN p_event = 'refund_failed' THEN 'returned' WHEN p_event = 'refund_undelivered' THEN 'pending' ELSE 'succeeded' END;
+    v_evidence.result := CASE WHEN p_event = 'refund_failed' THEN 'returned'
+                              WHEN p_event IN ('refund_pending', 'refund_undelivered') THEN 'pending' ELSE 'succeeded' END;
     v_evidence.undelivered := p_event = 'refund_undelivered';
     v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => p_charge);
     v_refund := v_match.refund;
+    IF p_event = 'refund_pending' AND v_match.outcome <> 'unknown_refund' THEN
+        RETURN true; -- It only reveals a lost refund. What is known about a stored one may be newer.
+    END IF;
 
     -- payonce returned this payment for a reason that is lost, such as a cancel of the order.
     v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result = 'succeeded'
