@@ -333,3 +333,15 @@ func TestRefundThatAWebhookFailsBeforeItsResponseOpensACase(t *testing.T) {
 			step{`test.summary()`, "paid 0; charge succeeded, refund returned; case refund_failed"}),
 	})
 }
+
+func TestAttemptStaysDueUntilItsKeyHasAResponse(t *testing.T) {
+	t.Parallel()
+	runScenarios(t, map[string][]step{
+		"the server dies before its second call": {
+			{`test.start('o', 'k', 'alipay', true)`, "claimed"},
+			{`outcome FROM payments.movements AS m,
+				payments.finish_attempt('m', 'k', m.fence, 'o', m.movement_id, '{"result": "declined"}')`, "superseded"},
+			{`due_at IS NOT NULL FROM payments.movements`, "true"},
+		},
+	})
+}

@@ -116,6 +116,10 @@ BEGIN
         PERFORM guard.abandon(p_scope => p_merchant, p_key => p_key, p_fence => p_fence);
         v_result.outcome := 'left_in_doubt';
     ELSE
+        -- If the holder dies before it calls again, the reconciler completes the key.
+        UPDATE payments.movements AS m
+           SET due_at = v_now + interval '5 seconds'
+         WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.fence = p_fence AND m.due_at IS NULL;
         v_result.outcome := 'superseded';
     END IF;
     RETURN v_result;
