@@ -32,7 +32,9 @@ BEGIN
     -- payonce returned this payment for a reason that is lost, such as a cancel of the order.
     v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result = 'succeeded'
                   AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge);
-    IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0 AND payments.is_reversed_by_cancel(p_charge => p_charge) THEN
+    IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0
+        AND payments.is_reversed_by_cancel(p_charge => p_charge)
+    THEN
         -- The rechecks look for a late cancel at the provider. This event reports one before they do, unless a known refund explains it.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
