@@ -42,9 +42,11 @@ BEGIN
         v_returned := v_returned OR NOT FOUND;
     END IF;
     IF v_returned THEN
-        PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'refunded_at_provider')
-           FROM payments.orders AS o
+        PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id AND o.paid_charge_id = p_charge.movement_id;
+        IF FOUND THEN
+            PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'refunded_at_provider');
+        END IF;
     END IF;
 
     IF v_match.outcome = 'unknown_refund' THEN
