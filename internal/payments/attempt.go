@@ -144,10 +144,11 @@ func (a *attempt) evidenceOf(r report) *evidence {
 	m := a.movement
 	e := r.evidence(m)
 	e.FirstRequest = r.call == sendCall && r.Verdict == psp.Succeeded && e.Mark == "" && m.Kind == Charge && !m.sentBefore
+	e.Unattended = a.unattended
 	if r.Verdict == psp.Succeeded || r.Verdict == psp.Pending {
 		return e
 	}
-	e.InFlight, e.Unattended = a.inFlight, a.unattended
+	e.InFlight = a.inFlight
 	if m.movesMoney() {
 		policy := a.policyOf(m)
 		window := policy.ChargeWindow

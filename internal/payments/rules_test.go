@@ -324,13 +324,22 @@ func TestALostRetryOfAFailedRefundBelongsToThatRefund(t *testing.T) {
 	})
 }
 
-func TestRefundThatAWebhookFailsBeforeItsResponseOpensACase(t *testing.T) {
+func TestRefundThatAWebhookFailsOpensACaseIfItsClientHasLeft(t *testing.T) {
 	t.Parallel()
+	const summary = "paid 0; charge succeeded, refund returned"
+	failed := then(codeShown, step{`test.event('paid')`, "applied"},
+		step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 400)`, "claimed"},
+		step{`test.event('refund_failed', jsonb_build_object('refund_number', number)) FROM payments.movements WHERE kind = 'refund'`, "applied"},
+		step{`test.summary()`, summary})
+	reported := step{`test.summary()`, summary + "; case refund_failed"}
 	runScenarios(t, map[string][]step{
-		"the response is never stored": then(codeShown, step{`test.event('paid')`, "applied"},
-			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 400)`, "claimed"},
-			step{`test.event('refund_failed', jsonb_build_object('refund_number', number)) FROM payments.movements WHERE kind = 'refund'`, "applied"},
-			step{`test.summary()`, "paid 0; charge succeeded, refund returned; case refund_failed"}),
+		"the server stores its report late": then(failed,
+			step{`outcome FROM payments.movements AS m, payments.finish_attempt('m', 'k1', m.fence, 'o', 'r', '{"result": "succeeded", "unattended": true}')
+				WHERE m.kind = 'refund'`, "superseded"}, reported),
+		"the server dies": then(failed,
+			step{`guard.abandon('m', 'k1', (SELECT fence FROM guard.inspect('m', 'k1')))`, "true"},
+			step{`test.age('1 minute')`, ""},
+			step{`task FROM payments.claim_due_movement('m', 'o', 'r')`, "query"}, reported),
 	})
 }
 

@@ -22,9 +22,9 @@ BEGIN
         IF p_after.status = 'failed' THEN
             PERFORM payments.link_lost_retries(p_failed => p_after, p_prefix => p_evidence.prefix);
         END IF;
-        -- A webhook can come first, while the request that is still open ends in 504.
-        PERFORM payments.settle_refund(p_refund => p_after, p_before => v_before,
-                                       p_unattended => p_evidence.unattended OR p_evidence.source = 'webhook');
+        PERFORM payments.settle_refund(p_refund => p_after, p_before => v_before, p_unattended => p_evidence.unattended);
+    ELSIF p_evidence.unattended THEN
+        PERFORM payments.report_unseen_failure(p_refund => p_after);
     END IF;
     IF p_evidence.undelivered AND p_after.status = 'pending' THEN
         PERFORM payments.open_refund_case(p_refund => p_after, p_kind => 'refund_undelivered', p_code => p_evidence.code);

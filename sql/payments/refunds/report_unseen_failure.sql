@@ -1,0 +1,28 @@
+-- A webhook can fail a refund while its request is still running. That opens no case, because the client is about to get 402.
+-- This opens it if the request has ended without that response.
+--
+-- The caller has locked the order, and is ending the refund's claim in the client's absence.
+CREATE OR REPLACE FUNCTION payments.report_unseen_failure(p_refund payments.movements)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    -- A refund whose response is stored has the fence 0. One that was in flight or queried got its case from settle_refund.
+    IF (p_refund.kind = 'refund' AND p_refund.status = 'failed' AND p_refund.failure_kind <> 'unsent' AND p_refund.fence <> 0
+        AND NOT p_refund.superseded AND p_refund.request_state <> 'in_flight' AND p_refund.inquiries = 0) IS NOT TRUE
+    THEN
+        RETURN;
+    END IF;
+    PERFORM 1 FROM payments.orders AS o
+      WHERE o.merchant = p_refund.merchant AND o.order_id = p_refund.order_id AND o.paid_charge_id = p_refund.of_id;
+    IF FOUND THEN
+        PERFORM payments.open_refund_case(p_refund => p_refund, p_kind => 'refund_failed', p_code => p_refund.failure_code);
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.report_unseen_failure(payments.movements) IS
+'Internal: opens refund_failed for a failed refund of the order''s payment whose client never got the result.';
