@@ -371,9 +371,9 @@ func TestAccessLog(t *testing.T) {
 	s.upstream.plan("logged-key", []reaction{made, {raw: http11(200, "", "ok")}})
 	s.upstream.plan("logged-cut", []reaction{{cut: true}})
 	for _, one := range []struct{ name, method, body, outcome string }{
-		{"logged-key", http.MethodPost, "card 4242", "claimed"}, {"logged-key", http.MethodPost, "card 4242", "replay"},
+		{"logged-key", http.MethodPost, "card 4242424242424242", "claimed"}, {"logged-key", http.MethodPost, "card 4242424242424242", "replay"},
 		{"logged-key", http.MethodPost, "other", "mismatch"}, {"logged-key", http.MethodGet, "", "unguarded"},
-		{"logged-cut", http.MethodPost, "card 4242", "in_doubt"},
+		{"logged-cut", http.MethodPost, "card 4242424242424242", "in_doubt"},
 	} {
 		_, err := s.perform(t.Context(), one.name, step{method: one.method, body: one.body, header: header})
 		require.NoError(t, err)
@@ -395,7 +395,7 @@ func TestAccessLog(t *testing.T) {
 	var rows string
 	require.NoError(t, s.owner.QueryRow(t.Context(), `SELECT pg_catalog.string_agg(k::text, E'\n')
 	  FROM guard.idempotency_keys AS k`).Scan(&rows))
-	for _, private := range []string{secret, "4242"} {
+	for _, private := range []string{secret, "4242424242424242"} {
 		require.NotContains(t, book.text.String(), private)
 		require.NotContains(t, rows, private)
 	}
@@ -671,7 +671,7 @@ func TestTrace(t *testing.T) {
 		"Idempotency-Key": {"traced"}, "Traceparent": {"00-" + traceID + "-" + client + "-01"},
 		"Authorization": {"Bearer sk_live_4711"},
 	}
-	got, err := s.send(t.Context(), "traced", http.MethodPost, "/json?card=4242", `{"card":"4242"}`, header)
+	got, err := s.send(t.Context(), "traced", http.MethodPost, "/json?card=4242424242424242", `{"card":"4242424242424242"}`, header)
 	require.NoError(t, err)
 	require.Equal(t, http.StatusCreated, got.status, got.body)
 
@@ -689,7 +689,7 @@ func TestTrace(t *testing.T) {
 	require.Equal(t, "00-"+traceID+"-"+ids["HTTP POST"]+"-01", s.upstream.requests("traced")[0].header.Get("Traceparent"))
 	require.Equal(t, traceID, book.lines(t, "request", 1)[0]["trace_id"])
 	spans := fmt.Sprintf("%+v", memory.GetSpans())
-	for _, private := range []string{"sk_live_4711", "4242", `"traced"`} {
+	for _, private := range []string{"sk_live_4711", "4242424242424242", `"traced"`} {
 		require.NotContains(t, spans, private)
 		require.NotContains(t, book.text.String(), private)
 	}
