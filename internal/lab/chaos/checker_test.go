@@ -122,7 +122,6 @@ func TestRefundFailedWebhookNeedsAFailedRefund(t *testing.T) {
 	require.True(t, e.excuseRefundFailed(paidOnce+" refund_failed failed", 1))
 }
 
-// Neither order's confirmation was delivered, and only the one that is paid twice lost commits.
 // After a crash, a window waits up to 10 seconds for a server that has stopped. Its webhook is sent only then.
 func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 	t.Parallel()
@@ -139,6 +138,7 @@ func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 	require.Empty(t, checkAfter("SELECT payments.add_recovery(detected_at, since) FROM payments.recoveries"))
 }
 
+// Neither order's confirmation was delivered, and only the one that is paid twice lost commits.
 func TestLostCommitsExcuseOneOrderAndNoDoublePayment(t *testing.T) {
 	t.Parallel()
 	e := inventEvidence(t, pgtest.New(t).Conn(t), openCaseSQL("oversold", paidTwice, "A"), "")
