@@ -380,6 +380,13 @@ func (h *harness) exec(sql string, args ...any) {
 	require.NoError(h.t, err)
 }
 
+// execOnEachNode is exec for the recovery state, which each Citus worker keeps for itself.
+func (h *harness) execOnEachNode(sql string) {
+	h.t.Helper()
+	h.exec(sql)
+	h.exec("SELECT payments.run_on_workers($1)", sql)
+}
+
 // stock sets the pieces of a sku.
 func (h *harness) stock(sku string, onHand int) {
 	h.t.Helper()

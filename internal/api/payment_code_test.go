@@ -138,14 +138,14 @@ func TestCancelThatTheDatabaseLostIsNoticed(t *testing.T) {
 			p.expect(p.tap("lost"), http.StatusGatewayTimeout)
 			p.advance(65 * time.Second)
 			p.exec("TRUNCATE payments.orders, payments.movements, guard.idempotency_keys CASCADE")
-			p.exec("SELECT guard.mark_loss(now() - interval '1 minute')")
+			p.execOnEachNode("SELECT guard.mark_loss(now() - interval '1 minute')")
 
 			p.payMethod = next
 			p.complete()
 			p.expectOrder("status", "paid")
 			p.runLateWork()
 			p.exec("SELECT payments.end_recovery()")
-			p.exec("UPDATE payments.recoveries SET detected_at = detected_at - interval '11 minutes'")
+			p.execOnEachNode("UPDATE payments.recoveries SET detected_at = detected_at - interval '11 minutes'")
 			p.advance(11 * time.Minute)
 			p.expectLedger("charge 1000", "refund 1000")
 			p.expectOrder("status", "refunded")

@@ -99,7 +99,7 @@ func TestRefundIsQueuedInAWindowAndQueriedBeforeItIsSent(t *testing.T) {
 			p.age(time.Hour)
 			p.exec("DELETE FROM payments.movements WHERE kind = 'refund'")
 			p.exec("DELETE FROM guard.idempotency_keys")
-			p.exec("SELECT guard.mark_loss(now() - interval '20 minutes')")
+			p.execOnEachNode("SELECT guard.mark_loss(now() - interval '20 minutes')")
 			p.expect(p.refund("k1", "R1"), http.StatusCreated)
 			p.expect(p.refund(refundID, refundID), http.StatusCreated, "status", "pending")
 			require.Equal(t, 2, p.calls("refund"))
