@@ -212,8 +212,8 @@ func chargeOf(order operator.Order, id string) operator.Movement {
 	return operator.Movement{}
 }
 
-// chooseRefundID makes a refund the retry of a failed one of its amount that has an open case. Under a new ID,
-// a retry by the shop itself would refund the buyer a second time.
+// chooseRefundID makes a refund the retry of a failed one of its amount, first of one with an open case. Under a
+// new ID, a retry by the shop itself would refund the buyer a second time.
 func chooseRefundID(order operator.Order, formID string, amount int64) string {
 	if made, ok := refundOf(order, formID); ok {
 		return made.RefundID
@@ -222,6 +222,12 @@ func chooseRefundID(order operator.Order, formID string, amount int64) string {
 		id, _ := one.Detail["refund_id"].(string)
 		if failed, ok := refundOf(order, id); ok && one.Kind == "refund_failed" && one.ResolvedAt == nil && failed.Amount == amount {
 			return id
+		}
+	}
+	for _, refund := range order.Refunds {
+		ofPayment := order.PaidChargeID != nil && refund.ChargeID == *order.PaidChargeID
+		if ofPayment && refund.Status == "failed" && !refund.Superseded && refund.Amount == amount {
+			return refund.RefundID
 		}
 	}
 	return formID

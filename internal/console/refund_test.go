@@ -47,11 +47,16 @@ const refundOfTheShop = `{"order_id":"order-1","refund_id":"r1","amount":200}`
 // failRefund leaves order-1 with the shop's failed refund and an open case about it.
 func (h *harness) failRefund() {
 	h.t.Helper()
-	require.NoError(h.t, h.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "refund", Fault: "low_balance"}))
-	require.Equal(h.t, http.StatusPaymentRequired, h.post("/v1/refunds", "first", refundOfTheShop))
+	h.declineRefund()
 	_, err := h.conn.Exec(h.t.Context(), `SELECT payments.open_case('shop', 'refund_failed', 'order-1', $1, 'r1', '{"refund_id": "r1", "amount": 200}')`,
 		h.one(`SELECT paid_charge_id FROM payments.orders`))
 	require.NoError(h.t, err)
+}
+
+func (h *harness) declineRefund() {
+	h.t.Helper()
+	require.NoError(h.t, h.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "refund", Fault: "low_balance"}))
+	require.Equal(h.t, http.StatusPaymentRequired, h.post("/v1/refunds", "first", refundOfTheShop))
 }
 
 func TestFailedRefundIsNotToBeRepaidWhileItsRetryIsInDoubt(t *testing.T) {
@@ -92,18 +97,23 @@ func TestTwoOperatorsDoNotMakeTheSameRefund(t *testing.T) {
 
 func TestRefundForAFailedOneIsItsRetry(t *testing.T) {
 	t.Parallel()
-	h := setup(t)
-	ann := h.ann()
-	h.paidOrder(ann, "order-1")
-	h.failRefund()
+	for name, fail := range map[string]func(*harness){"with a case": (*harness).failRefund, "declined with 402": (*harness).declineRefund} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := setup(t)
+			ann := h.ann()
+			h.paidOrder(ann, "order-1")
+			fail(h)
 
-	confirm := ann.fill(ann.get("/console/order?id=order-1"), "2")
-	for range 2 {
-		require.Contains(t, ann.submit(confirm, "/console/refund", nil).text(), "¥2.00 was refunded.")
+			confirm := ann.fill(ann.get("/console/order?id=order-1"), "2")
+			for range 2 {
+				require.Contains(t, ann.submit(confirm, "/console/refund", nil).text(), "¥2.00 was refunded.")
+			}
+			require.Equal(t, http.StatusConflict, h.post("/v1/refunds", "shops-own-retry", refundOfTheShop))
+			require.Equal(t, "1 200", h.refunds())
+			require.Equal(t, "0", h.one(`SELECT count(*)::text FROM payments.cases WHERE resolved_at IS NULL`))
+		})
 	}
-	require.Equal(t, http.StatusConflict, h.post("/v1/refunds", "shops-own-retry", refundOfTheShop))
-	require.Equal(t, "1 200", h.refunds())
-	require.Equal(t, "0", h.one(`SELECT count(*)::text FROM payments.cases WHERE resolved_at IS NULL`))
 }
 
 // However often one form is sent, it gives the money back once.
