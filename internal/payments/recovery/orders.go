@@ -19,7 +19,8 @@ const (
 	// dueLookupTime bounds the look-up that precedes the reconciler's work on an order.
 	dueLookupTime = 10 * time.Second
 
-	planLookupSQL   = `SELECT payments.plan_lookup(p_merchant => $1::text, p_order_id => $2::text, p_hold => nullif($3::interval, '0'))`
+	planLookupSQL   = `SELECT payments.plan_lookup(p_merchant => $1::text, p_order_id => $2::text, p_hold => nullif($3::interval, '0'),
+       p_prefixes => $4::jsonb)`
 	recordLookupSQL = `SELECT payments.record_lookup(p_merchant => $1::text, p_order_id => $2::text, p_detected_at => $3::timestamptz,
        p_unchecked => $4::text[], p_error => nullif($5::text, ''))`
 )
@@ -71,6 +72,7 @@ type lookupPlan struct {
 	Money     money.Money
 	Unchecked []string // nil: all
 	Charges   []*payments.MovementRow
+	Refunds   []retriableRefund
 }
 
 // LookUp asks the providers about an order, which the database need not know, and adopts its
@@ -102,7 +104,8 @@ func (r *Recovery) prepare(ctx context.Context, order orderLookup) (lookupPlan, 
 	}
 	for checkedIn := false; ; checkedIn = true {
 		var plan lookupPlan
-		if err := r.service.PatientDatabase().QueryRow(ctx, planLookupSQL, order.merchant, order.orderID, hold).Scan(&plan); err != nil {
+		err := r.service.PatientDatabase().QueryRow(ctx, planLookupSQL, order.merchant, order.orderID, hold, r.service.NumberPrefixes()).Scan(&plan)
+		if err != nil {
 			return plan, err
 		}
 		window := plan.Window

@@ -35,12 +35,6 @@ type orderSearch struct {
 	failure string // of the last call that failed
 }
 
-type foundRefund struct {
-	psp.Notification
-
-	account, provider string
-}
-
 func (o *orderSearch) run(ctx context.Context, installation string) {
 	account := o.service.AccountOf(o.merchant)
 	lost := payments.Movement{Kind: payments.Charge, OrderID: o.orderID, Money: cmp.Or(o.plan.Money, o.price), Merchant: o.merchant, Account: account}
@@ -186,10 +180,10 @@ func (o *orderSearch) noteFailure(provider, reason string) {
 	o.failure = provider + ": " + reason
 }
 
-// query notes a payment under the reference of m. InDoubt: the provider did not say.
-func (o *orderSearch) query(ctx context.Context, m payments.Movement, derived bool) psp.Verdict {
+// queryStatus asks about a charge or refund within the provider's rate limit, and reports whether it got an answer.
+func (o *orderSearch) queryStatus(ctx context.Context, m payments.Movement) (psp.Result, bool) {
 	if !o.awaitTurn(ctx, m) {
-		return psp.InDoubt
+		return psp.Result{}, false
 	}
 	began := time.Now()
 	found := o.service.QueryStatus(ctx, m)
@@ -197,6 +191,14 @@ func (o *orderSearch) query(ctx context.Context, m payments.Movement, derived bo
 	o.pacerOf(m.Account, m.Provider).observe(ctx, began, responded)
 	if !responded {
 		o.noteFailure(m.Provider, cmp.Or(strings.TrimSpace(found.Code+" "+found.Message), fmt.Sprint(found.Err)))
+	}
+	return found, responded
+}
+
+// query notes a payment under the reference of m. InDoubt: the provider did not say.
+func (o *orderSearch) query(ctx context.Context, m payments.Movement, derived bool) psp.Verdict {
+	found, responded := o.queryStatus(ctx, m)
+	if !responded {
 		return psp.InDoubt
 	}
 	if found.Mark.ChargeID == "" && derived { // only this installation derives that reference
@@ -213,25 +215,4 @@ func (o *orderSearch) query(ctx context.Context, m payments.Movement, derived bo
 		return psp.InDoubt
 	}
 	return psp.Succeeded
-}
-
-func (o *orderSearch) listRefunds(ctx context.Context, charge payments.Movement) bool {
-	lister, ok := o.service.Adapter(charge.Account, charge.Provider).(psp.RefundLister)
-	if !ok {
-		return true
-	}
-	if !o.awaitTurn(ctx, charge) {
-		return false
-	}
-	refunds, err := lister.ListRefunds(ctx, charge.Trade())
-	if err != nil {
-		o.log.WarnContext(ctx, "could not list the refunds of a payment, will retry", "provider", charge.Provider, "order_id", charge.OrderID, "error", err)
-		o.noteFailure(charge.Provider, err.Error())
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, refund := range refunds {
-		o.refunds = append(o.refunds, foundRefund{refund, charge.Account, charge.Provider})
-	}
-	return err == nil
 }

@@ -182,7 +182,7 @@ const (
 	EventRefundPartial Event = "refund_partial"
 	EventRefundFull    Event = "refund_full"
 	EventRefundFailed  Event = "refund_failed"
-	// EventRefundPending is a refund of ours without a result yet. Only lists report it, to reveal a refund whose row was lost.
+	// EventRefundPending is a refund of ours without a result yet. Only a recovery reports it, to reveal a lost request.
 	EventRefundPending Event = "refund_pending"
 	// EventRefundUndelivered: see Result.Undelivered.
 	EventRefundUndelivered Event = "refund_undelivered"

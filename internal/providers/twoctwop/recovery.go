@@ -32,11 +32,11 @@ func (p *Provider) ListRefunds(ctx context.Context, trade psp.Trade) ([]psp.Noti
 	if err != nil || (list.RespCode != resultSuccess && list.RespCode != resultNoTransaction) {
 		return nil, lookupError(err, list.RespCode)
 	}
-	events := map[psp.Verdict]psp.Event{psp.Succeeded: psp.EventRefundPartial, psp.Terminal: psp.EventRefundFailed}
+	events := map[psp.Verdict]psp.Event{psp.Succeeded: psp.EventRefundPartial, psp.Terminal: psp.EventRefundFailed, psp.Pending: psp.EventRefundPending}
 	var refunds []psp.Notification
 	for _, made := range list.RefundList.Records {
-		event, classifyRefundStatus := events[statuses[made.Status]]
-		if !classifyRefundStatus {
+		event, known := events[statuses[made.Status]]
+		if !known || event == psp.EventRefundPending && made.UserDefined1 == "" {
 			continue
 		}
 		amount, err := made.Amount.money(trade.Money.Currency)

@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/twoctwop"
 )
 
-func TestListRefundsReportsThoseThatEnded(t *testing.T) {
+func TestListRefundsReportsEachState(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
 	provider.Charge(t.Context(), order("order1", 1000))
@@ -26,7 +26,7 @@ func TestListRefundsReportsThoseThatEnded(t *testing.T) {
 	for _, n := range refunds {
 		found = append(found, fmt.Sprintf("%s %s %d", n.RefundID, n.Event, n.Refunded.Amount))
 	}
-	require.Equal(t, []string{"done refund_partial 100", "failed refund_failed 300"}, found)
+	require.Equal(t, []string{"done refund_partial 100", "open refund_pending 200", "failed refund_failed 300"}, found)
 
 	payment := provider.Query(t.Context(), psp.Trade{Number: "order1"})
 	require.Equal(t, ours, payment.Mark)

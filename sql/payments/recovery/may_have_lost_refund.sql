@@ -1,5 +1,5 @@
 -- Decides whether a lost request may have refunded this payment, so that the provider must be asked before a refund is sent.
--- That outlasts the recovery window: no list restores a pending refund, and Stripe forgets its idempotency keys.
+-- That outlasts the recovery window: not every provider lists refunds, and Stripe forgets its idempotency keys.
 -- A charge from the window counts too, because it may be a lost one that was stored again.
 CREATE OR REPLACE FUNCTION payments.may_have_lost_refund(p_charge payments.movements)
 RETURNS boolean

@@ -25,8 +25,12 @@ BEGIN
     v_evidence.undelivered := p_event = 'refund_undelivered';
     v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => p_charge);
     v_refund := v_match.refund;
-    IF p_event = 'refund_pending' AND v_match.outcome <> 'unknown_refund' THEN
-        RETURN true; -- It only reveals a lost refund. What is known about a stored one may be newer.
+    -- This event only reveals a lost request: a new refund, or the retry of one that the provider had not accepted under
+    -- this reference. What is known about any other refund may be newer.
+    IF p_event = 'refund_pending' AND v_match.outcome <> 'unknown_refund'
+        AND (v_refund.failure_kind IN ('unsent', 'refused') AND NOT v_refund.spent) IS NOT TRUE
+    THEN
+        RETURN true;
     END IF;
 
     -- payonce returned this payment for a reason that is lost, such as a cancel of the order.

@@ -1,0 +1,75 @@
+package api_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// loseRetry runs a retry of refund R1, puts the database back to where it was before, and looks the order up.
+func (p *purchase) loseRetry(retry func()) {
+	p.t.Helper()
+	p.deliver(p.takeWebhooks())
+	var backup, merchant string
+	err := p.owner.QueryRow(p.t.Context(), "SELECT jsonb_agg(m)::text, min(merchant) FROM payments.movements AS m WHERE kind = 'refund'").Scan(&backup, &merchant)
+	require.NoError(p.t, err)
+	retry()
+	p.takeWebhooks()
+	p.exec("DELETE FROM payments.movements WHERE kind = 'refund'")
+	p.exec("INSERT INTO payments.movements SELECT * FROM jsonb_populate_recordset(NULL::payments.movements, $1::jsonb)", backup)
+	p.exec("UPDATE payments.orders SET refunded = 0, status = 'paid'")
+	p.exec("UPDATE payments.cases SET resolved_at = NULL")
+	p.exec("DELETE FROM guard.idempotency_keys")
+	p.exec("SELECT payments.open_recovery(now())")
+	lookup, err := p.served.Recovery.LookUp(p.t.Context(), merchant, "order1", false)
+	require.NoError(p.t, err)
+	require.Empty(p.t, lookup.Unchecked)
+}
+
+func TestRecoveryFindsTheLostRetryOfARefund(t *testing.T) {
+	t.Parallel()
+	refuse := func(p *purchase) {
+		p.fail("refund", "decline", 1)
+		p.expect(p.refund("k1", "R1"), http.StatusPaymentRequired)
+	}
+	bounce := func(p *purchase) { p.failRefund("k1") }
+	lackFunds := func(p *purchase) {
+		p.fail("refund", "low_balance", 1)
+		p.expect(p.refund("k1", "R1"), http.StatusPaymentRequired)
+	}
+	for name, test := range map[string]struct {
+		methods []payMethod
+		fail    func(*purchase)
+		status  string
+	}{
+		"refused, then paid":    {buyerMethods, refuse, "succeeded"},
+		"refused, then pending": {delayedRefundMethods, refuse, "pending"},
+		// Stripe accepts a refund without funds.
+		"no funds, then paid":    {[]payMethod{alipayQR, wechatQR, twoctwopHosted}, lackFunds, "succeeded"},
+		"no funds, then pending": {[]payMethod{wechatQR, twoctwopHosted}, lackFunds, "pending"},
+		"bounced, then paid":     {delayedRefundMethods, bounce, "succeeded"},
+		"bounced, then pending":  {delayedRefundMethods, bounce, "pending"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			forEachMethod(t, test.methods, func(t *testing.T, p *purchase) {
+				p.complete()
+				test.fail(p)
+				p.loseRetry(func() {
+					p.advance(2 * time.Minute)
+					if test.status == "pending" {
+						p.fail("refund", "pending", 1)
+					}
+					p.expect(p.refund("k2", "R1"), http.StatusCreated)
+				})
+				p.expect(p.get("/v1/refunds/R1"), http.StatusOK, "status", test.status)
+				p.expectOrder("refunded", map[string]int{"succeeded": 300}[test.status])
+				p.expectCases()
+				require.Zero(t, p.sum("SELECT count(*) FROM payments.movements WHERE status = 'pending' AND due_at IS NULL"))
+				require.Equal(t, 2, p.calls("refund"))
+			})
+		})
+	}
+}

@@ -1,0 +1,84 @@
+package recovery
+
+import (
+	"context"
+	"slices"
+
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// retriableRefund is a refund that has not succeeded, and so may have been retried in the lost period.
+type retriableRefund struct {
+	Row *payments.MovementRow
+	// Retries has the possible references of each later attempt.
+	Retries [][]string
+}
+
+type foundRefund struct {
+	psp.Notification
+
+	account, provider string
+}
+
+// listRefunds notes the refunds of a payment that the database may lack, and reports whether the provider responded.
+func (o *orderSearch) listRefunds(ctx context.Context, charge payments.Movement) bool {
+	lister, ok := o.service.Adapter(charge.Account, charge.Provider).(psp.RefundLister)
+	if !ok {
+		// A required event list reports every refund.
+		list, _ := o.findEventList(charge.Account, charge.Provider)
+		return list.required || !slices.ContainsFunc(o.plan.Refunds, func(refund retriableRefund) bool {
+			return refund.Row.ChargeID == charge.ID && !o.searchRetries(ctx, charge, refund)
+		})
+	}
+	if !o.awaitTurn(ctx, charge) {
+		return false
+	}
+	refunds, err := lister.ListRefunds(ctx, charge.Trade())
+	if err != nil {
+		o.log.WarnContext(ctx, "could not list the refunds of a payment, will retry", "provider", charge.Provider, "order_id", charge.OrderID, "error", err)
+		o.noteFailure(charge.Provider, err.Error())
+	}
+	o.noteRefunds(charge, refunds...)
+	return err == nil
+}
+
+// searchRetries follows a refund from one attempt to the next, and reports whether the provider responded. Without
+// it, a refund whose retry was paid would read failed, and its merchant would refund again.
+func (o *orderSearch) searchRetries(ctx context.Context, charge payments.Movement, refund retriableRefund) bool {
+	events := map[psp.Verdict]psp.Event{psp.Succeeded: psp.EventRefundPartial, psp.Pending: psp.EventRefundPending, psp.Terminal: psp.EventRefundFailed}
+	m := refund.Row.Movement()
+	m.Parent, m.TradeNo = &charge, ""
+	for attempt, references := range append([][]string{{m.Number}}, refund.Retries...) {
+		// The stored attempt may have used up its reference without the provider's query saying so.
+		spent := attempt == 0
+		for _, m.Number = range slices.Compact(references) {
+			found, responded := o.queryStatus(ctx, m)
+			if !responded {
+				return found.TradeNo != "" // A refund of another amount has this reference; asking again would not change that.
+			}
+			if event, exists := events[found.Verdict]; exists {
+				o.noteRefunds(charge, psp.Notification{
+					Event: event, Key: "webhook:" + m.Provider + ":" + charge.Number + ":" + m.Number + ":" + string(event), Code: found.Code,
+					Number: charge.Number, Mark: charge.Trade().Mark, RefundID: m.Number, RefundTradeNo: found.TradeNo, Refunded: m.Money,
+				})
+			}
+			if found.Verdict == psp.Succeeded || found.Verdict == psp.Pending {
+				return true
+			}
+			spent = spent || found.Spent
+		}
+		if !spent {
+			break
+		}
+	}
+	return true
+}
+
+func (o *orderSearch) noteRefunds(charge payments.Movement, refunds ...psp.Notification) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, refund := range refunds {
+		o.refunds = append(o.refunds, foundRefund{refund, charge.Account, charge.Provider})
+	}
+}
