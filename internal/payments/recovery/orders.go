@@ -19,7 +19,7 @@ const (
 	// dueLookupTime bounds the look-up that precedes the reconciler's work on an order.
 	dueLookupTime = 10 * time.Second
 
-	planLookupSQL   = `SELECT payments.plan_lookup(p_merchant => $1::text, p_order_id => $2::text, p_hold => nullif($3::interval, '0'),
+	planLookupSQL = `SELECT payments.plan_lookup(p_merchant => $1::text, p_order_id => $2::text, p_hold => nullif($3::interval, '0'),
        p_prefixes => $4::jsonb)`
 	recordLookupSQL = `SELECT payments.record_lookup(p_merchant => $1::text, p_order_id => $2::text, p_detected_at => $3::timestamptz,
        p_unchecked => $4::text[], p_error => nullif($5::text, ''))`

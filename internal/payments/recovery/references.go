@@ -10,7 +10,10 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-const claimReferenceLookupSQL = `SELECT coalesce(payments.claim_reference_lookup(p_done => nullif($1::text, '')::jsonb)::text, '')`
+const (
+	claimReferenceLookupSQL = `SELECT coalesce(payments.claim_reference_lookup(p_done => nullif($1::text, '')::jsonb)::text, '')`
+	findReferenceOwnerSQL   = `SELECT payments.find_reference_owner(p_number => $1::text, p_prefix => $2::text, p_order_id => $3::text, p_attempts => $4::int)`
+)
 
 // referenceLookup is a payment or refund that only a statement line names.
 type referenceLookup struct {
@@ -66,6 +69,11 @@ func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (b
 			named.Number = found.Mark.ChargeID
 		}
 		var err error
+		if charge.ID == "" && found.Mark.ChargeID == "" {
+			if found.Mark, err = r.deriveMark(ctx, line); err != nil {
+				return false, err
+			}
+		}
 		if charge, err = r.service.AdoptPayment(ctx, named, found); err != nil {
 			return false, err
 		}
@@ -89,4 +97,22 @@ func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (b
 		refund.RefundTradeNo = found.TradeNo
 	}
 	return true, r.applyFound(ctx, line.Account, line.Provider, refund)
+}
+
+// deriveMark stands in for a mark that the provider omits. It is empty unless this installation derived the line's reference.
+func (r *Recovery) deriveMark(ctx context.Context, line referenceLookup) (psp.Mark, error) {
+	prefix := r.service.NumberPrefixes()[line.Account]
+	orderID := r.service.Adapter(line.Account, line.Provider).Numbers("").GuessOrderID(prefix, line.Number)
+	if orderID == "" {
+		return psp.Mark{}, nil
+	}
+	var merchant string
+	if err := r.service.PatientDatabase().QueryRow(ctx, findReferenceOwnerSQL, line.Number, prefix, orderID, maxOrdinal).Scan(&merchant); err != nil {
+		return psp.Mark{}, fmt.Errorf("find the owner of reference %s: %w", line.Number, err)
+	}
+	installation, err := r.service.InstallationID(ctx)
+	if err != nil || merchant == "" {
+		return psp.Mark{}, err
+	}
+	return psp.Mark{ChargeID: payments.NewChargeID(installation, prefix, merchant, orderID, ""), OrderID: orderID}, nil
 }

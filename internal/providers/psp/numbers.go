@@ -33,6 +33,16 @@ func (n Numbers) For(prefix, orderID, chargeID string) (first, stem string) {
 	return first, stem[:min(len(stem), n.Max-len(n.Separator)-suffixLength)] + n.Separator
 }
 
+// GuessOrderID returns the order ID that a derived reference contains, unless For has cleaned or cut it. It is empty
+// if the reference has another form.
+func (n Numbers) GuessOrderID(prefix, reference string) string {
+	stem, hasPrefix := strings.CutPrefix(reference[:max(len(reference)-suffixLength, 0)], prefix)
+	if orderID, hasSeparator := strings.CutSuffix(stem, n.Separator); hasPrefix && hasSeparator {
+		return orderID
+	}
+	return ""
+}
+
 // cleaned removes the characters that the provider does not accept.
 func (n Numbers) cleaned(number string) string {
 	return strings.Map(func(r rune) rune {
