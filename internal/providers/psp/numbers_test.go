@@ -55,3 +55,20 @@ func TestMark(t *testing.T) {
 		require.Equal(t, psp.Mark{}, psp.ParseMark(other))
 	}
 }
+
+func TestGuessOrderID(t *testing.T) {
+	t.Parallel()
+	rule := psp.Numbers{Min: 1, Max: 64, Also: "_-", Separator: "_"}
+	random := rand.New(rand.NewPCG(3, 4))
+	for range 2000 {
+		id := make([]byte, 1+random.IntN(55))
+		for i := range id {
+			id[i] = "p1aZ_-"[random.IntN(6)]
+		}
+		_, stem := rule.For("p1", string(id), charge)
+		require.Equal(t, string(id), rule.GuessOrderID("p1", stem+"abcdef"))
+	}
+	for _, other := range []string{"", "p1", "p1_abcdef", "p1order-abcdef", "p2order_abcdef", "p1order_abc"} {
+		require.Empty(t, rule.GuessOrderID("p1", other), other)
+	}
+}

@@ -1,0 +1,38 @@
+package api_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pspsim"
+)
+
+// A statement line names a payment whose row and webhook are lost, and Alipay's query has no mark.
+func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct{ merchant, status string }{
+		"derived for the merchant": {"", "paid"},
+		"derived for another one":  {"-renamed", "processing"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPurchase(t, alipayLink)
+			p.simulator.SetWalletRules(pspsim.WalletRules{OmitPassback: true})
+			p.start()
+			p.chargeBy("second", alipayQR)
+			p.act("pay")
+			p.takeWebhooks()
+			var number string
+			err := p.owner.QueryRow(t.Context(), "DELETE FROM payments.movements WHERE number <> order_id RETURNING number").Scan(&number)
+			require.NoError(t, err)
+			p.exec("UPDATE payments.api_keys SET merchant = merchant || $1", test.merchant)
+
+			p.exec("SELECT payments.request_reference_lookup('', 'alipay', $1, '')", number)
+			p.reconcile()
+			require.Equal(t, 1, p.sum("SELECT count(*) FROM payments.orders WHERE status = $1", test.status))
+			require.Zero(t, p.sum("SELECT count(*) FROM payments.reference_lookups WHERE due_at IS NOT NULL"))
+			p.expectCases()
+		})
+	}
+}
