@@ -8,9 +8,19 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_row payments.movements;
+    v_row    payments.movements;
+    v_charge payments.movements;
 BEGIN
     SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.kind = p_kind;
+    IF NOT FOUND AND p_kind = 'refund' AND starts_with(p_movement_id, 'rf_') THEN
+        -- A webhook may have announced a full refund under its charge's digits, before a retry gave it the client's ID.
+        SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = 'ch_' || substr(p_movement_id, 4);
+        SELECT * INTO v_row
+          FROM payments.movements AS m
+         WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = v_charge.movement_id AND m.kind = 'refund'
+           AND m.amount = v_charge.amount AND m.status = 'succeeded'
+         LIMIT 1;
+    END IF;
     IF v_row.superseded THEN
         SELECT * INTO STRICT v_row
           FROM payments.movements AS m

@@ -36,8 +36,10 @@ BEGIN
            AND m.origin = 'external' AND m.amount = p_request.amount AND m.status <> 'failed'
            -- Outside a window, a client's own ID on an external refund gets refund_exists.
            AND (v_recovering OR m.movement_id IS DISTINCT FROM p_request.movement_id)
-           -- A full refund may be known from the payment's state alone.
-           AND (m.number = ANY (v_references) OR m.trade_no = ANY (v_references) OR v_recovering AND m.trade_no IS NULL AND m.amount = p_charge.amount)
+           -- A full refund may be known from the payment's state alone, and then has a made-up reference.
+           -- If the provider has named another reference, it is not this refund.
+           AND (m.number = ANY (v_references) OR m.trade_no = ANY (v_references)
+                OR v_recovering AND m.trade_no IS NULL AND m.amount = p_charge.amount AND starts_with(m.number, 'rf_'))
          LIMIT 1;
         v_row.attempt := v_attempt;
         EXIT WHEN FOUND;

@@ -22,7 +22,9 @@ DECLARE
     v_row    payments.movements;
 BEGIN
     -- Where it is free, the provider's reference becomes the refund ID, so that start_refund knows that this refund exists.
-    FOREACH v_ref IN ARRAY ARRAY[p_number, 'rf_' || replace(gen_random_uuid()::text, '-', '')] LOOP
+    -- A full refund without one is named after its charge, by which get_movement finds it even after adopt_refund has renamed it.
+    FOREACH v_ref IN ARRAY ARRAY[p_number, CASE WHEN p_amount = p_charge.amount THEN 'rf_' || substr(p_charge.movement_id, 4) END,
+                                 'rf_' || replace(gen_random_uuid()::text, '-', '')] LOOP
         CONTINUE WHEN (char_length(v_ref) <= 64) IS NOT TRUE;
         v_id := CASE WHEN v_ref = p_number AND starts_with(v_ref, p_prefix) AND v_ref NOT IN (p_prefix, coalesce(p_trade_no, ''))
                      THEN substr(v_ref, char_length(p_prefix) + 1) ELSE v_ref END;
