@@ -189,6 +189,10 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 			if err == nil && got.Status != http.StatusCreated {
 				t.Logf("%s: %d %s", key, got.Status, got.Body)
 			}
+			// A dump ages. After a day, the Stripe charge that its server never started has expired, and its client is told to use a new key.
+			if c.Key == "charge-running" && got.Status == http.StatusPaymentRequired && strings.Contains(got.Body, "no payment was started") {
+				c.Key = "charge-running-again"
+			}
 			return err == nil && got.Status == http.StatusCreated
 		}, time.Minute, 200*time.Millisecond, key)
 	}
