@@ -3,6 +3,7 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -102,9 +103,10 @@ func (r *Recovery) prepare(ctx context.Context, order orderLookup) (lookupPlan, 
 	if order.isAwaited() {
 		hold = order.within + time.Second
 	}
+	prefixes, _ := json.Marshal(r.service.NumberPrefixes()) // cannot fail for strings
 	for checkedIn := false; ; checkedIn = true {
 		var plan lookupPlan
-		err := r.service.PatientDatabase().QueryRow(ctx, planLookupSQL, order.merchant, order.orderID, hold, r.service.NumberPrefixes()).Scan(&plan)
+		err := r.service.PatientDatabase().QueryRow(ctx, planLookupSQL, order.merchant, order.orderID, hold, string(prefixes)).Scan(&plan)
 		if err != nil {
 			return plan, err
 		}
