@@ -21,7 +21,7 @@ func TestFF33_LockedByACommitThatWaits(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable())
 	db := server.New(t)
-	h := setupOn(t, db.URL, db.AppURL+"&pool_max_conns=20") // five usual lanes: each first call commits by itself
+	h := setupOn(t, db.URL, db.AppURL+"&pool_max_conns=20&pool_min_conns=12") // five usual lanes: each first call commits by itself
 	plain := func(id string) string { return fmt.Sprintf(`{"order_id":%q,"amount":1000,"currency":"CNY"}`, id) }
 	for _, id := range []string{"charged", "clicked", "ended"} {
 		require.Equal(t, http.StatusCreated, h.post("/v1/orders", id, plain(id)).status)
@@ -36,6 +36,8 @@ func TestFF33_LockedByACommitThatWaits(t *testing.T) {
 		"the order's end":       {call{"/v1/charges", "e1", chargeBody("ended", 1000)}, call{"/v1/orders/ended/cancel", "", ""}},
 	}
 	waiting := func() int { return h.sum("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") }
+	// A call waits only a second for its connection, and opening one can take longer on a busy machine.
+	require.Eventually(t, func() bool { return h.pool.Stat().IdleConns() >= 12 }, time.Minute, time.Millisecond)
 	db.LoseStandby(t)
 	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // the database is dropped without it
 
@@ -43,7 +45,8 @@ func TestFF33_LockedByACommitThatWaits(t *testing.T) {
 	defer running.Wait()
 	for _, test := range tests {
 		running.Go(func() {
-			_, _ = h.send(context.WithoutCancel(t.Context()), http.MethodPost, test.first.path, test.first.body, key(test.first.key))
+			got, err := h.send(context.WithoutCancel(t.Context()), http.MethodPost, test.first.path, test.first.body, key(test.first.key))
+			t.Logf("first call %s: %d %s %v", test.first.key, got.status, got.body, err)
 		})
 	}
 	require.Eventually(t, func() bool { return waiting() == len(tests) }, time.Minute, time.Millisecond)
