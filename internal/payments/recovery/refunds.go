@@ -46,7 +46,6 @@ func (o *orderSearch) listRefunds(ctx context.Context, charge payments.Movement)
 // searchRetries follows a refund from one attempt to the next, and reports whether the provider responded. Without
 // it, a refund whose retry was paid would read failed, and its merchant would refund again.
 func (o *orderSearch) searchRetries(ctx context.Context, charge payments.Movement, refund retriableRefund) bool {
-	events := map[psp.Verdict]psp.Event{psp.Succeeded: psp.EventRefundPartial, psp.Pending: psp.EventRefundPending, psp.Terminal: psp.EventRefundFailed}
 	m := refund.Row.Movement()
 	m.Parent, m.TradeNo = &charge, ""
 	for attempt, references := range append([][]string{{m.Number}}, refund.Retries...) {
@@ -57,7 +56,7 @@ func (o *orderSearch) searchRetries(ctx context.Context, charge payments.Movemen
 			if !responded {
 				return found.TradeNo != "" // A refund of another amount has this reference; asking again would not change that.
 			}
-			if event, exists := events[found.Verdict]; exists {
+			if event, exists := found.Verdict.RefundEvent(); exists {
 				o.noteRefunds(charge, psp.Notification{
 					Event: event, Key: "webhook:" + m.Provider + ":" + charge.Number + ":" + m.Number + ":" + string(event), Code: found.Code,
 					Number: charge.Number, Mark: charge.Trade().Mark, RefundID: m.Number, RefundTradeNo: found.TradeNo, Refunded: m.Money,

@@ -202,6 +202,12 @@ const (
 	EventOther Event = "other"
 )
 
+// RefundEvent returns the event that reports a refund with this verdict. False: the verdict shows no refund.
+func (v Verdict) RefundEvent() (Event, bool) {
+	event, exists := map[Verdict]Event{Succeeded: EventRefundPartial, Pending: EventRefundPending, Terminal: EventRefundFailed}[v]
+	return event, exists
+}
+
 // Notification is a verified provider webhook about one payment.
 type Notification struct {
 	Event Event

@@ -32,10 +32,9 @@ func (p *Provider) ListRefunds(ctx context.Context, trade psp.Trade) ([]psp.Noti
 	if err != nil || (list.RespCode != resultSuccess && list.RespCode != resultNoTransaction) {
 		return nil, lookupError(err, list.RespCode)
 	}
-	events := map[psp.Verdict]psp.Event{psp.Succeeded: psp.EventRefundPartial, psp.Terminal: psp.EventRefundFailed, psp.Pending: psp.EventRefundPending}
 	var refunds []psp.Notification
 	for _, made := range list.RefundList.Records {
-		event, known := events[statuses[made.Status]]
+		event, known := statuses[made.Status].RefundEvent()
 		if !known || event == psp.EventRefundPending && made.UserDefined1 == "" {
 			continue
 		}
