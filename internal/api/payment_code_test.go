@@ -153,3 +153,39 @@ func TestCancelThatTheDatabaseLostIsNoticed(t *testing.T) {
 		})
 	}
 }
+
+func TestCancelOfAPaymentThatTheDatabaseLostIsNoticed(t *testing.T) {
+	t.Parallel()
+	for name, reveal := range map[string]func(*purchase){
+		"by a retry":   func(p *purchase) { p.expect(p.tap("k2"), http.StatusCreated) },
+		"by a webhook": func(p *purchase) { p.deliver(p.takeWebhooks()) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newPurchase(t, alipayCode)
+			p.fields = strings.Replace(p.fields, `"28`, `"`+pspsim.AlipayCodeNoPassword, 1)
+			lose := func() {
+				p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, guard.idempotency_keys CASCADE")
+			}
+			p.fail("charge", "error_before", 1)
+			p.fail("close", "error_then_apply", 1)
+			p.expect(p.tap("k1"), http.StatusGatewayTimeout)
+			p.advance(65 * time.Second)
+			lose()
+			p.expect(p.tap("k2"), http.StatusCreated, "status", "succeeded")
+			p.expectEvents("order_confirmation", 1)
+			lose()
+			p.execOnEachNode("SELECT guard.mark_loss(now() - interval '1 minute')")
+			p.takeWebhooks() // The payment's webhook was acknowledged before the loss.
+			p.simulator.SetWalletRules(pspsim.WalletRules{AllAlipayWebhooks: true})
+			p.runLateWork()
+			p.expectLedger("charge 1000", "refund 1000")
+
+			reveal(p)
+			p.advance(time.Hour)
+			p.expectOrder("status", "refunded")
+			p.expectEvents("order_confirmation", 0)
+			p.expectCases("refunded_at_provider")
+		})
+	}
+}

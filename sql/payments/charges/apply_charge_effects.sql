@@ -39,9 +39,10 @@ BEGIN
     IF p_evidence.source <> 'webhook' AND p_evidence.refunded_total >= p_after.amount THEN
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = p_after.merchant AND o.order_id = p_after.order_id AND o.paid_charge_id = p_after.movement_id AND o.refunded = 0;
-        -- A late cancel may have returned the payment after the shop was told to deliver.
-        v_reversed := FOUND AND NOT v_moved
-                      AND (p_after.direct OR payments.may_meet_lost_cancel(p_charge => p_after, p_lost_before => p_after.updated_at));
+        -- A late cancel may have returned the payment after the shop was told to deliver. After a loss of commits, the
+        -- shop may have been told even if the payment is new to the database.
+        v_reversed := FOUND AND (p_after.direct AND NOT v_moved
+                                 OR payments.may_meet_lost_cancel(p_charge => p_after, p_lost_before => p_after.updated_at));
         IF payments.record_refunded_total(p_charge => p_after, p_total => p_evidence.refunded_total) THEN
             PERFORM payments.open_payment_case(p_charge => p_after, p_kind => 'refunded_at_provider') WHERE v_reversed;
         END IF;
