@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"net/http"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -35,4 +36,21 @@ func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
 			p.expectCases()
 		})
 	}
+}
+
+// The buyer has paid, but nothing proves the lost payment ours, and a new page has taken its reference.
+func TestUnprovenPaymentStopsASecondDebit(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayCode)
+	p.simulator.SetWalletRules(pspsim.WalletRules{OmitPassback: true})
+	p.complete()
+	p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, guard.idempotency_keys CASCADE")
+	p.execOnEachNode("SELECT guard.mark_loss(now() - interval '2 hours')")
+
+	p.expect(p.chargeBy("page", alipayLink), http.StatusCreated, "status", "pending")
+	p.exec("UPDATE payments.movements SET created_at = now() + interval '1 hour'") // The payment is much older than the page.
+	p.expect(p.chargeBy("code", alipayCode), http.StatusConflict, "code", "charge_in_progress")
+	p.expectCases("earlier_payment", "unverified_payment")
+	require.Equal(t, 1, p.calls("charge"))
+	p.expectLedger("charge 1000")
 }

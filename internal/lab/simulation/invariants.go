@@ -60,7 +60,7 @@ func (w *world) checkResponse(i *intent) {
 			w.violateOrderf(i.order, "false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
 		}
 	}
-	if i.last.Problem == "charge_in_progress" && !i.order.mayBlock && !w.mayMeetBankDebit(i) {
+	if i.last.Problem == "charge_in_progress" && !i.order.mayBlock && !w.mayMeetBankDebit(i) && !w.wouldDebitAgain(i) {
 		w.violateOrderf(i.order, "needless_block/"+i.provider(), "%s is blocked, although nothing can debit its buyer", i.order)
 	}
 	i.order.mayBlock = i.order.mayBlock || i.method.direct || i.last.code == 0
@@ -78,6 +78,16 @@ func (w *world) mayMeetBankDebit(i *intent) bool {
 	paused := clock.Now().Sub(w.rateLimitedAt) < rateLimitPause
 	return i.method.direct && (last.calls == 0 || last.faulted || paused) &&
 		slices.ContainsFunc(i.order.trades, func(t *trade) bool { return t.Provider == stripe && t.debit == nil })
+}
+
+// wouldDebitAgain reports whether i is a direct debit of a buyer who has paid at that provider already, while an
+// open case asks a person whose payment that is.
+func (w *world) wouldDebitAgain(i *intent) bool {
+	return i.method.direct && !w.lostAt.IsZero() && slices.ContainsFunc(i.order.payments(), func(t *trade) bool {
+		return t.Provider == i.provider() && slices.ContainsFunc(listCases(i.order.shop.installation), func(c reportedCase) bool {
+			return c.ResolvedAt == nil && aboutPayment(t, "earlier_payment", "unverified_payment")(c)
+		})
+	})
 }
 
 func (i *intent) provider() string {
