@@ -54,7 +54,7 @@ func TestEverySQLOutcomeHasItsConstant(t *testing.T) {
 func TestEveryOutcomeHasItsResponse(t *testing.T) {
 	t.Parallel()
 	// Answered by the stored response, or never leaving package payments.
-	noRow := []guard.Outcome{guard.Claimed, guard.Completed, guard.Replay, "superseded", "close_first", "query_first", "wait_first", "charge_open"}
+	noRow := []guard.Outcome{guard.Claimed, guard.Completed, guard.Replay, "superseded", "close_first", "query_first", "list_first", "wait_first", "charge_open"}
 	expected := append(guard.Outcomes(), payments.SQLOutcomes()...)
 	expected = append(expected, payments.Rejected, payments.OrderBusy, payments.SKUUnknown, payments.StockOutOfRange)
 	for _, outcome := range expected {

@@ -73,3 +73,54 @@ func TestRecoveryFindsTheLostRetryOfARefund(t *testing.T) {
 		})
 	}
 }
+
+// Stripe and 2C2P keep no trace of the declined attempt, and after a day they have forgotten its idempotency key.
+func TestRefundWhoseAttemptsAreAllLostIsNotPaidAgain(t *testing.T) {
+	t.Parallel()
+	for status, methods := range map[string][]payMethod{"succeeded": buyerMethods, "pending": delayedRefundMethods} {
+		t.Run(status, func(t *testing.T) {
+			t.Parallel()
+			forEachMethod(t, methods, func(t *testing.T, p *purchase) {
+				p.complete()
+				p.fail("refund", "decline", 1)
+				p.expect(p.refund("k1", "R1"), http.StatusPaymentRequired)
+				p.advance(2 * time.Minute)
+				if status == "pending" {
+					p.fail("refund", "pending", 1)
+				}
+				p.expect(p.refund("k2", "R1"), http.StatusCreated)
+				p.loseRefundsUnnoticed()
+
+				p.expect(p.refund("k2", "R1"), http.StatusCreated, "status", status)
+				require.Equal(t, 2, p.calls("refund"))
+				p.deliver(p.takeWebhooks())
+				p.expectOrder("refunded", map[string]int{"succeeded": 300}[status])
+				p.expectCases()
+			})
+		})
+	}
+}
+
+// loseRefundsUnnoticed loses all refunds in a recovery that ends without finding them, and passes a day.
+func (p *purchase) loseRefundsUnnoticed() {
+	p.t.Helper()
+	p.exec("DELETE FROM payments.movements WHERE kind = 'refund'")
+	p.exec("UPDATE payments.orders SET refunded = 0, status = 'paid'")
+	p.exec("DELETE FROM guard.idempotency_keys")
+	p.exec("SELECT payments.open_recovery(now())")
+	p.exec("SELECT payments.end_recovery()")
+	p.age(25 * time.Hour)
+}
+
+func TestRefundAfterALossWaitsForTheListOfRefunds(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, []payMethod{stripeElement, twoctwopHosted}, func(t *testing.T, p *purchase) {
+		p.complete()
+		p.loseRefundsUnnoticed()
+		p.fail("query", "error_before", 2)
+		p.expect(p.refund("k1", "R1"), http.StatusServiceUnavailable, "code", "recovery_in_progress")
+		require.Zero(t, p.calls("refund"))
+		p.expect(p.refund("k1", "R1"), http.StatusCreated, "status", "succeeded")
+		p.expectLedger("charge 1000", "refund 300")
+	})
+}

@@ -43,6 +43,7 @@ const (
 	superseded guard.Outcome = "superseded"
 	closeFirst guard.Outcome = "close_first"
 	queryFirst guard.Outcome = "query_first"
+	listFirst  guard.Outcome = "list_first"
 	chargeOpen guard.Outcome = "charge_open"
 	waitFirst  guard.Outcome = "wait_first"
 )
@@ -71,7 +72,7 @@ func SQLOutcomes() []guard.Outcome {
 	return []guard.Outcome{
 		OrderTaken, OrderMismatch, OrderPaid, OrderClosed, OutOfStock, ChargeInProgress,
 		OrderUnknown, OrderNotPaid, RefundExceedsCapture, RefundMismatch, RefundExists, RefundInProgress, ChargeDisputed,
-		Recovering, Released, LeftInDoubt, superseded, closeFirst, queryFirst, waitFirst, chargeOpen,
+		Recovering, Released, LeftInDoubt, superseded, closeFirst, queryFirst, listFirst, waitFirst, chargeOpen,
 	}
 }
 

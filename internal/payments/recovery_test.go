@@ -35,7 +35,7 @@ func TestOnlyAlipayPaymentsNearALossAreRechecked(t *testing.T) {
 			{`test.event('paid', '{"provider": "wechat"}')`, "applied"}, rechecks("0"),
 		},
 		"a full refund of our own that has no result yet is no reversal": then(codeShown, commitsLost, paid, lookedUp("{}"),
-			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000)`, "claimed"},
+			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000, p_checked => 'ch_k')`, "claimed"},
 			step{`status FROM payments.apply_evidence('m', 'ch_k', jsonb_populate_record(NULL::payments.evidence,
 				'{"source": "query", "result": "succeeded", "refunded_total": 1000}'))`, "succeeded"},
 			step{`test.summary()`, "paid 0; charge succeeded, refund processing"}),
@@ -54,7 +54,7 @@ func TestReversalThatAnEventReportsOpensACase(t *testing.T) {
 		"as a total":                 then(codeShown, commitsLost, paid, total, withCase),
 		"no cancel can be in flight": then(codeShown, paid, named, withoutCase),
 		"a full refund of our own": then(codeShown, commitsLost, paid, lookedUp("{}"),
-			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000)`, "claimed"},
+			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000, p_checked => 'ch_k')`, "claimed"},
 			step{`test.event('refund_full', jsonb_build_object('refund_number', number)) FROM payments.movements WHERE kind = 'refund'`, "applied"},
 			withoutCase),
 	})
@@ -136,7 +136,8 @@ func TestRefundsAfterALoss(t *testing.T) {
 	}
 	runScenarios(t, map[string][]step{
 		"the provider is asked first, and a decline does not rule out the lost request": then(inWindow,
-			step{`recovered FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 300)`, "true"},
+			step{`test.refund('o', 'k1', 'r')`, "list_first"},
+			step{`recovered FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 300, p_checked => 'ch_k')`, "true"},
 			step{`split_part(test.finish('k1', '{"result": "declined"}'), ' ', 2)`, "in_doubt"}),
 		"the lost retry of a declined refund is no second refund": then(orderPaid,
 			step{`test.refund('o', 'k1', 'r')`, "claimed"}, step{`test.finish('k1', '{"result": "declined"}')`, "completed refused"},
@@ -145,7 +146,7 @@ func TestRefundsAfterALoss(t *testing.T) {
 			step{`test.event('refund_partial', '{"refund_number": "r", "refund_amount": 300}')`, "applied"},
 			step{`test.summary()`, "partially_refunded 600; charge succeeded, refund succeeded, refund succeeded"}),
 		"a partial total does not count a lost refund twice": then(inWindow, reportTotal("300"),
-			step{`test.refund('o', 'k1', 'r')`, "claimed"}, step{`test.finish('k1', '{"result": "succeeded"}')`, "completed succeeded"},
+			step{`test.refund('o', 'k1', 'r', 'ch_k')`, "claimed"}, step{`test.finish('k1', '{"result": "succeeded"}')`, "completed succeeded"},
 			step{`test.summary()`, "partially_refunded 300; charge succeeded, refund succeeded"}),
 		"nor does the webhook of an adopted full refund": then(inWindow, reportTotal("1000"),
 			step{`(movement).number FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000)`, "r"},
@@ -162,7 +163,7 @@ func TestRefundsAfterALoss(t *testing.T) {
 			step{`count((movement).movement_id) FROM payments.get_movement('other', 'rf_k', 'refund')`, "0"}),
 		"a full refund under another reference is not adopted": then(inWindow,
 			step{`test.event('refund_full', '{"refund_number": "portal", "refunded_total": 1000}')`, "applied"},
-			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000)`, "refund_exceeds_capture"},
+			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000, p_checked => 'ch_k')`, "refund_exceeds_capture"},
 			step{`(movement).status FROM payments.get_movement('m', 'portal', 'refund')`, "succeeded"}),
 		"a lost automatic refund of the order's payment opens a case": then(inWindow,
 			step{`test.event('refund_full', jsonb_build_object('refund_amount', 1000, 'refund_number', payments.derive_automatic_refund_id(m)))

@@ -65,6 +65,13 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 			waited = true
 			continue
 		}
+		if started.Outcome == listFirst {
+			if applied, err := s.applyListedRefunds(ctx, started.Movement); !applied {
+				return Result{Outcome: Recovering}, err
+			}
+			params.Checked = started.Movement.attemptID
+			continue
+		}
 		if started.Outcome != queryFirst {
 			result := s.runClaim(ctx, metrics.Refund, row, attempt{
 				movement: started.Movement, respond: respond, claimedAt: claimedAt,
@@ -82,6 +89,24 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 		}
 		params.Checked = earlier.attemptID
 	}
+}
+
+// applyListedRefunds records the refunds of a payment that its provider lists. It reports false if some may be missing.
+func (s *Service) applyListedRefunds(ctx context.Context, charge Movement) (bool, error) {
+	lister, ok := s.Adapter(charge.Account, charge.Provider).(psp.RefundLister)
+	if !ok {
+		return true, nil
+	}
+	ctx = context.WithoutCancel(ctx)
+	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
+	defer cancel()
+	refunds, err := lister.ListRefunds(bounded, charge.Trade())
+	if err != nil {
+		s.log.WarnContext(ctx, "refund not started: could not list the payment's refunds", "provider", charge.Provider, "order_id", charge.OrderID, "error", err)
+		return false, nil
+	}
+	effect, err := s.ApplyNotification(ctx, charge.Account, charge.Provider, psp.Notification{Event: psp.EventOther, More: refunds})
+	return effect.Acknowledged(), err
 }
 
 // describeAccounts returns p_accounts of start_refund for the accounts that a payment of this

@@ -23,11 +23,12 @@ type foundRefund struct {
 
 // listRefunds notes the refunds of a payment that the database may lack, and reports whether the provider responded.
 func (o *orderSearch) listRefunds(ctx context.Context, charge payments.Movement) bool {
+	if list, _ := o.findEventList(charge.Account, charge.Provider); list.required {
+		return true // A required event list reports every refund.
+	}
 	lister, ok := o.service.Adapter(charge.Account, charge.Provider).(psp.RefundLister)
 	if !ok {
-		// A required event list reports every refund.
-		list, _ := o.findEventList(charge.Account, charge.Provider)
-		return list.required || !slices.ContainsFunc(o.plan.Refunds, func(refund retriableRefund) bool {
+		return !slices.ContainsFunc(o.plan.Refunds, func(refund retriableRefund) bool {
 			return refund.Row.ChargeID == charge.ID && !o.searchRetries(ctx, charge, refund)
 		})
 	}

@@ -15,7 +15,10 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-var _ psp.EventLister = (*Provider)(nil)
+var (
+	_ psp.EventLister  = (*Provider)(nil)
+	_ psp.RefundLister = (*Provider)(nil)
+)
 
 const (
 	listCallTime = 30 * time.Second

@@ -20,7 +20,7 @@ func (p *Provider) parseRefund(ctx context.Context, ignored psp.Notification, ob
 	if err := json.Unmarshal(object, refund); err != nil {
 		return ignored, fmt.Errorf("read the refund: %w", err)
 	}
-	if !isReportable(ctx, refund) {
+	if !isReportable(refund, isListing(ctx)) {
 		return ignored, nil
 	}
 	n := ignored
@@ -51,31 +51,46 @@ func (p *Provider) parseRefundedCharge(ctx context.Context, ignored psp.Notifica
 	if !ours || charge.PaymentIntent == nil {
 		return ignored, nil
 	}
-	refunds, err := p.listRefunds(ctx, charge.PaymentIntent.ID)
+	reports, err := p.reportRefunds(ctx, psp.Notification{
+		Code: ignored.Code, Number: number, Mark: mark, TradeNo: charge.PaymentIntent.ID, PaidAt: addChargeDetails(psp.Result{}, &charge).PaidAt,
+	}, isListing(ctx))
+	if err != nil || len(reports) == 0 {
+		return ignored, err
+	}
+	reports[0].More = reports[1:]
+	return reports[0], nil
+}
+
+// ListRefunds implements psp.RefundLister.
+func (p *Provider) ListRefunds(ctx context.Context, trade psp.Trade) ([]psp.Notification, error) {
+	intentID, failure := p.findPaidIntent(ctx, trade)
+	if failure != nil {
+		return nil, failure.Err
+	}
+	return p.reportRefunds(ctx, psp.Notification{Number: trade.Number, Mark: trade.Mark, TradeNo: intentID}, true)
+}
+
+// reportRefunds returns one event for each reportable refund of a payment.
+func (p *Provider) reportRefunds(ctx context.Context, payment psp.Notification, afterLoss bool) ([]psp.Notification, error) {
+	refunds, err := p.listRefunds(ctx, payment.TradeNo)
 	if err != nil {
-		return ignored, lookupError("the refunds of "+charge.PaymentIntent.ID, err)
+		return nil, lookupError("the refunds of "+payment.TradeNo, err)
 	}
 	var reports []psp.Notification
 	for _, refund := range refunds {
-		if !isReportable(ctx, refund) {
+		if !isReportable(refund, afterLoss) {
 			continue
 		}
-		report, err := reportRefund(psp.Notification{
-			Key: "webhook:stripe:" + refund.ID + ":" + string(refund.Status), Code: ignored.Code,
-			Number: number, Mark: mark, TradeNo: charge.PaymentIntent.ID, PaidAt: addChargeDetails(psp.Result{}, &charge).PaidAt,
-		}, refund)
+		payment.Key = "webhook:stripe:" + refund.ID + ":" + string(refund.Status)
+		report, err := reportRefund(payment, refund)
 		if err != nil {
-			return ignored, err
+			return nil, err
 		}
 		if report.Event != psp.EventOther {
 			reports = append(reports, report)
 		}
 	}
-	if len(reports) == 0 {
-		return ignored, nil
-	}
-	reports[0].More = reports[1:]
-	return reports[0], nil
+	return reports, nil
 }
 
 func isOpenRefund(refund *sdk.Refund) bool {
@@ -84,8 +99,8 @@ func isOpenRefund(refund *sdk.Refund) bool {
 
 // isReportable leaves out an open refund, unless it has a reference of ours and is read after lost commits. It may then be
 // the lost retry of a refund that would otherwise read failed.
-func isReportable(ctx context.Context, refund *sdk.Refund) bool {
-	return !isOpenRefund(refund) || isListing(ctx) && refund.Metadata[metaRefund] != ""
+func isReportable(refund *sdk.Refund, afterLoss bool) bool {
+	return !isOpenRefund(refund) || afterLoss && refund.Metadata[metaRefund] != ""
 }
 
 // reportRefund adds a refund to an event of its charge. A refund from the

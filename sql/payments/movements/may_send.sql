@@ -15,8 +15,8 @@
 --   3. It has failed, and a client requests it again: under a new key with the same refund ID, or under the same key if
 --      it failed as unsent. start_refund requires that the payment has no unresolved refund, no open or lost dispute,
 --      and enough money left. It asks for a status query first if the failure is a legacy row's, or if only the end of
---      the in-flight window proved it. add_refund reuses the reference of an unsent or refused attempt unless it is used up, and
---      otherwise stores a new attempt under a new reference.
+--      the in-flight window proved it, and for the provider's list of refunds if commits were lost. add_refund reuses the
+--      reference of an unsent or refused attempt unless it is used up, and otherwise stores a new attempt under a new reference.
 --   4. It refunds an excess payment, has failed as unsent or refused, and an operator requests it again
 --      (operator_refund_extra). The reconciler sends the same reference, which must not be used up.
 -- A refund that the provider has accepted is sent again only if it fails later, as in situation 3. A request without a

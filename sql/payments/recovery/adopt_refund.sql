@@ -34,8 +34,8 @@ BEGIN
           FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
            AND m.origin = 'external' AND m.amount = p_request.amount AND m.status <> 'failed'
-           -- Outside a window, a client's own ID on an external refund gets refund_exists.
-           AND (v_recovering OR m.movement_id IS DISTINCT FROM p_request.movement_id)
+           -- Unless a row may have been lost, a client's own ID on an external refund gets refund_exists.
+           AND (v_recovering OR payments.may_have_lost_refund(p_charge => p_charge) OR m.movement_id IS DISTINCT FROM p_request.movement_id)
            -- A full refund may be known from the payment's state alone, and then has a made-up reference.
            -- If the provider has named another reference, it is not this refund.
            AND (m.number = ANY (v_references) OR m.trade_no = ANY (v_references)
