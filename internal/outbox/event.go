@@ -38,6 +38,7 @@ type eventRow struct {
 	OrderStatus   string            `json:"order_status"`
 	Metadata      map[string]string `json:"metadata"`
 	CreatedAt     time.Time         `json:"created_at"`
+	AsOf          time.Time         `json:"as_of"`
 	Position      int64             `json:"feed_position"`
 	WithdrawnAt   time.Time         `json:"withdrawn_at"`
 	DeliveredAt   time.Time         `json:"delivered_at"`
@@ -66,7 +67,7 @@ func (r eventRow) id() string {
 func (r eventRow) event() (event Event, err error) {
 	event = Event{
 		ID: r.id(), OrderID: r.OrderID, Kind: r.Kind, Reference: cmp.Or(r.RetryOf, r.Reference), Payload: r.Snapshot,
-		Merchant: r.Merchant, CreatedAt: r.CreatedAt.UTC(), Sequence: r.CreatedAt.UnixMicro(), OrderStatus: r.OrderStatus,
+		Merchant: r.Merchant, CreatedAt: r.CreatedAt.UTC(), Sequence: r.AsOf.UnixMicro(), OrderStatus: r.OrderStatus,
 		Metadata: r.Metadata, WithdrawnAt: r.WithdrawnAt.UTC(),
 	}
 	if r.Kind == caseOpened {

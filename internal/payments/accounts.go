@@ -24,6 +24,7 @@ type accounts struct {
 	providers []string
 	// bankDebits and refundGaps pass the providers' policies to SQL, as p_bank_debits and p_gaps.
 	bankDebits, refundGaps string
+	numberPrefixes         string
 }
 
 // SetMerchants replaces the listed merchants. Requests that are running keep their providers.
@@ -48,6 +49,7 @@ func (s *Service) SetMerchants(merchants map[string]Account) {
 		}
 	}
 	next.bankDebits, next.refundGaps = strings.Join(bankDebits, ","), encodeStrings(gaps)
+	next.numberPrefixes = encodeStrings(next.listPrefixes())
 	s.accounts.Store(next)
 }
 
@@ -122,9 +124,14 @@ func (absent) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 }
 
 // NumberPrefixes maps each account to the start of its references.
-func (s *Service) NumberPrefixes() map[string]string {
+func (s *Service) NumberPrefixes() map[string]string { return s.accounts.Load().listPrefixes() }
+
+// EncodedNumberPrefixes returns NumberPrefixes as JSON, for SQL.
+func (s *Service) EncodedNumberPrefixes() string { return s.accounts.Load().numberPrefixes }
+
+func (a *accounts) listPrefixes() map[string]string {
 	prefixes := map[string]string{}
-	for name, account := range s.accounts.Load().byName {
+	for name, account := range a.byName {
 		prefixes[name] = account.NumberPrefix
 	}
 	return prefixes

@@ -3,7 +3,6 @@ package recovery
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -103,10 +102,9 @@ func (r *Recovery) prepare(ctx context.Context, order orderLookup) (lookupPlan, 
 	if order.isAwaited() {
 		hold = order.within + time.Second
 	}
-	prefixes, _ := json.Marshal(r.service.NumberPrefixes()) // cannot fail for strings
 	for checkedIn := false; ; checkedIn = true {
 		var plan lookupPlan
-		err := r.service.PatientDatabase().QueryRow(ctx, planLookupSQL, order.merchant, order.orderID, hold, string(prefixes)).Scan(&plan)
+		err := r.service.PatientDatabase().QueryRow(ctx, planLookupSQL, order.merchant, order.orderID, hold, r.service.EncodedNumberPrefixes()).Scan(&plan)
 		if err != nil {
 			return plan, err
 		}
@@ -159,6 +157,11 @@ func (r *Recovery) lookUp(ctx context.Context, order orderLookup) (Lookup, error
 		return cmp.Or(rank[a.report.Refunded]-rank[b.report.Refunded], a.report.PaidAt.Compare(b.report.PaidAt), cmp.Compare(a.Provider, b.Provider))
 	})
 	for _, found := range search.Payments {
+		// A status query reports only the refunded total, which would be announced under a new refund ID. The event list names
+		// the refunds. A look-up that a list has asked for must not wait for another list, which may be waiting for it.
+		if list, ok := r.findEventList(found.charge.Account, found.Provider); ok && found.report.Refunded && order.except == "" {
+			r.awaitList(asking, search.plan.Window, list)
+		}
 		if _, err := r.service.AdoptPayment(ctx, found.charge, found.report); err != nil {
 			return Lookup{}, err
 		}

@@ -11,6 +11,7 @@ DECLARE
     v_status  text := p_event.order_status;
     v_order   payments.orders;
     v_retry   payments.movements;
+    v_as_of   timestamptz := p_event.created_at;
 BEGIN
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_event.merchant AND o.order_id = p_event.order_id;
     IF v_payload IS NULL THEN
@@ -25,12 +26,22 @@ BEGIN
             v_payload := v_payload || jsonb_build_object(
                 'state', payments.describe_case_state(p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint));
         END IF;
+        IF v_payload ->> 'kind' = 'refunded_at_provider' AND v_status = 'paid' THEN
+            -- That status predates a refund that is not recorded, and whose event may have been delivered and then lost.
+            -- The case therefore gets the lowest sequence that keeps the order's events in order.
+            SELECT least(v_as_of, greatest(max(e.created_at) + interval '1 microsecond', (
+                       SELECT m.created_at FROM payments.movements AS m WHERE m.merchant = p_event.merchant AND m.movement_id = v_order.paid_charge_id)))
+              INTO v_as_of
+              FROM payments.outbox AS e
+             WHERE e.merchant = p_event.merchant AND e.order_id = p_event.order_id AND e.created_at < p_event.created_at;
+        END IF;
     ELSIF p_event.kind IN ('refund_notice', 'refund_failed') THEN
         SELECT * INTO v_retry
           FROM payments.movements AS m WHERE m.merchant = p_event.merchant AND m.movement_id = p_event.reference AND m.retry_of IS NOT NULL;
     END IF;
     RETURN to_jsonb(p_event) || jsonb_build_object(
-        'snapshot', v_payload, 'order_status', v_status, 'metadata', v_order.metadata, 'listed', coalesce(v_order.listed, p_event.merchant <> ''),
+        'snapshot', v_payload, 'order_status', v_status, 'as_of', v_as_of,
+        'metadata', v_order.metadata, 'listed', coalesce(v_order.listed, p_event.merchant <> ''),
         'retry_of', v_retry.retry_of, 'refund_attempt', coalesce(v_retry.attempt, 1));
 END;
 $function$;
