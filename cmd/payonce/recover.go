@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -180,6 +181,13 @@ func (c *recoverCall) awaitLookups(cmd *cobra.Command, desk *operator.Desk) erro
 		select {
 		case <-time.After(time.Second):
 		case <-deadline:
+			orders, err := desk.ListWaitingOrders(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if len(orders) > 0 {
+				cmd.PrintErrln("The first waiting orders: " + sanitize(strings.Join(orders, ", ")))
+			}
 			return exitError{exitFound, errors.New("orders or lists are still waiting. That is normal in the first minute of a window. " +
 				"After that, check that a server runs, and see the errors that payonce recover lists")}
 		}

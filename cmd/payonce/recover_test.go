@@ -42,6 +42,7 @@ func TestRecoverOpensAndEndsAWindow(t *testing.T) {
 		{"", 0, "No recovery window is open"},
 		{"--since 1h --orders " + orders, 0, "0 checked, 2 waiting. No server"},
 		{"--wait 1ms", exitFound, "still waiting"},
+		{"--wait 1ms", exitFound, "shop/b"},
 		{"--end", exitRefused, "not confirmed"},
 		{"--json", 0, `"ended_at": null`},
 		{"--end --yes", 0, "API key revocations"},

@@ -86,6 +86,15 @@ func (d *Desk) ListOutstanding(ctx context.Context) (outstanding []Outstanding, 
 	return outstanding, wrapError("list the outstanding recovery work", err)
 }
 
+// ListWaitingOrders returns the first few orders that are queued for a look-up, as merchant/order ID.
+func (d *Desk) ListWaitingOrders(ctx context.Context) (orders []string, err error) {
+	rows, err := d.pool.Query(ctx, `SELECT merchant || '/' || order_id FROM payments.order_lookups WHERE due_at IS NOT NULL ORDER BY due_at LIMIT 5`)
+	if err == nil {
+		orders, err = pgx.CollectRows(rows, pgx.RowTo[string])
+	}
+	return orders, wrapError("list the orders that wait for a look-up", err)
+}
+
 // GetRecovery returns the latest window or nil, after noticing a loss that no server has seen yet. Right after
 // a crash it waits for the few seconds in which the servers can prove that nothing was lost.
 func (d *Desk) GetRecovery(ctx context.Context) (window *RecoveryWindow, err error) {
@@ -190,7 +199,7 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix string, n psp.Notification) (RecoveredMovement, bool, error) {
 	found := RecoveredMovement{Kind: "charge", Provider: provider, Number: n.Number, Amount: n.Money.Amount, Currency: n.Money.Currency}
 	if (n.Event == psp.EventRefundPartial || n.Event == psp.EventRefundFull) && n.RefundID != "" {
-		found.Kind, found.Number, found.Amount = "refund", n.RefundID, n.Refunded.Amount
+		found.Kind, found.Number, found.Amount, found.Currency = "refund", n.RefundID, n.Refunded.Amount, n.Refunded.Currency
 	} else if n.Event != psp.EventPaid {
 		return found, false, nil
 	}

@@ -1,0 +1,24 @@
+package operator_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// A refund event need not name the payment's amount, so the refund's own currency must be reported.
+func TestUnrecordedRefundHasItsAmountAndCurrency(t *testing.T) {
+	t.Parallel()
+	event := psp.Notification{
+		Event: psp.EventRefundPartial, Number: "order-1", RefundID: "refund-1", Refunded: money.Money{Amount: 300, Currency: "JPY"},
+	}
+	found, _, err := deskOf(t, pgtest.New(t)).FindUnrecorded(t.Context(), "", "stripe", "", event)
+	require.NoError(t, err)
+	require.Equal(t, "refund", found.Kind)
+	require.EqualValues(t, 300, found.Amount)
+	require.EqualValues(t, "JPY", found.Currency)
+}
