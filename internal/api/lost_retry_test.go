@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/lab/pspsim"
 )
 
 // loseRetry runs a retry of refund R1, puts the database back to where it was before, and looks the order up.
@@ -109,7 +111,36 @@ func (p *purchase) loseRefundsUnnoticed() {
 	p.exec("DELETE FROM guard.idempotency_keys")
 	p.exec("SELECT payments.open_recovery(now())")
 	p.exec("SELECT payments.end_recovery()")
-	p.age(25 * time.Hour)
+	p.ageLoss(25 * time.Hour)
+}
+
+// ageLoss is age, and also moves the loss of commits into the past.
+func (p *purchase) ageLoss(d time.Duration) {
+	p.t.Helper()
+	p.age(d)
+	p.exec("UPDATE payments.recoveries SET detected_at = detected_at - $1::interval", d)
+}
+
+func TestRefundWaitsWhileItsLostRetryMayBeInFlight(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, []payMethod{stripeElement, twoctwopHosted}, func(t *testing.T, p *purchase) {
+		p.complete()
+		p.fail("refund", "decline", 1)
+		p.expect(p.refund("k1", "R1"), http.StatusPaymentRequired)
+		// The delay is real time, so this request stays in flight for the whole test.
+		require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: "refund", Fault: "drop_then_apply", Times: 1, DelayMS: 600_000}))
+		p.expect(p.refund("k2", "R1"), http.StatusGatewayTimeout)
+		p.loseRefunds()
+
+		p.expect(p.refund("k2", "R1"), http.StatusServiceUnavailable, "code", "recovery_in_progress")
+		p.ageLoss(5 * time.Minute)
+		p.expect(p.refund("k3", "R1"), http.StatusServiceUnavailable, "code", "recovery_in_progress")
+		require.Equal(t, 2, p.calls("refund"))
+
+		p.ageLoss(5 * time.Minute)
+		p.expect(p.refund("k4", "R2"), http.StatusCreated, "status", "succeeded")
+		p.expectLedger("charge 1000", "refund 300")
+	})
 }
 
 func TestRefundAfterALossWaitsForTheListOfRefunds(t *testing.T) {

@@ -46,7 +46,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 		Metadata: encodeStrings(request.Metadata), Lease: s.config.Lease, TTL: s.config.TTL,
 		Reason: request.Reason, Gaps: s.accounts.Load().refundGaps,
 	}
-	for waited := false; ; {
+	for waited, listed := false, false; ; {
 		claimedAt := clock.Now()
 		claim := claimant{Merchant: params.Merchant, Key: params.Key, OrderID: params.OrderID, Token: params.Token}
 		row, busy, err := s.begin(ctx, claim, func(ctx context.Context, db guard.DB, again bool) pgx.Row {
@@ -66,10 +66,14 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 			continue
 		}
 		if started.Outcome == listFirst {
-			if applied, err := s.applyListedRefunds(ctx, started.Movement); !applied {
-				return Result{Outcome: Recovering}, err
+			if listed {
+				return Result{Outcome: Recovering, RetryAfter: started.RetryAfter}, nil
 			}
-			params.Checked = started.Movement.attemptID
+			// Even an incomplete list may have this refund, which the next call takes over.
+			if params.Checked, err = s.applyListedRefunds(ctx, started.Movement, started.RetryAfter); err != nil {
+				return Result{}, err
+			}
+			listed = true
 			continue
 		}
 		if started.Outcome != queryFirst {
@@ -91,11 +95,12 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 	}
 }
 
-// applyListedRefunds records the refunds of a payment that its provider lists. It reports false if some may be missing.
-func (s *Service) applyListedRefunds(ctx context.Context, charge Movement) (bool, error) {
+// applyListedRefunds records the refunds of a payment that its provider lists, and returns p_checked of start_refund.
+// That is empty if a refund may be missing, as it may while a lost request is in flight for the given time.
+func (s *Service) applyListedRefunds(ctx context.Context, charge Movement, inFlight time.Duration) (checked string, err error) {
 	lister, ok := s.Adapter(charge.Account, charge.Provider).(psp.RefundLister)
 	if !ok {
-		return true, nil
+		return charge.attemptID, nil
 	}
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
@@ -103,10 +108,13 @@ func (s *Service) applyListedRefunds(ctx context.Context, charge Movement) (bool
 	refunds, err := lister.ListRefunds(bounded, charge.Trade())
 	if err != nil {
 		s.log.WarnContext(ctx, "refund not started: could not list the payment's refunds", "provider", charge.Provider, "order_id", charge.OrderID, "error", err)
-		return false, nil
+		return "", nil
 	}
 	effect, err := s.ApplyNotification(ctx, charge.Account, charge.Provider, psp.Notification{Event: psp.EventOther, More: refunds})
-	return effect.Acknowledged(), err
+	if err != nil || !effect.Acknowledged() || inFlight > 0 {
+		return "", err
+	}
+	return charge.attemptID, nil
 }
 
 // describeAccounts returns p_accounts of start_refund for the accounts that a payment of this

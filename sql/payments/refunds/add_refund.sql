@@ -55,7 +55,7 @@ BEGIN
     PERFORM payments.write_journal(p_attempt => v_row, p_event => 'refund_started');
 
     -- Right after a loss, a lost request with this reference counts as in flight.
-    IF p_charge.created_at < v_lost_at AND v_now < v_lost_at + interval '10 minutes' THEN
+    IF v_lost_at IS NOT NULL AND payments.find_lost_refund_wait(p_charge => p_charge) > interval '0' THEN
         UPDATE payments.movements AS m SET earlier_sent_at = greatest(m.earlier_sent_at, v_lost_at)
          WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id
         RETURNING m.* INTO v_row;

@@ -105,7 +105,9 @@ BEGIN
         v_outcome := 'refund_in_progress';
     ELSIF p_checked IS NULL AND payments.may_have_lost_refund(p_charge => v_charge) THEN
         -- A declined attempt may leave no trace at the provider, so a query of the next reference can miss a later, lost attempt.
-        RETURN payments.reject_request(p_request => v_request, p_outcome => 'list_first', p_attempt => v_charge);
+        v_result := payments.reject_request(p_request => v_request, p_outcome => 'list_first', p_attempt => v_charge);
+        v_result.retry_after_ms := ceil(extract(epoch FROM payments.find_lost_refund_wait(p_charge => v_charge)) * 1000)::int;
+        RETURN v_result;
     ELSIF v_row.status = 'failed' AND (v_row.origin = 'legacy' OR v_row.request_state = 'in_flight')
         AND v_row.movement_id IS DISTINCT FROM p_checked
     THEN
@@ -144,7 +146,8 @@ COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, t
   claimed, query_first    as in start_charge. movement is the refund, charge its payment.
   look_first              as in start_charge.
   list_first              commits were lost: apply the provider''s list of the refunds of the payment in movement, if it has
-                          such a list, and call again with that payment as p_checked.
+                          such a list, and call again with that payment as p_checked. A list that is read before
+                          retry_after_ms has passed may lack a refund in flight, and does not count as checked.
   wait_first              the provider takes no further refund of this payment yet: call again after retry_after_ms.
   order_unknown           this merchant has no such order.
   order_not_paid          nothing was captured.
