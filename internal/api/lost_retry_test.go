@@ -127,20 +127,51 @@ func TestRefundWaitsWhileItsLostRetryMayBeInFlight(t *testing.T) {
 		p.complete()
 		p.fail("refund", "decline", 1)
 		p.expect(p.refund("k1", "R1"), http.StatusPaymentRequired)
-		// The delay is real time, so this request stays in flight for the whole test.
-		require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: "refund", Fault: "drop_then_apply", Times: 1, DelayMS: 600_000}))
+		p.fail("refund", "drop_then_apply", 1)
 		p.expect(p.refund("k2", "R1"), http.StatusGatewayTimeout)
 		p.loseRefunds()
 
 		p.expect(p.refund("k2", "R1"), http.StatusServiceUnavailable, "code", "recovery_in_progress")
 		p.ageLoss(5 * time.Minute)
 		p.expect(p.refund("k3", "R1"), http.StatusServiceUnavailable, "code", "recovery_in_progress")
-		require.Equal(t, 2, p.calls("refund"))
+		p.runLateWork()
+		p.expect(p.refund("k3", "R1"), http.StatusCreated, "status", "succeeded")
+		p.expect(p.refund("k4", "R2"), http.StatusServiceUnavailable, "code", "recovery_in_progress")
+		p.expectLedger("charge 1000", "refund 300")
 
 		p.ageLoss(5 * time.Minute)
 		p.expect(p.refund("k4", "R2"), http.StatusCreated, "status", "succeeded")
-		p.expectLedger("charge 1000", "refund 300")
+		p.expectLedger("charge 1000", "refund 300", "refund 300")
 	})
+}
+
+// After the loss, the payment that was not refunded pays the order. The other is owed in full, and its refund is a part of that.
+func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, wechatQR)
+	p.start()
+	p.fail("close", "error_before", 1)
+	require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: "stripe", Op: "charge", Fault: "error_before", Times: 1}))
+	p.expect(p.chargeBy("card", stripeElement), http.StatusServiceUnavailable)
+	p.expect(p.tap("second"), http.StatusCreated)
+	for _, trade := range p.simulator.Trades() {
+		require.NoError(t, p.simulator.Act(p.provider, trade.TradeNo, "pay"))
+		p.deliver(p.takeWebhooks())
+	}
+	p.expect(p.refund("k1", "R1"), http.StatusCreated)
+
+	p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, payments.cases, guard.idempotency_keys CASCADE")
+	p.execOnEachNode("SELECT guard.mark_loss(now() - interval '1 minute')")
+	// The first try finds its reference taken by the other payment, and sends nothing.
+	p.expect(p.refund("k1", "R1"), http.StatusServiceUnavailable)
+	p.expect(p.refund("k1", "R1"), http.StatusCreated)
+	p.deliver(p.takeWebhooks())
+	p.expectOrder("refunded", 300)
+	p.expectEvents("payment_not_taken", 1)
+	p.expectCases("second_payment")
+	for _, trade := range p.simulator.Trades() {
+		require.Len(t, trade.Entries, 2, "each payment has its charge and one refund")
+	}
 }
 
 func TestRefundAfterALossWaitsForTheListOfRefunds(t *testing.T) {

@@ -56,7 +56,7 @@ func (w *world) checkResponse(i *intent) {
 		for _, sent := range i.requests {
 			sent.denied = true
 		}
-		if i.moved > i.overdue {
+		if i.moved > i.overdue && !w.refundedOnlyExtraPayment(i) {
 			w.violateOrderf(i.order, "false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
 		}
 	}

@@ -4,6 +4,7 @@ package simulation
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -82,6 +83,16 @@ func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	}
 	w.readStatements = true // the later days must follow
 	return due
+}
+
+// refundedOnlyExtraPayment reports whether a lost refund went to a payment that no longer pays its order. That payment is
+// owed in full, so the refund has taken nothing from the order's payment, and a response may say so.
+func (w *world) refundedOnlyExtraPayment(i *intent) bool {
+	if i.op != opRefund || w.lostAt.IsZero() || !w.hasLostCommits(i.order) {
+		return false
+	}
+	w.followPayingTrade(i.order)
+	return i.order.view.payment != nil && !slices.Contains(i.movedOn, i.order.view.payment)
 }
 
 // followPayingTrade notes that, after a loss, another of its buyer's payments may pay an order.
