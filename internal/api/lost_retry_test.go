@@ -123,7 +123,7 @@ func (p *purchase) ageLoss(d time.Duration) {
 
 func TestRefundWaitsWhileItsLostRetryMayBeInFlight(t *testing.T) {
 	t.Parallel()
-	forEachMethod(t, []payMethod{stripeElement, twoctwopHosted}, func(t *testing.T, p *purchase) {
+	forEachMethod(t, []payMethod{stripeElement, twoctwopHosted}, func(_ *testing.T, p *purchase) {
 		p.complete()
 		p.fail("refund", "decline", 1)
 		p.expect(p.refund("k1", "R1"), http.StatusPaymentRequired)
