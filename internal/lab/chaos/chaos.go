@@ -106,6 +106,9 @@ func Run(ctx context.Context, options Options) (report Report, err error) {
 	}
 	w.say("%d servers, %d clients, %s, failover %s, seed %d", options.Servers, options.Clients, options.Duration,
 		options.Failover, options.Seed)
+	if err := w.shortenLostRefundWait(ctx); err != nil {
+		return Report{}, err
+	}
 	background, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { w.shortenWindows(background) })

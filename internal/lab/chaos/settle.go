@@ -36,6 +36,15 @@ const endWindowsSQL = `UPDATE payments.movements SET sent_at = sent_at - interva
                  WHERE status = 'in_doubt' AND sent_at BETWEEN now() - interval '1 hour' AND now() - interval '20 seconds'
                    FOR NO KEY UPDATE SKIP LOCKED)`
 
+func (w *world) shortenLostRefundWait(ctx context.Context) error {
+	return w.database.owner(ctx, func(conn *pgx.Conn) error {
+		if _, err := conn.Exec(ctx, stage.ShortenLostRefundWaitSQL); err != nil {
+			return fmt.Errorf("shorten the wait for lost refunds: %w", err)
+		}
+		return nil
+	})
+}
+
 // shortenWindows runs until ctx ends. It ignores errors, since the database is often down.
 func (w *world) shortenWindows(ctx context.Context) {
 	for {

@@ -82,6 +82,7 @@ func TestCrashesAndMovesUnderTraffic(t *testing.T) {
 	require.Contains(t, p.runDoctor(), "it has no recovery tables")
 	p.run("migrate")
 	require.NotContains(t, p.runDoctor(), "citus_")
+	p.query(0, "%s", stage.ShortenLostRefundWaitSQL)
 	shard := p.query(0, "SELECT isolate_tenant_to_new_shard('payments.orders', '%s', 'CASCADE', 'block_writes')", hit.name)
 	p.query(0, "SELECT citus_move_shard_placement(%s, %s, %s, 'force_logical')", shard, p.spell(2), p.spell(3))
 	require.Equal(t, 3, p.findNode(hit.name))
