@@ -18,6 +18,7 @@ DECLARE
     c_lost_attempts CONSTANT int := 20;
     v_id            text := coalesce(p_current.retry_of, p_current.movement_id);
     v_recovering    boolean;
+    v_may_be_lost   boolean;
     v_references    text[];
     v_row           payments.movements;
 BEGIN
@@ -28,6 +29,7 @@ BEGIN
     END IF;
     v_id := coalesce(v_id, payments.derive_refund_id(p_order_id => p_charge.order_id, p_request => p_request));
     v_recovering := EXISTS (SELECT 1 FROM payments.recoveries AS r WHERE r.ended_at IS NULL);
+    v_may_be_lost := v_recovering OR payments.may_have_lost_refund(p_charge => p_charge);
     FOR v_attempt IN 1..coalesce(p_current.attempt, 0) + c_lost_attempts LOOP
         v_references := payments.list_refund_references(p_charge => p_charge, p_refund_id => v_id, p_attempt => v_attempt, p_prefix => p_prefix);
         SELECT * INTO v_row
@@ -35,7 +37,7 @@ BEGIN
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
            AND m.origin = 'external' AND m.amount = p_request.amount AND m.status <> 'failed'
            -- Unless a row may have been lost, a client's own ID on an external refund gets refund_exists.
-           AND (v_recovering OR payments.may_have_lost_refund(p_charge => p_charge) OR m.movement_id IS DISTINCT FROM p_request.movement_id)
+           AND (v_may_be_lost OR m.movement_id IS DISTINCT FROM p_request.movement_id)
            -- A full refund may be known from the payment's state alone, and then has a made-up reference.
            -- If the provider has named another reference, it is not this refund.
            AND (m.number = ANY (v_references) OR m.trade_no = ANY (v_references)
