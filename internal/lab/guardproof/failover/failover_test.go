@@ -56,6 +56,8 @@ func newWorld(t *testing.T) *world {
 	w.primary = pgtest.Server(t, pgtest.Durable(), pgtest.WithSetting("shared_preload_libraries", ""))
 	db := w.primary.New(t)
 	require.NoError(t, apikeys.Store(t.Context(), db.Conn(t), "sk_test", "merchant", ""))
+	_, err := db.Conn(t).Exec(t.Context(), stage.ShortenLostRefundWaitSQL)
+	require.NoError(t, err)
 	dir, err := os.MkdirTemp("", "payonce-failover-")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
