@@ -145,6 +145,20 @@ func TestRefundWaitsWhileItsLostRetryMayBeInFlight(t *testing.T) {
 	})
 }
 
+func TestHeldRefundListsOnceAndSaysWhenToRetry(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, []payMethod{stripeElement, twoctwopHosted}, func(t *testing.T, p *purchase) {
+		p.complete()
+		p.loseRefunds()
+		p.expect(p.refund("k1", "R1"), http.StatusServiceUnavailable, "code", "recovery_in_progress")
+
+		before := p.calls("query")
+		held := p.expect(p.refund("k1", "R1"), http.StatusServiceUnavailable, "code", "recovery_in_progress")
+		require.Equal(t, map[string]int{"stripe": 1, "2c2p": 2}[p.provider], p.calls("query")-before, "the calls of one list")
+		require.Equal(t, "30", held.header.Get("Retry-After"))
+	})
+}
+
 // After the loss, the payment that was not refunded pays the order. The other is owed in full, and its refund is a part of that.
 func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 	t.Parallel()
@@ -179,8 +193,9 @@ func TestRefundAfterALossWaitsForTheListOfRefunds(t *testing.T) {
 	forEachMethod(t, []payMethod{stripeElement, twoctwopHosted}, func(t *testing.T, p *purchase) {
 		p.complete()
 		p.loseRefundsUnnoticed()
-		p.fail("query", "error_before", 2)
-		p.expect(p.refund("k1", "R1"), http.StatusServiceUnavailable, "code", "recovery_in_progress")
+		p.fail("query", "error_before", 1)
+		unlisted := p.expect(p.refund("k1", "R1"), http.StatusServiceUnavailable, "code", "recovery_in_progress")
+		require.Equal(t, "2", unlisted.header.Get("Retry-After"))
 		require.Zero(t, p.calls("refund"))
 		p.expect(p.refund("k1", "R1"), http.StatusCreated, "status", "succeeded")
 		p.expectLedger("charge 1000", "refund 300")

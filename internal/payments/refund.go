@@ -16,6 +16,9 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
+// maxListInterval is the longest Retry-After while a lost refund may be in flight. The provider may list it at any moment.
+const maxListInterval = 30 * time.Second
+
 // RefundRequest is a client's request for a refund, validated.
 type RefundRequest struct {
 	Guard   guard.Request
@@ -30,9 +33,13 @@ type RefundRequest struct {
 
 // RefundOrder claims the key and, if it gets it, refunds. Errors are as for ChargeOrder.
 func (s *Service) RefundOrder(ctx context.Context, request RefundRequest, respond Respond) (Result, error) {
-	return s.lookUpFirst(ctx, request.Guard.Scope, request.OrderID, money.Money{}, func() (Result, error) {
+	result, err := s.lookUpFirst(ctx, request.Guard.Scope, request.OrderID, money.Money{}, func() (Result, error) {
 		return s.refundOnce(ctx, request, respond)
 	})
+	if result.Outcome == listFirst {
+		result = Result{Outcome: Recovering, RetryAfter: min(max(result.RetryAfter, LookupTime), maxListInterval)}
+	}
+	return result, err
 }
 
 func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond Respond) (Result, error) {
@@ -67,7 +74,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 		}
 		if started.Outcome == listFirst {
 			if listed {
-				return Result{Outcome: Recovering, RetryAfter: started.RetryAfter}, nil
+				return started, nil
 			}
 			// Even an incomplete list may have this refund, which the next call takes over.
 			if params.Checked, err = s.applyListedRefunds(ctx, started.Movement, started.RetryAfter); err != nil {
