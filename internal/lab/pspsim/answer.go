@@ -7,6 +7,8 @@ type answer struct {
 	status int
 	header http.Header
 	body   []byte
+	// isList marks a response that also has objects which the caller is not looking for.
+	isList bool
 }
 
 func (a answer) write(w http.ResponseWriter) {

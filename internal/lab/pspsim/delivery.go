@@ -31,6 +31,13 @@ func (s *Simulator) isUnseen(t *trade) bool {
 	return slices.ContainsFunc(s.unseen, func(u undeliveredCode) bool { return u.trade == t })
 }
 
+// isReplaced reports whether the buyer has another usable or paid code of this provider for the order. The caller holds mu.
+func (s *Simulator) isReplaced(t *trade) bool {
+	return slices.ContainsFunc(s.trades, func(other *trade) bool {
+		return other.provider == t.provider && other.outTradeNo == t.outTradeNo && !s.isUnseen(other) && (other.payable() || other.status == paid)
+	})
+}
+
 // writeResponse sends a response, or with cut drops the connection. The buyers get the codes in it only if the
 // caller is still waiting.
 func (s *Simulator) writeResponse(w http.ResponseWriter, r *http.Request, response answer, cut bool) {
@@ -40,8 +47,9 @@ func (s *Simulator) writeResponse(w http.ResponseWriter, r *http.Request, respon
 	}
 	s.mu.Lock()
 	if r.Context().Err() == nil {
-		s.unseen = slices.DeleteFunc(s.unseen, func(u undeliveredCode) bool {
-			delivered := bytes.Contains(response.body, u.code)
+		s.unseen = slices.DeleteFunc(slices.Clone(s.unseen), func(u undeliveredCode) bool {
+			// A list that is read for another order shows a lost code too, but the shop does not pass it on.
+			delivered := bytes.Contains(response.body, u.code) && (!response.isList || !s.isReplaced(u.trade))
 			if delivered {
 				s.offerTo(u.buyer, u.trade)
 			}

@@ -100,6 +100,22 @@ func TestBuyerPaysOnlyADeliveredCode(t *testing.T) {
 	}
 }
 
+func TestListDoesNotDeliverAReplacedCode(t *testing.T) {
+	t.Parallel()
+	for method, fields := range map[string]map[string]string{"element": nil, "checkout": {"return_url": "https://shop.example/back"}} {
+		request := newChargeRequest("stripe", method, fields)
+		sim, provider := loseCharge(t, pspsim.BuyerAtOnce, "stripe", "error_then_apply", request)
+		request.Mark.ChargeID = "ch_" + strings.Repeat("2", 32)
+		request.Number = request.Mark.ChargeID
+		provider.Charge(t.Context(), request)
+		require.Len(t, sim.Trades(), 2, method)
+
+		other := psp.Trade{Number: "ch_" + strings.Repeat("3", 32), Money: request.Money, Method: method}
+		require.Equal(t, psp.NotFound, provider.Query(t.Context(), other).Verdict, method)
+		require.Len(t, sim.Ledger(), 1, method)
+	}
+}
+
 func TestLateBuyerCannotPayALostCode(t *testing.T) {
 	t.Parallel()
 	request := newChargeRequest("wechat", "native", nil)

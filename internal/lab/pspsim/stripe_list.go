@@ -78,9 +78,11 @@ func stripePage(path string, items []map[string]any, p stripeParams) answer {
 	}
 	more := len(items) > limit
 	items = items[:min(limit, len(items))]
-	return stripeJSON(http.StatusOK, map[string]any{
+	page := stripeJSON(http.StatusOK, map[string]any{
 		"object": "list", "url": path, "has_more": more, "data": append([]map[string]any{}, items...),
 	})
+	page.isList = true
+	return page
 }
 
 // stripeEvent is an event as it was written.
