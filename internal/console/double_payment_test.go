@@ -25,8 +25,7 @@ func doublePayment(t *testing.T, program string) {
 		t.Helper()
 		for start := time.Now(); r.one(sql, args...) != want; time.Sleep(200 * time.Millisecond) {
 			require.Less(t, time.Since(start), patience, sql)
-			_, err := r.conn.Exec(t.Context(), `UPDATE payments.movements SET due_at = now() WHERE status = 'pending'`)
-			require.NoError(t, err)
+			r.makePendingDue()
 		}
 	}
 	languages := []struct{ code, order, twice, refunded, today string }{

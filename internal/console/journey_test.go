@@ -85,6 +85,13 @@ func serve(t *testing.T, program string) *running {
 	return r
 }
 
+// makePendingDue has the server query the provider now. It may skip a movement, so call it in a loop.
+func (r *running) makePendingDue() {
+	r.t.Helper()
+	_, err := r.conn.Exec(r.t.Context(), stage.UpdateUnlockedSQL("payments.movements", "due_at = now()", "status = 'pending'"))
+	require.NoError(r.t, err)
+}
+
 // charge sends what a client sends with curl, and returns the status.
 func charge(t *testing.T, url, apiKey, key, body string) int {
 	t.Helper()

@@ -23,10 +23,9 @@ func supportStaff(t *testing.T, program string) {
 	r := serve(t, program)
 	require.Equal(t, http.StatusCreated, r.charge("wechat", "pay-1", "tea-1"))
 	require.Equal(t, http.StatusCreated, r.charge("wechat", "pay-2", "tea-2"))
-	_, err := r.conn.Exec(t.Context(), `UPDATE payments.movements SET due_at = pg_catalog.clock_timestamp()`)
-	require.NoError(t, err)
 	for start := time.Now(); r.one(`SELECT pg_catalog.count(*)::text FROM payments.orders WHERE status = 'paid'`) != "2"; time.Sleep(100 * time.Millisecond) {
 		require.Less(t, time.Since(start), patience, "the buyers pay, and the server asks")
+		r.makePendingDue()
 	}
 	number := r.one(`SELECT trade_no FROM payments.movements WHERE order_id = 'tea-2'`)
 

@@ -22,19 +22,17 @@ const (
 // makeDueSQL spares the run the reconciler's and the outbox's growing waits. It
 // leaves alone what a holder is at work on.
 var makeDueSQL = []string{
-	"UPDATE payments.movements SET due_at = now() WHERE due_at > now() AND status <> 'processing'",
-	`UPDATE payments.movements SET updated_at = updated_at - interval '1 minute' WHERE kind = 'refund' AND status IN ('pending', 'succeeded')
-	    AND (merchant, of_id) IN (SELECT merchant, of_id FROM payments.movements WHERE status = 'pending' AND request_state = 'unsent')`,
-	"UPDATE payments.orders SET reserved_until = now(), due_at = now() WHERE due_at = reserved_until",
-	"UPDATE payments.outbox SET due_at = now() WHERE due_at > now() AND delivered_at IS NULL AND withdrawn_at IS NULL",
+	stage.UpdateUnlockedSQL("payments.movements", "due_at = now()", "due_at > now() AND status <> 'processing'"),
+	stage.UpdateUnlockedSQL("payments.movements", "updated_at = updated_at - interval '1 minute'", `kind = 'refund' AND status IN ('pending', 'succeeded')
+	    AND (merchant, of_id) IN (SELECT merchant, of_id FROM payments.movements WHERE status = 'pending' AND request_state = 'unsent')`),
+	stage.UpdateUnlockedSQL("payments.orders", "reserved_until = now(), due_at = now()", "due_at = reserved_until"),
+	stage.UpdateUnlockedSQL("payments.outbox", "due_at = now()", "due_at > now() AND delivered_at IS NULL AND withdrawn_at IS NULL"),
 }
 
 // endWindowsSQL ends an in-flight window after 20 seconds instead of up to a day. That is
 // still several times the longest delay of a provider in a run.
-const endWindowsSQL = `UPDATE payments.movements SET sent_at = sent_at - interval '25 hours'
- WHERE ctid IN (SELECT ctid FROM payments.movements
-                 WHERE status = 'in_doubt' AND sent_at BETWEEN now() - interval '1 hour' AND now() - interval '20 seconds'
-                   FOR NO KEY UPDATE SKIP LOCKED)`
+var endWindowsSQL = stage.UpdateUnlockedSQL("payments.movements", "sent_at = sent_at - interval '25 hours'",
+	"status = 'in_doubt' AND sent_at BETWEEN now() - interval '1 hour' AND now() - interval '20 seconds'")
 
 func (w *world) shortenLostRefundWait(ctx context.Context) error {
 	return w.database.owner(ctx, func(conn *pgx.Conn) error {
