@@ -71,6 +71,41 @@ func TestAnotherInstallationsRefundChangesNothing(t *testing.T) {
 	}
 }
 
+// An unscanned code has no transaction ID, so its close names only the reference.
+func TestLateCloseEndsAnotherInstallationsChargeOnlyWithoutAPrefix(t *testing.T) {
+	t.Parallel()
+	opensTrade := payMethod{"alipay mini program", "alipay", "create", `,"buyer_id":"2088102146225135"`}
+	for prefix, want := range map[string]string{"": "failed", "b": "pending"} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			accounts := map[string]psp.Provider{}
+			ours := newPurchase(t, alipayQR, withProvider(func(p psp.Provider) psp.Provider {
+				accounts[p.Name()] = p
+				return p
+			}))
+			theirs := newPurchase(t, opensTrade, func(o *setupOptions) { o.config.NumberPrefix = prefix },
+				withProvider(func(p psp.Provider) psp.Provider { return accounts[p.Name()] }))
+			theirs.simulator = ours.simulator
+			ours.start()
+			ours.fail("close", "error_then_apply", 1)
+			ours.advance(5 * time.Hour)
+			ours.reconcile()
+
+			charge := theirs.start()
+			ours.runLateWork()
+			theirs.reconcile()
+			theirs.expect(theirs.get(charge.header.Get("Location")), http.StatusOK, "status", want)
+			theirs.expectLedger()
+
+			theirs.expect(theirs.tap("again"), http.StatusCreated)
+			theirs.act("pay")
+			theirs.reconcile()
+			theirs.expectOrder("status", "paid")
+			theirs.expectLedger("charge 1000")
+		})
+	}
+}
+
 func TestOwnLostPaymentIsAdoptedDespiteAPrefix(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(_ *testing.T, p *purchase) {

@@ -18,6 +18,8 @@ var exemptions = []struct {
 }{
 	{"lost commits", notPromisedAfterLoss.MatchString, (*world).hasLostCommits},
 	{"shared Alipay reference without mark", func(signature string) bool { return !promisedUnmarked.MatchString(signature) }, (*world).hasUnmarkedCollision},
+	// A close can name an unscanned code only by its reference, which another installation may take before the request arrives.
+	{"shared Alipay reference", func(signature string) bool { return signature == "foreign_trade_closed_late/alipay" }, (*world).sharesAlipayReference},
 }
 
 // notPromisedAfterLoss are the violations that docs/failover.md allows after lost commits, because no
@@ -42,7 +44,11 @@ func (w *world) hasLostCommits(o *order) bool {
 // hasUnmarkedCollision reports whether the order shares its reference with another installation's, at an
 // Alipay whose status queries do not say whose trade it is. docs/orders.md states this limit.
 func (w *world) hasUnmarkedCollision(o *order) bool {
-	return w.walletRules.OmitPassback && slices.ContainsFunc(w.trades, func(t *trade) bool {
+	return w.walletRules.OmitPassback && w.sharesAlipayReference(o)
+}
+
+func (w *world) sharesAlipayReference(o *order) bool {
+	return slices.ContainsFunc(w.trades, func(t *trade) bool {
 		return t.Provider == alipay && slices.ContainsFunc(w.intents, func(i *intent) bool {
 			return i.order != t.order && (o == i.order || o == t.order) && i.method.provider == alipay && i.order.id == t.OutTradeNo
 		})

@@ -137,7 +137,7 @@ func (w *world) Schedule(after time.Duration, run func()) {
 	if window := w.trouble.window; window > 0 {
 		w.trouble.window = 0
 		after = time.Duration(float64(window) * w.trouble.lateness).Round(time.Millisecond)
-		next.cause.postponed, next.cause.overdue = true, after > window
+		next.cause.postponed, next.cause.overdue, next.cause.earlierTrades = true, after > window, len(w.trades)
 		next.run = func() {
 			w.logf("the provider applies the request of %s ago", after)
 			run()

@@ -82,7 +82,11 @@ func (w *world) readLedger() {
 			t.order.touch()
 		}
 		if by := w.cause.shop; by != nil && by != t.order.shop && (ended || len(entries) > 0) {
-			w.violateOrderf(t.order, "foreign_trade_touched/"+t.Provider, "shop %s changed %s of %s", by.name, t.name, t.order)
+			signature := "foreign_trade_touched/"
+			if len(entries) == 0 && w.cause.postponed && n >= w.cause.earlierTrades {
+				signature = "foreign_trade_closed_late/"
+			}
+			w.violateOrderf(t.order, signature+t.Provider, "shop %s changed %s of %s", by.name, t.name, t.order)
 		}
 		if ended && len(entries) == 0 {
 			w.notef("ledger: %s is closed", t.name)

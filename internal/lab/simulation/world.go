@@ -87,6 +87,8 @@ type cause struct {
 	staff   bool
 	// postponed marks a request that takes effect later, overdue one that does so after its in-flight window.
 	postponed, overdue bool
+	// earlierTrades is how many trades existed when a postponed request was sent.
+	earlierTrades int
 }
 
 // timer is work that a provider does later.
