@@ -41,6 +41,13 @@ func (g gatedRefunds) Refund(ctx context.Context, request psp.RefundRequest) psp
 	return g.Provider.Refund(ctx, request)
 }
 
+// Policy drops the limit on failed refunds, which counts in real time, whereas these tests skip days between two failures.
+func (g gatedRefunds) Policy() psp.Policy {
+	policy := g.Provider.Policy()
+	policy.FailedRefundsPerSecond = 0
+	return policy
+}
+
 // forEachLostRefund runs a test at each provider, after a refund whose client got 504 and then gave up.
 func forEachLostRefund(t *testing.T, lose int, test func(*testing.T, *purchase, *refundGateway)) {
 	t.Helper()
