@@ -30,8 +30,6 @@ const (
 
 // runBatch runs a lane's calls in one transaction and wakes their callers.
 func (b *Batcher) runBatch(l *lane) {
-	// All servers lock keys and orders in the same order.
-	slices.SortStableFunc(l.calls, func(x, y *call) int { return strings.Compare(x.subject, y.subject) })
 	scanErrors, err := b.commitBatch(l)
 	b.closeLane(l, err)
 	for i, c := range l.calls {

@@ -3,11 +3,14 @@ package postgres_test
 import (
 	"crypto/sha256"
 	"fmt"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/lab/pgtest"
 )
@@ -130,4 +133,24 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	_, err = newAttempt("open").Open(t.Context(), r.queue.For("open"))
 	<-paused
 	require.Equal(t, "55P03", guard.SQLState(err), err)
+}
+
+// Reruns queue for subjects that a starting batch holds, so the race detector sees both use its lane.
+func TestCallsForFewSubjectsKeepTheirResults(t *testing.T) {
+	t.Parallel()
+	queue := postgres.NewBatcher(newBatchRig(t, pgtest.New(t)).pool, 0).Queue(postgres.Finishing, time.Minute)
+	evenOnly := &postgres.SetStatement{Arguments: 1,
+		SQL: "SELECT position, n FROM unnest($1::int[]) WITH ORDINALITY AS calls (n, position) WHERE n % 2 = 0"}
+	const callers, callsEach, subjects = 48, 40, 7
+	var calls errgroup.Group
+	calls.SetLimit(callers)
+	want, got := make([]int, callers*callsEach), make([]int, callers*callsEach)
+	for n := range want {
+		want[n] = n
+		calls.Go(func() error {
+			return queue.For(strconv.Itoa(n%subjects)).QueryRowInSet(t.Context(), evenOnly, "SELECT $1::int", n).Scan(&got[n])
+		})
+	}
+	require.NoError(t, calls.Wait())
+	require.Equal(t, want, got)
 }

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -18,6 +19,7 @@ const (
 
 // lane is one transaction: a single call or a batch.
 type lane struct {
+	// calls never changes, because the lane's goroutine reads it without the Batcher's mutex.
 	calls    []*call
 	openedAt time.Time
 	// failedAt is the subject of the first member without a row, if the batch failed.
@@ -87,6 +89,8 @@ func (b *Batcher) dispatch(now time.Time) {
 		// A SetStatement skips locked rows, so it is the safer way to use the last connections.
 		size, _ := b.pace.at(now)
 		isSingle := len(calls) == 1 && (calls[0].set == nil || calls[0].priority == alone || calls[0].mayWait || size == 1 || b.hasRoomToWait(now))
+		// All servers lock keys and orders in the same order.
+		slices.SortStableFunc(calls, func(x, y *call) int { return strings.Compare(x.subject, y.subject) })
 		opened := &lane{calls: calls, openedAt: now}
 		b.lanes = append(b.lanes, opened)
 		for _, c := range calls {
