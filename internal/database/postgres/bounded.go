@@ -48,13 +48,21 @@ func (b *Bounded) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	waiting, cancel := atMost(ctx, b.wait)
 	defer cancel()
 	conn, err := b.pool.Acquire(waiting)
-	switch {
-	case err != nil && waiting.Err() != nil && ctx.Err() == nil && b.full():
-		return nil, fmt.Errorf("%w after %s", ErrBusy, b.wait)
-	case err != nil:
+	if err == nil {
+		return conn, nil
+	}
+	if waiting.Err() == nil || ctx.Err() != nil || !b.full() {
 		return nil, unsent{err}
 	}
-	return conn, nil
+	// While Acquire opens a connection, it overlooks those that become idle.
+	idle := b.pool.AcquireAllIdle(ctx)
+	if len(idle) == 0 {
+		return nil, fmt.Errorf("%w after %s", ErrBusy, b.wait)
+	}
+	for _, spare := range idle[1:] {
+		spare.Release()
+	}
+	return idle[0], nil
 }
 
 // atMost is context.WithTimeout, but saves the timer if ctx already ends early enough.
