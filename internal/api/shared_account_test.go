@@ -10,17 +10,27 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
+type installation struct {
+	method     payMethod
+	prefix     string
+	autoRefund bool
+}
+
+func (i installation) configure(o *setupOptions) {
+	o.config.NumberPrefix, o.config.AutoRefund = i.prefix, i.autoRefund
+}
+
 // newInstallations returns two installations with separate databases and the same provider
 // accounts. All webhooks queue at the first.
-func newInstallations(t *testing.T, method payMethod) (ours, theirs *purchase) {
+func newInstallations(t *testing.T, first, second installation) (ours, theirs *purchase) {
 	t.Helper()
 	accounts := map[string]psp.Provider{}
-	ours = newPurchase(t, method, func(o *setupOptions) { o.config.NumberPrefix, o.config.AutoRefund = "a", true },
+	ours = newPurchase(t, first.method, first.configure,
 		withProvider(func(p psp.Provider) psp.Provider {
 			accounts[p.Name()] = p
 			return p
 		}))
-	theirs = newPurchase(t, method, func(o *setupOptions) { o.config.NumberPrefix = "b" },
+	theirs = newPurchase(t, second.method, second.configure,
 		withProvider(func(p psp.Provider) psp.Provider { return accounts[p.Name()] }))
 	theirs.simulator = ours.simulator
 	return ours, theirs
@@ -46,7 +56,7 @@ func TestAnotherInstallationsRefundChangesNothing(t *testing.T) {
 		for _, method := range methods {
 			t.Run(method.name+"/"+state, func(t *testing.T) {
 				t.Parallel()
-				ours, theirs := newInstallations(t, method)
+				ours, theirs := newInstallations(t, installation{method: method, prefix: "a", autoRefund: true}, installation{method: method, prefix: "b"})
 				prepare(ours)
 				before := ours.get("/v1/orders/order1")
 				const rows = "SELECT (SELECT count(*) FROM payments.movements) + (SELECT count(*) FROM payments.outbox)"
@@ -78,14 +88,7 @@ func TestLateCloseEndsAnotherInstallationsChargeOnlyWithoutAPrefix(t *testing.T)
 	for prefix, want := range map[string]string{"": "failed", "b": "pending"} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
-			accounts := map[string]psp.Provider{}
-			ours := newPurchase(t, alipayQR, withProvider(func(p psp.Provider) psp.Provider {
-				accounts[p.Name()] = p
-				return p
-			}))
-			theirs := newPurchase(t, opensTrade, func(o *setupOptions) { o.config.NumberPrefix = prefix },
-				withProvider(func(p psp.Provider) psp.Provider { return accounts[p.Name()] }))
-			theirs.simulator = ours.simulator
+			ours, theirs := newInstallations(t, installation{method: alipayQR}, installation{method: opensTrade, prefix: prefix})
 			ours.start()
 			ours.fail("close", "error_then_apply", 1)
 			ours.advance(5 * time.Hour)
