@@ -42,7 +42,7 @@ Open cases: %d (payonce cases list).
 Repeat what was done between %s and %s:
   - API key revocations and creations (payonce apikey list)
   - order cancellations
-  - refunds, with the same idempotency key or refund_id (they can get 503 for 10 minutes)
+  - refunds, with the same idempotency key or refund_id (after a 503, wait for Retry-After)
   - POST /v1/orders, which restores the items and metadata of a recovered order
   - stock changes and case resolutions
 `
