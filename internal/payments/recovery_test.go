@@ -134,6 +134,10 @@ func TestRefundsAfterALoss(t *testing.T) {
 		return step{`(movement).status FROM payments.record_evidence('m', 'o', 'ch_k',
 			'{"source": "query", "result": "succeeded", "refunded": true, "refunded_total": ` + total + `}')`, "succeeded"}
 	}
+	reportAutomaticRefund := func(event string) step {
+		return step{`test.event('` + event + `', jsonb_build_object('refund_amount', 1000, 'refund_number', payments.derive_automatic_refund_id(m)))
+			FROM payments.movements AS m WHERE m.kind = 'charge'`, "applied"}
+	}
 	runScenarios(t, map[string][]step{
 		"the provider is asked first, and a decline does not rule out the lost request": then(inWindow,
 			step{`test.refund('o', 'k1', 'r')`, "list_first"},
@@ -165,9 +169,12 @@ func TestRefundsAfterALoss(t *testing.T) {
 			step{`test.event('refund_full', '{"refund_number": "portal", "refunded_total": 1000}')`, "applied"},
 			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000, p_checked => 'ch_k')`, "refund_exceeds_capture"},
 			step{`(movement).status FROM payments.get_movement('m', 'portal', 'refund')`, "succeeded"}),
-		"a lost automatic refund of the order's payment opens a case": then(inWindow,
-			step{`test.event('refund_full', jsonb_build_object('refund_amount', 1000, 'refund_number', payments.derive_automatic_refund_id(m)))
-				FROM payments.movements AS m`, "applied"},
+		"a lost automatic refund of the order's payment opens a case": then(inWindow, reportAutomaticRefund("refund_full"),
 			step{`test.summary()`, "refunded 1000; charge succeeded, refund succeeded; case refunded_at_provider"}),
+		"it does so while it is still pending, and only once": then(inWindow, reportAutomaticRefund("refund_pending"),
+			step{`test.summary()`, "paid 0; charge succeeded, refund pending; case refunded_at_provider"}, reportAutomaticRefund("refund_full"),
+			step{`test.summary()`, "refunded 1000; charge succeeded, refund succeeded; case refunded_at_provider"}),
+		"one that has failed returned nothing": then(inWindow, reportAutomaticRefund("refund_failed"),
+			step{`count(*) FROM payments.cases WHERE kind = 'refunded_at_provider'`, "0"}),
 	})
 }

@@ -33,8 +33,9 @@ BEGIN
         RETURN true;
     END IF;
 
-    -- payonce returned this payment for a reason that is lost, such as a cancel of the order.
-    v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result = 'succeeded'
+    -- payonce returned this payment for a reason that is lost, such as a cancel of the order. A pending refund counts,
+    -- because the shop must not deliver meanwhile.
+    v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result IN ('pending', 'succeeded')
                   AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge);
     IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0
         AND payments.is_reversed_by_cancel(p_charge => p_charge)
