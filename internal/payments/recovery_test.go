@@ -127,6 +127,31 @@ func TestRecoveryWindow(t *testing.T) {
 	})
 }
 
+func TestDebitWaitsWhileAnUnprovenPaymentMayBeItsFirstTry(t *testing.T) {
+	t.Parallel()
+	found := then(merchantKnown, commitsLost,
+		step{`count(*) FROM payments.adopt_payment('{"provider": "alipay", "order_id": "o", "number": "o",
+			"trade_no": "T1", "result": "succeeded", "amount": 1000, "currency": "CNY"}', 'm')`, "1"},
+		step{`test.start('o', 'k', 'alipay', true)`, "look_first"}, lookedUp("{}"))
+	afterPage := func(provider, result, state string) []step {
+		return then(found, step{`test.start('o', 'page', '` + provider + `', false)`, "claimed"},
+			step{`split_part(test.finish('page', '{"result": "` + result + `"}'), ' ', 2)`, state})
+	}
+	debit := func(provider, want string) step { return step{`test.start('o', 'k', '` + provider + `', true)`, want} }
+	held := debit("alipay", "charge_in_progress")
+	runScenarios(t, map[string][]step{
+		"the same reference stops it": then(afterPage("wechat", "declined", "refused"), debit("alipay", "claimed"),
+			step{`number FROM payments.movements WHERE direct`, "o"}),
+		"a page in doubt has taken the reference": then(afterPage("alipay", "unknown", "in_doubt"), held),
+		"a failed page has taken it":              then(afterPage("alipay", "declined", "refused"), held),
+		"a debit at another provider goes ahead":  then(afterPage("wechat", "declined", "refused"), debit("wechat", "claimed")),
+		"a page goes ahead":                       then(afterPage("alipay", "declined", "refused"), step{`test.start('o', 'k', 'alipay', false)`, "claimed"}),
+		"resolving the case ends the wait": then(afterPage("alipay", "declined", "refused"), held,
+			step{`count(*) FROM payments.cases AS c, payments.operator_resolve_case(c.case_id, 'Ann', 'another system')`, "1"},
+			debit("alipay", "claimed")),
+	})
+}
+
 func TestRefundsAfterALoss(t *testing.T) {
 	t.Parallel()
 	inWindow := then(orderPaid, commitsLost, lookedUp("{}"))

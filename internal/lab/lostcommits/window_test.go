@@ -82,14 +82,23 @@ func TestPaymentCodeWaitsUntilQueriesCanShowALostDebit(t *testing.T) {
 // The lost debit has no mark, so it cannot be adopted, and a payment page takes its reference.
 func TestLostUnmarkedDebitIsNotRepeatedUnderAnotherReference(t *testing.T) {
 	t.Parallel()
-	w, page := newWorld(t, pgtest.New(t)), method{"page", "alipay", `,"method":"page"`}
-	_, err := w.simulator.Pay(pspsim.Payment{Provider: "alipay", OutTradeNo: "order1", Amount: price, Currency: "CNY"})
-	require.NoError(t, err)
-	w.openOldWindow("1 minute")
-	require.Equal(t, http.StatusCreated, w.send(http.MethodPost, "/v1/charges", "page", page.body("order1")).HTTPStatus)
-	w.exec("UPDATE payments.movements SET created_at = now() + interval '10 minutes'") // The page came well after the payment.
-	require.Equal(t, "charge_in_progress", w.sendOnce(http.MethodPost, "/v1/charges", "lost", paymentCode(1).body("order1")).Code)
-	require.Len(t, w.simulator.Ledger(), 1)
+	for page, want := range map[method]int{
+		{"page", "alipay", `,"method":"page"`}: http.StatusCreated,
+		{"QR code", "alipay", ""}:              http.StatusGatewayTimeout, // Alipay reports the earlier payment.
+	} {
+		t.Run(page.name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, pgtest.New(t))
+			_, err := w.simulator.Pay(pspsim.Payment{Provider: "alipay", OutTradeNo: "order1", Amount: price, Currency: "CNY"})
+			require.NoError(t, err)
+			w.openOldWindow("1 minute")
+			require.Equal(t, want, w.sendOnce(http.MethodPost, "/v1/charges", "page", page.body("order1")).HTTPStatus)
+			// The page came well after the payment, and its request is over.
+			w.exec("UPDATE payments.movements SET created_at = now() + interval '10 minutes', sent_at = now() - interval '1 hour'")
+			require.Equal(t, "charge_in_progress", w.sendOnce(http.MethodPost, "/v1/charges", "lost", paymentCode(1).body("order1")).Code)
+			require.Len(t, w.simulator.Ledger(), 1)
+		})
+	}
 }
 
 func TestWaitingOrderIsSweptFirstAndGetsEnoughTime(t *testing.T) {

@@ -13,9 +13,10 @@
 --      direct or not among those that were checked: charge_in_progress.
 --   6. The open charge is pending and the caller has checked nothing: close_first.
 --   7. The request is a direct debit, and any charge is pending at a provider whose pages can start a bank debit:
---      close_first, or charge_in_progress if the caller could not close it. In a recovery window the same holds for the
---      request's own provider, while the order has an open case about a payment that may be ours.
---   8. Otherwise add_charge starts the charge, even if an earlier payment page could not be closed.
+--      close_first, or charge_in_progress if the caller could not close it.
+--   8. The request is a direct debit in a recovery window, and at its provider the order has both an earlier attempt and an
+--      open case about a payment that may be ours: charge_in_progress.
+--   9. Otherwise add_charge starts the charge, even if an earlier payment page could not be closed.
 -- If two charges are paid nevertheless, credit_payment handles the second.
 --
 -- Locks: the order, its movements, stock. The caller holds the key.
@@ -42,7 +43,7 @@ DECLARE
     v_row       payments.movements;
     v_page      payments.movements;
     v_same      boolean;
-    v_doubtful  text;
+    v_repeats   boolean := false;
     v_outcome   text;
 BEGIN
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_request.merchant AND o.order_id = p_request.order_id FOR NO KEY UPDATE;
@@ -81,16 +82,19 @@ BEGIN
               AND (v_row.provider, v_row.method, v_row.parameter_hash) = (p_request.provider, p_request.method, p_request.parameter_hash);
     IF p_request.direct THEN
         IF (payments.get_recovery()).detected_at IS NOT NULL THEN
-            -- An unproven payment may be the lost first try of this very debit. Its reference would stop the debit, unless a page has taken it.
+            -- An unproven payment may be the lost first try of this very debit. Its reference would stop the debit,
+            -- but only the order's first attempt at the provider gets that one.
             PERFORM 1 FROM payments.cases AS c
               WHERE c.kind IN ('unverified_payment', 'earlier_payment') AND c.order_id = v_order.order_id
-                AND c.merchant IN (v_order.merchant, p_request.account) AND c.resolved_at IS NULL;
-            v_doubtful := CASE WHEN FOUND THEN p_request.provider END;
+                AND c.merchant IN (v_order.merchant, p_request.account) AND c.resolved_at IS NULL AND c.detail ->> 'provider' = p_request.provider;
+            v_repeats := FOUND AND EXISTS (
+                SELECT 1 FROM payments.movements AS m
+                 WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND (m.provider = p_request.provider) IS TRUE);
         END IF;
         SELECT * INTO v_page
           FROM payments.movements AS m
          WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id
-           AND (m.kind = 'charge' AND m.status = 'pending' AND m.provider = ANY (p_bank_debits || v_doubtful)) IS TRUE
+           AND (m.kind = 'charge' AND m.status = 'pending' AND m.provider = ANY (p_bank_debits)) IS TRUE
          ORDER BY m.created_at
          LIMIT 1;
     END IF;
@@ -122,6 +126,8 @@ BEGIN
         -- The buyer may have started a bank debit there whose webhook is lost. Only a confirmed close rules that out.
         v_row := v_page;
         v_outcome := CASE WHEN v_page.movement_id = ANY (p_checked) THEN 'charge_in_progress' ELSE 'close_first' END;
+    ELSIF v_repeats THEN
+        v_outcome := 'charge_in_progress';
     ELSE
         -- The reconciler closes the pending charge that the new one replaces.
         IF v_row.status = 'pending' THEN
