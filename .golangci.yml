@@ -27,22 +27,24 @@ linters:
             - "**/internal/**/*.go"
             - "**/migrations/*.go"
             - "**/cmd/payonce/*.go"
-            - "!**/internal/lab/**/*.go"
+            - "!**/internal/{demo,pspsim,suites,testkit}/**/*.go"
             - "!**/cmd/payonce/dev*.go"
             - "!**/cmd/payonce/demo.go"
             - "!**/cmd/payonce/unguarded.go"
             - "!**/bench/**/*.go"
             - "!$test"
           deny:
-            - pkg: github.com/payonce/payonce/internal/lab
-              desc: the product does not import the lab
+            - {pkg: github.com/payonce/payonce/internal/demo, desc: not for production}
+            - {pkg: github.com/payonce/payonce/internal/pspsim, desc: not for production}
+            - {pkg: github.com/payonce/payonce/internal/suites, desc: tests only}
+            - {pkg: github.com/payonce/payonce/internal/testkit, desc: tests only}
         # The layers, from the top: entry points, services, core, adapters, base.
         # A package imports lower layers and its own subtree. Base packages may import each other.
         # Only commands, and the package that assembles the server, import an entry point.
         entry:
           files:
             - "**/internal/**"
-            - "!**/internal/{lab,server}/**"
+            - "!**/internal/{demo,pspsim,suites,testkit,server}/**"
             - "!**/bench/**"
             - "!$test"
           deny:
@@ -56,7 +58,7 @@ linters:
         services:
           files:
             - "**/internal/**"
-            - "!**/internal/lab/**"
+            - "!**/internal/{demo,pspsim,suites,testkit}/**"
             - "!**/bench/**"
             - "!**/internal/{api,console,merchants,proxy,server,verify,operator/timeline}/**"
             - "!$test"
@@ -105,7 +107,7 @@ linters:
           allow: [github.com/payonce/payonce/internal/providers/psp]
           files:
             - "**/internal/**"
-            - "!**/internal/lab/**"
+            - "!**/internal/{demo,pspsim,suites,testkit}/**"
             - "!**/bench/**"
             - "**/cmd/payonce/*.go"
             - "!**/internal/providers/providers.go"
@@ -116,7 +118,7 @@ linters:
         migrations:
           files:
             - "**/internal/**"
-            - "!**/internal/lab/**"
+            - "!**/internal/{demo,pspsim,suites,testkit}/**"
             - "!**/bench/**"
             - "!**/internal/{doctor,guard/guardsql}/**"
             - "!$test"
@@ -143,7 +145,7 @@ linters:
         path: _test\.go$
       # Work that a client's hang-up must not stop runs on purpose under context.WithoutCancel.
       - linters: [contextcheck]
-        path: internal/(payments|proxy|database/cluster|lab)/
+        path: internal/(payments|proxy|database/localpg|demo|pspsim|suites|testkit)/
       # The test apps take each context from the request, which contextcheck cannot follow into a closure.
       - linters: [contextcheck]
         path: clients/(conformance/(apps|released)|go/internal/integration)/
@@ -162,9 +164,9 @@ linters:
         text: G1(17|24)
       # The simulator's pages show what its own tables say, and send the buyer where the shop's request asks.
       - linters: [gosec]
-        path: internal/lab/pspsim/
+        path: internal/pspsim/
         text: G7(05|10)
       # The test helper runs PostgreSQL and reads files whose names it made itself.
       - linters: [gosec]
-        path: internal/(lab/pgtest|database/cluster)/
+        path: internal/(testkit/pgtest|database/localpg)/
         text: G(204|304)

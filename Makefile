@@ -67,12 +67,12 @@ tools: ## Install what the slow tests, the linters and the benchmark need
 .PHONY: chaos
 chaos: ## Break everything for minutes and judge whether anybody paid twice (CHAOS="--seed 7 --failover synchronous")
 	@scripts/install-postgres.sh
-	go run ./internal/lab/chaos/run $(CHAOS)
+	go run ./internal/suites/chaos/run $(CHAOS)
 
 .PHONY: simulate
 simulate: ## Search simulated histories for wrong money movements (SIMULATE="-seed 7 -histories 100")
 	@scripts/install-postgres.sh
-	go test -tags simulation -count=1 -timeout 0 -v ./internal/lab/simulation $(if $(SIMULATE),-run $(if $(findstring -systematic,$(SIMULATE)),TestEachFaultAtEachCall,TestHistories) $(SIMULATE))
+	go test -tags simulation -count=1 -timeout 0 -v ./internal/suites/simulation $(if $(SIMULATE),-run $(if $(findstring -systematic,$(SIMULATE)),TestEachFaultAtEachCall,TestHistories) $(SIMULATE))
 
 .PHONY: generate docs
 generate: ## Rewrite all generated files: sql/schema.sql, docs/reference, the translations' code, the clients' SQL and versions

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/bench/internal/lab"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
@@ -78,7 +78,7 @@ func measureBatching(ctx context.Context, s *suite.Suite) error {
 }
 
 // compareAPIs sends the same charges over HTTP.
-func compareAPIs(ctx context.Context, s *suite.Suite, condition report.Condition, db *lab.DB, release *handlers) error {
+func compareAPIs(ctx context.Context, s *suite.Suite, condition report.Condition, db *benchdb.DB, release *handlers) error {
 	if err := storeAPIKey(ctx, db); err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
 )
@@ -119,7 +119,7 @@ func (l *saturation) figures(s *suite.Suite) {
 // findPgbench prefers the one beside the running server's other programs.
 func findPgbench(ctx context.Context, s *suite.Suite) (string, error) {
 	var dir string
-	err := s.Lab.With(ctx, "postgres", func(conn *pgx.Conn) error {
+	err := s.Postgres.With(ctx, "postgres", func(conn *pgx.Conn) error {
 		return conn.QueryRow(ctx, "SELECT setting FROM pg_catalog.pg_config WHERE name = 'BINDIR'").Scan(&dir)
 	})
 	if err != nil {
@@ -143,7 +143,7 @@ func fileExists(path string) bool {
 var pgbenchRate = regexp.MustCompile(`(?m)^tps = ([0-9.]+)`)
 
 // run applies the load for one turn.
-func (l *saturation) run(ctx context.Context, s *suite.Suite, db *lab.DB, pgbench string) error {
+func (l *saturation) run(ctx context.Context, s *suite.Suite, db *benchdb.DB, pgbench string) error {
 	folder, err := os.MkdirTemp("", "payonce-pgbench-")
 	if err != nil {
 		return fmt.Errorf("make a folder for pgbench's script: %w", err)
@@ -164,10 +164,10 @@ func (l *saturation) run(ctx context.Context, s *suite.Suite, db *lab.DB, pgbenc
 		stop()
 		return errors.Join(err, <-watched)
 	}
-	busyBefore, allBefore := lab.BusyTime()
+	busyBefore, allBefore := benchdb.BusyTime()
 	output, err := exec.CommandContext(ctx, pgbench, "-n", "-M", "prepared", "-c", strconv.Itoa(ceilingClients), "-j", "2", //nolint:gosec // our own arguments
 		"-T", strconv.Itoa(seconds), "-f", script, db.AppURL).CombinedOutput()
-	busyAfter, allAfter := lab.BusyTime()
+	busyAfter, allAfter := benchdb.BusyTime()
 	stop()
 	if err := errors.Join(err, <-watched); err != nil {
 		return fmt.Errorf("pgbench: %w\n%s", err, output)
@@ -190,7 +190,7 @@ func (l *saturation) run(ctx context.Context, s *suite.Suite, db *lab.DB, pgbenc
 	return nil
 }
 
-func walSyncs(ctx context.Context, db *lab.DB) (int64, error) {
+func walSyncs(ctx context.Context, db *benchdb.DB) (int64, error) {
 	var syncs int64
 	return syncs, db.With(ctx, func(conn *pgx.Conn) error {
 		if err := conn.QueryRow(ctx, "SELECT wal_sync FROM pg_catalog.pg_stat_wal").Scan(&syncs); err != nil {
@@ -201,7 +201,7 @@ func walSyncs(ctx context.Context, db *lab.DB) (int64, error) {
 }
 
 // watch notes every 20 ms what the sessions under load are at.
-func (l *saturation) watch(ctx context.Context, db *lab.DB) error {
+func (l *saturation) watch(ctx context.Context, db *benchdb.DB) error {
 	if l.waits == nil {
 		l.waits = map[string]int{}
 	}

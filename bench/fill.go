@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/bench/internal/lab"
 	"github.com/payonce/payonce/internal/guard"
 )
 
@@ -27,7 +27,7 @@ type filling struct {
 
 // fillKeys fills an empty table. The indexes are built afterwards, which takes a fraction of the time.
 // The primary key's pages are left as full as random inserts leave them.
-func fillKeys(ctx context.Context, db *lab.DB, f filling) error {
+func fillKeys(ctx context.Context, db *benchdb.DB, f filling) error {
 	response := guardops.Response()
 	headers, err := guard.EncodeHeaders(response.Headers)
 	if err != nil {
@@ -73,7 +73,7 @@ type size struct {
 	rows, table, index float64
 }
 
-func sizeOf(ctx context.Context, db *lab.DB) (size, error) {
+func sizeOf(ctx context.Context, db *benchdb.DB) (size, error) {
 	var found size
 	return found, db.With(ctx, func(conn *pgx.Conn) error {
 		err := conn.QueryRow(ctx, `SELECT count(*), pg_table_size('guard.idempotency_keys'), pg_indexes_size('guard.idempotency_keys')

@@ -14,15 +14,15 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/bench/internal/lab"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/demo/unguarded"
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/lab/unguarded"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -63,7 +63,7 @@ VALUES ($1::text, $2::text, $3::text, $4::bytea, $5::bigint, $6::timestamptz, $7
 
 // floor is the database of the experiment with its pool.
 type floor struct {
-	db      *lab.DB
+	db      *benchdb.DB
 	pool    *pgxpool.Pool
 	service *payments.Service
 }
@@ -97,8 +97,8 @@ func measureFloor(ctx context.Context, s *suite.Suite) error {
 }
 
 // createFloorDatabase creates a migrated database that also has the unguarded tables.
-func createFloorDatabase(ctx context.Context, s *suite.Suite, name string) (*lab.DB, error) {
-	db, err := s.Lab.Database(ctx, name)
+func createFloorDatabase(ctx context.Context, s *suite.Suite, name string) (*benchdb.DB, error) {
+	db, err := s.Postgres.Database(ctx, name)
 	if err != nil {
 		return nil, err
 	}

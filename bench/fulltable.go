@@ -9,8 +9,8 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/bench/internal/lab"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
@@ -53,13 +53,13 @@ SELECT least(((v ->> 'autovacuum_vacuum_threshold')::float8 + (v ->> 'autovacuum
 
 // fullTable is a guard with many random keys.
 type fullTable struct {
-	db             *lab.DB
+	db             *benchdb.DB
 	keys, requests int64
 }
 
 // measureFullTable measures the latency and the WAL of a request when the table is full.
 func measureFullTable(ctx context.Context, s *suite.Suite) error {
-	db, err := s.Lab.Database(ctx, "bench_full")
+	db, err := s.Postgres.Database(ctx, "bench_full")
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func measureFullTable(ctx context.Context, s *suite.Suite) error {
 
 // measureLatency compares two copies of the Go app, of which one has the full table.
 func (t fullTable) measureLatency(ctx context.Context, s *suite.Suite) error {
-	emptyDB, err := s.Lab.Database(ctx, "bench_empty")
+	emptyDB, err := s.Postgres.Database(ctx, "bench_empty")
 	if err != nil {
 		return err
 	}

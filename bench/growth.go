@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/bench/internal/lab"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
@@ -48,7 +48,7 @@ func growthSizes(s *suite.Suite, most int64) []int64 {
 // grown is a database with many keys.
 type grown struct {
 	keys   int64
-	db     *lab.DB
+	db     *benchdb.DB
 	pool   *pgxpool.Pool
 	sample []guard.Request
 }
@@ -63,7 +63,7 @@ func measureGrowth(ctx context.Context, s *suite.Suite) error {
 	}()
 	for _, keys := range growthSizes(s, s.MostKeys) {
 		s.Step("filling a table with %d keys", keys)
-		t, err := grow(ctx, s.Lab, keys)
+		t, err := grow(ctx, s.Postgres, keys)
 		if err != nil {
 			return err
 		}
@@ -120,7 +120,7 @@ func measureOperators(ctx context.Context, s *suite.Suite, t *grown) error {
 	})
 }
 
-func grow(ctx context.Context, l *lab.Lab, keys int64) (*grown, error) {
+func grow(ctx context.Context, l *benchdb.Server, keys int64) (*grown, error) {
 	db, err := l.Database(ctx, fmt.Sprintf("bench_growth_%d", keys))
 	if err != nil {
 		return nil, err
@@ -172,7 +172,7 @@ func (t *grown) operations() (claim, replay *load.Op) {
 }
 
 func compareGrown(ctx context.Context, s *suite.Suite, tables []*grown) error {
-	plan := load.Plan{Clients: growthClients, For: max(s.Seconds(0.5), 100*time.Millisecond), Work: s.Lab.Work}
+	plan := load.Plan{Clients: growthClients, For: max(s.Seconds(0.5), 100*time.Millisecond), Work: s.Postgres.Work}
 	var ops []*load.Op
 	for _, t := range tables {
 		claim, replay := t.operations()
@@ -201,7 +201,7 @@ func compareGrown(ctx context.Context, s *suite.Suite, tables []*grown) error {
 
 // measureHotKey lets many clients at one key: one gets it, the others are told
 // to wait, and once it is completed all get the answer.
-func measureHotKey(ctx context.Context, s *suite.Suite, db *lab.DB) error {
+func measureHotKey(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
 	pool, err := db.Pool(ctx, hotClients)
 	if err != nil {
 		return err

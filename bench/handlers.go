@@ -15,12 +15,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/demo/unguarded"
 	"github.com/payonce/payonce/internal/httpserver"
-	"github.com/payonce/payonce/internal/lab/unguarded"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -88,7 +88,7 @@ func newHandlers() *cobra.Command {
 
 // serveHandlers writes its address and serves until the input ends.
 func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out io.Writer) error {
-	db := &lab.DB{AppURL: databaseURL}
+	db := &benchdb.DB{AppURL: databaseURL}
 	guarded, err := db.Pool(ctx, postgres.DefaultPoolSize())
 	if err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
@@ -90,7 +90,7 @@ func measureOverhead(ctx context.Context, s *suite.Suite, experiment string, ops
 
 // measureHTTP compares a handler without the guard, the same handler with it, and the API.
 func measureHTTP(ctx context.Context, s *suite.Suite) error {
-	db, err := s.Lab.Database(ctx, "bench_http")
+	db, err := s.Postgres.Database(ctx, "bench_http")
 	if err != nil {
 		return err
 	}
@@ -118,14 +118,14 @@ func measureHTTP(ctx context.Context, s *suite.Suite) error {
 	return chargedOnce(ctx, db)
 }
 
-func storeAPIKey(ctx context.Context, db *lab.DB) error {
+func storeAPIKey(ctx context.Context, db *benchdb.DB) error {
 	return db.With(ctx, func(conn *pgx.Conn) error { return apikeys.Store(ctx, conn, apiKey, merchant, "benchmark") })
 }
 
 // chargedOnce holds what is stored against what was asked for: in the API one
 // charge, one order and one confirmation a key, and nothing under the keys that
 // were only held; in the guarded handler one order a key.
-func chargedOnce(ctx context.Context, db *lab.DB) error {
+func chargedOnce(ctx context.Context, db *benchdb.DB) error {
 	return db.With(ctx, func(conn *pgx.Conn) error {
 		var keys, charges, orders, confirmations, own, ownOrders int64
 		err := conn.QueryRow(ctx, `SELECT count(*) FILTER (WHERE scope = $1), (SELECT count(*) FROM payments.charges),
@@ -149,12 +149,12 @@ func chargedOnce(ctx context.Context, db *lab.DB) error {
 }
 
 // measureRemoteDatabase repeats one rate with 1 ms added to each database round trip.
-func measureRemoteDatabase(ctx context.Context, s *suite.Suite, db *lab.DB) error {
+func measureRemoteDatabase(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
 	address, err := db.Address()
 	if err != nil {
 		return err
 	}
-	wire, err := lab.StartWire(ctx, address, time.Millisecond)
+	wire, err := benchdb.StartWire(ctx, address, time.Millisecond)
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (h *harness) listCharges() []*load.Op {
 }
 
 // prepareRetries creates a completed and a held key, and returns the requests that repeat them.
-func (h *harness) prepareRetries(ctx context.Context, db *lab.DB) ([]*load.Op, error) {
+func (h *harness) prepareRetries(ctx context.Context, db *benchdb.DB) ([]*load.Op, error) {
 	const known, held = "known", "held"
 	pool, err := db.Pool(ctx, 1)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
@@ -68,7 +68,7 @@ func (p pace) recordRatio(s *suite.Suite, experiment, name string, of, to compar
 
 // measureLatency measures every way of using the guard, and its floor, by one method.
 func measureLatency(ctx context.Context, s *suite.Suite) error {
-	db, err := s.Lab.Database(ctx, "bench_latency")
+	db, err := s.Postgres.Database(ctx, "bench_latency")
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func recordWays(s *suite.Suite, p pace) {
 }
 
 // checkWrites verifies that each request wrote its rows once. A route that skipped its work would look fast.
-func checkWrites(ctx context.Context, db *lab.DB, ops []*load.Op, replayedKeys int64) error {
+func checkWrites(ctx context.Context, db *benchdb.DB, ops []*load.Op, replayedKeys int64) error {
 	count := func(routes ...string) (calls int64) {
 		for _, op := range ops {
 			if slices.ContainsFunc(routes, func(route string) bool { return strings.HasSuffix(op.Name, route) }) {
@@ -156,7 +156,7 @@ func checkWrites(ctx context.Context, db *lab.DB, ops []*load.Op, replayedKeys i
 	return nil
 }
 
-func queryNumber(ctx context.Context, db *lab.DB, sql string, args ...any) (number int64, err error) {
+func queryNumber(ctx context.Context, db *benchdb.DB, sql string, args ...any) (number int64, err error) {
 	if err := db.With(ctx, func(conn *pgx.Conn) error { return conn.QueryRow(ctx, sql, args...).Scan(&number) }); err != nil {
 		return 0, fmt.Errorf("run %.60q: %w", sql, err)
 	}

@@ -22,7 +22,7 @@ var ordersSQL string
 // measureLists asks what support and finance staff ask, of as many orders as the largest
 // table has keys.
 func measureLists(ctx context.Context, s *suite.Suite) error {
-	db, err := s.Lab.Database(ctx, "bench_lists")
+	db, err := s.Postgres.Database(ctx, "bench_lists")
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
 )
@@ -112,7 +112,7 @@ func (o *runOptions) run(ctx context.Context, out io.Writer) (*report.Result, er
 	if o.scale <= 0 || o.capacity < 0 {
 		return nil, errors.New("--scale and --capacity must be positive")
 	}
-	l, err := lab.Start(ctx, o.dataDir)
+	l, err := benchdb.Start(ctx, o.dataDir)
 	if err != nil {
 		return nil, err
 	}

@@ -90,9 +90,9 @@ func (w *sale) runTrial(ctx context.Context, s *suite.Suite, rate, seconds float
 	buyers, buying := errgroup.WithContext(ctx)
 	buyers.Go(func() error {
 		time.Sleep(warmUp)
-		t.first = t.takeSnapshot(s.Lab.Work())
+		t.first = t.takeSnapshot(s.Postgres.Work())
 		time.Sleep(time.Until(start.Add(warmUp + window)))
-		t.last, t.memory = t.takeSnapshot(s.Lab.Work()), s.Lab.ServerMemory()
+		t.last, t.memory = t.takeSnapshot(s.Postgres.Work()), s.Postgres.ServerMemory()
 		return nil
 	})
 	// Arrivals outlast the window, so that its last reading is taken under load.

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/suite"
-	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/lab/stage"
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
 // findRoot returns the repository's folder.
@@ -41,8 +41,8 @@ func buildProgram(ctx context.Context, name, dir string, args ...string) (string
 // installation is a payonce program with a migrated database and an API key.
 type installation struct {
 	program, logDir string
-	db              *lab.DB
-	servers         []*stage.Server
+	db              *benchdb.DB
+	servers         []*testenv.Server
 }
 
 // installCurrent builds the checked-out code.
@@ -51,16 +51,16 @@ func installCurrent(ctx context.Context, s *suite.Suite, database string) (*inst
 	if err != nil {
 		return nil, err
 	}
-	db, err := s.Lab.Database(ctx, database)
+	db, err := s.Postgres.Database(ctx, database)
 	if err != nil {
 		return nil, err
 	}
-	return &installation{program: program, logDir: s.Lab.Dir(), db: db}, storeAPIKey(ctx, db)
+	return &installation{program: program, logDir: s.Postgres.Dir(), db: db}, storeAPIKey(ctx, db)
 }
 
 // start runs a server until stop, and returns its client. An empty address picks a free one.
 func (i *installation) start(ctx context.Context, address string, environment []string, args ...string) (*harness, error) {
-	server, err := stage.NewServer(ctx, stage.ServerOptions{
+	server, err := testenv.NewServer(ctx, testenv.ServerOptions{
 		Binary: i.program, Args: args, Environment: append([]string{"PAYONCE_DATABASE_URL=" + i.db.AppURL}, environment...),
 		Dir: i.logDir, Name: fmt.Sprint(i.db.Name, len(i.servers)), Address: address,
 	})

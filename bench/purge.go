@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/bench/internal/lab"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
@@ -39,7 +39,7 @@ const (
 // stretch of claims alone and one beside the purge, and then what is left as
 // fast as it goes.
 func measurePurge(ctx context.Context, s *suite.Suite) error {
-	db, err := s.Lab.Database(ctx, "bench_purge")
+	db, err := s.Postgres.Database(ctx, "bench_purge")
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func measurePurge(ctx context.Context, s *suite.Suite) error {
 	return simulateWeek(ctx, s)
 }
 
-func purgeUnderTraffic(ctx context.Context, s *suite.Suite, db *lab.DB, expired int64) error {
+func purgeUnderTraffic(ctx context.Context, s *suite.Suite, db *benchdb.DB, expired int64) error {
 	pool, err := db.Pool(ctx, purgeClients)
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func purgeUnderTraffic(ctx context.Context, s *suite.Suite, db *lab.DB, expired 
 		})
 	}
 	alone, beside, restless := claim(opAlone), claim(opBeside), claim(opRestless)
-	plan := load.Plan{Clients: purgeClients, For: max(s.Seconds(0.5), 100*time.Millisecond), Work: s.Lab.Work}
+	plan := load.Plan{Clients: purgeClients, For: max(s.Seconds(0.5), 100*time.Millisecond), Work: s.Postgres.Work}
 	calibration, err := load.Run(ctx, plan, alone)
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func (p *purging) turn(ctx context.Context) error {
 	return nil
 }
 
-func countExpired(ctx context.Context, db *lab.DB) (int64, error) {
+func countExpired(ctx context.Context, db *benchdb.DB) (int64, error) {
 	var n int64
 	return n, db.With(ctx, func(conn *pgx.Conn) error {
 		err := conn.QueryRow(ctx, "SELECT count(*) FROM guard.idempotency_keys WHERE expires_at <= now()").Scan(&n)
@@ -181,7 +181,7 @@ func countExpired(ctx context.Context, db *lab.DB) (int64, error) {
 // simulateWeek lets a day's keys come, expire and be purged, seven times, and
 // watches the table's size: steady traffic must not make it grow.
 func simulateWeek(ctx context.Context, s *suite.Suite) error {
-	db, err := s.Lab.Database(ctx, "bench_week")
+	db, err := s.Postgres.Database(ctx, "bench_week")
 	if err != nil {
 		return err
 	}
@@ -213,7 +213,7 @@ func simulateWeek(ctx context.Context, s *suite.Suite) error {
 
 // liveOneDay claims and completes keys one by one, in short transactions whose
 // durability is not waited for: the size is measured here, not the speed.
-func liveOneDay(ctx context.Context, db *lab.DB, keys int64) error {
+func liveOneDay(ctx context.Context, db *benchdb.DB, keys int64) error {
 	const sql = `DO $do$
 DECLARE
     v_key   text;
@@ -244,7 +244,7 @@ $do$`
 // autovacuum would have by the next day. Moving the end of their lives into the
 // past makes a new version of each row, which no real night does: it takes more
 // room than reality, never less.
-func night(ctx context.Context, db *lab.DB) error {
+func night(ctx context.Context, db *benchdb.DB) error {
 	return db.With(ctx, func(conn *pgx.Conn) error {
 		for _, sql := range []string{
 			"UPDATE guard.idempotency_keys SET expires_at = now() - interval '1 second'",

@@ -15,7 +15,7 @@ import (
 
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/suite"
-	"github.com/payonce/payonce/internal/lab/upgrade"
+	"github.com/payonce/payonce/internal/suites/upgrade"
 )
 
 // baseline is the last release without batching. The driver is written against its packages.
@@ -33,7 +33,7 @@ func installBaseline(ctx context.Context, s *suite.Suite, database string) (*ins
 	if err != nil {
 		return nil, err
 	}
-	db, err := s.Lab.EmptyDatabase(ctx, database)
+	db, err := s.Postgres.EmptyDatabase(ctx, database)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func installBaseline(ctx context.Context, s *suite.Suite, database string) (*ins
 	if output, err := exec.CommandContext(ctx, program, "migrate", "--database-url", db.URL).CombinedOutput(); err != nil { //nolint:gosec // our own program
 		return nil, fmt.Errorf("migrate with the release: %w\n%s", err, output)
 	}
-	return &installation{program: program, logDir: s.Lab.Dir(), db: db}, storeAPIKey(ctx, db)
+	return &installation{program: program, logDir: s.Postgres.Dir(), db: db}, storeAPIKey(ctx, db)
 }
 
 // buildDriver compiles testdata/driver as a part of the release, whose sources stay unchanged.

@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/bench/internal/lab"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
@@ -13,17 +13,17 @@ import (
 // measureStandby compares two servers: the commits of one wait for a standby. There
 // a replay waits too, since it may rest on a row that the standby does not have yet.
 func measureStandby(ctx context.Context, s *suite.Suite) error {
-	awaited, err := lab.Start(ctx, s.DataDir)
+	awaited, err := benchdb.Start(ctx, s.DataDir)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = awaited.Stop(context.WithoutCancel(ctx)) }()
-	awaited.Then = s.Lab.Then
+	awaited.Then = s.Postgres.Then
 	var ops []*load.Op
 	for _, server := range []struct {
-		*lab.Lab
+		*benchdb.Server
 		with string
-	}{{s.Lab, ""}, {awaited, ", synchronous standby"}} {
+	}{{s.Postgres, ""}, {awaited, ", synchronous standby"}} {
 		db, err := server.Database(ctx, "bench_standby")
 		if err != nil {
 			return err

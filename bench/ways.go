@@ -11,10 +11,10 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/suite"
-	"github.com/payonce/payonce/internal/lab/clientapps"
+	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
 // The ways of using the guard that other code refers to.
@@ -152,7 +152,7 @@ func (f *fleet) stop() {
 }
 
 // startFleet builds and starts all servers at once. The caller stops the fleet, also after an error.
-func startFleet(ctx context.Context, s *suite.Suite, db *lab.DB) (*fleet, error) {
+func startFleet(ctx context.Context, s *suite.Suite, db *benchdb.DB) (*fleet, error) {
 	f := &fleet{clients: map[string]*harness{}}
 	var starting errgroup.Group
 	for _, u := range usages {
@@ -173,12 +173,12 @@ func startFleet(ctx context.Context, s *suite.Suite, db *lab.DB) (*fleet, error)
 }
 
 // startApp builds and starts a package's app.
-func (f *fleet) startApp(ctx context.Context, s *suite.Suite, u usage, db *lab.DB) error {
+func (f *fleet) startApp(ctx context.Context, s *suite.Suite, u usage, db *benchdb.DB) error {
 	root, err := findRoot(ctx)
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp(s.Lab.Dir(), "app-")
+	dir, err := os.MkdirTemp(s.Postgres.Dir(), "app-")
 	if err != nil {
 		return fmt.Errorf("create a folder for %s: %w", u.Name, err)
 	}
@@ -195,7 +195,7 @@ func (f *fleet) startApp(ctx context.Context, s *suite.Suite, u usage, db *lab.D
 	return nil
 }
 
-func (f *fleet) startProxy(ctx context.Context, s *suite.Suite, db *lab.DB) error {
+func (f *fleet) startProxy(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
 	program, err := buildProgram(ctx, "payonce", ".", "./cmd/payonce")
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func (f *fleet) startProxy(ctx context.Context, s *suite.Suite, db *lab.DB) erro
 	if err != nil {
 		return err
 	}
-	current := &installation{program: program, logDir: s.Lab.Dir(), db: db}
+	current := &installation{program: program, logDir: s.Postgres.Dir(), db: db}
 	h, err := current.startProxy(ctx, upstream)
 	f.add(wayProxy, h, func() {
 		current.stop()

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/generated"
+	"github.com/payonce/payonce/internal/testkit/generated"
 )
 
 const javaCore = "java/guard/src/main/java/io/github/payonce/guard/"

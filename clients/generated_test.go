@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/guard/guardsql"
-	"github.com/payonce/payonce/internal/lab/generated"
+	"github.com/payonce/payonce/internal/testkit/generated"
 )
 
 // Package managers install one folder and drop symbolic links, so each package has copies.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
-	"github.com/payonce/payonce/internal/lab/generated"
+	"github.com/payonce/payonce/internal/testkit/generated"
 	"github.com/payonce/payonce/internal/version"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/generated"
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/testkit/generated"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/migrations"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/upgrade"
+	"github.com/payonce/payonce/internal/suites/upgrade"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/migrations"
 	"github.com/payonce/payonce/sql"
 )
@@ -18,7 +18,7 @@ func TestUpgradeGivesEveryRowItsMerchant(t *testing.T) {
 	t.Parallel()
 	for _, dump := range []string{"schema3.sql", "schema7.sql"} {
 		db := pgtest.Empty(t)
-		text, err := os.ReadFile("../internal/lab/upgrade/testdata/" + dump)
+		text, err := os.ReadFile("../internal/suites/upgrade/testdata/" + dump)
 		require.NoError(t, err)
 		_, err = db.Conn(t).Exec(t.Context(), string(text))
 		require.NoError(t, err)

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/upgrade"
+	"github.com/payonce/payonce/internal/suites/upgrade"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/migrations"
 	"github.com/payonce/payonce/sql"
 )
@@ -100,7 +100,7 @@ func TestCallsUnderWay(t *testing.T) {
 func callsUnderWay(t *testing.T, known knows) {
 	t.Helper()
 	db := pgtest.Empty(t)
-	dump, err := os.ReadFile("../internal/lab/upgrade/testdata/schema3.sql")
+	dump, err := os.ReadFile("../internal/suites/upgrade/testdata/schema3.sql")
 	require.NoError(t, err)
 	admin := db.Conn(t)
 	_, err = admin.Exec(t.Context(), string(dump))

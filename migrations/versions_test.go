@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/payonce/payonce/internal/lab/generated"
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/testkit/generated"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 func TestSchemaIsTheSameOnEveryPostgreSQL(t *testing.T) {

@@ -34,7 +34,7 @@ if scripts/install-postgres.sh; then exec bin/payonce "$@"; fi
 if ! docker info >/dev/null 2>&1; then exit 1; fi
 echo "Using Docker for the database."
 image=payonce-postgres-dev
-docker build --quiet --tag "$image" internal/lab/pgtest/image >/dev/null
+docker build --quiet --tag "$image" internal/testkit/pgtest/image >/dev/null
 container=$(docker run --detach --rm --publish 127.0.0.1::5432 "$image" postgres -c 'listen_addresses=*' \
     -c shared_preload_libraries=pg_cron -c cron.database_name=postgres -c cron.use_background_workers=on)
 trap 'docker stop "$container" >/dev/null' EXIT INT TERM

@@ -51,19 +51,19 @@ pooler)
 citus)
     export PAYONCE_TEST_SOURCE=citus PAYONCE_TEST_PROGRAM=$PWD/bin/test/payonce
     go build -buildvcs=false -o "$PAYONCE_TEST_PROGRAM" ./cmd/payonce
-    excluded=internal/lab/scaleout/excluded.txt
+    excluded=internal/suites/sharding/excluded.txt
     cat $excluded
     names=$(awk '/^Test/ { print $1 }' $excluded | paste -s -d '|' -)
     if [ $# = 0 ]; then
         run_tests -tags citus -run 'OnCitus$' ./migrations
-        set -- ./internal/{lab/scaleout,api,guard,operator,outbox,reconciliation,console}
+        set -- ./internal/{suites/sharding,api,guard,operator,outbox,reconciliation,console}
     fi
     run_tests -tags citus -p 2 -skip "^($names)\$" "$@"
     ;;
 race)
     # Concurrent code is the product's packages that synchronize goroutines.
     concurrent=$(go list -f '{{.ImportPath}} {{join .Imports " "}} ' ./cmd/... ./internal/... |
-        awk '$1 !~ "/internal/lab/" && /[ \/]sync[ \/]/ { print $1 }')
+        awk '$1 !~ "/internal/(demo|pspsim|suites|testkit)" && /[ \/]sync[ \/]/ { print $1 }')
     # shellcheck disable=SC2086 # a list of import paths
     [ $# -gt 0 ] || set -- $concurrent
     run_tests -race "$@"

@@ -10,7 +10,7 @@ for server in /usr/lib/postgresql/*/bin/postgres; do
     DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 apt-get install -y -qq --only-upgrade "postgresql-$major" "postgresql-client-$major" >/dev/null
     "$server" --version
 done
-for folder in internal/lab/pgtest/versions/*; do
+for folder in internal/testkit/pgtest/versions/*; do
     # The tests prefer the system's package.
     [ ! -e "/usr/lib/postgresql/${folder##*/}/bin/initdb" ] || continue
     prefix=$(scripts/conda-packages.sh "$folder")

@@ -13,8 +13,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/bench/internal/lab"
 )
 
 const dbosName = "DBOS: workflow with one step"
@@ -25,7 +25,7 @@ func charge(ctx dbos.Context, _ string) (string, error) {
 }
 
 // openDBOS uses the workflow's id as the key.
-func openDBOS(ctx context.Context, l *lab.Lab) (*peer, error) {
+func openDBOS(ctx context.Context, l *benchdb.Server) (*peer, error) {
 	db, err := l.Database(ctx, "bench_dbos")
 	if err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func runWorkflow(runtime dbos.Context, key string) error {
 }
 
 // ownerPool is a pool for a library that brings its own schema.
-func ownerPool(ctx context.Context, db *lab.DB) (*pgxpool.Pool, error) {
+func ownerPool(ctx context.Context, db *benchdb.DB) (*pgxpool.Pool, error) {
 	at, err := url.Parse(db.URL)
 	if err != nil {
 		return nil, fmt.Errorf("read the database's URL: %w", err)

@@ -7,22 +7,22 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/bench/internal/lab"
 	"github.com/payonce/payonce/internal/database/postgres"
 )
 
 // openGuard calls the guard as payonce proxy does: in set-based batches, on the default pool.
-func openGuard(ctx context.Context, l *lab.Lab) (*peer, error) {
+func openGuard(ctx context.Context, l *benchdb.Server) (*peer, error) {
 	return openGuardVia(ctx, l, "payonce: claim + complete", postgres.DefaultPoolSize(), guardops.Batched)
 }
 
 // openUnbatchedGuard commits each call, as the middleware and direct SQL do.
-func openUnbatchedGuard(ctx context.Context, l *lab.Lab) (*peer, error) {
+func openUnbatchedGuard(ctx context.Context, l *benchdb.Server) (*peer, error) {
 	return openGuardVia(ctx, l, "payonce, batching off", poolSize, func(pool *pgxpool.Pool) guardops.Route { return guardops.Direct(pool) })
 }
 
-func openGuardVia(ctx context.Context, l *lab.Lab, name string, size int, newRoute func(*pgxpool.Pool) guardops.Route) (*peer, error) {
+func openGuardVia(ctx context.Context, l *benchdb.Server, name string, size int, newRoute func(*pgxpool.Pool) guardops.Route) (*peer, error) {
 	db, err := l.Database(ctx, name)
 	if err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
@@ -49,7 +49,7 @@ func main() {
 }
 
 func run(ctx context.Context, scale float64, quick bool, dataDir, out string) error {
-	l, err := lab.Start(ctx, dataDir)
+	l, err := benchdb.Start(ctx, dataDir)
 	if err != nil {
 		return err
 	}
@@ -78,9 +78,9 @@ func run(ctx context.Context, scale float64, quick bool, dataDir, out string) er
 
 // openPeers starts them all; the ones that started are returned with an error
 // too, to be closed.
-func openPeers(ctx context.Context, l *lab.Lab) ([]*peer, error) {
+func openPeers(ctx context.Context, l *benchdb.Server) ([]*peer, error) {
 	var peers []*peer
-	for _, open := range []func(context.Context, *lab.Lab) (*peer, error){
+	for _, open := range []func(context.Context, *benchdb.Server) (*peer, error){
 		openGuard, openUnbatchedGuard, openTextbook, openRedisAlways, openRedisEverySecond, openDBOS, openRiver,
 	} {
 		p, err := open(ctx, l)

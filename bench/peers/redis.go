@@ -14,9 +14,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/bench/internal/lab"
-	"github.com/payonce/payonce/internal/database/cluster/freeport"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/guard"
 )
 
@@ -31,15 +31,15 @@ type entry struct {
 // the response, another one.
 type redisPeer struct{ client *redis.Client }
 
-func openRedisAlways(ctx context.Context, l *lab.Lab) (*peer, error) {
+func openRedisAlways(ctx context.Context, l *benchdb.Server) (*peer, error) {
 	return openRedis(ctx, l, "always")
 }
 
-func openRedisEverySecond(ctx context.Context, l *lab.Lab) (*peer, error) {
+func openRedisEverySecond(ctx context.Context, l *benchdb.Server) (*peer, error) {
 	return openRedis(ctx, l, "everysec")
 }
 
-func openRedis(ctx context.Context, l *lab.Lab, fsync string) (*peer, error) {
+func openRedis(ctx context.Context, l *benchdb.Server, fsync string) (*peer, error) {
 	address, stop, err := startRedis(ctx, l, fsync)
 	if err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func openRedis(ctx context.Context, l *lab.Lab, fsync string) (*peer, error) {
 }
 
 // startRedis runs a server of our own beside PostgreSQL's files.
-func startRedis(ctx context.Context, l *lab.Lab, fsync string) (string, func(), error) {
+func startRedis(ctx context.Context, l *benchdb.Server, fsync string) (string, func(), error) {
 	program, err := exec.LookPath("redis-server")
 	if err != nil {
 		return "", nil, errors.New("redis-server is not installed (Debian: `apt-get install redis-server`)")

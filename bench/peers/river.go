@@ -13,7 +13,7 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivermigrate"
 
-	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/bench/internal/benchdb"
 )
 
 // chargeJob is a job that stands once in the queue for one key.
@@ -26,7 +26,7 @@ func (chargeJob) Kind() string { return "charge" }
 
 // openRiver puts unique jobs into the queue. Working them, and an answer to
 // whoever waits for it, come on top of what is measured.
-func openRiver(ctx context.Context, l *lab.Lab) (*peer, error) {
+func openRiver(ctx context.Context, l *benchdb.Server) (*peer, error) {
 	db, err := l.Database(ctx, "bench_river")
 	if err != nil {
 		return nil, err

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/bench/internal/lab"
 	"github.com/payonce/payonce/internal/guard"
 )
 
@@ -37,7 +37,7 @@ var (
 
 type textbook struct{ pool *pgxpool.Pool }
 
-func openTextbook(ctx context.Context, l *lab.Lab) (*peer, error) {
+func openTextbook(ctx context.Context, l *benchdb.Server) (*peer, error) {
 	db, err := l.Database(ctx, "bench_textbook")
 	if err != nil {
 		return nil, err

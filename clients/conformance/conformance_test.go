@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/clientapps"
-	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/stage"
+	"github.com/payonce/payonce/internal/testkit/clientapps"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
 type scenario struct {
@@ -32,7 +32,7 @@ func TestConformance(t *testing.T) {
 		dir := t.TempDir()
 		builds[s.runtime] = sync.OnceValues(func() ([]string, error) {
 			if s.isProxy() {
-				program, err := stage.Build(t.Context(), dir)
+				program, err := testenv.Build(t.Context(), dir)
 				return []string{program, "proxy"}, err
 			}
 			return clientapps.Build(t.Context(), root, dir, s.runtime)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/clientapps"
+	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
 func listGoTargets() []*target {

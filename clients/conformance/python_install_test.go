@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/clientapps"
+	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
 const pythonReadme = "clients/python/README.md"

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/clientapps"
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/testkit/clientapps"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 func listPythonTargets() []*target {

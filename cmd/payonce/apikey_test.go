@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // A key is made, found by its hash, and refused everywhere once it is revoked.

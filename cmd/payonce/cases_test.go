@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // twoCases opens case 1, a payment for an order that nobody made, and case 2, which

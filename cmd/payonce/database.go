@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/payonce/payonce/internal/database/cluster"
+	"github.com/payonce/payonce/internal/database/localpg"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/migrations"
@@ -21,7 +21,7 @@ func (s *settings) openDatabase(ctx context.Context, log *slog.Logger) (string, 
 		return s.databaseURL, func() {}, nil
 	}
 	s.autoMigrate = true
-	private, err := cluster.Start(ctx, cluster.Options{DataDir: s.dataDir, Logger: log})
+	private, err := localpg.Start(ctx, localpg.Options{DataDir: s.dataDir, Logger: log})
 	if err != nil {
 		return "", nil, err
 	}
@@ -47,7 +47,7 @@ func (s *settings) findDatabase(ctx context.Context) (string, error) {
 	if s.databaseURL != "" {
 		return s.databaseURL, nil
 	}
-	url, err := cluster.Running(ctx, s.dataDir)
+	url, err := localpg.Running(ctx, s.dataDir)
 	if err != nil {
 		return "", fmt.Errorf("%w (--database-url names another database)", err)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/payonce/payonce/internal/lab/demo"
+	"github.com/payonce/payonce/internal/demo"
 )
 
 func newDemo() *cobra.Command {

@@ -21,11 +21,11 @@ import (
 	strictyaml "sigs.k8s.io/yaml"
 
 	"github.com/payonce/payonce/internal/config/secret"
-	"github.com/payonce/payonce/internal/database/cluster/freeport"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/httpserver"
-	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/lab/stage"
 	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
 // container is one of the image payonce in compose.yaml or deploy/.
@@ -82,7 +82,7 @@ func providerVariables(t *testing.T, c container) []string {
 	t.Helper()
 	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
-	simulator, err := stage.NewSimulator(t.Context(), keys, "http://"+freeport.Closed())
+	simulator, err := testenv.NewSimulator(t.Context(), keys, "http://"+freeport.Closed())
 	require.NoError(t, err)
 	defer simulator.Close()
 	values := map[string]string{}

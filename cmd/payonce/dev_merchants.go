@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"path/filepath"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // simulateMerchant gives a listed merchant a simulator with its own keys, until ctx ends.

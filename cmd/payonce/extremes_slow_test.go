@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // extremes has 0, a negative and the largest value of each numeric flag type.

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/demo"
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/demo"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // withoutData are the commands that serve, print a script, or only confirm an action.

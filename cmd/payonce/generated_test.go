@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/payonce/payonce/internal/lab/generated"
+	"github.com/payonce/payonce/internal/testkit/generated"
 )
 
 func TestGeneratedCLI(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/database/cluster/freeport"
-	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/stage"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
 // guidePrelude defines start, which stands for a second terminal, and await, for a reader's patience.
@@ -53,7 +53,7 @@ func readCommands(t *testing.T, page, text string) string {
 func TestGuides(t *testing.T) {
 	t.Parallel()
 	bin := t.TempDir()
-	program, err := stage.Build(t.Context(), bin)
+	program, err := testenv.Build(t.Context(), bin)
 	require.NoError(t, err)
 	output, err := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", bin, "../pspsim").CombinedOutput()
 	require.NoError(t, err, "%s", output)
@@ -107,7 +107,7 @@ func runGuide(t *testing.T, path, script string) {
 // Runbooks tell operators to search for these messages.
 func TestDocumentedLogMessagesExist(t *testing.T) {
 	t.Parallel()
-	program, err := stage.Build(t.Context(), t.TempDir())
+	program, err := testenv.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	compiled, err := os.ReadFile(program)
 	require.NoError(t, err)

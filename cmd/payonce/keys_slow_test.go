@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/database/cluster"
+	"github.com/payonce/payonce/internal/database/localpg"
 )
 
 // Beside a running `payonce dev` the commands need no --database-url.
@@ -25,7 +25,7 @@ func TestCommandsFindTheRunningDatabase(t *testing.T) {
 	require.Equal(t, exitFailed, code)
 	require.Contains(t, text, "--database-url (PAYONCE_DATABASE_URL) is needed: no `payonce dev` runs with its database in "+dir)
 
-	private, err := cluster.Start(t.Context(), cluster.Options{DataDir: dir})
+	private, err := localpg.Start(t.Context(), localpg.Options{DataDir: dir})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = private.Stop(context.WithoutCancel(t.Context())) })
 	for _, args := range []string{"migrate", "apikey create --merchant shop", "keys list", "doctor"} {

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // inDoubt begins a charge of order-1 under key pay-1 and leaves it in doubt,

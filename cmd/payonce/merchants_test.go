@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/server"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 func sharedOnly(all []psp.Provider) merchantLoader {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 func TestOrdersErase(t *testing.T) {

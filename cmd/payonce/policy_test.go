@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // reconcile runs the command with the providers' settings and without the server's flags. It sets the environment.

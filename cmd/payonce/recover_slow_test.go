@@ -16,10 +16,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
-	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/lab/servertest"
+	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/server"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 // Every command of docs/failover.md runs, on a backup that lacks two payments and a refund.

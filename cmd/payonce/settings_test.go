@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/database/cluster/freeport"
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // parseServerFlags returns the settings of payonce serve with these arguments, on a free port.

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/i18n"
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // wechatBill has a payment that nobody here knows, and another program's.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/database/postgres"
-	"github.com/payonce/payonce/internal/lab/unguarded"
+	"github.com/payonce/payonce/internal/demo/unguarded"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/server"
 )

@@ -19,7 +19,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/version"
 )
 

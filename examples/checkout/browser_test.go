@@ -19,7 +19,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/browsertest"
+	"github.com/payonce/payonce/internal/testkit/browsertest"
 )
 
 // patience is how long a browser may take; a machine under load is slow.

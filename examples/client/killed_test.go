@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
-	"github.com/payonce/payonce/internal/database/cluster/freeport"
-	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/lab/stage"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
 // The server is a process that is killed with kill -9 while the provider takes
@@ -20,7 +20,7 @@ import (
 // run out and the server has asked the provider.
 func TestServerKilledAtWork(t *testing.T) {
 	t.Parallel()
-	binary, err := stage.Build(t.Context(), t.TempDir())
+	binary, err := testenv.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	for name, command := range programs(t) {
 		t.Run(name, func(t *testing.T) {
@@ -46,7 +46,7 @@ func TestServerKilledAtWork(t *testing.T) {
 
 // startProcess starts payonce with the shortest lease that it takes, and a
 // simulator for it.
-func startProcess(t *testing.T, binary string) (*stage.Server, *stage.Simulator) {
+func startProcess(t *testing.T, binary string) (*testenv.Server, *testenv.Simulator) {
 	t.Helper()
 	ctx := t.Context()
 	db := pgtest.New(t)
@@ -55,10 +55,10 @@ func startProcess(t *testing.T, binary string) (*stage.Server, *stage.Simulator)
 	require.NoError(t, err)
 	address, err := freeport.Address(ctx)
 	require.NoError(t, err)
-	simulator, err := stage.NewSimulator(ctx, keys, "http://"+address)
+	simulator, err := testenv.NewSimulator(ctx, keys, "http://"+address)
 	require.NoError(t, err)
 	t.Cleanup(simulator.Close)
-	server, err := stage.NewServer(ctx, stage.ServerOptions{
+	server, err := testenv.NewServer(ctx, testenv.ServerOptions{
 		Binary: binary, Args: []string{"serve", "--provider-deadline", "2s", "--lease", "12s"}, Address: address,
 		Environment: append(simulator.Environment("http://"+address), "PAYONCE_DATABASE_URL="+db.AppURL),
 		Dir:         t.TempDir(), Name: "server",

@@ -13,9 +13,9 @@ import (
 
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/proxy"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // outcomesInSQL collects every outcome that the installed functions of a schema assign.

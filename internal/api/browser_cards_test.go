@@ -11,8 +11,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/browsertest"
-	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/browsertest"
 )
 
 // A buyer with a real browser pays on 2C2P's page, has a card declined, and leaves

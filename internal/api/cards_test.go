@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // buyerOf2C2P does what buyers of 2C2P can; late is to wait until the payment page

@@ -20,15 +20,15 @@ import (
 
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/apikeys"
-	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/lab/servertest"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/server"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // A statement line names a payment whose row and webhook are lost, and Alipay's query has no mark.

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // tenant is one listed merchant's view of a harness: its API key, and its own simulator.

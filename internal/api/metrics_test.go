@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/metricstest"
+	"github.com/payonce/payonce/internal/testkit/metricstest"
 	"github.com/payonce/payonce/internal/version"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/database/cluster/freeport"
-	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // providerCase is what differs between the providers in the one suite that

@@ -13,10 +13,10 @@ import (
 
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // refundGateway stands before a provider. It records each refund request, and loses the first ones.

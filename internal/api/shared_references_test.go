@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // Stripe is absent from the charge tests: its payments have no merchant reference to collide on.

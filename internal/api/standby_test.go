@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // FF-33: a commit that waits for a standby that is away holds its locks. Whoever meets

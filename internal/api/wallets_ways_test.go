@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // press opens a payment's page as a browser does, and presses one of its buttons.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 var now = time.Date(2026, 12, 20, 4, 5, 6, 0, time.UTC)

@@ -22,7 +22,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/browsertest"
+	"github.com/payonce/payonce/internal/testkit/browsertest"
 )
 
 // patience is how long a page may take; a machine under load is slow.

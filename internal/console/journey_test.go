@@ -21,16 +21,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
-	"github.com/payonce/payonce/internal/database/cluster/freeport"
-	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/lab/stage"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
 // Journeys through the console of the program itself, in a real browser.
 func TestJourneys(t *testing.T) {
 	t.Parallel()
-	program, err := stage.Build(t.Context(), t.TempDir())
+	program, err := testenv.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	for name, journey := range map[string]func(t *testing.T, program string){
 		"newcomer": newcomer, "support": supportStaff, "operator": operatorInAConsole, "operator in a shell": operatorInAShell,
@@ -47,13 +47,13 @@ func TestJourneys(t *testing.T) {
 // running is a server as a process of its own, with a database of its own and
 // the simulator.
 type running struct {
-	*stage.Server
+	*testenv.Server
 
 	t         *testing.T
 	program   string
 	db        *pgtest.DB
 	conn      *pgx.Conn
-	simulator *stage.Simulator
+	simulator *testenv.Simulator
 	env       []string
 }
 
@@ -71,11 +71,11 @@ func serve(t *testing.T, program string) *running {
 	keys, err := simulatorKeys()
 	require.NoError(t, err)
 	// Notifications are lost: what is in doubt stays so until somebody asks.
-	r.simulator, err = stage.NewSimulator(t.Context(), keys, nowhere)
+	r.simulator, err = testenv.NewSimulator(t.Context(), keys, nowhere)
 	require.NoError(t, err)
 	t.Cleanup(r.simulator.Close)
 	r.env = append(r.simulator.Environment(nowhere), "PAYONCE_DATABASE_URL="+db.AppURL)
-	r.Server, err = stage.NewServer(t.Context(), stage.ServerOptions{
+	r.Server, err = testenv.NewServer(t.Context(), testenv.ServerOptions{
 		Binary: program, Args: []string{"serve"}, Address: address, Dir: t.TempDir(), Name: "serve",
 		Environment: append(r.env, "PAYONCE_CONSOLE_PASSWORD="+password, "PAYONCE_CONSOLE_DATABASE_URL="+db.URL),
 	})
@@ -88,7 +88,7 @@ func serve(t *testing.T, program string) *running {
 // makePendingDue has the server query the provider now. It may skip a movement, so call it in a loop.
 func (r *running) makePendingDue() {
 	r.t.Helper()
-	_, err := r.conn.Exec(r.t.Context(), stage.UpdateUnlockedSQL("payments.movements", "due_at = now()", "status = 'pending'"))
+	_, err := r.conn.Exec(r.t.Context(), testenv.UpdateUnlockedSQL("payments.movements", "due_at = now()", "status = 'pending'"))
 	require.NoError(r.t, err)
 }
 
@@ -164,7 +164,7 @@ func newcomer(t *testing.T, program string) {
 	sim, err := freeport.Address(t.Context())
 	require.NoError(t, err)
 	dir, databaseURL := t.TempDir(), pgtest.New(t).URL
-	server, err := stage.NewServer(t.Context(), stage.ServerOptions{
+	server, err := testenv.NewServer(t.Context(), testenv.ServerOptions{
 		Binary: program, Args: []string{"dev", "--sim-listen", sim, "--data-dir", dir}, Dir: dir, Name: "dev",
 		Environment: []string{"PAYONCE_DATABASE_URL=" + databaseURL},
 	})

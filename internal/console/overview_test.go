@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // summarize does the servers' background work, with their rights.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/outbox"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // payTwice pays order-1 with Alipay and then on a 2C2P page that was still open. It returns the order's page.

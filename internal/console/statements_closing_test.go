@@ -11,7 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/statementtest"
+	"github.com/payonce/payonce/internal/testkit/statementtest"
 )
 
 // With -artifacts, the test keeps its screenshots.

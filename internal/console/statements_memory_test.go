@@ -18,7 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/stage"
+	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
 // writeFullWorkbook is near the limits of size, shared strings and lines at once.
@@ -50,7 +50,7 @@ func writeFullWorkbook(t *testing.T) string {
 
 func TestUploadsFitTheMemoryLimit(t *testing.T) {
 	t.Setenv("GOGC", "")
-	program, err := stage.Build(t.Context(), t.TempDir())
+	program, err := testenv.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	r := serve(t, program)
 	ann := (&harness{t: t, server: &httptest.Server{URL: r.URL()}}).visitor()

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/statementtest"
+	"github.com/payonce/payonce/internal/testkit/statementtest"
 )
 
 // With -artifacts, the test keeps its screenshots.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/statementtest"
+	"github.com/payonce/payonce/internal/testkit/statementtest"
 )
 
 // upload posts a statement with the given form token.

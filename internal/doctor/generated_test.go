@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/payonce/payonce/internal/lab/generated"
+	"github.com/payonce/payonce/internal/testkit/generated"
 )
 
 func TestGeneratedFindings(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 func TestMissingAccountIsFound(t *testing.T) {

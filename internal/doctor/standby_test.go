@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/database/cluster"
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/database/localpg"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // A primary with two real standbys, in each arrangement that matters.
@@ -79,7 +79,7 @@ func startStandby(t *testing.T, server *pgtest.Instance, primary *pgx.Conn, name
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	require.NoError(t, os.Chmod(dir, 0o755)) // PostgreSQL's account has to pass through
-	standby, err := server.Replicate(t.Context(), name, "", cluster.Options{
+	standby, err := server.Replicate(t.Context(), name, "", localpg.Options{
 		DataDir:  dir,
 		Settings: map[string]string{"max_connections": "300", "shared_preload_libraries": ""},
 	})

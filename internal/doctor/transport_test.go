@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/database/cluster"
-	"github.com/payonce/payonce/internal/lab/tlstest"
+	"github.com/payonce/payonce/internal/database/localpg"
+	"github.com/payonce/payonce/internal/testkit/tlstest"
 )
 
 // from makes loopback look like another place.
@@ -47,7 +47,7 @@ func TestTransport(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, os.Chown(keyFile, uid, -1))
 	}
-	server, err := cluster.Start(t.Context(), cluster.Options{DataDir: filepath.Join(dir, "data"), Settings: map[string]string{
+	server, err := localpg.Start(t.Context(), localpg.Options{DataDir: filepath.Join(dir, "data"), Settings: map[string]string{
 		"ssl": "on", "ssl_cert_file": certFile, "ssl_key_file": keyFile,
 	}})
 	require.NoError(t, err)

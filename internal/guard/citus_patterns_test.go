@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 const shardedTable = `(?:guard\.(?:idempotency_keys|operator_log)|payments\.(?:orders|movements|order_items|inventory|journal|outbox|cases|order_lookups|search_terms|late_changes))\b`

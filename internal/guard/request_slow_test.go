@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // A commit waits for the standby only if its transaction has an ID. A replay without one could send a response that a failover loses.

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/httpserver"
-	"github.com/payonce/payonce/internal/lab/tlstest"
+	"github.com/payonce/payonce/internal/testkit/tlstest"
 )
 
 // files are a certificate and a key on disk.

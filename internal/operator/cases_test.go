@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // manyCases has a case for each order: of a large shop, of one in season long ago and of

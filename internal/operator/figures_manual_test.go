@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 var yearOrders = flag.Int("orders", 10_000_000, "the larger number of orders in TestPagesOfAYear; the smaller is a hundredth of it")

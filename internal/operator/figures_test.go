@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // addHistory stores an order with one charge each step, from first to last steps before until. Each has an email address of its

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/outbox"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // outageSQL leaves the events as 85 minutes of 503 do.

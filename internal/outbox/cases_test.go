@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/outbox"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // told is a message about a case as the merchant's program reads it.

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/outbox"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // shops is a database, a sender, and the endpoints of all merchants.

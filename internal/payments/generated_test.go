@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/generated"
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/testkit/generated"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 func TestGeneratedStateDiagrams(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // A session plans a statement anew five times before it keeps a plan: the first

@@ -23,14 +23,14 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
-	"github.com/payonce/payonce/internal/database/cluster/freeport"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
-	"github.com/payonce/payonce/internal/lab/metricstest"
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/proxy"
 	"github.com/payonce/payonce/internal/telemetry/tracing"
+	"github.com/payonce/payonce/internal/testkit/metricstest"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 func TestConnectionRefusedReleases(t *testing.T) {

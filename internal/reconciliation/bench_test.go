@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/reconciliation"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // BenchmarkImport compares a day of WeChat Pay's with as many payments in the

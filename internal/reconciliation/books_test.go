@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/pspsim"
-	"github.com/payonce/payonce/internal/lab/statementtest"
+	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/reconciliation"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/statementtest"
 )
 
 type shop = statementtest.Shop

@@ -12,13 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/i18n"
-	"github.com/payonce/payonce/internal/lab/pgtest"
-	"github.com/payonce/payonce/internal/lab/statementtest"
-	"github.com/payonce/payonce/internal/lab/upgrade"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
+	"github.com/payonce/payonce/internal/suites/upgrade"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/statementtest"
 	"github.com/payonce/payonce/migrations"
 )
 

@@ -22,9 +22,9 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/money"
-	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/outbox"
 	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/payments/housekeeping"
 	"github.com/payonce/payonce/internal/payments/reconciler"
 	"github.com/payonce/payonce/internal/payments/recovery"
 	"github.com/payonce/payonce/internal/reconciliation"
@@ -139,7 +139,7 @@ func (s *Server) Run(ctx context.Context, deliver bool) {
 	defer running.Wait()
 	running.Go(func() { guard.Purge(ctx, s.pool, s.config.PurgeEvery, s.log) })
 	running.Go(func() { s.Reconciler.Run(ctx) })
-	running.Go(func() { operator.RunBackground(ctx, s.pool, s.config.EraseAfter, s.log) })
+	running.Go(func() { housekeeping.Run(ctx, s.pool, s.config.EraseAfter, s.log) })
 	if deliver {
 		running.Go(func() { s.Sender.Run(ctx) })
 	}

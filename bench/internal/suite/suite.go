@@ -9,15 +9,15 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/payonce/payonce/bench/internal/lab"
+	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 )
 
 // Suite is one run of the benchmark.
 type Suite struct {
-	Lab    *lab.Lab
-	Result *report.Result
+	Postgres *benchdb.Server
+	Result   *report.Result
 	// Scale stretches every measurement; 1 is the reference run.
 	Scale float64
 	// Quick leaves out the conditions that take long.
@@ -35,7 +35,7 @@ type Suite struct {
 }
 
 // New starts a run on a server and notes where it happens.
-func New(ctx context.Context, l *lab.Lab, scale float64, quick bool, out io.Writer) (*Suite, error) {
+func New(ctx context.Context, l *benchdb.Server, scale float64, quick bool, out io.Writer) (*Suite, error) {
 	machine, err := l.Machine(ctx)
 	if err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func New(ctx context.Context, l *lab.Lab, scale float64, quick bool, out io.Writ
 	}
 	now := time.Now()
 	return &Suite{
-		Lab: l, Scale: scale, Quick: quick, Out: out, started: now,
+		Postgres: l, Scale: scale, Quick: quick, Out: out, started: now,
 		Result: &report.Result{Started: now.UTC().Truncate(time.Second), Scale: scale, Machine: machine, Settings: settings, Parts: map[string]report.Part{}},
 	}, nil
 }
@@ -60,12 +60,12 @@ func (s *Suite) print(format string, args ...any) { _, _ = fmt.Fprintf(s.Out, fo
 
 // Measure runs an experiment and notes its commit, duration and steal time.
 func (s *Suite) Measure(ctx context.Context, name string, measure func(context.Context, *Suite) error) error {
-	commit, start, cpuTime := lab.ReadCommit(ctx), time.Now(), lab.ReadCPUTime()
+	commit, start, cpuTime := benchdb.ReadCommit(ctx), time.Now(), benchdb.ReadCPUTime()
 	if err := measure(ctx, s); err != nil {
 		return fmt.Errorf("experiment %s: %w", name, err)
 	}
 	s.Result.Parts[name] = report.Part{
-		Commit: commit, Took: time.Since(start).Round(time.Second).String(), Scale: s.Scale, Stolen: lab.ReadCPUTime().StolenSince(cpuTime),
+		Commit: commit, Took: time.Since(start).Round(time.Second).String(), Scale: s.Scale, Stolen: benchdb.ReadCPUTime().StolenSince(cpuTime),
 		Machine: s.Result.Machine,
 	}
 	s.Result.Took = time.Since(s.started).Round(time.Second).String()
@@ -111,7 +111,7 @@ func (s *Suite) CompareAll(ctx context.Context, conditions []Point, repetitions 
 	}
 	plans := make([]load.Plan, len(conditions))
 	for i, c := range conditions {
-		plans[i] = load.Plan{Clients: c.Clients, Rate: c.Offered, For: c.Slice, Primed: c.Primed, Work: s.Lab.Work}
+		plans[i] = load.Plan{Clients: c.Clients, Rate: c.Offered, For: c.Slice, Primed: c.Primed, Work: s.Postgres.Work}
 		if c.WithoutCPU {
 			plans[i].Work = nil
 		}

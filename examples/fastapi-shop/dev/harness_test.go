@@ -25,10 +25,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/payonce/payonce/internal/database/cluster"
-	"github.com/payonce/payonce/internal/database/cluster/childproc"
-	"github.com/payonce/payonce/internal/database/cluster/freeport"
-	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/database/localpg"
+	"github.com/payonce/payonce/internal/database/localpg/childproc"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 const (
@@ -130,7 +130,7 @@ func startShop(t *testing.T) *shop {
 	s.simulator, s.dir = s.findInLog(`Simulator: (\S+)/ledger`), s.findInLog(`Data: +(.+)`)
 	s.keys, err = pspsim.LoadOrCreateKeys(filepath.Join(s.dir, "keys"))
 	check(t, err)
-	databaseURL, err := cluster.Running(t.Context(), s.dir)
+	databaseURL, err := localpg.Running(t.Context(), s.dir)
 	check(t, err)
 	s.db, err = pgxpool.New(t.Context(), databaseURL)
 	check(t, err)

@@ -17,9 +17,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/payonce/payonce/internal/database/cluster"
-	"github.com/payonce/payonce/internal/database/cluster/childproc"
-	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/database/localpg"
+	"github.com/payonce/payonce/internal/database/localpg/childproc"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 func main() {
@@ -66,7 +66,7 @@ func run(ctx context.Context, python string) error {
 	go func() { _ = server.Serve(listener) }()
 	defer func() { _ = server.Close() }()
 
-	database, err := cluster.Start(ctx, cluster.Options{DataDir: dir})
+	database, err := localpg.Start(ctx, localpg.Options{DataDir: dir})
 	if err != nil {
 		return err
 	}

@@ -24,8 +24,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/payonce/payonce/internal/database/cluster/freeport"
-	"github.com/payonce/payonce/internal/lab/pspsim"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 const wechatRejection = `{"code":"FAIL","message":"rejected"}`

@@ -14,7 +14,7 @@ import (
 
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/lab/pgtest"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // FF-33: a commit whose wait for the standby was cancelled is a success with a

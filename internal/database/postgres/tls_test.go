@@ -22,7 +22,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/database/cluster"
+	"github.com/payonce/payonce/internal/database/localpg"
 	"github.com/payonce/payonce/internal/database/postgres"
 )
 
@@ -63,7 +63,7 @@ func TestPostgreSQLOverTLS(t *testing.T) {
 	require.NoError(t, os.Chmod(dir, 0o755))
 	certFile, keyFile := certificate(t, dir, "server")
 	strangers, _ := certificate(t, dir, "stranger")
-	server, err := cluster.Start(t.Context(), cluster.Options{DataDir: dir, Settings: map[string]string{
+	server, err := localpg.Start(t.Context(), localpg.Options{DataDir: dir, Settings: map[string]string{
 		"ssl": "on", "ssl_cert_file": certFile, "ssl_key_file": keyFile,
 	}})
 	require.NoError(t, err)

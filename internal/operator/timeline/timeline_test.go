@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/i18n"
-	"github.com/payonce/payonce/internal/lab/pgtest"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/timeline"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 var english = i18n.Locale{Now: time.Date(2026, 12, 20, 0, 0, 0, 0, time.UTC)}

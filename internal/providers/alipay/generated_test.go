@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/payonce/payonce/internal/lab/generated"
+	"github.com/payonce/payonce/internal/testkit/generated"
 )
 
 func TestGeneratedCodes(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/twoctwop"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // What is wrong with the settings is told by what 2C2P says to them.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/twoctwop"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 func TestListRefundsReportsEachState(t *testing.T) {

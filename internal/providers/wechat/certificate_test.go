@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/wechat"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 func certificates(t *testing.T, publicKeyPercent int) *pspsim.WeChatCertificates {

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"github.com/payonce/payonce/internal/lab/pspsim"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/wechat"
+	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // dropPackets has the kernel discard everything that arrives for one socket, as a firewall would.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/payonce/payonce/internal/lab/generated"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/testkit/generated"
 )
 
 func TestGeneratedCodes(t *testing.T) {

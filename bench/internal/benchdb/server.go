@@ -1,0 +1,316 @@
+// Package benchdb is where the benchmark measures: a PostgreSQL server of its own
+// with durable commits, its databases, and what machine it all runs on.
+package benchdb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/internal/database/localpg"
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/demo/unguarded"
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/migrations"
+)
+
+// appRole is what the measured calls connect as: it may do what payonce_app
+// may and no more, as a service would.
+const (
+	appRole     = "payonce_bench_app"
+	appPassword = "payonce_bench_app" //nolint:gosec // of a server that only this machine reaches, for minutes
+)
+
+// settings are what differs from PostgreSQL's defaults. None of them touches
+// what a commit promises; durable holds the server to that.
+func settings() map[string]string {
+	return map[string]string{
+		"shared_preload_libraries": "pg_stat_statements",
+		"pg_stat_statements.track": "top",
+		"track_io_timing":          "on",
+		"track_wal_io_timing":      "on",
+		"max_connections":          "400",
+		"shared_buffers":           "2GB",
+		"max_wal_size":             "8GB",
+		"min_wal_size":             "1GB",
+	}
+}
+
+// recycleWAL has PostgreSQL make segments of WAL in advance, which a server that has
+// run for a while has from earlier ones. A new server makes each when it is needed,
+// and until its 16 MB are on disk, for tens of milliseconds, no commit ends.
+const recycleWAL = `SELECT pg_catalog.pg_logical_emit_message(false, 'bench', ''), pg_catalog.pg_switch_wal()
+  FROM pg_catalog.generate_series(1, 60);
+CHECKPOINT`
+
+// mustBe are the settings without which a commit is not durable.
+var mustBe = map[string]string{
+	"fsync": "on", "synchronous_commit": "on", "full_page_writes": "on",
+}
+
+// Server is a running server.
+type Server struct {
+	// Then is run in each database once it is migrated: to measure a guard that
+	// was changed.
+	Then string
+
+	cluster, standby *localpg.Cluster
+	dir              string
+	// reading is the CPU time that Work itself has used.
+	reading time.Duration
+}
+
+// Start brings the server up, with its files in a folder of its own below dir,
+// which has to be on a disk: a file system in memory has nothing to flush.
+func Start(ctx context.Context, dir string) (*Server, error) {
+	folder, err := os.MkdirTemp(dir, "payonce-bench-")
+	if err != nil {
+		return nil, fmt.Errorf("make a folder for the server: %w", err)
+	}
+	l := &Server{dir: folder}
+	if err := l.start(ctx); err != nil {
+		return nil, errors.Join(err, l.Stop(context.WithoutCancel(ctx)))
+	}
+	return l, nil
+}
+
+func (l *Server) start(ctx context.Context) error {
+	if inMemory(l.dir) {
+		return fmt.Errorf("%s is a file system in memory: name a folder on a disk with --data-dir", l.dir)
+	}
+	// PostgreSQL's account has to pass through.
+	if err := os.Chmod(l.dir, 0o755); err != nil { //nolint:gosec // see above
+		return fmt.Errorf("open the server's folder: %w", err)
+	}
+	var err error
+	l.cluster, err = localpg.Start(ctx, localpg.Options{DataDir: l.dir, Database: "postgres", Settings: settings()})
+	if err != nil {
+		return err
+	}
+	return l.With(ctx, "postgres", func(conn *pgx.Conn) error {
+		if err := durable(ctx, conn); err != nil {
+			return err
+		}
+		_, err := conn.Exec(ctx, "CREATE ROLE payonce_app NOLOGIN; "+
+			"CREATE ROLE "+appRole+" LOGIN PASSWORD '"+appPassword+"' IN ROLE payonce_app")
+		if err != nil {
+			return fmt.Errorf("make the role for the benchmark: %w", err)
+		}
+		if _, err := conn.Exec(ctx, recycleWAL); err != nil {
+			return fmt.Errorf("make segments of WAL in advance: %w", err)
+		}
+		return nil
+	})
+}
+
+// Stop shuts the server down, with its standby, and removes their files.
+func (l *Server) Stop(ctx context.Context) error {
+	var errs []error
+	for _, server := range []*localpg.Cluster{l.cluster, l.standby} {
+		if server != nil {
+			errs = append(errs, server.Stop(ctx))
+		}
+	}
+	return errors.Join(append(errs, os.RemoveAll(l.dir))...)
+}
+
+// AwaitStandby starts a standby beside the server, for which each commit waits from
+// then on.
+func (l *Server) AwaitStandby(ctx context.Context) error {
+	dir := filepath.Join(l.dir, "standby")
+	if err := os.Mkdir(dir, 0o755); err != nil { //nolint:gosec // PostgreSQL's account has to pass through
+		return fmt.Errorf("make a folder for the standby: %w", err)
+	}
+	var err error
+	if l.standby, err = l.cluster.Replicate(ctx, "standby", "", localpg.Options{DataDir: dir, Settings: settings()}); err != nil {
+		return err
+	}
+	return l.cluster.Await(ctx, "standby")
+}
+
+// Dir is the folder of the server's files.
+func (l *Server) Dir() string { return l.dir }
+
+// durable refuses a server that answers a commit before it is on disk.
+func durable(ctx context.Context, conn *pgx.Conn) error {
+	for name, want := range mustBe {
+		var got string
+		if err := conn.QueryRow(ctx, "SELECT pg_catalog.current_setting($1)", name).Scan(&got); err != nil {
+			return fmt.Errorf("read setting %s: %w", name, err)
+		}
+		if got != want {
+			return fmt.Errorf("%s is %s: commits would not be durable, and nothing measured here would mean anything", name, got)
+		}
+	}
+	return nil
+}
+
+// With runs do on a connection of the superuser.
+func (l *Server) With(ctx context.Context, database string, do func(*pgx.Conn) error) error {
+	conn, err := pgx.Connect(ctx, l.urlOf(database, nil))
+	if err != nil {
+		return fmt.Errorf("connect to database %s: %w", database, err)
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	return do(conn)
+}
+
+func (l *Server) urlOf(database string, as *url.Userinfo) string {
+	u, err := url.Parse(l.cluster.URL())
+	if err != nil {
+		return l.cluster.URL()
+	}
+	u.Path = "/" + database
+	if as != nil {
+		u.User = as
+	}
+	return u.String()
+}
+
+// DB is a migrated database of the server.
+type DB struct {
+	server *Server
+	Name   string
+	// URL is the superuser's, AppURL that of a role that has payonce_app only.
+	URL    string
+	AppURL string
+}
+
+// EmptyDatabase creates a database without a schema.
+func (l *Server) EmptyDatabase(ctx context.Context, name string) (*DB, error) {
+	err := l.With(ctx, "postgres", func(conn *pgx.Conn) error {
+		if _, err := conn.Exec(ctx, "CREATE DATABASE "+pgx.Identifier{name}.Sanitize()); err != nil {
+			return fmt.Errorf("create database %s: %w", name, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &DB{
+		server: l, Name: name, URL: l.urlOf(name, nil),
+		AppURL: l.urlOf(name, url.UserPassword(appRole, appPassword)),
+	}, nil
+}
+
+// Database makes a migrated database, with the unguarded handler's table too.
+func (l *Server) Database(ctx context.Context, name string) (*DB, error) {
+	db, err := l.EmptyDatabase(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return db, db.With(ctx, func(conn *pgx.Conn) error {
+		if err := migrations.Apply(ctx, conn); err != nil {
+			return err
+		}
+		if _, err := conn.Exec(ctx, "CREATE EXTENSION pg_stat_statements"); err != nil {
+			return fmt.Errorf("create extension pg_stat_statements: %w", err)
+		}
+		if _, err := conn.Exec(ctx, l.Then); err != nil {
+			return fmt.Errorf("change database %s: %w", name, err)
+		}
+		return unguarded.Install(ctx, conn)
+	})
+}
+
+// With runs do on a connection of the superuser.
+func (d *DB) With(ctx context.Context, do func(*pgx.Conn) error) error {
+	return d.server.With(ctx, d.Name, do)
+}
+
+// Exec runs statements as the superuser.
+func (d *DB) Exec(ctx context.Context, sql string, args ...any) error {
+	return d.With(ctx, func(conn *pgx.Conn) error {
+		if _, err := conn.Exec(ctx, sql, args...); err != nil {
+			return fmt.Errorf("run %.60q: %w", sql, err)
+		}
+		return nil
+	})
+}
+
+// Grant lets the measured calls use what an experiment made for comparison in
+// a schema.
+func (d *DB) Grant(ctx context.Context, schema string) error {
+	name := pgx.Identifier{schema}.Sanitize()
+	return d.Exec(ctx, "GRANT USAGE ON SCHEMA "+name+" TO payonce_app; "+
+		"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA "+name+" TO payonce_app; "+
+		"GRANT USAGE ON ALL SEQUENCES IN SCHEMA "+name+" TO payonce_app; "+
+		"GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA "+name+" TO payonce_app")
+}
+
+// At is the database seen through another address than the server's own, such as a
+// proxy's.
+func (d *DB) At(address string) (*DB, error) {
+	at, err := url.Parse(d.AppURL)
+	if err != nil {
+		return nil, fmt.Errorf("read the app role's URL: %w", err)
+	}
+	at.Host = address
+	seen := *d
+	seen.AppURL = at.String()
+	return &seen, nil
+}
+
+// Pool opens the pool that the product uses, of the given size, with all its
+// connections made, as the app role. Further statements are prepared with it.
+func (d *DB) Pool(ctx context.Context, size int, statements ...string) (*pgxpool.Pool, error) {
+	at, err := url.Parse(d.AppURL)
+	if err != nil {
+		return nil, fmt.Errorf("read the app role's URL: %w", err)
+	}
+	query := at.Query()
+	query.Set("pool_max_conns", strconv.Itoa(size))
+	at.RawQuery = query.Encode()
+	all := append(append(guard.Statements(), payments.Statements()...), unguarded.Statements()...)
+	config, err := pgxpool.ParseConfig(at.String())
+	if err != nil {
+		return nil, fmt.Errorf("read the app role's URL: %w", err)
+	}
+	config.AfterConnect = postgres.WarmUp(payments.WarmUp)
+	pool, err := postgres.OpenConfig(ctx, config, append(all, statements...)...)
+	if err != nil {
+		return nil, err
+	}
+	if err := fill(ctx, pool, size); err != nil {
+		pool.Close()
+		return nil, err
+	}
+	return pool, nil
+}
+
+// fill makes all connections of the pool, so that none is made while measuring.
+func fill(ctx context.Context, pool *pgxpool.Pool, size int) error {
+	held := make([]*pgxpool.Conn, 0, size)
+	defer func() {
+		for _, conn := range held {
+			conn.Release()
+		}
+	}()
+	for range size {
+		conn, err := pool.Acquire(ctx)
+		if err != nil {
+			return fmt.Errorf("fill the pool: %w", err)
+		}
+		held = append(held, conn)
+	}
+	return durable(ctx, held[0].Conn())
+}
+
+// Address is where the server listens.
+func (d *DB) Address() (string, error) {
+	u, err := url.Parse(d.URL)
+	if err != nil {
+		return "", fmt.Errorf("read the server's URL: %w", err)
+	}
+	return net.JoinHostPort(u.Hostname(), u.Port()), nil
+}

@@ -1,0 +1,287 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/payonce/payonce/internal/testkit/testenv"
+)
+
+// side is one of the two servers that are compared.
+type side struct {
+	name    string
+	command []string
+	// ordersSQL reads number at the provider, customer's number, paid or not.
+	ordersSQL string
+	stockSQL  string
+}
+
+var (
+	unguardedSide = side{
+		name: "without the guard", command: []string{"unguarded"},
+		ordersSQL: "SELECT order_id, reference, status = 'paid' FROM unguarded.orders",
+		stockSQL:  "SELECT on_hand FROM unguarded.inventory WHERE sku = $1",
+	}
+	guardedSide = side{
+		name: "with the guard",
+		// The shortest lease that a server takes: a killed charge is free to be
+		// asked about when it is over.
+		command: []string{"serve", "--lease", "12s", "--provider-deadline", "2s"},
+		// Stripe knows the order by its own number, the others by the charge's.
+		ordersSQL: `SELECT CASE WHEN c.provider <> 'stripe' THEN c.number ELSE o.order_id END, o.order_id, o.status = 'paid'
+  FROM payments.orders AS o LEFT JOIN payments.charges AS c ON c.charge_id = o.paid_charge_id`,
+		stockSQL: "SELECT on_hand FROM payments.inventory WHERE sku = $1",
+	}
+)
+
+const (
+	sku   = "tea"
+	stock = 1000
+
+	// requestTimeout is above what either side takes for one charge; patience
+	// bounds how long a customer tries.
+	requestTimeout = 15 * time.Second
+	patience       = 40 * time.Second
+	// calmFor is how long nothing may change before a side is judged, and
+	// settleWithin how long the guarded side may take to get everything right.
+	calmFor      = 2 * time.Second
+	settleWithin = 30 * time.Second
+)
+
+// performance is one side with everything around it.
+type performance struct {
+	side
+	*Demo
+	*testenv.Stage
+	customers []*customer
+}
+
+// customer buys one packet of tea and tries again until the server says how it
+// ended, as an app on a bad network does.
+type customer struct {
+	purchase
+	charge *testenv.Story
+}
+
+// perform lets all customers buy from one side.
+func (d *Demo) perform(ctx context.Context, s side, purchases []purchase) (Tally, error) {
+	d.say("\n%s\n", s.name)
+	played, err := testenv.Open(ctx, testenv.Options{
+		Binary: d.options.Binary, Args: s.command, Servers: 1, DatabaseURL: func(int) string { return d.databaseURL },
+		Dir: d.dir, Name: s.command[0], Keys: d.keys,
+	})
+	if err != nil {
+		return Tally{}, err
+	}
+	defer played.Close()
+	p := performance{side: s, Demo: d, Stage: played}
+	for _, bought := range purchases {
+		c, err := p.order(ctx, bought)
+		if err != nil {
+			return Tally{}, err
+		}
+		p.customers = append(p.customers, c)
+	}
+	struck := slices.IndexFunc(p.customers, func(c *customer) bool { return c.trouble.killed })
+	for i, c := range p.customers[:struck] {
+		if err := errors.Join(p.strike(ctx, c), p.show(ctx, i)); err != nil {
+			return Tally{}, err
+		}
+	}
+	if err := p.killMidCharge(ctx, p.customers[struck:]); err != nil {
+		return Tally{}, err
+	}
+	for i := struck; i < len(p.customers); i++ {
+		if err := p.show(ctx, i); err != nil {
+			return Tally{}, err
+		}
+	}
+	tally, err := p.settle(ctx)
+	if err == nil && s.name == guardedSide.name {
+		d.statements, err = p.closeBooks(ctx)
+	}
+	return tally, err
+}
+
+// order stores what a customer will pay; nothing goes wrong yet.
+func (p *performance) order(ctx context.Context, b purchase) (*customer, error) {
+	got := p.Begin("/v1/orders", "order-"+b.orderID, b.orderID, b.amount, map[string]any{
+		"order_id": b.orderID, "amount": b.amount, "currency": b.currency, "items": []map[string]any{{"sku": sku, "quantity": 1}},
+	}).Until(ctx, requestTimeout, patience)
+	if got.Status != http.StatusCreated {
+		return nil, fmt.Errorf("order %s was answered %d: %s", b.orderID, got.Status, got.Body)
+	}
+	return &customer{purchase: b, charge: p.Begin("/v1/charges", "pay-"+b.orderID, b.orderID, b.amount,
+		testenv.Charge(b.orderID, b.provider, b.amount, b.currency))}, nil
+}
+
+// pay charges the order until that has an end.
+func (c *customer) pay(ctx context.Context) error {
+	if got := c.charge.Until(ctx, requestTimeout, patience); got.Status == 0 {
+		return fmt.Errorf("order %s had no end after %s: %+v", c.orderID, patience, c.charge.Answers())
+	}
+	return nil
+}
+
+// strike lets a customer pay while their trouble happens.
+func (p *performance) strike(ctx context.Context, c *customer) error {
+	if err := p.arm(c); err != nil {
+		return err
+	}
+	if err := together(slices.Repeat([]*customer{c}, max(1, c.trouble.clicks)), func(c *customer) error { return c.pay(ctx) }); err != nil {
+		return err
+	}
+	if c.trouble.event == "" {
+		return nil
+	}
+	number, err := p.awaitPayment(ctx, c)
+	if err != nil {
+		return err
+	}
+	return p.NotifyAgain(ctx, c.provider, number, c.trouble.event, c.trouble.times)
+}
+
+// arm has the customer's provider fail as their trouble says.
+func (p *performance) arm(c *customer) error {
+	for _, fault := range c.trouble.faults {
+		fault.Provider = c.provider
+		if err := p.FailProvider(fault); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func together(customers []*customer, do func(*customer) error) error {
+	errs := make([]error, len(customers))
+	var running sync.WaitGroup
+	for i, c := range customers {
+		running.Go(func() { errs[i] = do(c) })
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+// numbers are those of a customer's orders at the provider; paid: of paid ones only.
+func (p *performance) numbers(ctx context.Context, reference string, paid bool) ([]string, error) {
+	var numbers []string
+	err := p.db.QueryRow(ctx, "SELECT coalesce(array_agg(number), '{}') FROM ("+p.ordersSQL+
+		") AS o (number, reference, paid) WHERE o.reference = $1 AND (o.paid OR NOT $2)", reference, paid).Scan(&numbers)
+	if err != nil {
+		return nil, fmt.Errorf("read the orders of customer %s: %w", reference, err)
+	}
+	return numbers, nil
+}
+
+// awaitPayment waits until the order is paid, and finds its number at the
+// provider.
+func (p *performance) awaitPayment(ctx context.Context, c *customer) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, settleWithin)
+	defer cancel()
+	for {
+		numbers, err := p.numbers(ctx, c.orderID, true)
+		if err != nil || len(numbers) > 0 {
+			return strings.Join(numbers[:min(1, len(numbers))], ""), err
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// killMidCharge kills the server while the providers work on the customers'
+// charges, and starts it again. The customers keep trying.
+func (p *performance) killMidCharge(ctx context.Context, customers []*customer) error {
+	for _, c := range customers {
+		if err := p.arm(c); err != nil {
+			return err
+		}
+	}
+	p.say("  the server is killed with -9 while it charges the last %d; they keep trying\n", len(customers))
+	reached := p.chargesAsked() + len(customers)
+	paid := make(chan error, 1)
+	go func() { paid <- together(customers, func(c *customer) error { return c.pay(ctx) }) }()
+	for p.chargesAsked() < reached {
+		select {
+		case err := <-paid:
+			return errors.Join(err, errors.New("the last customers' charges ended before the server could be killed"))
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+	err := p.KillServer(ctx, 0, 0)
+	err = errors.Join(err, <-paid)
+	time.Sleep(midCharge * time.Millisecond) // the providers' own work is done then
+	return err
+}
+
+// chargesAsked counts the calls of the providers that move money.
+func (p *performance) chargesAsked() int {
+	n := 0
+	for operation, times := range p.Simulator.Requests() {
+		if strings.HasSuffix(operation, "/charge") {
+			n += times
+		}
+	}
+	return n
+}
+
+// show tells how one customer fared so far.
+func (p *performance) show(ctx context.Context, i int) error {
+	c := p.customers[i]
+	numbers, err := p.numbers(ctx, c.orderID, false)
+	if err != nil {
+		return err
+	}
+	charged := 0
+	for _, entry := range p.Simulator.Ledger() {
+		if slices.Contains(numbers, entry.OutTradeNo) {
+			charged++
+		}
+	}
+	note, requests, word := "", len(c.charge.Answers()), "requests"
+	if charged > 1 {
+		note = fmt.Sprintf("  CHARGED %d TIMES", charged)
+	}
+	if requests == 1 {
+		word = "request"
+	}
+	told := 0
+	for _, end := range c.charge.Ends() {
+		told = end.Status
+	}
+	p.say("  %2d/%d  %-6s  %-36s  %d after %d %s%s\n", i+1, len(p.customers), c.provider, c.trouble.says, told, requests, word, note)
+	return nil
+}
+
+// settle waits for the notifications and mails that are under way, until
+// nothing changes any more, and counts.
+func (p *performance) settle(ctx context.Context) (Tally, error) {
+	p.say("  waiting for the last notifications and mails\n")
+	started, since := time.Now(), time.Now()
+	var last Tally
+	for {
+		tally, err := count(ctx, account{
+			side: p.side, db: p.db, ledger: p.Simulator.Ledger(), mails: p.Mailbox.Mails(), customers: p.customers,
+		})
+		if err != nil {
+			return Tally{}, err
+		}
+		if tally != last {
+			last, since = tally, time.Now()
+		}
+		// A double charge does not go away.
+		expected := p.name != guardedSide.name || len(tally.Broken()) == 0 || tally.DoubleCharges > 0
+		if time.Since(since) > calmFor && (expected || time.Since(started) > settleWithin) {
+			return tally, nil
+		}
+		select {
+		case <-ctx.Done():
+			return Tally{}, ctx.Err()
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}

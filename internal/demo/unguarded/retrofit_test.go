@@ -1,0 +1,163 @@
+//go:build slow
+
+package unguarded_test
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/demo/unguarded"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+func postWithKey(ctx context.Context, handler http.Handler, key, body string) *httptest.ResponseRecorder {
+	answer := httptest.NewRecorder()
+	request := httptest.NewRequestWithContext(ctx, http.MethodPost, "/v1/charges", strings.NewReader(body))
+	request.Header.Set("Idempotency-Key", key)
+	handler.ServeHTTP(answer, request)
+	return answer
+}
+
+// The same handler with the guard in its two statements: retries are answered
+// with the same bytes, and the money moves once.
+func TestARetrofittedHandlerChargesOnce(t *testing.T) {
+	t.Parallel()
+	p, pool := open(t)
+	handler := unguarded.Retrofit(pool, p)
+	first := postWithKey(t.Context(), handler, "key-1", body)
+	require.Equal(t, http.StatusCreated, first.Code, first.Body.String())
+	again := postWithKey(t.Context(), handler, "key-1", body)
+	require.Equal(t, first.Code, again.Code)
+	require.Equal(t, first.Body.String(), again.Body.String())
+	require.Equal(t, "true", again.Header().Get("Idempotency-Replayed"))
+	require.Equal(t, http.StatusUnprocessableEntity,
+		postWithKey(t.Context(), handler, "key-1", strings.Replace(body, "1000", "1001", 1)).Code)
+	require.Equal(t, http.StatusBadRequest, post(t.Context(), handler, body).Code, "no key")
+	require.Len(t, p.charged, 1)
+	require.Equal(t, "succeeded", p.status(t.Context(), p.charged[0].Number))
+}
+
+// A provider that did not answer is asked about the trade and not charged again;
+// one that refused in passing is.
+func TestARetrofittedHandlerAsksBeforeItChargesAgain(t *testing.T) {
+	t.Parallel()
+	p, pool := open(t)
+	handler := unguarded.Retrofit(pool, p)
+	p.verdict = psp.InDoubt
+	require.Equal(t, http.StatusGatewayTimeout, postWithKey(t.Context(), handler, "key-1", body).Code)
+	require.Empty(t, p.asked)
+	answer := postWithKey(t.Context(), handler, "key-1", body)
+	require.Equal(t, http.StatusCreated, answer.Code, answer.Body.String())
+	require.Len(t, p.charged, 1)
+	require.Len(t, p.asked, 1)
+	require.Equal(t, p.charged[0].Number, p.asked[0].Number)
+	require.Equal(t, "succeeded", p.status(t.Context(), p.charged[0].Number))
+
+	p.verdict = psp.Transient
+	require.Equal(t, http.StatusBadGateway, postWithKey(t.Context(), handler, "key-2", body).Code)
+	p.verdict = psp.Terminal
+	require.Equal(t, http.StatusPaymentRequired, postWithKey(t.Context(), handler, "key-2", body).Code)
+	require.Equal(t, http.StatusPaymentRequired, postWithKey(t.Context(), handler, "key-2", body).Code)
+	require.Len(t, p.charged, 3)
+	require.Len(t, p.asked, 1)
+}
+
+// While one request is at work, another with its key is told to come back.
+func TestARetrofittedHandlerTellsARetryToWait(t *testing.T) {
+	t.Parallel()
+	p, pool := open(t)
+	var handler http.Handler
+	impatient := &retrying{provider: p, again: func(ctx context.Context) {
+		answer := postWithKey(ctx, handler, "key-1", body)
+		require.Equal(t, http.StatusConflict, answer.Code)
+		require.NotEmpty(t, answer.Header().Get("Retry-After"))
+	}}
+	handler = unguarded.Retrofit(pool, impatient)
+	require.Equal(t, http.StatusCreated, postWithKey(t.Context(), handler, "key-1", body).Code)
+	require.Len(t, p.charged, 1)
+}
+
+// retrying is a provider whose client taps again while it is charged.
+type retrying struct {
+	*provider
+	again func(context.Context)
+}
+
+func (r *retrying) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+	r.again(ctx)
+	return r.provider.Charge(ctx, request)
+}
+
+// A notification that overtakes our own answer knows better: the paid order stays paid.
+func TestARetrofittedHandlerKeepsWhatANotificationTold(t *testing.T) {
+	t.Parallel()
+	p, pool := open(t)
+	p.verdict = psp.Pending
+	handler := unguarded.Retrofit(pool, &notified{p})
+	require.Equal(t, http.StatusCreated, postWithKey(t.Context(), handler, "key-1", body).Code)
+	require.Equal(t, "paid", p.status(t.Context(), p.charged[0].Number))
+}
+
+// notified is a provider whose notification comes before its answer.
+type notified struct{ *provider }
+
+func (n *notified) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+	result := n.provider.Charge(ctx, request)
+	_, err := n.owner.Exec(ctx, "UPDATE unguarded.orders SET status = 'paid' WHERE order_id = $1", request.Number)
+	require.NoError(n.t, err)
+	return result
+}
+
+// A key that was freed may come back with another cart: the order says what was charged.
+func TestARetrofittedHandlerStoresWhatItCharges(t *testing.T) {
+	t.Parallel()
+	p, pool := open(t)
+	handler := unguarded.Retrofit(pool, p)
+	p.verdict = psp.Transient
+	require.Equal(t, http.StatusBadGateway, postWithKey(t.Context(), handler, "key-1", body).Code)
+	p.verdict = psp.Succeeded
+	other := `{"order_id":"cart-2","provider":"alipay","amount":2000,"currency":"CNY"}`
+	require.Equal(t, http.StatusCreated, postWithKey(t.Context(), handler, "key-1", other).Code)
+	var reference string
+	var amount int64
+	require.NoError(t, p.owner.QueryRow(t.Context(), "SELECT reference, amount FROM unguarded.orders").Scan(&reference, &amount))
+	require.Equal(t, "cart-2", reference)
+	require.Equal(t, p.charged[1].Money.Amount, amount)
+}
+
+// Asking and charging end within one deadline: two of them are longer than the lease,
+// and the next request would charge beside this one.
+func TestARetrofittedHandlerEndsWithinItsLease(t *testing.T) {
+	t.Parallel()
+	p, pool := open(t)
+	slow := &timed{provider: p}
+	handler := unguarded.Retrofit(pool, slow)
+	p.verdict = psp.InDoubt
+	require.Equal(t, http.StatusGatewayTimeout, postWithKey(t.Context(), handler, "key-1", body).Code)
+	p.verdict = psp.Succeeded
+	require.Equal(t, http.StatusCreated, postWithKey(t.Context(), handler, "key-1", body).Code)
+	require.Len(t, p.charged, 2)
+	require.Equal(t, slow.asked, slow.charged)
+}
+
+// timed is a provider that knows no trade and notes until when it may answer.
+type timed struct {
+	*provider
+	asked, charged time.Time
+}
+
+func (s *timed) Query(ctx context.Context, _ psp.Trade) psp.Result {
+	s.asked, _ = ctx.Deadline()
+	return psp.Result{Verdict: psp.NotFound}
+}
+
+func (s *timed) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+	s.charged, _ = ctx.Deadline()
+	return s.provider.Charge(ctx, request)
+}

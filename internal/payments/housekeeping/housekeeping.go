@@ -1,0 +1,68 @@
+// Package housekeeping runs the periodic jobs of a server that move no money: summaries and erasure.
+package housekeeping
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/internal/database/postgres"
+)
+
+const (
+	summarizeEvery = 10 * time.Second
+	eraseEvery     = time.Minute
+	// batchTimeout bounds one batch, each of which commits.
+	batchTimeout = 30 * time.Second
+	// After a round, the work rests for restFactor times as long as its last batch took, but at most for maxRest.
+	// At a peak the figures therefore get older, and payments keep the database.
+	restFactor = 20
+	maxRest    = 5 * time.Minute
+)
+
+// Run keeps the console's figures and search terms up to date until ctx ends. Unless eraseAfter is zero, it also
+// erases the personal data of older orders. Any number of servers may run it. The pool needs only the rights of payonce_app.
+func Run(ctx context.Context, pool *pgxpool.Pool, eraseAfter time.Duration, log *slog.Logger) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	if eraseAfter > 0 {
+		running.Go(func() {
+			repeatBatches(ctx, eraseEvery, log, "could not erase old orders, will retry", func(ctx context.Context, _ time.Duration) (more bool, err error) {
+				err = pool.QueryRow(ctx, `SELECT payments.erase_old_orders(p_age => $1::interval)`, eraseAfter).Scan(&more)
+				return more, err
+			})
+		})
+	}
+	repeatBatches(ctx, summarizeEvery, log, "could not update the console's figures, will retry", func(ctx context.Context, rest time.Duration) (more bool, err error) {
+		// Another server's recent round counts as this one's.
+		err = pool.QueryRow(ctx, `SELECT payments.update_summaries(p_unless_within => $1::interval)`, rest/2).Scan(&more)
+		return more, err
+	})
+}
+
+// repeatBatches calls batch until ctx ends, and passes the length of the latest rest. A backlog gets half of the time.
+func repeatBatches(
+	ctx context.Context, every time.Duration, log *slog.Logger, failure string, batch func(context.Context, time.Duration) (bool, error),
+) {
+	for rest := every; ; {
+		began := time.Now()
+		more, err := batch(postgres.WithCallTimeout(ctx, batchTimeout), rest)
+		wait := time.Since(began)
+		switch {
+		case err != nil && ctx.Err() == nil:
+			log.WarnContext(ctx, failure, "error", err)
+			wait = max(every, wait)
+		case !more:
+			rest = min(max(every, restFactor*wait), maxRest)
+			wait = rest
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+	}
+}

@@ -1,0 +1,198 @@
+// Package chaos breaks everything that can break under payonce, at random and
+// for minutes, while clients buy: providers, servers, PostgreSQL and the
+// connections between them. Then it lets everything settle and judges by the
+// providers' ledger and the database whether anybody paid twice, or paid for
+// nothing, or was told something that is not so.
+//
+// A seed repeats what is attempted and when. How it interleaves does not repeat.
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/testenv"
+)
+
+// Failover says whether the primary is lost and replaced while traffic runs.
+type Failover string
+
+// The kinds of failover.
+const (
+	NoFailover Failover = "none"
+	// Synchronous has each commit wait for the standby.
+	Synchronous Failover = "synchronous"
+	// Asynchronous has a standby that is two seconds behind.
+	Asynchronous Failover = "asynchronous"
+)
+
+func (f Failover) places() int {
+	if f == NoFailover {
+		return 1
+	}
+	return 2
+}
+
+// Options say how a run goes.
+type Options struct {
+	Seed uint64
+	// Duration is how long clients buy and things break; settling comes on top.
+	Duration time.Duration
+	Servers  int
+	Clients  int
+	Failover Failover
+	// Binary is the payonce program; empty: it is built.
+	Binary string
+	// Dir keeps logs and data; empty: a temporary folder that is removed.
+	Dir string
+	// Progress gets a line now and then.
+	Progress io.Writer
+	// tamper changes the database, to see that the judge sees it.
+	tamper string
+}
+
+// lease is the shortest that a server takes, so that what a dead or paused
+// holder leaves is soon free to be asked about.
+const lease = 12 * time.Second
+
+// stock is what there is to buy. The rare one runs out.
+var stock = map[string]int64{"tea": 1_000_000, "cup": 1_000_000, "rare": 40}
+
+// world is everything that takes part in a run.
+type world struct {
+	*testenv.Stage
+
+	options  Options
+	dir      string
+	database *database
+	started  time.Time
+
+	mu      sync.Mutex
+	stories []*testenv.Story
+	paid    []purchase
+	// wavered are orders whose buyer changed the way of paying or left: a charge that
+	// was begun may have no payment.
+	wavered map[string]bool
+}
+
+// purchase is an order that a client saw paid.
+type purchase struct{ provider, orderID string }
+
+// Run does one run and returns what the judge found. An error means that the
+// run itself did not work.
+func Run(ctx context.Context, options Options) (report Report, err error) {
+	switch options.Failover {
+	case "":
+		options.Failover = NoFailover
+	case NoFailover, Synchronous, Asynchronous:
+	default:
+		return Report{}, fmt.Errorf("failover is %q; it may be %s, %s or %s", options.Failover, NoFailover, Synchronous, Asynchronous)
+	}
+	dir, remove, err := testenv.Folder(options.Dir)
+	if err != nil {
+		return Report{}, err
+	}
+	defer func() { err = errors.Join(err, remove()) }()
+	w := &world{options: options, dir: dir, started: time.Now(), wavered: map[string]bool{}}
+	err = w.open(ctx)
+	defer func() { err = errors.Join(err, w.close(context.WithoutCancel(ctx))) }()
+	if err != nil {
+		return Report{}, err
+	}
+	w.say("%d servers, %d clients, %s, failover %s, seed %d", options.Servers, options.Clients, options.Duration,
+		options.Failover, options.Seed)
+	if err := w.shortenLostRefundWait(ctx); err != nil {
+		return Report{}, err
+	}
+	background, stop := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { w.shortenWindows(background) })
+	defer running.Wait()
+	defer stop()
+	if err := w.run(ctx); err != nil {
+		return Report{}, err
+	}
+	if err := w.settle(ctx); err != nil {
+		return Report{}, err
+	}
+	w.say("every client asks once more")
+	w.askAgain(ctx)
+	if err := w.settle(ctx); err != nil {
+		return Report{}, err
+	}
+	return w.judge(ctx)
+}
+
+func (w *world) say(format string, args ...any) {
+	_, _ = fmt.Fprintf(w.options.Progress, "%6.1f s  %s\n", time.Since(w.started).Seconds(), fmt.Sprintf(format, args...))
+}
+
+func (w *world) open(ctx context.Context) error {
+	binary := w.options.Binary
+	var err error
+	if binary == "" {
+		if binary, err = testenv.Build(ctx, w.dir); err != nil {
+			return err
+		}
+	}
+	if w.database, err = newDatabase(ctx, w.dir, w.options.Failover, w.options.Servers); err != nil {
+		return err
+	}
+	if err := w.database.prepare(ctx, w.options.tamper); err != nil {
+		return err
+	}
+	keys, err := pspsim.NewKeys()
+	if err != nil {
+		return err
+	}
+	w.Stage, err = testenv.Open(ctx, testenv.Options{
+		Binary: binary, Args: []string{"serve", "--lease", lease.String(), "--provider-deadline", "2s", "--stop-within", "3s", "--second-payment", "refund"},
+		Servers: w.options.Servers, DatabaseURL: w.database.serverURL, Dir: w.dir, Name: "server", Keys: keys,
+	})
+	if err != nil {
+		return err
+	}
+	w.Simulator.SetBuyer(pspsim.BuyerAtOnce)
+	return nil
+}
+
+func (w *world) close(ctx context.Context) error {
+	if w.Stage != nil {
+		w.Close()
+	}
+	if w.database == nil {
+		return nil
+	}
+	return w.database.close(ctx)
+}
+
+// begin makes a story that the judge will read.
+func (w *world) begin(path, key, orderID string, amount int64, request map[string]any) *testenv.Story {
+	s := w.Begin(path, key, orderID, amount, request)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stories = append(w.stories, s)
+	return s
+}
+
+// run lets clients buy and things break until the time is over, and each
+// client finish what it is at.
+func (w *world) run(ctx context.Context) error {
+	ending, cancel := context.WithTimeout(ctx, w.options.Duration)
+	defer cancel()
+	var clients sync.WaitGroup
+	for i := range w.options.Clients {
+		c := newClient(w, i)
+		clients.Go(func() { c.shop(ctx, ending) })
+	}
+	m := newMonkey(w)
+	err := m.rage(ctx, ending)
+	w.say("nothing breaks any more; what is broken is mended")
+	clients.Wait()
+	return errors.Join(err, ctx.Err())
+}

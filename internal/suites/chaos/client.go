@@ -1,0 +1,221 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/payonce/payonce/internal/testkit/testenv"
+)
+
+const (
+	requestTimeout = 6 * time.Second
+	// finishWithin bounds how long a client goes on when the run is over; a
+	// key that is held by a dead server is free again after the lease.
+	finishWithin = 4 * lease
+	pollPaid     = 250 * time.Millisecond
+	// waitPaid is how long a client looks whether its order is paid; then it
+	// goes on without.
+	waitPaid = 4 * time.Second
+)
+
+// sale is what a client can buy with: two providers where they share a currency.
+type sale struct {
+	currency  string
+	providers []string
+}
+
+var sales = []sale{{"CNY", []string{"alipay", "wechat"}}, {"USD", []string{"stripe"}}, {"SGD", []string{"2c2p"}}}
+
+// client buys one order after the other, on a bad network and with little
+// patience. What it means to do follows from the seed.
+type client struct {
+	*world
+	name   string
+	random *rand.Rand
+	orders int
+	past   []*testenv.Story
+	// background are clicks whose answer the client does not wait for.
+	background sync.WaitGroup
+}
+
+func newClient(w *world, number int) *client {
+	return &client{
+		world: w, name: fmt.Sprintf("c%02d", number),
+		random: rand.New(rand.NewPCG(w.options.Seed, uint64(number)+1)), //nolint:gosec // has to repeat, guards nothing
+	}
+}
+
+func (c *client) chance(percent int) bool { return c.random.IntN(100) < percent }
+
+func (c *client) pause(ctx context.Context, most time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(time.Duration(c.random.Int64N(int64(most)))):
+	}
+}
+
+// shop buys until ending is over; what is begun then is finished.
+func (c *client) shop(ctx, ending context.Context) {
+	defer c.background.Wait()
+	for ending.Err() == nil {
+		c.buy(ctx)
+		if c.chance(20) && len(c.past) > 0 {
+			// Somebody presses the back button, minutes later.
+			c.past[c.random.IntN(len(c.past))].Ask(ctx, requestTimeout)
+		}
+		c.pause(ending, 1500*time.Millisecond)
+	}
+}
+
+func (c *client) buy(ctx context.Context) {
+	c.orders++
+	what := sales[c.random.IntN(len(sales))]
+	orderID := fmt.Sprintf("%sorder%05d", c.name, c.orders)
+	amount := 100 + c.random.Int64N(100_000)
+	items := []map[string]any{{"sku": "tea", "quantity": 1 + c.random.IntN(3)}}
+	if c.chance(50) {
+		items = append(items, map[string]any{"sku": "cup", "quantity": 1})
+	}
+	if c.chance(5) {
+		items = append(items, map[string]any{"sku": "rare", "quantity": 1})
+	}
+	order := c.begin("/v1/orders", "order-"+orderID, orderID, amount, map[string]any{
+		"order_id": orderID, "amount": amount, "currency": what.currency, "items": items,
+	})
+	if order.Until(ctx, requestTimeout, finishWithin).Status != http.StatusCreated {
+		return
+	}
+	if c.chance(3) {
+		c.cancel(ctx, orderID)
+	}
+	for try := 1; try <= 3; try++ {
+		provider := what.providers[c.random.IntN(len(what.providers))]
+		switch c.charge(ctx, orderID, what, provider, amount, try) {
+		case http.StatusCreated:
+			if c.chance(15) { // the buyer wants to pay otherwise, or the same way in a new window
+				c.waver(orderID)
+				continue
+			}
+			if c.chance(8) {
+				c.cancel(ctx, orderID)
+			}
+			if c.awaitPaid(ctx, orderID) {
+				c.sawPaid(purchase{provider: provider, orderID: orderID})
+				c.refund(ctx, orderID, amount)
+			}
+			return
+		case http.StatusPaymentRequired: // the next try has a new key
+		default:
+			return
+		}
+	}
+}
+
+// cancel has the shop give up an order, whatever its buyer is at.
+func (c *client) cancel(ctx context.Context, orderID string) {
+	c.waver(orderID)
+	if c.chance(50) {
+		c.background.Go(func() { c.Cancel(ctx, orderID, requestTimeout, finishWithin) })
+		return
+	}
+	c.Cancel(ctx, orderID, requestTimeout, finishWithin)
+}
+
+func (w *world) waver(orderID string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.wavered[orderID] = true
+}
+
+func (c *client) begin(path, key, orderID string, amount int64, request map[string]any) *testenv.Story {
+	s := c.world.begin(path, key, orderID, amount, request)
+	c.past = append(c.past, s)
+	return s
+}
+
+// charge pays an order in one of the ways in which people do.
+func (c *client) charge(ctx context.Context, orderID string, what sale, provider string, amount int64, try int) int {
+	request := testenv.Charge(orderID, provider, amount, what.currency)
+	key := fmt.Sprintf("pay-%s-%d", orderID, try)
+	s := c.begin("/v1/charges", key, orderID, amount, request)
+	switch way := c.random.IntN(100); {
+	case way < 20: // a double or triple click
+		c.clicks(ctx, s, 1+c.random.IntN(2))
+	case way < 40: // hangs up early
+		s.Ask(ctx, time.Duration(5+c.random.Int64N(600))*time.Millisecond)
+	case way < 47: // a second tab, with a key of its own and perhaps another way of paying
+		otherwise := what.providers[c.random.IntN(len(what.providers))]
+		c.waver(orderID)
+		other := c.begin("/v1/charges", key+"-tab", orderID, amount, testenv.Charge(orderID, otherwise, amount, what.currency))
+		c.clicks(ctx, other, 1)
+	case way < 50: // gives up: the reconciler has to end it
+		s.Ask(ctx, time.Duration(5+c.random.Int64N(300))*time.Millisecond)
+		return 0
+	}
+	status := s.Until(ctx, requestTimeout, finishWithin).Status
+	if c.chance(40) && (status == http.StatusCreated || status == http.StatusPaymentRequired) {
+		for range 1 + c.random.IntN(2) {
+			s.Ask(ctx, requestTimeout)
+		}
+	}
+	return status
+}
+
+// clicks sends the same request a few more times, at once, and does not wait.
+func (c *client) clicks(ctx context.Context, s *testenv.Story, times int) {
+	for range times {
+		c.background.Go(func() { s.Ask(ctx, requestTimeout) })
+	}
+}
+
+// refund gives some of an order back, or all of it, or tries to give back too
+// much.
+func (c *client) refund(ctx context.Context, orderID string, amount int64) {
+	if !c.chance(35) {
+		return
+	}
+	parts := []int64{amount}
+	switch c.random.IntN(3) {
+	case 0:
+		parts = []int64{amount / 3}
+	case 1: // two at once that together are too much, once in a while
+		parts = []int64{amount / 2, amount/2 + c.random.Int64N(2)*amount}
+	}
+	var refunds sync.WaitGroup
+	for i, part := range parts {
+		request := map[string]any{"order_id": orderID, "amount": part}
+		if c.chance(50) {
+			request["refund_id"] = fmt.Sprintf("r%s%d", orderID, i)
+		}
+		s := c.begin("/v1/refunds", fmt.Sprintf("refund-%s-%d", orderID, i), orderID, part, request)
+		if c.chance(30) {
+			c.clicks(ctx, s, 1)
+		}
+		refunds.Go(func() { s.Until(ctx, requestTimeout, finishWithin) })
+	}
+	refunds.Wait()
+}
+
+// awaitPaid looks until the order is paid, for a while.
+func (c *client) awaitPaid(ctx context.Context, orderID string) bool {
+	ctx, cancel := context.WithTimeout(ctx, waitPaid)
+	defer cancel()
+	for !c.Paid(ctx, orderID, requestTimeout) {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(pollPaid):
+		}
+	}
+	return true
+}
+
+func (w *world) sawPaid(p purchase) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.paid = append(w.paid, p)
+}

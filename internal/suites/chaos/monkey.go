@@ -1,0 +1,297 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	toxiproxy "github.com/Shopify/toxiproxy/v2"
+
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+// monkey breaks things. What, when and for how long follows from the seed.
+type monkey struct {
+	*world
+	random  *rand.Rand
+	running sync.WaitGroup
+	// busy are the things that something is being done to.
+	busy []*sync.Mutex
+
+	mu     sync.Mutex
+	failed []error
+}
+
+func newMonkey(w *world) *monkey {
+	m := &monkey{
+		world: w, random: rand.New(rand.NewPCG(w.options.Seed, 0)), //nolint:gosec // has to repeat, guards nothing
+	}
+	for range w.Servers {
+		m.busy = append(m.busy, &sync.Mutex{})
+	}
+	return m
+}
+
+// trouble is a kind of fault, with how often it comes in relation to the others.
+type trouble struct {
+	weight int
+	strike func(*monkey, context.Context)
+}
+
+var troubles = []trouble{
+	{70, (*monkey).armProvider},
+	{12, (*monkey).notifyAgain},
+	{3, (*monkey).loseMails},
+	{3, (*monkey).killServer},
+	{1, (*monkey).stopServer},
+	{3, (*monkey).pauseServer},
+	{1, (*monkey).killDatabase},
+	{1, (*monkey).loseStandby},
+	{3, (*monkey).cutConnections},
+	{3, (*monkey).slowConnections},
+	{3, (*monkey).silenceConnections},
+	{1, (*monkey).abandonConnections},
+}
+
+// rage breaks things until ending is over, and mends them.
+func (m *monkey) rage(ctx, ending context.Context) error {
+	total := 0
+	for _, t := range troubles {
+		total += t.weight
+	}
+	failovers := m.failovers()
+	told := time.Now()
+	for ending.Err() == nil {
+		m.pause(ending, time.Duration(20+m.random.Int64N(200))*time.Millisecond)
+		number := m.random.IntN(total)
+		for _, t := range troubles {
+			if number -= t.weight; number < 0 {
+				t.strike(m, ctx)
+				break
+			}
+		}
+		if len(failovers) > 0 && time.Since(m.started) > failovers[0] {
+			failovers = failovers[1:]
+			m.failOver(ctx)
+		}
+		if time.Since(told) > 10*time.Second {
+			told = time.Now()
+			m.tell()
+		}
+	}
+	m.running.Wait()
+	m.Simulator.Disarm()
+	m.Mailbox.LoseAnswers(0)
+	return errors.Join(errors.Join(m.failed...), m.database.heal(ctx))
+}
+
+// failovers are the times at which the primary is lost: once in a short run,
+// every two minutes in a long one.
+func (m *monkey) failovers() []time.Duration {
+	if m.options.Failover == NoFailover {
+		return nil
+	}
+	begun := time.Since(m.started)
+	times := int(m.options.Duration/(2*time.Minute)) + 1
+	each := m.options.Duration / time.Duration(times+1)
+	var at []time.Duration
+	for i := range times {
+		at = append(at, begun+each*time.Duration(i+1))
+	}
+	return at
+}
+
+func (m *monkey) tell() {
+	faults := 0
+	for _, n := range m.Faults() {
+		faults += n
+	}
+	m.world.mu.Lock()
+	defer m.world.mu.Unlock()
+	m.say("%d faults, %d keys, %d orders seen paid", faults, len(m.stories), len(m.paid))
+}
+
+func (m *monkey) pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+func (m *monkey) between(least, most time.Duration) time.Duration {
+	return least + time.Duration(m.random.Int64N(int64(most-least)))
+}
+
+func (m *monkey) fail(err error) {
+	if err != nil {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.failed = append(m.failed, err)
+	}
+}
+
+var providers = []string{"alipay", "wechat", "stripe", "2c2p"}
+
+var providerFaults = map[string][]string{
+	"charge": {"error_before", "error_after", "drop_after", "delay", "decline"},
+	"query":  {"error_before", "error_after", "drop_after", "delay"},
+	"refund": {"error_before", "error_after", "drop_after", "delay", "decline"},
+}
+
+// armProvider has the next calls of a provider fail. A delay may be longer than
+// the servers wait: the money then moves after they asked what became of it. It is
+// shorter than they hold that possible, which is twice their provider deadline.
+func (m *monkey) armProvider(context.Context) {
+	op := []string{"charge", "charge", "charge", "query", "query", "refund"}[m.random.IntN(6)]
+	faults := providerFaults[op]
+	m.fail(m.FailProvider(pspsim.Fault{
+		Provider: providers[m.random.IntN(len(providers))], Op: op, Fault: faults[m.random.IntN(len(faults))],
+		Times: 1 + m.random.IntN(2), DelayMS: 50 + m.random.IntN(3500),
+	}))
+}
+
+// notifyAgain repeats what a provider told of one of the newest paid orders, or
+// tells something older.
+func (m *monkey) notifyAgain(ctx context.Context) {
+	number, times := m.random.IntN(1<<20), 1+m.random.IntN(3)
+	event := []string{"paid", "paid", "closed", "failed", "waiting", "finished"}[m.random.IntN(6)]
+	m.world.mu.Lock()
+	newest := m.paid[max(0, len(m.paid)-50):]
+	m.world.mu.Unlock()
+	if len(newest) == 0 {
+		return
+	}
+	// The order's first reference may belong to a page that nobody paid, and no provider would report that as paid.
+	bought := newest[number%len(newest)]
+	for _, t := range m.Simulator.Trades() {
+		if t.Provider == bought.provider && orderOf(t.OutTradeNo) == bought.orderID && len(t.Entries) > 0 {
+			m.running.Go(func() { _ = m.NotifyAgain(ctx, t.Provider, t.TradeNo, event, times) }) // not all have every event
+			return
+		}
+	}
+}
+
+func (m *monkey) loseMails(context.Context) { m.LoseMails(1 + m.random.IntN(3)) }
+
+// on does something to one server, unless something is being done to it.
+func (m *monkey) on(do func(server int) error) {
+	server := m.random.IntN(len(m.Servers))
+	if !m.busy[server].TryLock() {
+		return
+	}
+	m.running.Go(func() {
+		defer m.busy[server].Unlock()
+		m.fail(do(server))
+	})
+}
+
+func (m *monkey) killServer(ctx context.Context) {
+	down := m.between(100*time.Millisecond, 2*time.Second)
+	m.on(func(server int) error { return m.KillServer(ctx, server, down) })
+}
+
+func (m *monkey) stopServer(ctx context.Context) {
+	m.on(func(server int) error { return m.StopServer(ctx, server) })
+}
+
+func (m *monkey) pauseServer(context.Context) {
+	asleep := m.between(300*time.Millisecond, 4*time.Second)
+	if m.random.IntN(2) == 0 {
+		asleep = m.between(lease+time.Second, lease+5*time.Second)
+	}
+	m.on(func(server int) error { m.PauseServer(server, asleep, lease); return nil })
+}
+
+func (m *monkey) killDatabase(ctx context.Context) {
+	down := m.between(50*time.Millisecond, 1500*time.Millisecond)
+	if !m.database.mu.TryLock() {
+		return
+	}
+	m.database.mu.Unlock()
+	m.Strike("database: kill -9")
+	m.running.Go(func() { m.fail(m.database.crash(ctx, down)) })
+}
+
+// loseStandby takes the standby away that commits wait for.
+func (m *monkey) loseStandby(ctx context.Context) {
+	away := m.between(time.Second, 2*givenUp)
+	if m.options.Failover != Synchronous || !m.database.mu.TryLock() {
+		return
+	}
+	m.database.mu.Unlock()
+	m.Strike("database: synchronous standby away")
+	m.running.Go(func() { m.fail(m.database.loseStandby(ctx, away)) })
+}
+
+func (m *monkey) failOver(ctx context.Context) {
+	m.say("failover: the primary is killed for good")
+	m.Strike("database: failover")
+	m.running.Go(func() {
+		began := time.Now()
+		m.fail(m.database.failOver(ctx))
+		m.say("failover: done, with a new standby, after %.1f s", time.Since(began).Seconds())
+	})
+}
+
+// onLinks does something to a server's connections to the database.
+func (m *monkey) onLinks(kind string, lasts time.Duration, do, undo func(*toxiproxy.Proxy) error) {
+	m.on(func(server int) error {
+		m.Strike(kind)
+		var errs []error
+		for _, link := range m.database.links[server] {
+			errs = append(errs, do(link))
+		}
+		time.Sleep(lasts)
+		for _, link := range m.database.links[server] {
+			errs = append(errs, undo(link))
+		}
+		return errors.Join(errs...)
+	})
+}
+
+func (m *monkey) cutConnections(context.Context) {
+	m.onLinks("connections: cut", m.between(time.Millisecond, 1500*time.Millisecond),
+		func(link *toxiproxy.Proxy) error { link.Stop(); return nil },
+		startLink)
+}
+
+func (m *monkey) slowConnections(ctx context.Context) {
+	slow := map[string]int64{"latency": 20 + m.random.Int64N(700), "jitter": 20}
+	m.onLinks("connections: slow", m.between(time.Second, 5*time.Second),
+		func(link *toxiproxy.Proxy) error { return addToxic(link, "latency", "downstream", slow) },
+		func(link *toxiproxy.Proxy) error { link.Toxics.ResetToxics(ctx); return nil })
+}
+
+// silenceConnections lets nothing through any more, without closing anything:
+// answers only, so that statements take effect and nobody hears of it, or both
+// ways. Afterwards the connections are closed.
+func (m *monkey) silenceConnections(ctx context.Context) {
+	kind, streams := "connections: half-open, responses lost", []string{"downstream"}
+	if m.random.IntN(2) == 0 {
+		kind, streams = "connections: half-open, both ways", []string{"downstream", "upstream"}
+	}
+	m.onLinks(kind, m.between(time.Second, 5*time.Second),
+		func(link *toxiproxy.Proxy) error {
+			for _, stream := range streams {
+				if err := addToxic(link, "timeout", stream, map[string]int64{"timeout": 0}); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+		func(link *toxiproxy.Proxy) error { link.Toxics.ResetToxics(ctx); return nil })
+}
+
+// abandonConnections silences a server's open connections for ever, and lets new ones work. The server has to
+// notice that by itself, as it must when a primary loses power.
+func (m *monkey) abandonConnections(context.Context) {
+	m.on(func(server int) error {
+		m.Strike("connections: silent for ever")
+		for _, front := range m.database.relays[server] {
+			front.Silence()
+		}
+		return nil
+	})
+}

@@ -1,0 +1,277 @@
+//go:build slow
+
+// Package failover_test runs payonce's programs on a primary whose synchronous
+// standby goes away, comes back, and takes over.
+package failover_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/apikeys"
+	"github.com/payonce/payonce/internal/database/localpg"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/testenv"
+)
+
+func TestMain(m *testing.M) { pgtest.Main(m) }
+
+const each = 10
+
+// world is a server and a proxy on a primary that waits for its one standby.
+type world struct {
+	t         *testing.T
+	primary   *pgtest.Instance
+	standby   *localpg.Cluster
+	server    *testenv.Server
+	proxy     *testenv.Server
+	simulator *pspsim.Simulator
+	simURL    string
+
+	mu sync.Mutex
+	// worked counts how often the proxied service did each request.
+	worked map[string]int
+}
+
+func newWorld(t *testing.T) *world {
+	t.Helper()
+	w := &world{t: t, worked: map[string]int{}}
+	settings := map[string]string{"max_connections": "300", "shared_preload_libraries": ""}
+	w.primary = pgtest.Server(t, pgtest.Durable(), pgtest.WithSetting("shared_preload_libraries", ""))
+	db := w.primary.New(t)
+	require.NoError(t, apikeys.Store(t.Context(), db.Conn(t), "sk_test", "merchant", ""))
+	_, err := db.Conn(t).Exec(t.Context(), testenv.ShortenLostRefundWaitSQL)
+	require.NoError(t, err)
+	dir, err := os.MkdirTemp("", "payonce-failover-")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	require.NoError(t, os.Chmod(dir, 0o755)) // PostgreSQL's account has to pass through
+	w.standby, err = w.primary.Replicate(t.Context(), "standby", "", localpg.Options{DataDir: dir, Settings: settings})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = w.standby.Stop(context.Background()) })
+	require.NoError(t, w.primary.Await(t.Context(), "standby"))
+	t.Cleanup(func() { _ = w.primary.Await(context.Background(), "") }) // the databases are dropped without it
+
+	keys, err := pspsim.NewKeys()
+	require.NoError(t, err)
+	address, err := freeport.Address(t.Context())
+	require.NoError(t, err)
+	w.simulator = pspsim.New(pspsim.Options{Keys: keys, Quiet: true, NotifyURL: "http://" + address})
+	simulated := httptest.NewServer(w.simulator.Handler())
+	t.Cleanup(simulated.Close)
+	w.simURL = simulated.URL
+	service := httptest.NewServer(http.HandlerFunc(func(answer http.ResponseWriter, r *http.Request) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.worked[r.Header.Get("Idempotency-Key")]++
+		answer.WriteHeader(http.StatusCreated)
+	}))
+	t.Cleanup(service.Close)
+
+	// Both hosts, and connections enough for all requests at once: each has to wait
+	// for the standby, and none for a connection.
+	at, err := url.Parse(db.AppURL)
+	require.NoError(t, err)
+	at.Host += "," + w.standby.Address()
+	query := at.Query()
+	query.Set("pool_max_conns", "80")
+	at.RawQuery = query.Encode()
+
+	programs := t.TempDir()
+	binary, err := testenv.Build(t.Context(), programs)
+	require.NoError(t, err)
+	start := func(name string, args ...string) *testenv.Server {
+		options := testenv.ServerOptions{
+			Binary: binary, Args: append([]string{name}, args...), Dir: programs, Name: name,
+			Environment: []string{"PAYONCE_DATABASE_URL=" + at.String()},
+		}
+		if name == "serve" {
+			options.Address = address
+			for variable, value := range keys.Environment(w.simURL, "http://"+address) {
+				options.Environment = append(options.Environment, variable+"="+value)
+			}
+		}
+		server, err := testenv.NewServer(t.Context(), options)
+		require.NoError(t, err)
+		t.Cleanup(func() {
+			server.Kill()
+			if t.Failed() {
+				log, _ := os.ReadFile(filepath.Join(programs, name+".log"))
+				t.Logf("%s:\n%s", name, log[max(0, len(log)-5000):])
+			}
+		})
+		require.NoError(t, server.Start(t.Context()))
+		return server
+	}
+	w.server = start("serve", "--lease", "14s", "--provider-deadline", "4s")
+	w.proxy = start("proxy", "--upstream", service.URL)
+	return w
+}
+
+func (w *world) post(to, key, body string) (status int, read string) {
+	request, err := http.NewRequestWithContext(w.t.Context(), http.MethodPost, to, strings.NewReader(body))
+	if err != nil {
+		return 0, err.Error()
+	}
+	request.Header.Set("Authorization", "Bearer sk_test")
+	request.Header.Set("Idempotency-Key", key)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer func() { _ = response.Body.Close() }()
+	content, _ := io.ReadAll(response.Body)
+	return response.StatusCode, string(content)
+}
+
+// notify tells of a payment once, and what the server answered.
+func (w *world) notify(order string) (status int, read string) {
+	_, body := w.post(w.simURL+"/notify", "", fmt.Sprintf(
+		`{"provider":"alipay","out_trade_no":%q,"event":"paid","times":1}`, order))
+	var told struct {
+		Acknowledgements []struct{ Status int }
+	}
+	if json.Unmarshal([]byte(body), &told) != nil || len(told.Acknowledgements) != 1 {
+		return 0, body
+	}
+	return told.Acknowledgements[0].Status, body
+}
+
+// moved counts what the providers did for an order.
+func (w *world) moved(order, kind string) int {
+	n := 0
+	for _, entry := range w.simulator.Ledger() {
+		if entry.OutTradeNo == order && entry.Kind == kind {
+			n++
+		}
+	}
+	return n
+}
+
+// request is one that is sent until it succeeds.
+type request struct {
+	name string
+	send func() (int, string)
+	// done is how often its work was done.
+	done func() int
+	// before is what done says before the standby goes away.
+	before int
+}
+
+func charge(order, provider string) string {
+	method := ""
+	if provider == "stripe" {
+		method = `"payment_method":"pm_card_visa",`
+	}
+	return fmt.Sprintf(`{"order_id":%q,"provider":%q,%s"amount":1000,"currency":"CNY","subject":"Tea"}`, order, provider, method)
+}
+
+// requests makes some of each kind, with the orders that they need.
+func (w *world) requests(series string) []request {
+	w.t.Helper()
+	charges := w.server.URL() + "/v1/charges"
+	begin := func(order, provider string) {
+		require.Eventually(w.t, func() bool {
+			status, _ := w.post(charges, order, charge(order, provider))
+			return status == http.StatusCreated
+		}, time.Minute, 100*time.Millisecond, order)
+	}
+	var all []request
+	for i := range each {
+		name := func(kind string) string { return fmt.Sprintf("%s%s%d", series, kind, i) }
+		anew, again, refund, notified, proxied := name("charge"), name("replay"), name("refund"), name("notified"), name("proxied")
+		begin(again, "stripe")
+		begin(refund, "stripe")
+		begin(notified, "alipay")
+		all = append(all,
+			request{anew, func() (int, string) { return w.post(charges, anew, charge(anew, "stripe")) },
+				func() int { return w.moved(anew, "charge") }, 0},
+			request{again, func() (int, string) { return w.post(charges, again, charge(again, "stripe")) },
+				func() int { return w.moved(again, "charge") }, 1},
+			request{refund, func() (int, string) {
+				return w.post(w.server.URL()+"/v1/refunds", refund+"r", fmt.Sprintf(`{"order_id":%q,"amount":1000}`, refund))
+			}, func() int { return w.moved(refund, "refund") }, 0},
+			request{notified, func() (int, string) { return w.notify(notified) },
+				func() int { return w.moved(notified, "charge") }, 1},
+			request{proxied, func() (int, string) { return w.post(w.proxy.URL()+"/orders", proxied, "{}") },
+				func() int {
+					w.mu.Lock()
+					defer w.mu.Unlock()
+					return w.worked[proxied]
+				}, 0},
+		)
+	}
+	return all
+}
+
+// together runs a step for all requests at the same time.
+func together(all []request, step func(request)) {
+	var running sync.WaitGroup
+	for _, r := range all {
+		running.Go(func() { step(r) })
+	}
+	running.Wait()
+}
+
+// refused sends each request twice while the standby is away.
+func (w *world) refused(all []request) {
+	w.t.Helper()
+	for _, try := range []string{"first", "second"} {
+		together(all, func(r request) {
+			status, body := r.send()
+			assert.Equal(w.t, http.StatusServiceUnavailable, status, "%s, %s try: %s", r.name, try, body)
+			assert.Equal(w.t, r.before, r.done(), "%s: money moved", r.name)
+		})
+	}
+	require.False(w.t, w.t.Failed())
+}
+
+// succeed sends each request until it has its answer: it was done once.
+func (w *world) succeed(all []request) {
+	w.t.Helper()
+	together(all, func(r request) {
+		var status int
+		var body string
+		assert.Eventually(w.t, func() bool {
+			status, body = r.send()
+			return status == http.StatusCreated || status == http.StatusOK
+		}, 2*time.Minute, 200*time.Millisecond, "%s", r.name)
+		assert.Equal(w.t, 1, r.done(), "%s: %d %s", r.name, status, body)
+	})
+}
+
+// FF-33, FF-34: while the synchronous standby is away nothing is charged, refunded,
+// acknowledged, replayed or passed on, however often it is asked; afterwards, also
+// when the standby has taken over, each is done once.
+func TestNothingRestsOnWhatTheStandbyDoesNotHave(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	returning, failing := w.requests("a"), w.requests("b")
+	require.NoError(t, w.standby.Stop(t.Context()))
+	w.refused(returning)
+	require.NoError(t, w.standby.Restart(t.Context()))
+	w.succeed(returning)
+
+	require.NoError(t, w.standby.Stop(t.Context()))
+	w.refused(failing)
+	w.primary.Kill()
+	require.NoError(t, w.standby.Restart(t.Context()))
+	require.NoError(t, w.standby.Promote(t.Context()))
+	w.succeed(failing)
+}

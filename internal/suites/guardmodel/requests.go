@@ -1,0 +1,118 @@
+package guardmodel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/guard"
+)
+
+// entry selects the SQL functions through which a claim or a completion is made.
+type entry int
+
+const (
+	// viaCore is claim and complete.
+	viaCore entry = iota
+	// viaRequest is open_request and close_request.
+	viaRequest
+	// viaSet is open_requests and close_requests.
+	viaSet
+)
+
+// performRequest makes a claim or a completion through guard.Attempt. A completion belongs to request 1.
+func performRequest(ctx context.Context, db guard.DB, c call) (answer, error) {
+	db = requestDB{db, c.via}
+	attempt := guard.Attempt{Request: requestOf(c.key, max(c.request, 1)), Recovers: true, Lease: lease, TTL: life, Fence: c.fence}
+	if c.do == claim {
+		return readResult(attempt.Open(ctx, db))
+	}
+	return readResult(attempt.Store(ctx, db, responseOf(c.response)))
+}
+
+// stepClose is the model of close_request inside a transaction.
+func stepClose(s state, c call, a answer) []state {
+	switch {
+	case s.holds(c.fence):
+		return c.atEachReading(s, a == answer{outcome: guard.Completed}, func(next *state, now int) {
+			next.response, next.expiresAt = c.response, now+s.life
+		})
+	case s.response != 0 && s.fence == c.fence:
+		return only(s, a == answer{outcome: guard.Completed})
+	case s.response != 0 && s.request == 1:
+		return only(s, a == answer{outcome: guard.Replay, response: s.response})
+	default:
+		return only(s, a == answer{outcome: guard.Conflict})
+	}
+}
+
+// requestDB sends the calls of a guard.Attempt to the functions that via selects.
+type requestDB struct {
+	guard.DB
+
+	via entry
+}
+
+// QueryRowInSet implements guard.SetQuerier.
+func (r requestDB) QueryRowInSet(ctx context.Context, set *postgres.SetStatement, sql string, args ...any) pgx.Row {
+	// Outside a transaction a late result claims the key again, under a fencing token that the model cannot see.
+	sql = strings.Replace(sql, "'none'", "'open'", 1)
+	if r.via == viaRequest {
+		return r.QueryRow(ctx, sql, args...)
+	}
+	if batcher, ok := r.DB.(guard.SetQuerier); ok {
+		return batcher.QueryRowInSet(ctx, set, sql, args...)
+	}
+	// Without a batcher, the batch is the same call twice. At most one of the two may write.
+	return scanFunc(func(into ...any) error {
+		arrays := make([]any, set.Arguments)
+		for i := range arrays {
+			// The slice needs its element type: behind a pooler, pgx does not learn it from the server.
+			value := reflect.ValueOf(args[i])
+			arrays[i] = reflect.Append(reflect.Zero(reflect.SliceOf(value.Type())), value, value).Interface()
+		}
+		var writes int
+		err := r.QueryRow(ctx, `SELECT count(*) FILTER (WHERE outcome IN ('claimed', 'completed')) OVER (), *
+			FROM (`+set.SQL+`) AS s ORDER BY member LIMIT 1`, arrays...).Scan(append([]any{&writes, nil}, into...)...)
+		if errors.Is(err, pgx.ErrNoRows) {
+			return r.QueryRow(ctx, sql, args...).Scan(into...)
+		}
+		if writes > 1 {
+			return fmt.Errorf("%d members of one batch wrote the same key", writes)
+		}
+		return err
+	})
+}
+
+type scanFunc func(into ...any) error
+
+func (f scanFunc) Scan(into ...any) error { return f(into...) }
+
+// requestPrograms are claims and completions through the functions for requests.
+func requestPrograms() []program {
+	return []program{
+		{{{do: claim, via: viaRequest, request: 1}}},
+		{{{do: claim, via: viaSet, request: 1}}},
+		{{{do: claim, via: viaSet, request: 2}}},
+		{{{do: complete, via: viaRequest, fence: initialFence, response: 14}}},
+		{{{do: complete, via: viaSet, fence: initialFence, response: 15}}},
+		{{{do: complete, via: viaRequest, fence: initialFence - 1, response: 16}}},
+		{{{do: complete, via: viaSet, fence: initialFence - 1, response: 17}}},
+	}
+}
+
+// requestPairs are the pairs in which at least one session runs one of requestPrograms.
+func requestPairs(level pgx.TxIsoLevel) []plan {
+	var plans []plan
+	for _, p := range pairs(level, append(requestPrograms(), basicPrograms()...)) {
+		if p.programs[0][0][0].via != viaCore {
+			plans = append(plans, p)
+		}
+	}
+	return plans
+}

@@ -1,0 +1,164 @@
+//go:build slow
+
+package lostcommits
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+const price = 1000
+
+// method is a way to pay: a column of the table.
+type method struct{ name, provider, fields string }
+
+var (
+	alipay   = method{"Alipay QR", "alipay", `,"method":"precreate"`}
+	wechat   = method{"WeChat Pay", "wechat", ""}
+	card     = method{"Stripe card", "stripe", `,"payment_method":"pm_card_visa"`}
+	checkout = method{"Stripe Checkout", "stripe", `,"method":"checkout","return_url":"https://shop.example/"`}
+	twoctwop = method{"2C2P", "2c2p", ""}
+
+	methods = []method{alipay, wechat, card, checkout, twoctwop}
+)
+
+// body uses the order ID as the subject, by which the order's trades are found.
+func (m method) body(orderID string) string {
+	return fmt.Sprintf(`{"order_id":%q,"subject":%[1]q,"provider":%q,"amount":%d,"currency":"CNY"%s}`, orderID, m.provider, price, m.fields)
+}
+
+// cell is one order that goes through a situation.
+type cell struct {
+	*world
+	situation situation
+	method    method
+	orderID   string
+	// pages has, for each charge request, what the buyer was shown; nil if nothing.
+	pages []*pspsim.Trade
+}
+
+func (c *cell) run(steps string) {
+	c.t.Helper()
+	other := wechat
+	if c.method == wechat {
+		other = alipay
+	}
+	actions := map[string]func(){
+		"order": func() { c.post("/v1/orders", fmt.Sprintf(`"amount":%d,"currency":"CNY"`, price)) },
+		"decline": func() {
+			c.armFault("charge", "decline")
+			require.Equal(c.t, http.StatusPaymentRequired, c.sendOnce(http.MethodPost, "/v1/charges", c.orderID+"-declined", c.method.body(c.orderID)).HTTPStatus)
+		},
+		"charge":           func() { c.charge("first", c.method) },
+		"charge_new_key":   func() { c.charge("second", c.method) },
+		"charge_elsewhere": func() { c.charge("other", other) },
+		"charge_beside": func() { // the first page cannot be closed
+			c.armFault("close", "error_before")
+			c.charge("other", other)
+			c.simulator.Disarm()
+		},
+		"pay":          func() { c.pay(c.pages[len(c.pages)-1]) },
+		"pay_first":    func() { c.pay(c.pages[0]) },
+		"poll":         func() { c.readOrder() },
+		"cancel":       func() { c.send(http.MethodPost, "/v1/orders/"+c.orderID+"/cancel", c.orderID+"-cancel", "") },
+		"refund_named": func() { c.post("/v1/refunds", `"amount":300,"refund_id":"r`+c.orderID+`"`) },
+		"refund":       func() { c.post("/v1/refunds", `"amount":300`) },
+		"refund_all":   func() { c.post("/v1/refunds", fmt.Sprint(`"amount":`, price)) },
+	}
+	for step := range strings.FieldsSeq(steps) {
+		actions[step]()
+		c.deliverWebhooks()
+	}
+}
+
+func (c *cell) armFault(op, fault string) {
+	require.NoError(c.t, c.simulator.Arm(pspsim.Fault{Provider: c.method.provider, Op: op, Fault: fault}))
+}
+
+func (c *cell) post(path, fields string) {
+	c.send(http.MethodPost, path, c.orderID+path, `{"order_id":"`+c.orderID+`",`+fields+`}`)
+}
+
+func (c *cell) readOrder() response { return c.send(http.MethodGet, "/v1/orders/"+c.orderID, "", "") }
+
+func (c *cell) listTrades() []pspsim.Trade {
+	return slices.DeleteFunc(c.simulator.Trades(), func(t pspsim.Trade) bool { return t.Subject != c.orderID })
+}
+
+func (c *cell) charge(key string, by method) {
+	if by == card { // no 3-D Secure
+		c.simulator.SetBuyer(pspsim.BuyerAtOnce)
+		defer c.simulator.SetBuyer(pspsim.BuyerWaits)
+	}
+	got := c.send(http.MethodPost, "/v1/charges", c.orderID+"-"+key, by.body(c.orderID))
+	var page *pspsim.Trade
+	for _, trade := range c.listTrades() {
+		if got.Status == "pending" && trade.Provider == by.provider && (by == checkout || trade.OutTradeNo == got.Number) {
+			page = &trade
+		}
+	}
+	c.pages = append(c.pages, page)
+}
+
+// pay has the buyer pay a page, unless the provider no longer accepts it.
+func (c *cell) pay(page *pspsim.Trade) {
+	if page != nil {
+		_ = c.simulator.Act(page.Provider, page.TradeNo, "pay")
+	}
+}
+
+// outcome says how a cell ended.
+type outcome string
+
+const (
+	right         outcome = "ok"
+	paidTwice     outcome = "paid twice"
+	overRefunded  outcome = "refunded too much"
+	paymentUnseen outcome = "payment unseen"
+	refundUnseen  outcome = "refund unseen"
+	cancelLost    outcome = "cancel lost"
+	unpaid        outcome = "never paid"
+)
+
+// judge compares the providers' ledger with what the shop wanted and what the database has.
+// It does not use the API, whose GET would itself recover an order.
+func (c *cell) judge(owner *pgx.Conn) (result outcome, cases []string) {
+	moved := map[string]int64{}
+	for _, trade := range c.listTrades() {
+		for _, entry := range trade.Entries {
+			moved[entry.Kind] += entry.Amount
+		}
+	}
+	var paid bool
+	var refunded int64
+	require.NoError(c.t, owner.QueryRow(c.t.Context(), `
+		SELECT o.paid_charge_id IS NOT NULL,
+		       (SELECT coalesce(sum(amount), 0) FROM payments.movements WHERE of_id = o.paid_charge_id AND kind = 'refund' AND status = 'succeeded'),
+		       ARRAY(SELECT kind::text FROM payments.cases WHERE order_id = $1 AND resolved_at IS NULL)
+		  FROM (SELECT) AS one LEFT JOIN payments.orders AS o ON o.order_id = $1`, c.orderID).Scan(&paid, &refunded, &cases))
+	kept, wanted := moved["charge"]-moved["refund"], price-c.situation.refunded
+	switch cancelled := c.situation.lost == "cancel"; {
+	case cancelled && kept == 0:
+		return right, cases
+	case cancelled:
+		return cancelLost, cases
+	case moved["charge"] == 0:
+		return unpaid, cases
+	case kept > wanted && moved["charge"] > price:
+		return paidTwice, cases
+	case kept < wanted:
+		return overRefunded, cases
+	case !paid:
+		return paymentUnseen, cases
+	case kept != wanted || refunded != c.situation.refunded:
+		return refundUnseen, cases
+	}
+	return right, cases
+}

@@ -1,0 +1,149 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+// The operations of pspsim.
+const (
+	opCharge = "charge"
+	opRefund = "refund"
+	opQuery  = "query"
+	opClose  = "close"
+)
+
+// Faults of the network and the server. providerFaults are those of pspsim.
+const (
+	unreachable  = "provider_unreachable"
+	unavailable  = "gateway_responds_503"
+	crashBefore  = "crash_before_call"
+	crashAfter   = "crash_after_call"
+	webhookFirst = "webhook_before_response"
+	responseLost = "response_to_client_lost"
+)
+
+var (
+	providerFaults = []string{
+		"error_before", "error_after", "drop_after", "error_then_apply", "drop_then_apply",
+		"rate_limit", "decline", "low_balance", "pending", "rolled_back",
+	}
+	faultTypes = append([]string{unreachable, crashBefore, crashAfter, webhookFirst, responseLost}, providerFaults...)
+)
+
+// trouble is what goes wrong during one step.
+type trouble struct {
+	fault string
+	// The fault spares the first skip calls and then hits times calls.
+	skip, times int
+	// aimed makes a fault of pspsim count calls in the same way, whatever their operation.
+	aimed bool
+	// holds allows webhooks to be delayed.
+	holds bool
+	// lateness is when a request takes effect, as a fraction of its in-flight window.
+	lateness float64
+	// window belongs to the request that is about to be postponed.
+	window time.Duration
+}
+
+// armFaults chooses the faults of a step. pspsim rejects those that an operation cannot have.
+func (w *world) armFaults(r *rand.Rand) {
+	w.trouble = trouble{holds: true}
+	if !chance(r, w.faultRate) {
+		return
+	}
+	fault, times := pick(r, w.faults...), pick(r, 1, 1, 2, 50)
+	if other := newRandom(w.seed, w.step, "other fault"); w.ending != refundsRetried && chance(other, 0.4) {
+		w.trouble = trouble{fault: pick(other, append([]string{unavailable}, databaseFaults...)...), holds: true, skip: pick(other, 0, 0, 1, 1, 2, 3, 5, 6, 7), times: 1}
+		return
+	}
+	w.trouble = trouble{
+		fault: fault, holds: true, skip: pick(r, 0, 0, 1, 2), times: times, lateness: pick(r, 0.0001, 0.003, 0.02, 0.3, 0.95, 2),
+	}
+	queryFault, queries := pick(r, "", "", "", "stale", "stale", "error_before", "drop_after", "rate_limit"), pick(r, 1, 2, 50)
+	for _, provider := range w.providers {
+		for _, op := range []string{opCharge, opRefund, opClose} {
+			codes := slices.Concat([]string{""}, pspsim.WalletRejections(provider, op), pspsim.CardRejections(provider, op))
+			_ = w.psp.Arm(pspsim.Fault{Provider: provider, Op: op, Fault: fault, Code: pick(r, codes...), Times: times})
+		}
+		_ = w.psp.Arm(pspsim.Fault{Provider: provider, Op: opQuery, Fault: queryFault, Times: queries, DelayMS: 20_000})
+	}
+}
+
+func (w *world) disarmFaults() {
+	w.trouble = trouble{}
+	w.psp.Disarm()
+}
+
+// isDue counts a call that the fault could strike, and reports whether it does.
+func (t *trouble) isDue() bool {
+	if t.skip--; t.skip >= 0 || t.times == 0 {
+		return false
+	}
+	t.times--
+	return true
+}
+
+// strikes reports whether a fault of the network, the database or the server occurs now.
+func (w *world) strikes(fault string) bool {
+	if w.trouble.fault != fault || !w.trouble.isDue() {
+		return false
+	}
+	w.noteCall(true)
+	w.noteFault(fault)
+	w.count("fault", fault)
+	w.notef("FAULT %s", fault)
+	return true
+}
+
+func (w *world) noteCall(faulted bool) {
+	if sent := w.cause.request; sent != nil {
+		sent.calls, sent.faulted = sent.calls+1, sent.faulted || faulted
+	}
+}
+
+// Observe implements pspsim.Driver.
+func (w *world) Observe(provider, op, fault string) {
+	w.count("call", provider, op)
+	w.noteCall(fault != "")
+	if n := len(w.calls); w.recording && n > 0 {
+		w.calls[n-1].provider, w.calls[n-1].name = provider, op
+	}
+	if fault == "" {
+		if op != "statement" {
+			w.notef("call %s %s", provider, op)
+		}
+		return
+	}
+	w.noteFault(fault)
+	w.storedError = w.storedError || provider == stripe && op == opRefund
+	w.count("fault", fault, op)
+	w.notef("call %s %s: FAULT %s", provider, op, fault)
+	if strings.HasSuffix(fault, "_then_apply") {
+		w.trouble.window = inFlightWindow(provider, op)
+	}
+}
+
+// Schedule implements pspsim.Driver.
+func (w *world) Schedule(after time.Duration, run func()) {
+	next := timer{cause: w.cause, run: run}
+	if window := w.trouble.window; window > 0 {
+		w.trouble.window = 0
+		after = time.Duration(float64(window) * w.trouble.lateness).Round(time.Millisecond)
+		next.cause.postponed, next.cause.overdue, next.cause.earlierTrades = true, after > window, len(w.trades)
+		next.run = func() {
+			w.logf("the provider applies the request of %s ago", after)
+			run()
+		}
+	}
+	next.at = clock.Now().Add(after)
+	w.timers = append(w.timers, next)
+	slices.SortStableFunc(w.timers, func(a, b timer) int { return a.at.Compare(b.at) })
+}

@@ -1,0 +1,302 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/suites/chaos"
+)
+
+// checkDebit runs when a direct debit takes the buyer's money (invariant 1).
+func (w *world) checkDebit(t *trade) {
+	if bank := t.debit.during; bank != nil && (bank.debiting || bank.paid > 0) {
+		w.violateOrderf(t.order, "double_debit/bank_debit", "%s was debited while its bank debit was in progress", t.order)
+	}
+	for _, other := range t.order.payments() {
+		if other != t && other.debit != nil && other.kept() > 0 && !other.overdue && !t.overdue {
+			w.violateOrderf(t.order, "double_debit/"+t.Provider, "%s was debited by %s and %s", t.order, other.name, t.name)
+			if other.debit.intent == t.debit.intent && other.paidAt.Before(w.lostAt) && clock.Now().Sub(w.lostAt) < keyTTL {
+				w.violateOrderf(t.order, "retry_debited/"+t.Provider, "the retry of %s debited the buyer again", t.debit.intent.name)
+			}
+		}
+	}
+}
+
+// checkMovement runs when the money of an intent moves (invariants 1 and 2).
+func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
+	isOtherPayment := !slices.Contains(i.movedOn, t)
+	i.movedOn = append(i.movedOn, t)
+	// After a loss, the buyer's other payment may pay the order. The extra one is owed in full, and its refund is a part of that.
+	if i.op == opRefund && i.moved > 0 && isOtherPayment && !w.lostAt.IsZero() {
+		return
+	}
+	if i.moved++; overdue {
+		i.overdue++
+		return
+	}
+	if i.op == opRefund && i.moved-i.overdue > 1 {
+		w.violateOrderf(i.order, "double_refund/"+t.Provider, "%s was paid out %d times", i.name, i.moved)
+	}
+	if by != nil && by.denied {
+		w.violateOrderf(i.order, "false_denial/"+i.op+"/"+t.Provider, "%s moved money after the client was told that it had not", i.name)
+	}
+}
+
+// checkResponse compares a response with the ledger (invariants 2 and 3).
+func (w *world) checkResponse(i *intent) {
+	if i.last.deniesMovement() {
+		for _, sent := range i.requests {
+			sent.denied = true
+		}
+		if i.moved > i.overdue && !w.refundedOnlyExtraPayment(i) {
+			w.violateOrderf(i.order, "false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
+		}
+	}
+	if i.last.Problem == "charge_in_progress" && !i.order.mayBlock && !w.mayMeetBankDebit(i) && !w.wouldDebitAgain(i) {
+		w.violateOrderf(i.order, "needless_block/"+i.provider(), "%s is blocked, although nothing can debit its buyer", i.order)
+	}
+	i.order.mayBlock = i.order.mayBlock || i.method.direct || i.last.code == 0
+	if i.last.Status != "succeeded" {
+		return
+	}
+	if i.op == opCharge && len(i.order.payments()) == 0 || i.op == opRefund && i.moved == 0 && !i.bounced && i.amount != price {
+		w.violateOrderf(i.order, "false_success/"+i.op+"/"+i.provider(), "%s succeeded, but no money moved", i.name)
+	}
+}
+
+// mayMeetBankDebit reports whether the last request would debit the buyer beside a Stripe page that payonce could not close.
+func (w *world) mayMeetBankDebit(i *intent) bool {
+	last := i.requests[len(i.requests)-1]
+	paused := clock.Now().Sub(w.rateLimitedAt) < rateLimitPause
+	return i.method.direct && (last.calls == 0 || last.faulted || paused) &&
+		slices.ContainsFunc(i.order.trades, func(t *trade) bool { return t.Provider == stripe && t.debit == nil })
+}
+
+// wouldDebitAgain reports whether i is a direct debit of a buyer who has paid at that provider already, while an
+// open case asks a person whose payment that is.
+func (w *world) wouldDebitAgain(i *intent) bool {
+	return i.method.direct && !w.lostAt.IsZero() && slices.ContainsFunc(i.order.payments(), func(t *trade) bool {
+		return t.Provider == i.provider() && slices.ContainsFunc(listCases(i.order.shop.installation), func(c reportedCase) bool {
+			return c.ResolvedAt == nil && aboutPayment(t, "earlier_payment", "unverified_payment")(c)
+		})
+	})
+}
+
+func (i *intent) provider() string {
+	if i.op == opRefund {
+		return i.order.view.payment.Provider
+	}
+	return i.method.provider
+}
+
+// checkConfirmation runs when a shop is told to deliver (invariant 3).
+func (w *world) checkConfirmation(o *order, chargeID string) {
+	if o.view.confirmed {
+		w.violateOrderf(o, "shop_state/order", "%s was confirmed under two ids", o)
+	}
+	o.view.confirmed = true
+	w.checkPayment(o, chargeID)
+}
+
+// checkPayment finds the trade of the charge that pays an order.
+func (w *world) checkPayment(o *order, chargeID string) {
+	charge := w.get(o.shop, "charges", chargeID)
+	for _, t := range o.payments() {
+		if t.Provider == charge.Provider && (t.TradeNo == charge.TradeNo || t.OutTradeNo == charge.Number) {
+			o.view.payment = t
+		}
+	}
+	switch t := o.view.payment; {
+	case t == nil:
+		w.violateOrderf(o, "confirmed_unpaid/"+charge.Provider, "%s is confirmed by a charge that its buyer did not pay", o)
+	case !o.cancelledAt.IsZero() && cmp.Or(t.submittedAt, t.paidAt).After(o.cancelledAt):
+		w.violateOrderf(o, "confirmed_after_cancel/"+t.Provider, "%s is confirmed by a payment %s after its cancel", o, t.paidAt.Sub(o.cancelledAt))
+	}
+}
+
+// discrepancy is a difference from the ledger.
+type discrepancy struct {
+	order              *order
+	signature, message string
+	// isNamedBy reports whether a case of the order is about this very money.
+	isNamedBy func(reportedCase) bool
+}
+
+func ofKind(kinds ...string) func(reportedCase) bool {
+	return func(c reportedCase) bool { return slices.Contains(kinds, c.Kind) }
+}
+
+func aboutPayment(t *trade, kinds ...string) func(reportedCase) bool {
+	return func(c reportedCase) bool { return slices.Contains(kinds, c.Kind) && c.Detail.TradeNo == t.TradeNo }
+}
+
+func aboutRefund(i *intent, kinds ...string) func(reportedCase) bool {
+	return func(c reportedCase) bool {
+		return slices.Contains(kinds, c.Kind) && max(c.Detail.Amount, -c.Detail.Amount) == i.amount
+	}
+}
+
+var (
+	paymentCases = []string{"second_payment", "paid_after_close", "paid_twice", "unknown_payment", "unknown_charge", "unknown_order", "earlier_payment", "unverified_payment"}
+	refundCases  = []string{"unknown_refund", "refunded_at_provider"}
+)
+
+const succeededRefundsSQL = `SELECT coalesce(sum(amount), 0)::bigint FROM payments.movements WHERE of_id = $1 AND kind = 'refund' AND status = 'succeeded'`
+
+// findDiscrepancies compares an order's final state with the ledger (invariants 1, 2 and 4).
+func (w *world) findDiscrepancies(o *order, recorded response) (found []discrepancy) {
+	add := func(signature string, isNamedBy func(reportedCase) bool, format string, args ...any) {
+		found = append(found, discrepancy{o, signature, o.String() + ": " + fmt.Sprintf(format, args...), isNamedBy})
+	}
+	for _, t := range o.payments() {
+		if t != o.view.payment && t.kept() > 0 {
+			add("payment_kept/"+t.Provider, func(c reportedCase) bool {
+				// Only a statement may show that the refund of this payment failed.
+				return aboutPayment(t, paymentCases...)(c) || t.bounced && aboutPayment(t, "refund_failed")(c) && c.Detail.Amount >= t.kept()
+			}, "%s pays nothing and was not refunded", t.name)
+		}
+	}
+	t := o.view.payment
+	if t == nil {
+		return found
+	}
+	returnedByStaff := t.bounced && t.staffRefunded // after payonce's own refund had failed
+	if t.reversed && t.refunded == t.paid && o.view.confirmed && !returnedByStaff {
+		cases := []string{"refunded_at_provider"}
+		if !w.lostAt.IsZero() {
+			cases = append(cases, "unverified_payment") // the extra payment was found first
+		}
+		add("payment_returned/"+t.Provider, ofKind(cases...), "payonce returned %s, which pays the order", t.name)
+	}
+	if recorded.Refunded != t.refunded {
+		cases := refundCases
+		if recorded.Refunded > t.refunded {
+			cases = []string{"missing_refund"}
+			// Once the failed refund itself is recorded, the total must follow.
+			if queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0] > t.refunded {
+				cases = append(cases, "refund_failed")
+			}
+		}
+		add("refunded_total/"+t.Provider, ofKind(cases...), "refunded is %d, the ledger has %d", recorded.Refunded, t.refunded)
+	}
+	if recorded.Disputed != t.disputed {
+		add("disputed_total/"+t.Provider, ofKind("dispute", "disputed"), "disputed is %d, the ledger has %d", recorded.Disputed, t.disputed)
+	}
+	for _, i := range w.intents {
+		switch {
+		case i.order != o || i.op != opRefund:
+		case i.moved > 1 && i.overdue > 0:
+			add("late_double_refund/"+t.Provider, aboutRefund(i, "refunded_twice", "unknown_refund"), "%s was paid out %d times", i.name, i.moved)
+		case i.moved == 0 && i.wasAccepted() && t.kept() >= i.amount:
+			add("refund_lost/"+t.Provider, func(c reportedCase) bool {
+				return aboutRefund(i, "missing_refund")(c) || aboutRefund(i, "refund_failed")(c) && o.view.failed[i.amount]
+			}, "%s was accepted, but the buyer has no money", i.name)
+		}
+	}
+	return found
+}
+
+// checkFinalState runs after the faults have stopped and all deadlines have passed.
+func (w *world) checkFinalState(in *installation) {
+	// An order's total is capped at its amount, so it can hide a failed refund that the shop has booked.
+	overbooked := slices.ContainsFunc(w.orders, func(o *order) bool { return sum(o.view.refunds) > price })
+	imports := w.readStatements || overbooked || len(w.findUnexplained(in)) > 0
+	if imports {
+		for _, s := range in.shops {
+			w.importStatements(s)
+		}
+		w.wait(time.Minute)
+		w.wait(time.Hour)
+		in.db.syncClock() // An hour without due work has not moved it.
+		for _, s := range in.shops {
+			require.NoError(w.t, s.books().Review(w.t.Context()))
+		}
+		w.deliverOutboxes()
+		for _, d := range w.findUnexplained(in) {
+			w.violateOrderf(d.order, d.signature, "%s, and no open case says so", d.message)
+		}
+	}
+	for _, o := range w.orders {
+		if o.shop.installation == in && o.created {
+			w.checkShop(o, w.get(o.shop, "orders", o.id))
+		}
+	}
+	w.checkAdoptions(in)
+	w.checkCases(in)
+	w.resolveBlockingCases(in)
+	if imports {
+		w.awaitRechecks(in)
+	}
+	stock := map[string]int64{}
+	for _, s := range in.shops {
+		stock[s.sku()] = w.stock
+	}
+	verdicts, err := chaos.CheckDatabase(w.t.Context(), in.db.owner, stock)
+	require.NoError(w.t, err)
+	for _, name := range slices.Sorted(maps.Keys(verdicts)) {
+		if broken := verdicts[name].Broken; len(broken) > 0 {
+			w.violatef("final_state/"+name, "%s", slices.Min(broken))
+		}
+	}
+}
+
+// awaitRechecks gives a charge whose result a statement has just overturned the time for its three planned queries.
+func (w *world) awaitRechecks(in *installation) {
+	for range 3 {
+		if queryAll[bool](in.db, "SELECT EXISTS (SELECT FROM payments.movements WHERE kind = 'charge' AND status = 'succeeded' AND rechecks > 0)")[0] {
+			w.wait(day + time.Hour)
+		}
+	}
+}
+
+// findUnexplained returns the discrepancies that no open case names.
+func (w *world) findUnexplained(in *installation) (unexplained []discrepancy) {
+	cases := listCases(in)
+	for _, o := range w.orders {
+		if o.shop.installation != in || !o.created {
+			continue
+		}
+		recorded := w.get(o.shop, "orders", o.id)
+		if !w.lostAt.IsZero() {
+			o.view.payment = nil // another payment may pay the order now
+		}
+		if o.view.payment == nil && recorded.PaidChargeID != "" {
+			w.checkPayment(o, recorded.PaidChargeID)
+		}
+		for _, d := range w.findDiscrepancies(o, recorded) {
+			if !slices.ContainsFunc(cases, func(c reportedCase) bool {
+				return c.ResolvedAt == nil && w.orderOfCase(in, c) == o && d.isNamedBy(c)
+			}) {
+				unexplained = append(unexplained, d)
+			}
+		}
+	}
+	return unexplained
+}
+
+// checkBackoff runs after an hour without requests: by then nothing may be polled
+// every few seconds (invariant 6).
+func (w *world) checkBackoff() {
+	const rounds = 20
+	rests := func(interval time.Duration) bool {
+		for range rounds {
+			if w.wait(interval) == 0 {
+				return true
+			}
+		}
+		return false
+	}
+	// Card payments wait for their account's event list, so each is tried every 15 seconds. Several can fill all those rounds.
+	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
+	if !rests(10*time.Second) && (unread < 2 || !rests(15*time.Second/time.Duration(unread+2))) {
+		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)
+	}
+}

@@ -1,0 +1,193 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+// order is what really happened to an order, whatever payonce has recorded.
+type order struct {
+	orderPlan
+
+	shop        *shop
+	id          string
+	created     bool
+	cancelledAt time.Time
+	trades      []*trade
+	// mayBlock is set by a direct debit, a bank debit, or a request that may still be running.
+	mayBlock bool
+	// debitUnknown means that a fault may have hidden the result of a direct debit.
+	debitUnknown bool
+	// debitUnwritten means that only its server's memory may hold that result.
+	debitUnwritten bool
+	touchedAt      []time.Time
+	// view is what the shop has concluded from its webhooks.
+	view view
+}
+
+func (o *order) String() string { return o.shop.name + "/" + o.id }
+
+// subject reaches the provider unchanged, and so tells the checker whose trade it is.
+func (o *order) subject() string { return "Tea " + o.shop.name + " " + o.id }
+
+func (o *order) payments() []*trade {
+	return slices.DeleteFunc(slices.Clone(o.trades), func(t *trade) bool { return t.paid == 0 })
+}
+
+// trade is a provider's payment with the sums of its ledger entries.
+type trade struct {
+	pspsim.Trade
+
+	name  string
+	order *order
+	// debit is the request that started it, if it is a direct debit.
+	debit   *request
+	overdue bool
+	// debiting means that a bank debit is in progress, since submittedAt.
+	debiting            bool
+	submittedAt, paidAt time.Time
+
+	paid, refunded, disputed int64
+	// reversed means that payonce returned the payment without a shop's request.
+	reversed                             bool
+	staffRefunded, bounced, everDisputed bool
+}
+
+// kept is how much of the payment the buyer has not got back.
+func (t *trade) kept() int64 { return t.paid - t.refunded - t.disputed }
+
+func (w *world) findTrade(tradeNo string) *trade {
+	for _, t := range w.trades {
+		if t.TradeNo == tradeNo {
+			return t
+		}
+	}
+	return nil
+}
+
+// readLedger attributes all changes at the providers to the current cause.
+func (w *world) readLedger() {
+	for n, current := range w.psp.Trades() {
+		if n == len(w.trades) {
+			w.addTrade(current)
+		}
+		t := w.trades[n]
+		entries, ended := current.Entries[len(t.Entries):], t.Payable && !current.Payable
+		t.Trade = current
+		if ended || len(entries) > 0 {
+			t.order.touch()
+		}
+		if by := w.cause.shop; by != nil && by != t.order.shop && (ended || len(entries) > 0) {
+			signature := "foreign_trade_touched/"
+			if len(entries) == 0 && w.cause.postponed && n >= w.cause.earlierTrades {
+				signature = "foreign_trade_closed_late/"
+			}
+			w.violateOrderf(t.order, signature+t.Provider, "shop %s changed %s of %s", by.name, t.name, t.order)
+		}
+		if ended && len(entries) == 0 {
+			w.notef("ledger: %s is closed", t.name)
+			if t.debiting && w.cause.shop != nil && t.order.cancelledAt.IsZero() && len(t.order.trades) == 1 && !w.cause.postponed {
+				w.violateOrderf(t.order, "debit_cancelled/"+t.Provider, "payonce cancelled the bank debit that was paying %s", t.order)
+			}
+		}
+		t.debiting = t.debiting && t.Payable
+		for _, entry := range entries {
+			w.book(t, entry)
+		}
+	}
+}
+
+func (w *world) addTrade(opened pspsim.Trade) {
+	t := &trade{Trade: pspsim.Trade{Payable: true}, name: w.newName("trade"), order: w.ownerOf(opened)}
+	w.noteDebit(t)
+	w.trades, t.order.trades = append(w.trades, t), append(t.order.trades, t)
+	w.notef("ledger: %s opens %s for %s", opened.Provider, t.name, t.order)
+}
+
+// ownerOf finds the order of a new trade. A card payment gets its subject only later.
+func (w *world) ownerOf(opened pspsim.Trade) *order {
+	for _, o := range w.orders {
+		if o.subject() == opened.Subject {
+			return o
+		}
+	}
+	if sent := w.cause.request; sent != nil {
+		return sent.intent.order
+	}
+	for _, i := range slices.Backward(w.intents) {
+		if i.method.direct && i.order.shop == w.cause.shop && i.order.id == opened.OutTradeNo {
+			return i.order
+		}
+	}
+	w.t.Fatalf("seed %d: no order owns %+v", w.seed, opened)
+	return nil
+}
+
+func (w *world) noteDebit(t *trade) {
+	if sent := w.cause.request; sent != nil && sent.intent.method.direct {
+		t.debit, t.overdue = sent, w.cause.overdue
+	}
+}
+
+func (w *world) book(t *trade, entry pspsim.Entry) {
+	w.notef("LEDGER: %s %d on %s", entry.Kind, entry.Amount, t.name)
+	w.count("ledger", t.Provider, entry.Kind)
+	switch entry.Kind {
+	case opCharge:
+		t.paid, t.paidAt = t.paid+entry.Amount, entry.At
+		w.noteDebit(t)
+		if t.debit != nil {
+			w.checkDebit(t)
+			w.checkMovement(t, t.debit.intent, t.debit, t.overdue)
+		}
+	case opRefund:
+		t.refunded += entry.Amount
+		w.bookRefund(t, entry.Amount)
+	case "refund_failed":
+		t.refunded, t.bounced = t.refunded-entry.Amount, true
+		if i := w.refundOf(t, entry.Amount); i != nil && i.moved > 0 {
+			i.moved--
+		}
+	case "dispute":
+		t.disputed, t.everDisputed = t.disputed+entry.Amount, true
+	case "dispute_won":
+		t.disputed -= entry.Amount
+	default:
+		w.t.Fatalf("unknown kind of ledger entry %q", entry.Kind)
+	}
+}
+
+// refundOf finds the intent behind a refund. A full refund may also be the return
+// of an extra payment.
+func (w *world) refundOf(t *trade, amount int64) *intent {
+	w.followPayingTrade(t.order)
+	if amount == price && t.order.view.payment != t {
+		return nil
+	}
+	return w.findRefund(t.order, amount)
+}
+
+func (w *world) bookRefund(t *trade, amount int64) {
+	switch i := w.refundOf(t, amount); {
+	case w.cause.staff:
+	case i != nil:
+		w.checkMovement(t, i, w.cause.request, w.cause.overdue)
+	case amount == price && !t.reversed:
+		t.reversed = true
+		if o := t.order; t.debit == nil && len(o.payments()) == 1 && !t.submittedAt.IsZero() && o.cancelledAt.Sub(t.submittedAt) >= time.Second && w.lostAt.IsZero() {
+			w.violateOrderf(t.order, "payment_returned/bank_debit", "%s was submitted before the cancel of %s", t.name, o)
+		}
+		if by := w.cause.shop; by != nil && by != t.order.shop && !slices.ContainsFunc(w.intents, func(i *intent) bool {
+			return i.order.shop == by && i.op == opRefund && i.amount == price
+		}) {
+			w.violateOrderf(t.order, "foreign_payment_returned/"+t.Provider, "shop %s returned %s of %s", by.name, t.name, t.order)
+		}
+		if t.debit != nil {
+			t.debit.intent.moved--
+		}
+	}
+}

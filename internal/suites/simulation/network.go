@@ -1,0 +1,187 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+type transport func(*http.Request) (*http.Response, error)
+
+func (t transport) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
+
+func newClient(t transport) *http.Client { return &http.Client{Transport: t} }
+
+// serve passes a client's request to a handler. A handler that aborts cuts the connection.
+func serve(handler http.Handler, r *http.Request) (response *http.Response, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			if failure, ok := p.(error); !ok || !errors.Is(failure, http.ErrAbortHandler) {
+				panic(p)
+			}
+			err = io.ErrUnexpectedEOF
+		}
+	}()
+	received := r.Clone(r.Context())
+	received.RequestURI, received.Header = r.URL.RequestURI(), http.Header{}
+	for name, values := range r.Header {
+		received.Header[http.CanonicalHeaderKey(name)] = values
+	}
+	if received.Body == nil {
+		received.Body = http.NoBody
+	}
+	recorder := httptest.NewRecorder()
+	handler.ServeHTTP(recorder, received)
+	response = recorder.Result()
+	response.Request = r
+	return response, nil
+}
+
+// callsPerAttempt bounds the provider calls for one attempt in one reconciler round.
+const callsPerAttempt = 10
+
+func (w *world) callLimit(in *installation) int {
+	units := len(in.states) + 1
+	if !w.lostAt.IsZero() {
+		// Recovery also lists each day since the backup, and queries the trades and events that it finds.
+		units += len(in.shops) * (len(w.trades) + len(w.webhooks) + int(clock.Now().Sub(w.backedUpAt)/day))
+	}
+	return callsPerAttempt * units
+}
+
+// callProvider is the network between a server and the providers.
+func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response, err error) {
+	in := s.installation
+	if in.calls++; in.stop != nil && in.calls > w.callLimit(in) {
+		w.violatef("unbounded_calls/loop", "%d provider calls in one reconciler round", in.calls)
+		w.aborted = true
+		in.stop()
+		in.halt()
+	}
+	w.recordCall(call{provider: "provider", name: "list", isAboutOrder: true}) // Observe names the calls that can meet a fault of pspsim.
+	if w.strikes(unreachable) {
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	}
+	if w.strikes(unavailable) {
+		return serve(http.HandlerFunc(respondUnavailable), r)
+	}
+	// Recovery calls providers from goroutines that a crash would not freeze.
+	canCrash := w.cause.request != nil && w.lostAt.IsZero()
+	if canCrash && w.strikes(crashBefore) {
+		w.crash()
+	}
+	disarm := w.aimAtCall()
+	w.runAs(cause{shop: s, request: w.cause.request}, func() { response, err = serve(w.pspHandler, r) }) //nolint:bodyclose // the caller closes it
+	disarm()
+	w.checkRetryAfter(s, r, response)
+	if canCrash && w.strikes(crashAfter) {
+		w.crash()
+	}
+	if w.cause.request != nil && w.strikes(webhookFirst) {
+		w.flushWebhooks()
+	}
+	return response, err
+}
+
+// respondUnavailable is a provider's gateway that did not pass the request on. Only Stripe's adapter can read the body.
+func respondUnavailable(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(http.StatusServiceUnavailable)
+	_, _ = io.WriteString(w, `{"error": {"type": "api_error", "message": "Service unavailable"}}`)
+}
+
+// checkRetryAfter checks that the reconciler repeats no request before the time that the provider stated.
+func (w *world) checkRetryAfter(s *shop, r *http.Request, response *http.Response) {
+	in := s.installation
+	if in.stop == nil {
+		return
+	}
+	target, now := s.name+r.Method+r.URL.String(), clock.Now()
+	if until, ok := in.paused[target]; ok && now.Before(until.end) && now.After(until.start) {
+		w.violatef("unbounded_calls/retry_after", "a request was repeated %s before its Retry-After", until.end.Sub(now))
+	}
+	if response != nil {
+		if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil {
+			in.paused[target] = pause{now, now.Add(time.Duration(seconds) * time.Second)}
+		}
+	}
+}
+
+type pause struct{ start, end time.Time }
+
+// crash freezes the running handler until the history is over, so that not even its
+// deferred calls reach the database.
+func (w *world) crash() {
+	w.returned <- false
+	<-w.over
+	runtime.Goexit()
+}
+
+// webhook is a provider's event on its way to an installation.
+type webhook struct {
+	pspsim.Webhook
+
+	name    string
+	created time.Time
+	// held webhooks wait until a step delivers them.
+	held, acknowledged bool
+}
+
+// webhookLifetime is how long providers keep sending an event.
+const webhookLifetime = 3 * day
+
+func (h *webhook) expired() bool { return clock.Now().Sub(h.created) > webhookLifetime }
+
+// Enqueue implements pspsim.Driver.
+func (w *world) Enqueue(event pspsim.Webhook) {
+	h := &webhook{Webhook: event, name: w.newName("event"), created: clock.Now()}
+	if h.held = w.trouble.holds && chance(newRandom(w.seed, h.name), w.holdRate); h.held {
+		w.count("fault webhook delayed or lost")
+	}
+	w.webhooks = append(w.webhooks, h)
+}
+
+// flushWebhooks delivers the webhooks that are not held, including those that this causes.
+func (w *world) flushWebhooks() {
+	for {
+		i := slices.IndexFunc(w.webhooks, func(h *webhook) bool { return !h.held })
+		if i < 0 {
+			return
+		}
+		w.deliverWebhook(w.webhooks[i])
+	}
+}
+
+func (w *world) deliverWebhook(h *webhook) {
+	h.held = true
+	in := w.installations[slices.IndexFunc(w.installations, func(in *installation) bool { return strings.HasPrefix(h.URL, in.url) })]
+	in.db.syncClock()
+	w.runAs(cause{}, func() {
+		var status int
+		var acknowledged bool
+		w.exposeToFaults(in, func() {
+			status, acknowledged = h.Deliver(w.t.Context(), newClient(func(r *http.Request) (*http.Response, error) { return serve(in.handler, r) }))
+		})
+		w.findTrade(h.TradeNo).order.touch()
+		h.acknowledged = h.acknowledged || acknowledged
+		w.notef("webhook %s (%s of %s) to %s: %d", h.name, h.Event, w.findTrade(h.TradeNo).name, strings.Replace(h.URL[len("http://"):], ".invalid/webhooks", "", 1), status)
+		w.count("webhook", h.Provider, h.Event)
+		if !acknowledged && status != http.StatusServiceUnavailable {
+			w.violatef("webhook_rejected/"+h.Provider, "an authentic webhook got %d", status)
+		}
+	})
+	w.recordTransitions(in)
+}

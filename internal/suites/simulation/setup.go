@@ -1,0 +1,149 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+const (
+	alipay   = "alipay"
+	wechat   = "wechat"
+	stripe   = "stripe"
+	twoctwop = "2c2p"
+
+	day = 24 * time.Hour
+
+	// Every order costs the same, so that an amount never hides a mix-up.
+	price    = 5000
+	currency = "CNY"
+)
+
+// method is a payment method with the request fields that select it.
+type method struct {
+	provider, name string
+	// direct means that our request debits the buyer.
+	direct bool
+	fields map[string]any
+}
+
+const passwordCode = "payment code with password"
+
+var methods = []method{
+	{alipay, "QR code", false, nil},
+	{alipay, "page", false, map[string]any{"method": "page"}},
+	{alipay, "payment code", true, map[string]any{"auth_code": "290000000000"}},
+	{alipay, passwordCode, true, map[string]any{"auth_code": "280000000000"}},
+	{wechat, "QR code", false, nil},
+	{stripe, "card", true, map[string]any{"payment_method": "pm_card_visa"}},
+	{stripe, "card with 3-D Secure", true, map[string]any{"payment_method": "pm_card_threeDSecure2Required", "return_url": shopURL}},
+	{stripe, "element", false, map[string]any{"method": "element"}},
+	{stripe, "checkout", false, map[string]any{"method": "checkout", "return_url": shopURL}},
+	{twoctwop, "page", false, nil},
+}
+
+// inFlightWindow is how long a request without a definite response may still take
+// effect. It restates docs/orders.md, so that a shorter window in an adapter is found.
+func inFlightWindow(provider, op string) time.Duration {
+	if provider == stripe && op == opRefund {
+		return day
+	}
+	return 10 * time.Minute
+}
+
+// setup is what stays fixed during a history. Each history enables only a few
+// providers, faults and actions, which makes long sequences of those likely.
+type setup struct {
+	start     time.Time
+	providers []string
+	methods   []method
+	faults    []string
+	weights   map[string]int // by kind of action
+	plans     []orderPlan
+	stock     int64
+
+	faultRate, holdRate float64
+	loseWebhooks        bool
+	losesCommits        bool
+	autoRefund          bool
+	// neighbor adds a second installation with the same accounts and order ids.
+	neighbor, prefixes bool
+	// listed are further merchants of the first installation, also with the same accounts and order ids.
+	listed         []string
+	stripeVersion  string
+	readStatements bool
+	walletRules    pspsim.WalletRules
+	cardRules      pspsim.CardRules
+}
+
+// orderPlan says how an order is created. Without items, its first charge creates it.
+type orderPlan struct {
+	items    bool
+	lifetime time.Duration
+}
+
+func newSetup(seed uint64) setup {
+	r := newRandom(seed)
+	s := setup{
+		start:     time.Date(2040, time.March, 1, 0, 0, r.IntN(86400), 0, time.UTC),
+		providers: pickSome(r, pick(r, 1, 1, 2), alipay, alipay, wechat, wechat, stripe, stripe, stripe, twoctwop),
+		faults:    pickSome(r, pick(r, 1, 2, 4), faultTypes...),
+		faultRate: pick(r, 0.1, 0.3, 0.6), holdRate: pick(r, 0, 0.5, 0.5, 1), loseWebhooks: chance(r, 0.4),
+		autoRefund: chance(r, 0.5), neighbor: chance(r, 0.15), prefixes: chance(r, 0.5), readStatements: chance(r, 0.15),
+		stripeVersion: pick(r, "", "", "", "2023-10-16"), stock: pick[int64](r, 1, 5), weights: map[string]int{},
+		walletRules: pspsim.WalletRules{
+			OmitPassback: chance(r, 0.2), AllAlipayWebhooks: chance(r, 0.3), PaceRefunds: chance(r, 0.2), OneQRCode: chance(r, 0.2),
+		},
+		cardRules: pspsim.CardRules{NullInvoiceNo: chance(r, 0.5), UnsignedErrors: chance(r, 0.3)},
+	}
+	for _, provider := range s.providers {
+		offered := slices.DeleteFunc(slices.Clone(methods), func(m method) bool { return m.provider != provider })
+		s.methods = append(s.methods, pick(r, offered...), pick(r, offered...))
+	}
+	// These two start the longest sequences, so they get histories of their own.
+	if focus := pick(r, "", "", "", "", "pending", "error_then_apply"); focus != "" {
+		s.faults, s.faultRate = append(s.faults[:1], focus, focus), 0.6
+	}
+	for _, kind := range actionKinds {
+		s.weights[kind.name] = pick(r, kind.weights...)
+	}
+	for range pick(r, 1, 2, 2) {
+		s.plans = append(s.plans, orderPlan{items: chance(r, 0.6), lifetime: pick(r, 0, 0, 40*time.Minute, 3*day)})
+	}
+	if !s.neighbor && chance(r, 0.15) {
+		s.listed, s.prefixes, s.plans = []string{"m", "n"}, true, s.plans[:1]
+	}
+	s.losesCommits = chance(r, 0.2)
+	return s
+}
+
+func (s setup) String() string {
+	return fmt.Sprintf("start %s, automatic refunds %t, second installation %t, prefixes %t, Stripe endpoint version %s\nwallets: %+v, cards: %+v",
+		s.start.Format(time.DateTime), s.autoRefund, s.neighbor, s.prefixes, cmp.Or(s.stripeVersion, "current"), s.walletRules, s.cardRules)
+}
+
+// newRandom returns a generator that depends only on its arguments.
+func newRandom(parts ...any) *rand.Rand {
+	return rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Appendln(nil, parts...)))) //nolint:gosec // must be repeatable
+}
+
+func chance(r *rand.Rand, p float64) bool { return r.Float64() < p }
+
+func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
+
+// pickSome returns one to n different values.
+func pickSome(r *rand.Rand, n int, from ...string) []string {
+	picked := make([]string, n)
+	for i := range picked {
+		picked[i] = pick(r, from...)
+	}
+	slices.Sort(picked)
+	return slices.Compact(picked)
+}

@@ -1,0 +1,97 @@
+//go:build simulation
+
+//go:debug rsa1024min=0
+package simulation
+
+import (
+	"flag"
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "seed of the first history, at least 1")
+	histories = flag.Uint64("histories", 400, "number of histories, with consecutive seeds")
+	shrinks   = flag.Uint("shrinks", 3, "number of different violations to shrink")
+	timelines = flag.Bool("timelines", false, "print the timeline of every history")
+	losses    = flag.Bool("losses", false, "skip the seeds whose database never loses commits")
+	only      = flag.String("only", "", "print only the timelines of violations that match this expression")
+)
+
+func TestMain(m *testing.M) {
+	// One actor runs at a time, so more threads only add wake-ups.
+	runtime.GOMAXPROCS(1)
+	debug.SetGCPercent(1000)
+	pgtest.Main(m)
+}
+
+func TestHistories(t *testing.T) {
+	require.Positive(t, *firstSeed)
+	wanted, found, l := compileFlag(t, *only), newFindings(), newLab(t)
+	for seed := *firstSeed; seed < *firstSeed+*histories; seed++ {
+		if *losses && !newSetup(seed).losesCommits {
+			continue
+		}
+		h := newHistory(seed)
+		got := l.run(h)
+		if *timelines {
+			t.Logf("seed %d\n%s", seed, strings.Join(got.timeline, "\n"))
+		}
+		for _, signature := range found.add(fmt.Sprint("seed ", seed), got) {
+			if wanted.MatchString(signature) {
+				report(t, l, h, got, signature)
+			}
+		}
+	}
+	found.report(t, fmt.Sprintf("seeds %d to %d", *firstSeed, *firstSeed+*histories-1))
+}
+
+// These seeds once found a fault. A change to the generator gives them other histories.
+func TestRegressionSeeds(t *testing.T) {
+	l := newLab(t)
+	for _, seed := range []uint64{
+		692, 980, 1295, 1394, 1528, 101074, 101179, 101556, 102446, 102739, 103758, 104955, 105427, 105582, 105836, 106173, 106229,
+		106429, 107037, 107375, 108028, 108848, 108987, 305076, 306251, 306495, 400254, 501563, 700228, 91000158, 91000432, 92001376,
+		51004838, 51005783, 51007568, 51008761, 52001175, 52001502, 52008992, 53003300, 54000013, 56002561, 56003531,
+		57001757, 57002155, 57004332, 58008552, 58009350, 59006159, 60005131, 60006692, 60007037, 60008651, 61001941, 61004074,
+		62000606, 62001852, 63001072, 66005275, 67007260, 68060586, 68071743,
+	} {
+		h := newHistory(seed)
+		h.ending = refundsRetried
+		got := l.run(h)
+		for signature := range got.violations {
+			report(t, l, h, got, signature)
+		}
+	}
+}
+
+func report(t *testing.T, l *lab, h history, got result, signature string) {
+	t.Helper()
+	if *shrinks > 0 {
+		*shrinks--
+		h = l.shrink(h, signature)
+		got = l.run(h)
+	}
+	t.Errorf("%s, seed %d, %d steps\n%s\nrepeat: make simulate SIMULATE='-seed %d -histories 1 -only %s'",
+		signature, h.seed, h.dice.steps(), strings.Join(got.timeline, "\n"), h.seed, signature)
+}
+
+// The second run has other databases, other keys and the seeds in reverse order.
+func TestSameSeedGivesSameHistory(t *testing.T) {
+	first, second := newLab(t), newLab(t)
+	const seeds = 30
+	results := map[uint64]result{}
+	for seed := uint64(1); seed <= seeds; seed++ {
+		results[seed] = first.run(newHistory(seed))
+	}
+	for seed := uint64(seeds); seed > 0; seed-- {
+		require.Equal(t, results[seed].timeline, second.run(newHistory(seed)).timeline, "seed %d", seed)
+	}
+}

@@ -1,0 +1,230 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+// call is a call to a provider or to the database in the last move of a path.
+type call struct {
+	// provider is empty for the database. name is the provider's operation, or the SQL function.
+	provider, name string
+	isAboutOrder   bool
+}
+
+func (w *world) recordCall(c call) {
+	if w.recording {
+		w.calls = append(w.calls, c)
+	}
+}
+
+// injection is one fault at one call.
+type injection struct {
+	path    path
+	trouble trouble
+	at      call
+}
+
+func (i injection) String() string {
+	return fmt.Sprintf("%s; %s at call %d (%s)", i.path, i.trouble.fault, i.trouble.skip+1, strings.TrimSpace(i.at.provider+" "+i.at.name))
+}
+
+// search selects a part of the systematic search.
+type search struct {
+	methods, faults *regexp.Regexp
+	// Of all injections, those are made whose number leaves the remainder part when divided by parts.
+	part, parts int
+}
+
+// walk makes a path's moves. The last one meets the trouble, and before returns what is needed of the state before it.
+func (l *lab) walk(p path, last trouble, before func(*world)) *world {
+	w := l.newWorld(1, p.setup())
+	for n := range p.moves {
+		w.step = n + 1
+		w.advance(time.Second)
+		if p.needsBackup(n) {
+			w.perform("back up")
+			w.advance(time.Second)
+		}
+		w.trouble = trouble{}
+		if n == len(p.moves)-1 {
+			before(w)
+			w.trouble = last
+		}
+		w.trouble.holds = true
+		w.makeMove(p, n)
+		w.flushWebhooks()
+		w.deliverOutboxes()
+	}
+	w.recording = false
+	w.disarmFaults()
+	w.trouble.holds = p.losesWebhooks
+	w.step++
+	return w
+}
+
+// inject runs a path with its fault, and then the checks. It reports whether a client was left with something to retry.
+func (l *lab) inject(i injection, e ending) (got result, unfinished bool) {
+	w := l.walk(i.path, i.trouble, func(*world) {})
+	defer w.close()
+	unfinished = !w.lostAt.IsZero() || slices.ContainsFunc(w.intents, func(i *intent) bool { return i.last.wantsSameKey() })
+	w.ending = e
+	w.settle()
+	return w.result, unfinished
+}
+
+// searchFaults injects each kind of fault at each call of each path, until visit returns false.
+func (l *lab) searchFaults(s search, visit func(injection, result) bool) {
+	n := 0
+	l.explore(s.methods, func(i injection) bool {
+		if !s.faults.MatchString(i.trouble.fault) {
+			return true
+		}
+		if n++; n%s.parts != s.part {
+			return true
+		}
+		got, unfinished := l.inject(i, clientsGiveUp)
+		if !visit(i, got) {
+			return false
+		}
+		if !unfinished {
+			return true
+		}
+		got, _ = l.inject(i, clientsRetry)
+		return visit(i, got)
+	})
+}
+
+// explore visits the paths, shortest first. It leaves out a call that an earlier path made in the same situation, and
+// does not extend a path that ends in a known state.
+func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
+	var queue []path
+	for _, m := range listCharges(allowed) {
+		queue = append(queue, path{moves: []move{m}}, path{moves: []move{m}, losesWebhooks: true})
+	}
+	seen := map[string]bool{}
+	isNew := func(parts ...any) bool {
+		key := fmt.Sprintln(parts...)
+		defer func() { seen[key] = true }()
+		return !seen[key]
+	}
+	for ; len(queue) > 0; queue = queue[1:] {
+		p := queue[0]
+		var state []fact
+		w := l.walk(p, trouble{}, func(w *world) { state, w.recording = w.describeState(), true })
+		var injections []injection
+		for n, c := range w.calls {
+			if !isNew(describeSituation(p, state, c), countCalls(w.calls[:n], func(earlier call) bool { return earlier == c })) {
+				continue
+			}
+			skip := countCalls(w.calls[:n], func(earlier call) bool { return (earlier.provider == "") == (c.provider == "") })
+			for _, fault := range w.listFaults(p, c) {
+				injections = append(injections, injection{p, trouble{fault: fault, skip: skip, times: 1, aimed: true, lateness: 0.3}, c})
+			}
+		}
+		// Most pairs of methods differ in nothing that a later move would show.
+		isWorthExtending := p.count(opCharge) == 1 || len(injections) > 0 || !p.endsWith(opCharge)
+		if isWorthExtending && isNew(w.describeState(), p.losesWebhooks, p.count(waitDay), p.count(loseAll, loseLast)) {
+			for _, m := range w.listMoves(p, allowed) {
+				queue = append(queue, p.then(m))
+			}
+		}
+		w.close()
+		for _, i := range injections {
+			if !yield(i) {
+				return
+			}
+		}
+	}
+}
+
+func countCalls(calls []call, matches func(call) bool) (n int) {
+	for _, c := range calls {
+		if matches(c) {
+			n++
+		}
+	}
+	return n
+}
+
+// fact is a part of a world's state. Only a provider's own calls depend on its detail.
+type fact struct{ provider, text, detail string }
+
+const factsSQL = `
+SELECT ARRAY[provider, concat_ws(' ', kind, status, direct, debiting), method]::text[] FROM payments.movements
+UNION ALL
+SELECT ARRAY['', concat_ws(' ', status, cancelled_at IS NULL), '']::text[] FROM payments.orders
+ORDER BY 1`
+
+func (w *world) describeState() (facts []fact) {
+	for _, row := range queryAll[[]string](w.installations[0].db, factsSQL) {
+		facts = append(facts, fact{row[0], row[1], row[2]})
+	}
+	for _, t := range w.trades {
+		facts = append(facts, fact{provider: t.Provider, detail: fmt.Sprint(t.Payable, t.debiting, t.paid > 0, t.refunded > 0)})
+	}
+	return facts
+}
+
+// describeSituation names what can make a fault at this call end differently than at another.
+func describeSituation(p path, state []fact, c call) string {
+	if !c.isAboutOrder {
+		return c.name
+	}
+	last := p.moves[len(p.moves)-1]
+	parts := []string{c.provider, c.name, last.kind, fmt.Sprint(last.method.direct, p.count(loseAll, loseLast))}
+	if c.provider != "" && c.provider == last.method.provider && c.name == opCharge {
+		return strings.Join(append(parts, last.method.name, fmt.Sprint(p.count(opCharge))), "|")
+	}
+	var facts []string
+	for _, f := range state {
+		if c.provider == "" && f.text != "" {
+			facts = append(facts, f.text)
+		} else if c.provider != "" && f.provider == c.provider {
+			facts = append(facts, f.text+" "+f.detail)
+		}
+	}
+	slices.Sort(facts)
+	return strings.Join(append(parts, facts...), "|")
+}
+
+// listFaults returns the faults that a call can meet.
+func (w *world) listFaults(p path, c call) []string {
+	if c.provider == "" {
+		return databaseFaults
+	}
+	faults := []string{unreachable, unavailable}
+	if c.name != opQuery && p.endsWith(opCharge, opRefund) {
+		faults = append(faults, crashAfter, webhookFirst) // A crash before a call is that after the commit before it.
+	}
+	for _, fault := range append([]string{"stale"}, providerFaults...) {
+		// It makes no difference whether a query that failed was applied.
+		isRedundant := c.name == opQuery && (strings.HasSuffix(fault, "_after") || strings.HasSuffix(fault, "_then_apply"))
+		if !isRedundant && w.psp.Arm(pspsim.Fault{Provider: c.provider, Op: c.name, Fault: fault}) == nil {
+			faults = append(faults, fault)
+		}
+	}
+	w.psp.Disarm()
+	return faults
+}
+
+// aimAtCall arms the step's fault if it is meant for the provider call that is about to be made.
+func (w *world) aimAtCall() (disarm func()) {
+	t := &w.trouble
+	if !t.aimed || t.fault != "stale" && !slices.Contains(providerFaults, t.fault) || !t.isDue() {
+		return func() {}
+	}
+	for _, provider := range w.providers {
+		for _, op := range []string{opCharge, opRefund, opQuery, opClose} {
+			_ = w.psp.Arm(pspsim.Fault{Provider: provider, Op: op, Fault: t.fault, DelayMS: 20_000})
+		}
+	}
+	return w.psp.Disarm
+}

@@ -1,0 +1,206 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/cryptotest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+// lab holds what is too expensive to create for each history.
+type lab struct {
+	t         *testing.T
+	keys      *pspsim.Keys
+	databases [2]*database
+}
+
+func newLab(t *testing.T) *lab {
+	t.Helper()
+	keys, err := pspsim.NewSmallKeys()
+	require.NoError(t, err)
+	return &lab{t: t, keys: keys, databases: [2]*database{newDatabase(t), newDatabase(t)}}
+}
+
+// result is what a history produced.
+type result struct {
+	timeline []string
+	// violations has the first message of each signature, such as "double_refund/wechat".
+	violations map[string]string
+	coverage   map[string]int
+	// exempted has the exemptions that were used, each with the signature that it covered.
+	exempted map[string]bool
+}
+
+// world is the state of one history. Only one actor runs at a time.
+type world struct {
+	*lab
+	setup
+	result
+	delays
+
+	seed          uint64
+	psp           *pspsim.Simulator
+	pspHandler    http.Handler
+	installations []*installation
+	orders        []*order
+	trades        []*trade
+	intents       []*intent
+	offers        []*offer
+	webhooks      []*webhook
+	timers        []timer
+
+	// returned reports whether a handler responded or crashed; over releases the crashed ones.
+	returned chan bool
+	over     chan struct{}
+	handlers sync.WaitGroup
+
+	step               int
+	names              map[string]int
+	backedUpAt, lostAt time.Time
+	trouble            trouble
+	cause              cause
+	// aborted ends a history at stopAt, or if payonce does not stop calling a provider.
+	aborted bool
+	stopAt  string
+	ending  ending
+	// While recording is set, calls collects the calls that a fault could strike.
+	recording bool
+	calls     []call
+}
+
+// cause says on whose behalf a provider is working. The zero value is a buyer or a bank.
+type cause struct {
+	// shop is the merchant whose adapter made the call.
+	shop    *shop
+	request *request
+	staff   bool
+	// postponed marks a request that takes effect later, overdue one that does so after its in-flight window.
+	postponed, overdue bool
+	// earlierTrades is how many trades existed when a postponed request was sent.
+	earlierTrades int
+}
+
+// timer is work that a provider does later.
+type timer struct {
+	at    time.Time
+	cause cause
+	run   func()
+}
+
+func (l *lab) newWorld(seed uint64, s setup) *world {
+	cryptotest.SetGlobalRandom(l.t, seed)
+	w := &world{
+		lab: l, setup: s, seed: seed, names: map[string]int{}, returned: make(chan bool), over: make(chan struct{}),
+		result: result{violations: map[string]string{}, coverage: map[string]int{}, exempted: map[string]bool{}},
+	}
+	clock.Set(w.start)
+	clock.OnSleep = w.sleep
+	w.timeline = []string{w.String()}
+	w.install("a", l.databases[0], w.listed...)
+	if w.neighbor {
+		w.install("b", l.databases[1])
+	}
+	options := pspsim.Options{Keys: l.keys, Buyer: pspsim.BuyerDriven, Driver: w, PublicURL: pspURL, StripeVersion: w.stripeVersion}
+	for _, in := range w.installations {
+		for _, s := range in.shops {
+			options.StripeEndpoints = append(options.StripeEndpoints, s.notifyURL(stripe))
+		}
+	}
+	w.psp = pspsim.New(options)
+	w.psp.SetWalletRules(w.walletRules)
+	w.psp.SetCardRules(w.cardRules)
+	w.pspHandler = w.psp.Handler()
+	return w
+}
+
+func (w *world) close() {
+	close(w.over)
+	w.handlers.Wait()
+	w.psp.Close()
+}
+
+// newName names a thing after the step that created it, so that the name survives shrinking.
+func (w *world) newName(kind string) string {
+	name := kind + strconv.Itoa(w.step)
+	if w.names[name]++; w.names[name] > 1 {
+		name += "x" + strconv.Itoa(w.names[name])
+	}
+	return name
+}
+
+// logf adds an actor's action to the timeline.
+func (w *world) logf(format string, args ...any) {
+	elapsed := clock.Now().Sub(w.start)
+	at := fmt.Sprintf("%3dd %s  ", elapsed/day, time.Time{}.Add(elapsed).Format(time.TimeOnly))
+	w.timeline = append(w.timeline, at+fmt.Sprintf(format, args...))
+}
+
+// notef adds a consequence to the timeline.
+func (w *world) notef(format string, args ...any) { w.logf("    "+format, args...) }
+
+func (w *world) count(parts ...string) { w.coverage[strings.Join(parts, " ")]++ }
+
+func (w *world) violatef(signature, format string, args ...any) {
+	if !w.lostAt.IsZero() {
+		signature += "/after_loss"
+	}
+	w.aborted = w.aborted || signature == w.stopAt
+	if _, seen := w.violations[signature]; !seen {
+		w.violations[signature] = fmt.Sprintf(format, args...)
+		w.logf("VIOLATION %s: %s", signature, w.violations[signature])
+	}
+}
+
+// runAs attributes to a cause whatever happens at the providers during do.
+func (w *world) runAs(c cause, do func()) {
+	outer := w.cause
+	w.cause = c
+	do()
+	w.readLedger()
+	w.cause = outer
+}
+
+// advance moves the clock and runs the providers' timers on the way.
+func (w *world) advance(d time.Duration) {
+	until := clock.Now().Add(d)
+	for len(w.timers) > 0 && !w.timers[0].at.After(until) {
+		next := w.timers[0]
+		w.timers = w.timers[1:]
+		clock.Set(next.at)
+		w.readLedger()
+		w.runAs(next.cause, next.run)
+	}
+	clock.Set(until)
+	w.readLedger()
+}
+
+// sleep passes a server's pause. It rounds up to a second, so that jitter does not change the history.
+func (w *world) sleep(d time.Duration) {
+	w.advance(d.Truncate(time.Second) + time.Second)
+	for _, in := range w.installations {
+		in.db.syncClock()
+	}
+}
+
+// wait lets time pass and then runs all background work. It returns the number of provider calls.
+func (w *world) wait(d time.Duration) (calls int) {
+	w.advance(d - w.importAfterLoss(d))
+	w.flushWebhooks()
+	for _, in := range w.installations {
+		calls += w.reconcile(in)
+	}
+	w.flushWebhooks()
+	w.deliverOutboxes()
+	return calls
+}

@@ -1,0 +1,147 @@
+//go:build slow
+
+package upgrade
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/testenv"
+)
+
+func TestMain(m *testing.M) { pgtest.Main(m) }
+
+func forEachRelease(t *testing.T, test func(*testing.T, Release)) {
+	t.Parallel()
+	for _, release := range Releases {
+		t.Run(release.Name(), func(t *testing.T) {
+			t.Parallel()
+			test(t, release)
+		})
+	}
+}
+
+// building keeps parallel tests from compiling the same release.
+var building sync.Mutex
+
+func releasedProgram(t *testing.T, release Release) string {
+	t.Helper()
+	building.Lock()
+	defer building.Unlock()
+	dir, err := release.Build(t.Context())
+	require.NoError(t, err)
+	return filepath.Join(dir, "payonce")
+}
+
+func runCommand(t *testing.T, db *pgtest.DB, program string, args ...string) string {
+	t.Helper()
+	output, err := exec.CommandContext(t.Context(), program, append(args, "--database-url", db.URL)...).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	return string(output)
+}
+
+func startServer(t *testing.T, options testenv.ServerOptions) *testenv.Server {
+	t.Helper()
+	server, err := testenv.NewServer(t.Context(), options)
+	require.NoError(t, err)
+	t.Cleanup(server.Kill)
+	require.NoError(t, server.Start(t.Context()))
+	return server
+}
+
+func queryStrings(t *testing.T, conn *pgx.Conn, sql string) []string {
+	t.Helper()
+	rows, err := conn.Query(t.Context(), sql)
+	require.NoError(t, err)
+	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	require.NoError(t, err)
+	return found
+}
+
+var simulatorKeys = sync.OnceValues(pspsim.NewKeys)
+
+var worth = regexp.MustCompile(`(?m)^.*("level":"(ERROR|WARN)"|panic).*$`)
+
+// folder is one for servers; a test that fails shows what went wrong in their logs.
+func folder(t *testing.T) string {
+	t.Helper()
+	dir, remove, err := testenv.Folder("")
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		logs, _ := filepath.Glob(filepath.Join(dir, "*.log"))
+		for _, path := range logs {
+			if log, err := os.ReadFile(path); t.Failed() && err == nil {
+				found := worth.FindAll(log, 20)
+				t.Logf("%s, which ends with %s\n%s", filepath.Base(path), log[max(0, len(log)-300):], bytes.Join(found, []byte("\n")))
+			}
+		}
+		_ = remove()
+	})
+	return dir
+}
+
+// apiKey is that of merchant shop.
+const apiKey = "sk_upgrade"
+
+// call is a request and what came of it.
+type call struct {
+	Method, Path, Key, Body string
+	Answer                  answer
+}
+
+// answer is what of an answer a client depends on. Its first four fields are the
+// same each time.
+type answer struct {
+	Status               int
+	Type, Location, Body string
+	RetryAfter           string `json:",omitempty"`
+}
+
+var client = &http.Client{Timeout: time.Minute}
+
+// send retries after server_busy: on a busy machine, a new server's connections open slowly.
+func (c call) send(ctx context.Context, server string) (answer, error) {
+	for tries := 1; ; tries++ {
+		got, err := c.sendOnce(ctx, server)
+		if tries == 10 || !strings.Contains(got.Body, `"code":"server_busy"`) {
+			return got, err
+		}
+	}
+}
+
+func (c call) sendOnce(ctx context.Context, server string) (answer, error) {
+	request, err := http.NewRequestWithContext(ctx, c.Method, server+c.Path, strings.NewReader(c.Body))
+	if err != nil {
+		return answer{}, err
+	}
+	request.Header.Set("Authorization", "Bearer "+apiKey)
+	if c.Key != "" {
+		request.Header.Set("Idempotency-Key", c.Key)
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return answer{}, err
+	}
+	content, err := io.ReadAll(response.Body)
+	header := response.Header
+	return answer{
+		Status: response.StatusCode, Type: header.Get("Content-Type"), Location: header.Get("Location"), Body: string(content),
+		RetryAfter: header.Get("Retry-After"),
+	}, errors.Join(err, response.Body.Close())
+}

@@ -1,0 +1,236 @@
+//go:build slow
+
+package upgrade
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/testenv"
+)
+
+// statesSQL lists the states that a released dump holds.
+const statesSQL = `
+SELECT 'order ' || status FROM payments.orders
+UNION SELECT 'case ' || kind || CASE WHEN resolved_at IS NULL THEN '' ELSE ' resolved' END FROM payments.cases
+UNION SELECT 'key ' || CASE WHEN completed_at IS NULL THEN 'open' ELSE 'completed' END FROM guard.idempotency_keys
+UNION SELECT 'notification' FROM guard.idempotency_keys WHERE scope = 'webhook'
+UNION SELECT 'stock ' || stock FROM payments.order_items
+UNION SELECT 'message ' || CASE WHEN delivered_at IS NULL THEN 'waiting' ELSE 'delivered' END FROM payments.outbox
+UNION SELECT 'api key ' || CASE WHEN revoked_at IS NULL THEN 'in use' ELSE 'revoked' END FROM payments.api_keys
+UNION SELECT 'ended by a person: ' || action FROM guard.operator_log `
+
+// waitingWebhooksSQL lists the ids of the merchant webhooks that a released dump has yet to deliver.
+// The tests give the listed merchant no endpoint.
+const waitingWebhooksSQL = `
+SELECT kind || ':' || CASE WHEN kind = 'recovery_started' THEN (to_jsonb(e) ->> 'merchant') || '/' ELSE '' END || coalesce(nullif(reference, ''), order_id)
+  FROM payments.outbox AS e
+ WHERE delivered_at IS NULL AND to_jsonb(e) ->> 'withdrawn_at' IS NULL AND order_id <> 'listed'`
+
+// requireEveryState checks that a dump has what its upgrade test needs to mean something.
+func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
+	t.Helper()
+	want := []string{
+		"order pending", "order processing", "order paid", "order partially_refunded", "order refunded", "order closed",
+		"charge processing", "charge pending", "charge succeeded", "charge failed refused", "charge failed unsent", "charge in_doubt",
+		"refund processing", "refund pending", "refund succeeded", "refund failed refused", "refund failed unsent",
+		"refund failed returned", "refund in_doubt",
+		"case second_payment", "case amount_mismatch", "case unknown_order", "case unknown_charge", "case oversold",
+		"case paid_after_close", "case refund_undelivered", "case refund_failed resolved",
+		"key open", "key completed", "notification", "stock free", "stock reserved", "stock taken",
+		"message waiting", "message delivered", "api key in use", "api key revoked", "ended by a person: release",
+	}
+	more := `UNION SELECT concat_ws(' ', 'charge', status, failure_kind) FROM payments.charges
+		UNION SELECT concat_ws(' ', 'refund', status, failure_kind) FROM payments.refunds`
+	if release.Schema >= 7 {
+		more = `UNION SELECT concat_ws(' ', kind, status, failure_kind) FROM payments.movements
+			UNION SELECT concat_ws(' ', provider, kind, status) FROM payments.movements
+			UNION SELECT provider || ' statement' FROM payments.statement_lines
+			UNION SELECT 'case ' || kind FROM payments.cases`
+		want = append(want, "charge failed closed", "stripe dispute pending", "stripe dispute succeeded", "stripe dispute failed")
+		want = append(want, queryStrings(t, conn, "SELECT 'case ' || k FROM unnest(payments.case_kinds()) AS k WHERE k <> 'refund_failed'")...)
+		for provider := range currencies {
+			for _, state := range []string{
+				"charge processing", "charge pending", "charge in_doubt", "refund processing", "refund in_doubt", "refund failed", "statement",
+			} {
+				want = append(want, provider+" "+state)
+			}
+		}
+	}
+	if release.Schema >= 12 {
+		more += ` UNION SELECT 'listed merchant' FROM payments.orders WHERE listed
+			UNION SELECT 'metadata' FROM payments.orders WHERE metadata IS NOT NULL
+			UNION SELECT 'event in the feed' FROM payments.outbox WHERE feed_position IS NOT NULL
+			UNION SELECT 'recovery window' FROM payments.recoveries`
+		want = append(want, "listed merchant", "metadata", "event in the feed", "recovery window")
+	}
+	found := queryStrings(t, conn, statesSQL+more)
+	require.Empty(t, slices.DeleteFunc(want, func(state string) bool { return slices.Contains(found, state) }), "missing in the dump")
+}
+
+// readContents lists stored facts that no migration may change. Migration 005 moved
+// unpaid orders from processing to pending, so the two count as one.
+func readContents(t *testing.T, release Release, conn *pgx.Conn) []string {
+	t.Helper()
+	sql := `SELECT (order_id, merchant, amount, currency, replace(status, 'processing', 'pending'), paid_charge_id)::text FROM payments.orders
+		UNION ALL SELECT (order_id, sku, quantity, stock)::text FROM payments.order_items
+		UNION ALL SELECT (order_id, event, at)::text FROM payments.journal
+		UNION ALL SELECT (case_id, kind, order_id, resolved_at)::text FROM payments.cases
+		UNION ALL SELECT (scope, key, fence, md5(response_body))::text FROM guard.idempotency_keys`
+	if release.Schema >= 7 {
+		sql += ` UNION ALL SELECT (order_id, kind, provider, number, trade_no, amount)::text FROM payments.movements
+			UNION ALL SELECT (day, provider, kind, amount, fee, difference)::text FROM payments.statement_lines
+			UNION ALL SELECT (day, provider, currency, kind, entries, amount)::text FROM payments.statement_sums`
+	}
+	if release.Schema >= 12 {
+		sql += ` UNION ALL SELECT (merchant, order_id, listed, metadata)::text FROM payments.orders
+			UNION ALL SELECT (merchant, movement_id, account, status, metadata)::text FROM payments.movements
+			UNION ALL SELECT (merchant, order_id, kind, reference, feed_position, snapshot)::text FROM payments.outbox
+			UNION ALL SELECT (to_jsonb(i) - 'omits_voids')::text FROM payments.statement_imports AS i
+			UNION ALL SELECT (detected_at, since, ended_at)::text FROM payments.recoveries
+			UNION ALL SELECT installation_id FROM payments.installation`
+	}
+	return queryStrings(t, conn, sql)
+}
+
+// TestReleasedData upgrades the database that each release wrote, and continues the work in it.
+func TestReleasedData(t *testing.T) {
+	t.Parallel()
+	for major := 15; major <= 18; major++ {
+		t.Run(fmt.Sprint("postgresql", major), func(t *testing.T) {
+			server := pgtest.Server(t, pgtest.WithBinDir(pgtest.Programs(t, major)))
+			for _, release := range Releases {
+				t.Run(release.Name(), func(t *testing.T) {
+					t.Parallel()
+					db := server.Empty(t)
+					upgradeDump(t, release, db)
+					requireAlterableTables(t, db.Conn(t))
+				})
+			}
+		})
+	}
+}
+
+// requireAlterableTables checks that nothing blocks the next migration.
+func requireAlterableTables(t *testing.T, conn *pgx.Conn) {
+	tables := queryStrings(t, conn, "SELECT schemaname || '.' || tablename FROM pg_tables WHERE schemaname IN ('guard', 'payments')")
+	require.Contains(t, tables, "payments.movements")
+	for _, table := range tables {
+		_, err := conn.Exec(t.Context(), "ALTER TABLE "+table+" ADD COLUMN next_release int NOT NULL DEFAULT 1")
+		require.NoError(t, err, table)
+	}
+}
+
+func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
+	conn := db.Conn(t)
+	require.NoError(t, release.Restore(t.Context(), conn))
+	requireEveryState(t, release, conn)
+	contents, waiting := readContents(t, release, conn), queryStrings(t, conn, waitingWebhooksSQL)
+	openCases := queryStrings(t, conn, "SELECT kind FROM payments.cases WHERE resolved_at IS NULL")
+
+	dir := folder(t)
+	program, err := testenv.Build(t.Context(), dir)
+	require.NoError(t, err)
+	runCommand(t, db, program, "migrate")
+	require.ElementsMatch(t, contents, readContents(t, release, db.Conn(t)))
+	require.Len(t, openCases, strings.Count(runCommand(t, db, program, "cases", "list", "--json"), "\n"))
+
+	keys, err := simulatorKeys()
+	require.NoError(t, err)
+	simulator, err := testenv.NewSimulator(t.Context(), keys, "http://"+freeport.Closed())
+	require.NoError(t, err)
+	t.Cleanup(simulator.Close)
+	mailbox, err := testenv.NewMailbox(t.Context())
+	require.NoError(t, err)
+	t.Cleanup(mailbox.Close)
+	calls := recorded(t, release)
+	// This simulator knows no recorded trades. It learns two, under their recorded references.
+	for _, order := range []string{"in-doubt", "parted"} {
+		_, err := simulator.Pay(pspsim.Payment{Provider: "wechat", OutTradeNo: order, Amount: 1000, Currency: "CNY"})
+		require.NoError(t, err)
+	}
+
+	server := startServer(t, testenv.ServerOptions{
+		Binary: program, Dir: dir, Name: "server", Args: []string{"serve", "--outbox-url", mailbox.URL()},
+		Environment: append(simulator.Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+db.AppURL),
+	}).URL()
+	for key, c := range calls {
+		if c.Answer.Status == 0 { // it had none
+			continue
+		}
+		got, err := c.send(t.Context(), server)
+		require.NoError(t, err)
+		if c.Method == http.MethodGet {
+			requireFields(t, c.Answer.Body, got.Body)
+			got.Body = c.Answer.Body
+		}
+		require.Equal(t, c.Answer, got, key)
+	}
+	for key, c := range map[string]call{
+		"what was in doubt":      calls["charge-in-doubt"],
+		"what its server left":   calls["charge-running"],
+		"a paid order, refunded": refundCall("parted", "parted-2", 200),
+		"a new order":            {Method: http.MethodPost, Path: "/v1/charges", Key: "new", Body: strings.ReplaceAll(calls["charge-parted"].Body, "parted", "brand-new")},
+	} {
+		require.Eventually(t, func() bool {
+			got, err := c.send(t.Context(), server)
+			if err == nil && got.Status != http.StatusCreated {
+				t.Logf("%s: %d %s", key, got.Status, got.Body)
+			}
+			// A dump ages. After a day, the Stripe charge that its server never started has expired, and its client is told to use a new key.
+			if c.Key == "charge-running" && got.Status == http.StatusPaymentRequired && strings.Contains(got.Body, "no payment was started") {
+				c.Key = "charge-running-again"
+			}
+			return err == nil && got.Status == http.StatusCreated
+		}, time.Minute, 200*time.Millisecond, key)
+	}
+	charged := 0
+	for _, entry := range simulator.Ledger() {
+		if entry.Kind == "charge" && entry.OutTradeNo == "in-doubt" {
+			charged++
+		}
+	}
+	require.Equal(t, 1, charged, "it was asked about, not charged again")
+	require.Eventually(t, func() bool { return len(mailbox.Mails()) >= len(waiting) }, time.Minute, 50*time.Millisecond, "messages that waited")
+}
+
+// recorded are the requests that the released version answered, by key or path.
+func recorded(t *testing.T, release Release) map[string]call {
+	t.Helper()
+	content, err := os.ReadFile(release.file("json"))
+	require.NoError(t, err)
+	var calls []call
+	require.NoError(t, json.Unmarshal(content, &calls))
+	by := map[string]call{}
+	for _, c := range calls {
+		name := c.Key
+		if name == "" {
+			name = c.Path
+		}
+		by[name] = c
+	}
+	return by
+}
+
+// requireFields wants all of a JSON object in a later one, which may have more.
+func requireFields(t *testing.T, before, after string) {
+	t.Helper()
+	var then, now map[string]any
+	require.NoError(t, json.Unmarshal([]byte(before), &then))
+	require.NoError(t, json.Unmarshal([]byte(after), &now))
+	for name, value := range then {
+		require.Equal(t, value, now[name], "%s of %s", name, after)
+	}
+}

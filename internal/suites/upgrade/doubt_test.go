@@ -1,0 +1,107 @@
+//go:build slow
+
+package upgrade
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+// A released server leaves three things at each provider: a charge and a refund in doubt,
+// and a refund that it recorded as failed although the provider applied it. The new
+// version finishes all under their old references, so no money moves twice.
+func TestWorkInDoubt(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release Release) {
+		r := startReleased(t, release)
+		s := &scenario{t: t, release: release, server: r.servers[0], simulator: r.simulator.URL()}
+		resend := r.capture2C2P()
+		var unfinished []call
+		failed := map[string]call{}
+		want, refundIDs := map[string]int64{}, map[string]string{}
+		for provider := range currencies {
+			// Schema 3's refund query does not work at 2C2P, so it never concludes "failed" there.
+			// Schema 12 keeps such a refund in doubt instead.
+			if late := "late" + provider; release.Schema < 12 && (provider != "2c2p" || release.Schema > 3) {
+				failed[late] = s.leaveFailedRefund(provider)
+				if provider == "2c2p" { // only the request itself carries the reference
+					resend()
+				} else {
+					require.NoError(t, r.simulator.GiveBack(pspsim.Refund{Provider: provider, OutTradeNo: late, RefundNo: late + "1", Amount: 300}))
+				}
+				want["charge "+late], want["refund "+late] = 1000, 300
+			}
+			refundIDs[provider] = "paid" + provider + "1"
+			if chargeID := s.pay("paid"+provider, provider); release.Schema == 3 {
+				refundIDs[provider] = chargeID // the two had separate tables, so their ids could collide
+			}
+		}
+		acceptWebhooks := func() {}
+		if release.Schema >= 12 {
+			acceptWebhooks = failWebhooks(t, r.db.Conn(t))
+		}
+		for provider, refundID := range refundIDs {
+			unfinished = append(unfinished, s.leaveInDoubt(provider, "paid"+provider, refundID)...)
+			want["charge paid"+provider], want["refund paid"+provider], want["charge unclear"+provider] = 1000, 300, 1000
+		}
+		for _, server := range r.running {
+			server.Kill()
+		}
+		acceptWebhooks()
+		require.Equal(t, want, r.sumLedger(), "before the upgrade")
+		runCommand(t, r.db, r.newer, "migrate")
+		r.simulator.Disarm()
+		require.NoError(t, r.start(0, r.newer))
+
+		for order, retry := range failed {
+			s.poll(retry, http.StatusConflict, `"code":"refund_exists"`)
+			s.poll(orderCall(order), http.StatusOK, `"refunded":300`)
+		}
+		for _, c := range unfinished {
+			s.poll(c, http.StatusCreated, "")
+		}
+		require.Equal(t, want, r.sumLedger())
+	})
+}
+
+func (r *rolling) sumLedger() map[string]int64 {
+	moved := map[string]int64{}
+	for _, entry := range r.simulator.Ledger() {
+		moved[entry.Kind+" "+entry.OutTradeNo] += entry.Amount
+	}
+	return moved
+}
+
+// capture2C2P restarts the first server behind a gateway that keeps its refund
+// requests to 2C2P. resend delivers them again, as if they had been delayed.
+func (r *rolling) capture2C2P() (resend func()) {
+	const path = "/2c2p/PaymentAction/2.0/action"
+	simulator := r.simulator.Handler()
+	captured := make(chan *http.Request, 10)
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		body, _ := io.ReadAll(request.Body)
+		again := request.Clone(context.WithoutCancel(request.Context()))
+		request.Body, again.Body = io.NopCloser(bytes.NewReader(body)), io.NopCloser(bytes.NewReader(body))
+		select {
+		case captured <- again:
+		default:
+		}
+		simulator.ServeHTTP(w, request)
+	}))
+	r.t.Cleanup(gateway.Close)
+	r.environment = []string{"PAYONCE_2C2P_MAINTENANCE_URL=" + gateway.URL + path}
+	r.running[0].Kill()
+	require.NoError(r.t, r.start(0, r.released))
+	return func() {
+		for range len(captured) {
+			simulator.ServeHTTP(httptest.NewRecorder(), <-captured)
+		}
+	}
+}

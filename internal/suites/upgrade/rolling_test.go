@@ -1,0 +1,212 @@
+//go:build slow
+
+package upgrade
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/testenv"
+	"github.com/payonce/payonce/migrations"
+)
+
+var (
+	rollFor = flag.Duration("for", 4*time.Second, "how long TestRollingRestart charges while servers are replaced")
+	clients = flag.Int("clients", 4, "how many clients charge in TestRollingRestart")
+)
+
+// Two servers of the released version charge while this one migrates their
+// database and replaces them one by one. Only the previous release keeps working meanwhile.
+func TestRollingRestart(t *testing.T) { forEachRelease(t, rollingRestart) }
+
+func rollingRestart(t *testing.T, release Release) {
+	isPrevious := release.Schema == Releases[len(Releases)-1].Schema
+	var environment []string
+	if !isPrevious {
+		// Such a server cannot store the result of a call that it has begun, so the retry waits for the lease.
+		environment = []string{"PAYONCE_LEASE=14s", "PAYONCE_PROVIDER_DEADLINE=4s"}
+	}
+	r := startReleased(t, release, environment...)
+	if !isPrevious {
+		r.again = append(r.again, http.StatusGatewayTimeout)
+	}
+	shopping, close := context.WithCancel(t.Context())
+	defer close()
+	var everybody sync.WaitGroup
+	for i := range *clients {
+		everybody.Go(func() { r.shop(t.Context(), shopping, i) })
+	}
+	time.Sleep(*rollFor / 4)
+	t.Log(runCommand(t, r.db, r.newer, "migrate"))
+	time.Sleep(*rollFor / 4)
+	probe := call{Method: http.MethodPost, Path: "/v1/charges", Key: "probe", Body: describeCharge("probe")}
+	got, err := probe.send(t.Context(), r.servers[0])
+	require.NoError(t, err)
+	probed := 0
+	if isPrevious {
+		require.Equal(t, http.StatusCreated, got.Status, "the previous release keeps charging")
+		probed++
+	} else {
+		require.Equal(t, http.StatusServiceUnavailable, got.Status, "an older release moves no money")
+	}
+	for i := range r.running {
+		require.NoError(t, r.running[i].Stop())
+		if release.Schema < int(migrations.Newest) {
+			require.ErrorContains(t, r.start(i, r.released), "a newer payonce has migrated the database")
+		}
+		require.NoError(t, r.start(i, r.newer))
+		time.Sleep(*rollFor / 8)
+	}
+	close()
+	everybody.Wait()
+
+	require.Empty(t, r.faults)
+	for _, first := range r.stored {
+		again, err := first.send(t.Context(), r.servers[rand.IntN(2)])
+		require.NoError(t, err)
+		require.Equal(t, first.Answer, again, first.Key)
+	}
+	charged := map[string]int{}
+	for _, entry := range r.simulator.Ledger() {
+		if entry.Kind == "charge" {
+			charged[entry.OutTradeNo]++
+		}
+	}
+	for order, times := range charged {
+		require.Equal(t, 1, times, "charges of order %s", order)
+	}
+	require.Len(t, charged, r.orders+probed)
+	t.Logf("%d orders, %d answers, of which %d said: try again", r.orders, r.answers.Load(), r.busy.Load())
+}
+
+// rolling is an installation that is being upgraded, and what its clients have seen.
+type rolling struct {
+	t               *testing.T
+	db              *pgtest.DB
+	simulator       *testenv.Simulator
+	released, newer string // programs
+	options         []testenv.ServerOptions
+	environment     []string // overrides the simulator's settings
+	running         []*testenv.Server
+
+	servers       []string
+	answers, busy atomic.Int64
+	again         []int        // statuses that say: try again
+	longest       atomic.Int64 // a client waited so long for what it asked, in nanoseconds
+
+	mu     sync.Mutex
+	orders int
+	faults []call
+	stored []call
+}
+
+// startReleased starts two servers of the released version.
+func startReleased(t *testing.T, release Release, environment ...string) *rolling {
+	t.Helper()
+	dir := folder(t)
+	r := &rolling{
+		t: t, db: pgtest.Empty(t), released: releasedProgram(t, release), options: make([]testenv.ServerOptions, 2),
+		again: []int{http.StatusServiceUnavailable, http.StatusConflict}, environment: environment,
+	}
+	var err error
+	r.newer, err = testenv.Build(t.Context(), dir)
+	require.NoError(t, err)
+	require.Contains(t, runCommand(t, r.db, r.released, "migrate"), fmt.Sprintf("schema version %d ", release.Schema))
+	_, err = r.db.Conn(t).Exec(t.Context(), "SELECT payments.create_api_key(sha256($1), 'shop')", []byte(apiKey))
+	require.NoError(t, err)
+
+	keys, err := simulatorKeys()
+	require.NoError(t, err)
+	for i := range r.options {
+		r.options[i] = testenv.ServerOptions{Binary: r.released, Args: []string{"serve"}, Dir: dir, Name: "server-" + strconv.Itoa(i)}
+		server, err := testenv.NewServer(t.Context(), r.options[i])
+		require.NoError(t, err)
+		r.options[i].Address = server.Address()
+		r.servers = append(r.servers, server.URL())
+	}
+	r.simulator, err = testenv.NewSimulator(t.Context(), keys, r.servers[0])
+	require.NoError(t, err)
+	t.Cleanup(r.simulator.Close)
+	r.running = make([]*testenv.Server, len(r.options))
+	for i := range r.running {
+		require.NoError(t, r.start(i, r.released))
+	}
+	return r
+}
+
+// start starts a program in the place of a server.
+func (r *rolling) start(i int, program string) error {
+	r.options[i].Binary = program
+	r.options[i].Environment = append(r.simulator.Environment(r.servers[i]), "PAYONCE_DATABASE_URL="+r.db.AppURL)
+	r.options[i].Environment = append(r.options[i].Environment, r.environment...)
+	var err error
+	r.running[i], err = testenv.NewServer(r.t.Context(), r.options[i])
+	require.NoError(r.t, err)
+	r.t.Cleanup(r.running[i].Kill)
+	return r.running[i].Start(r.t.Context())
+}
+
+func describeCharge(order string) string {
+	return fmt.Sprintf(`{"order_id":%q,"provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"USD","subject":"Tea"}`, order)
+}
+
+// shop charges one order after the other, looks at each, and pays some back.
+func (r *rolling) shop(ctx, open context.Context, client int) {
+	for n := 0; open.Err() == nil; n++ {
+		order := fmt.Sprintf("client%dorder%d", client, n)
+		r.mu.Lock()
+		r.orders++
+		r.mu.Unlock()
+		r.insist(ctx, http.MethodPost, "/v1/charges", "charge-"+order, http.StatusCreated, describeCharge(order))
+		r.insist(ctx, http.MethodGet, "/v1/orders/"+order, "", http.StatusOK, "")
+		if n%3 == 0 {
+			r.insist(ctx, http.MethodPost, "/v1/refunds", "refund-"+order, http.StatusCreated, fmt.Sprintf(
+				`{"order_id":%q,"refund_id":"r%s","amount":300}`, order, order))
+		}
+	}
+}
+
+// insist asks any server until one does what is asked. None may answer anything
+// else but "try again".
+func (r *rolling) insist(ctx context.Context, method, path, key string, want int, body string) {
+	c := call{Method: method, Path: path, Key: key, Body: body}
+	asked := time.Now()
+	defer func() {
+		waited := int64(time.Since(asked))
+		for before := r.longest.Load(); waited > before && !r.longest.CompareAndSwap(before, waited); before = r.longest.Load() {
+		}
+	}()
+	for ctx.Err() == nil {
+		got, err := c.send(ctx, r.servers[rand.IntN(len(r.servers))])
+		if err != nil { // it is being replaced: the load balancer takes another
+			time.Sleep(10 * time.Millisecond)
+			continue
+		}
+		r.answers.Add(1)
+		if got.RetryAfter != "" && slices.Contains(r.again, got.Status) {
+			r.busy.Add(1)
+			time.Sleep(50 * time.Millisecond)
+			continue
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if c.Answer = got; got.Status != want {
+			r.faults = append(r.faults, c)
+		} else if key != "" {
+			r.stored = append(r.stored, c)
+		}
+		return
+	}
+}

@@ -1,0 +1,72 @@
+package clientapps
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// FindMavenCache returns the folder that clients/java/install-needs.sh fills.
+func FindMavenCache(ctx context.Context, root string) (string, error) {
+	return Run(ctx, root, "clients/java/install-needs.sh", "path")
+}
+
+// buildJava builds "java", the servlet app on the single file, or a Spring Boot app: "java/boot4-jpa",
+// "java/boot3-mybatis" or "java/boot3.0-jdbc".
+func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error) {
+	_, stack, isSpring := strings.Cut(runtime, "/")
+	if !isSpring {
+		return BuildServletApp(ctx, root, dir, "examples/middleware/servlet/IdempotencyGuard.java", "clients/conformance/apps/App.java")
+	}
+	// Like the jars, the library is compiled against the oldest Spring Boot, whichever runs it.
+	if _, err := compileJava(ctx, root, dir, "boot3.0-jdbc", "clients/java/*/src/main/java/io/github/payonce/*/*.java"); err != nil {
+		return nil, err
+	}
+	const app = "clients/conformance/frameworks/spring/"
+	_, layer, _ := strings.Cut(stack, "-")
+	path, err := compileJava(ctx, root, dir, stack, app+"shop/*.java", app+layer+"/*.java")
+	path += ":" + root + "/clients/java/spring-boot-starter/src/main/resources:" + root + "/" + app + "resources"
+	return formatJavaCommand(dir, path, "shop.ShopApplication"), err
+}
+
+// BuildServletApp compiles sources with a main class App for Tomcat, and returns its command.
+func BuildServletApp(ctx context.Context, root, dir string, sources ...string) ([]string, error) {
+	path, err := compileJava(ctx, root, dir, "servlet", sources...)
+	return formatJavaCommand(dir, path, "App"), err
+}
+
+func formatJavaCommand(dir, path, class string) []string {
+	return []string{
+		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", // for a faster start
+		"-Djava.io.tmpdir=" + dir, "-cp", path, class,
+	}
+}
+
+// compileJava compiles the files that match patterns into dir, and returns the class path that runs them.
+func compileJava(ctx context.Context, root, dir, libraries string, patterns ...string) (string, error) {
+	cache, err := FindMavenCache(ctx, root)
+	if err != nil {
+		return "", err
+	}
+	jars, err := os.ReadFile(filepath.Join(cache, libraries+".classpath")) //nolint:gosec // the tests' own cache
+	if err != nil {
+		return "", fmt.Errorf("run scripts/install-test-needs.sh first: %w", err)
+	}
+	path := dir + ":" + strings.TrimSpace(string(jars))
+	command := []string{
+		"javac", "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-proc:none", "-parameters",
+		"-Xlint:all,-classfile,-path,-serial", "-Werror", "-cp", path, "-d", dir,
+	}
+	for _, pattern := range patterns {
+		if !filepath.IsAbs(pattern) {
+			pattern = filepath.Join(root, pattern)
+		}
+		files, _ := filepath.Glob(pattern) // the patterns are valid
+		command = slices.Concat(command, files)
+	}
+	_, err = Run(ctx, root, command...)
+	return path, err
+}

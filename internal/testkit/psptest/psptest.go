@@ -1,0 +1,279 @@
+// Package psptest holds an adapter to what payonce needs of every payment
+// service provider: that each verdict tells the truth about the money, whatever
+// fails, and that a repetition is the same payment. A new adapter starts here.
+package psptest
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+// Adapter is what is tested.
+type Adapter struct {
+	// Charge is a good request for 10.00; its number and mark are made here.
+	Charge psp.ChargeRequest
+	// SameNumber: a refund that the merchant's balance is too low for has to be sent again
+	// under its own number.
+	SameNumber bool
+	// New makes the adapter and the simulator that it talks to, where buyers pay
+	// at once. cut takes the simulator off the network.
+	New func(t *testing.T) (provider psp.Provider, simulator *pspsim.Simulator, cut func())
+}
+
+// setup is an adapter with the trade that it is asked about.
+type setup struct {
+	psp.Provider
+	simulator *pspsim.Simulator
+	cut       func()
+	charge    psp.ChargeRequest
+	trade     psp.Trade
+}
+
+func (a Adapter) setup(t *testing.T) *setup {
+	t.Helper()
+	provider, simulator, cut := a.New(t)
+	s := &setup{provider, simulator, cut, a.Charge, psp.Trade{Method: a.Charge.Method, Money: a.Charge.Money, StartedAt: time.Now()}}
+	s.renumber()
+	return s
+}
+
+// orderID has what no provider takes in a number.
+const orderID = "order 1/茶"
+
+// renumber makes the charge a new one for the same order.
+func (s *setup) renumber() {
+	mark := psp.Mark{ChargeID: fmt.Sprintf("ch_%032x", rand.Uint64()), OrderID: orderID} //nolint:gosec // guards nothing
+	number, stem := s.Numbers(s.charge.Method).For("", orderID, mark.ChargeID)
+	if number == "" {
+		number = stem + mark.ChargeID[len(mark.ChargeID)-6:]
+	}
+	s.charge.Number, s.charge.Mark, s.trade.Number, s.trade.Mark = number, mark, number, mark
+}
+
+// paid is a setup whose charge is paid.
+func (a Adapter) paid(t *testing.T) *setup {
+	t.Helper()
+	s := a.setup(t)
+	require.Contains(t, good, s.Charge(t.Context(), s.charge).Verdict)
+	require.Len(t, s.simulator.Ledger(), 1)
+	return s
+}
+
+func (s *setup) arm(t *testing.T, op, fault string) {
+	t.Helper()
+	require.NoError(t, s.simulator.Arm(pspsim.Fault{Provider: s.Name(), Op: op, Fault: fault}))
+}
+
+// refund is a request to give a part back.
+func (s *setup) refund(id string, amount int64) psp.RefundRequest {
+	request := psp.RefundRequest{Trade: s.trade, RefundID: id, Money: s.charge.Money, Reason: "returned"}
+	request.Money.Amount = amount
+	return request
+}
+
+// good are the verdicts on what a provider has taken: some say at once that the
+// money moved, others when they are asked.
+var good = []psp.Verdict{psp.Succeeded, psp.Pending}
+
+// Test runs all of it.
+func Test(t *testing.T, a Adapter) {
+	t.Helper()
+	for name, test := range map[string]func(*testing.T, Adapter){
+		"charges": charges, "failed charges": failedCharges, "failed queries": failedQueries,
+		"late answer": lateAnswer, "never sent": neverSent,
+		"refunds": refunds, "failed refunds": failedRefunds, "refund of nothing": refundOfNothing,
+		"refund without balance": refundWithoutBalance,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, a)
+		})
+	}
+}
+
+func charges(t *testing.T, a Adapter) {
+	s := a.setup(t)
+	require.NoError(t, s.Validate(s.charge))
+	require.Equal(t, psp.NotFound, s.Query(t.Context(), s.trade).Verdict)
+	for range 2 {
+		require.Contains(t, good, s.Charge(t.Context(), s.charge).Verdict)
+		asked := s.Query(t.Context(), s.trade)
+		require.Equal(t, psp.Succeeded, asked.Verdict, "%+v", asked)
+		require.Equal(t, s.charge.Money, asked.Paid)
+		require.Contains(t, []psp.Mark{s.charge.Mark, {}}, asked.Mark, "not every provider tells it to a query")
+	}
+	require.Len(t, s.simulator.Ledger(), 1, "a repetition is the same payment")
+}
+
+// failures are what can go wrong with a call that moves money, and what has to be
+// told of it.
+var failures = map[string]struct {
+	verdict psp.Verdict
+	moved   int
+}{
+	"error_before": {psp.InDoubt, 0},
+	"error_after":  {psp.InDoubt, 1},
+	"drop_after":   {psp.InDoubt, 1},
+	"decline":      {psp.Terminal, 0},
+}
+
+func failedCharges(t *testing.T, a Adapter) {
+	for fault, want := range failures {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			s := a.setup(t)
+			s.arm(t, "charge", fault)
+			told := s.Charge(t.Context(), s.charge)
+			require.Equal(t, want.verdict, told.Verdict, "%+v", told)
+			require.Len(t, s.simulator.Ledger(), want.moved)
+
+			asked := s.Query(t.Context(), s.trade)
+			switch {
+			case want.moved == 1:
+				require.Equal(t, psp.Succeeded, asked.Verdict, "%+v", asked)
+			case want.verdict == psp.Terminal:
+				require.Contains(t, []psp.Verdict{psp.Terminal, psp.NotFound}, asked.Verdict, "%+v", asked)
+				s.renumber()
+			default:
+				require.Equal(t, psp.NotFound, asked.Verdict, "%+v", asked)
+			}
+			retry := s.Charge(t.Context(), s.charge)
+			if retry.Barred && retry.Spent {
+				s.renumber()
+				retry = s.Charge(t.Context(), s.charge)
+			}
+			require.Contains(t, good, retry.Verdict)
+			require.Len(t, s.simulator.Ledger(), 1, "one payment in the end, however often it is tried")
+		})
+	}
+}
+
+func failedQueries(t *testing.T, a Adapter) {
+	s := a.paid(t)
+	for _, fault := range []string{"error_before", "error_after", "drop_after"} {
+		s.arm(t, "query", fault)
+		require.Equal(t, psp.InDoubt, s.Query(t.Context(), s.trade).Verdict, fault)
+	}
+	require.Equal(t, psp.Succeeded, s.Query(t.Context(), s.trade).Verdict)
+}
+
+func lateAnswer(t *testing.T, a Adapter) {
+	s := a.setup(t)
+	require.NoError(t, s.simulator.Arm(pspsim.Fault{Provider: s.Name(), Op: "charge", Fault: "delay", DelayMS: 60_000}))
+	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	defer cancel()
+	told := s.Charge(ctx, s.charge)
+	require.Equal(t, psp.InDoubt, told.Verdict, "%+v", told)
+	require.ErrorIs(t, told.Err, context.DeadlineExceeded)
+}
+
+// What was never sent moved nothing; a question that was never sent tells
+// nothing.
+func neverSent(t *testing.T, a Adapter) {
+	s := a.paid(t)
+	s.trade.TradeNo = s.Query(t.Context(), s.trade).TradeNo
+	s.cut()
+	for _, told := range []psp.Result{s.Charge(t.Context(), s.charge), s.Refund(t.Context(), s.refund("r1", 1))} {
+		require.Equal(t, psp.Transient, told.Verdict, "%+v", told)
+		require.ErrorIs(t, told.Err, psp.ErrUnsent)
+	}
+	require.Equal(t, psp.InDoubt, s.Query(t.Context(), s.trade).Verdict)
+	require.Equal(t, psp.InDoubt, s.QueryRefund(t.Context(), s.refund("r1", 1)).Verdict)
+}
+
+func refunds(t *testing.T, a Adapter) {
+	s := a.paid(t)
+	require.Equal(t, psp.NotFound, s.QueryRefund(t.Context(), s.refund("r1", 300)).Verdict)
+	for _, id := range []string{"r1", "r1", "r2"} {
+		told := s.Refund(t.Context(), s.refund(id, 300))
+		require.Contains(t, good, told.Verdict, "%+v", told)
+		asked := s.QueryRefund(t.Context(), s.refund(id, 300))
+		require.Equal(t, psp.Succeeded, asked.Verdict, "%+v", asked)
+	}
+	require.Len(t, s.simulator.Ledger(), 3, "equal numbers are one refund")
+	// Some refuse the number for good, others say that it has given back another amount.
+	require.Contains(t, []psp.Verdict{psp.Terminal, psp.InDoubt}, s.Refund(t.Context(), s.refund("r1", 100)).Verdict,
+		"the same number over another amount")
+	require.Equal(t, psp.Terminal, s.Refund(t.Context(), s.refund("r3", 401)).Verdict, "more than is left")
+	require.Len(t, s.simulator.Ledger(), 3)
+}
+
+func failedRefunds(t *testing.T, a Adapter) {
+	for fault, want := range failures {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			s := a.paid(t)
+			s.arm(t, "refund", fault)
+			told := s.Refund(t.Context(), s.refund("r1", 300))
+			require.Equal(t, want.verdict, told.Verdict, "%+v", told)
+			require.Len(t, s.simulator.Ledger(), 1+want.moved)
+
+			s.arm(t, "query", "error_before")
+			require.Equal(t, psp.InDoubt, s.QueryRefund(t.Context(), s.refund("r1", 300)).Verdict)
+			asked := s.QueryRefund(t.Context(), s.refund("r1", 300))
+			if want.moved == 1 {
+				require.Equal(t, psp.Succeeded, asked.Verdict, "%+v", asked)
+			} else {
+				require.Equal(t, psp.NotFound, asked.Verdict, "%+v", asked)
+			}
+			if want.verdict != psp.Terminal {
+				retry := s.Refund(t.Context(), s.refund("r1", 300))
+				if retry.Replayed {
+					require.Equal(t, psp.InDoubt, retry.Verdict)
+					require.Len(t, s.simulator.Ledger(), 1+want.moved, "a stored error starts nothing")
+					return
+				}
+				require.Contains(t, good, retry.Verdict)
+				require.Len(t, s.simulator.Ledger(), 2, "one refund in the end, however often it is tried")
+			}
+		})
+	}
+}
+
+// FF-48: a refund that the merchant's balance is too low for is made once, under
+// the same number, when there is money again.
+func refundWithoutBalance(t *testing.T, a Adapter) {
+	s := a.paid(t)
+	s.arm(t, "refund", "low_balance")
+	told := s.Refund(t.Context(), s.refund("r1", 300))
+	require.Contains(t, []psp.Verdict{psp.Terminal, psp.Transient, psp.Pending}, told.Verdict, "%+v", told)
+	if a.SameNumber {
+		require.True(t, told.Again, "a new number may refund twice: %+v", told)
+	}
+	require.Len(t, s.simulator.Ledger(), 1)
+	again := s.Refund(t.Context(), s.refund("r1", 300))
+	require.Contains(t, good, again.Verdict, "%+v", again)
+	require.Eventually(t, func() bool {
+		return s.QueryRefund(t.Context(), s.refund("r1", 300)).Verdict == psp.Succeeded
+	}, time.Minute, 10*time.Millisecond)
+	require.Len(t, s.simulator.Ledger(), 2)
+}
+
+func refundOfNothing(t *testing.T, a Adapter) {
+	s := a.setup(t)
+	told := s.Refund(t.Context(), s.refund("r1", 300))
+	require.Contains(t, []psp.Verdict{psp.Terminal, psp.Transient, psp.InDoubt}, told.Verdict, "%+v", told)
+	require.Contains(t, []psp.Verdict{psp.NotFound, psp.InDoubt}, s.QueryRefund(t.Context(), s.refund("r1", 300)).Verdict)
+	require.Empty(t, s.simulator.Ledger())
+}
+
+// RequireRefusal wants the error of a Validate to name a field of the request; with
+// no field, it wants no error.
+func RequireRefusal(t *testing.T, err error, field string) {
+	t.Helper()
+	if field == "" {
+		require.NoError(t, err)
+		return
+	}
+	var refused *psp.FieldError
+	require.ErrorAs(t, err, &refused)
+	require.Equal(t, field, refused.Field)
+}

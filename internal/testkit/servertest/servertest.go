@@ -1,0 +1,27 @@
+// Package servertest builds a payment server for a test, with the constructor and the pool that payonce serve uses.
+package servertest
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/server"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+)
+
+// New returns a server whose shared account has the given providers, and its pool. No background work runs.
+func New(t testing.TB, url string, providers []psp.Provider, config server.Config, log *slog.Logger) (*server.Server, *pgxpool.Pool) {
+	t.Helper()
+	config.AllowUnlisted = pgtest.OnCitus()
+	pool, err := server.OpenPool(t.Context(), url, config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	served, err := server.New(t.Context(), pool, merchants.Set{"": {Providers: providers}}, config, log)
+	require.NoError(t, err)
+	return served, pool
+}

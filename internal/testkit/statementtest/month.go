@@ -1,0 +1,52 @@
+package statementtest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+// Month is the month of Noon, with every statement imported.
+type Month struct {
+	// Cases are the planted ones, as OpenCases lists them.
+	Cases []string
+	// Corrected is a file that fixes one wrong amount, which has an open case of its own.
+	Corrected []byte
+}
+
+// RunMonth simulates daily sales with coupons, a conversion, a failed debit, a quiet day,
+// another program on the accounts, a wrong file and one real difference per provider.
+func (s *Shop) RunMonth() Month {
+	s.T.Helper()
+	const quietDay, days = 9, 30
+	first := 1 - Noon.Day()
+	for _, provider := range slices.Sorted(maps.Keys(Currencies)) {
+		for day := 1; day <= days; day++ {
+			if day != quietDay {
+				s.Pay(provider, fmt.Sprint("tea", day), int64(10_000+day%7*5000), Noon.AddDate(0, 0, first+day-1), true)
+			}
+		}
+		s.Refund(provider, "teareturn", s.Pay(provider, "teareturn", 8000, Noon, true), 3000)
+		_, err := s.Simulator.Pay(pspsim.Payment{Provider: provider, OutTradeNo: "coffee1", Amount: 900, Currency: Currencies[provider], At: Noon})
+		require.NoError(s.T, err)
+	}
+	s.Differ("alipay", "tea7", "coupon")
+	s.Differ("wechat", "tea7", "coupon")
+	s.Differ("stripe", "tea7", "converted")
+	failed := s.Pay("stripe", "teadebit", 7000, Noon, true)
+	s.Differ("stripe", "teadebit", "debit_failed")
+	month := Month{Cases: []string{
+		s.Plant("alipay", "teaplanted", "refunded"), s.Plant("wechat", "teaplanted", "missing"),
+		s.Plant("stripe", "teaplanted", "disputed"), s.Plant("2c2p", "teaplanted", "unknown"),
+	}}
+	s.Commit()
+	s.Exec("UPDATE payments.movements SET status = 'failed', updated_at = (updated_at AT TIME ZONE 'UTC' + interval '1 day') AT TIME ZONE 'UTC' WHERE movement_id = $1", failed)
+	month.Corrected = s.Download("2c2p", Noon.AddDate(0, 0, first+2))
+	s.Differ("2c2p", "tea3", "amount")
+	s.ImportDays(first, days)
+	return month
+}

@@ -1,0 +1,92 @@
+//go:build slow
+
+package testenv_test
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/apikeys"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/testenv"
+)
+
+// A server is paused while the database claims the key for it, and goes on when the
+// lease is long over and the buyer has paid in another way: it charges nobody.
+func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
+	t.Parallel()
+	simulator, db, dir := newSimulator(t), pgtest.New(t), t.TempDir()
+	db.WaitForLocks(t)
+	owner := db.Conn(t)
+	require.NoError(t, apikeys.Store(t.Context(), owner, "sk_test", "merchant", ""))
+	binary, err := testenv.Build(t.Context(), dir)
+	require.NoError(t, err)
+	start := func(name string) *testenv.Server {
+		server, err := testenv.NewServer(t.Context(), testenv.ServerOptions{
+			Binary: binary, Args: []string{"serve", "--lease", "11s", "--provider-deadline", "1s"}, Dir: dir, Name: name,
+			Environment: append(simulator.Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+db.AppURL),
+		})
+		require.NoError(t, err)
+		t.Cleanup(server.Kill)
+		require.NoError(t, server.Start(t.Context()))
+		return server
+	}
+	paused, other := start("paused"), start("other")
+	exec := func(sql string) {
+		_, err := owner.Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	holds := func(condition string) func() bool {
+		return func() bool {
+			var found bool
+			return owner.QueryRow(t.Context(), "SELECT EXISTS ("+condition+")").Scan(&found) == nil && found
+		}
+	}
+
+	created := func(path, body string) {
+		require.Eventually(t, func() bool { return post(t, other, path, body) == http.StatusCreated }, time.Minute, time.Millisecond)
+	}
+	created("/v1/orders", `{"order_id":"order-1","amount":1000,"currency":"CNY"}`)
+	exec("BEGIN")
+	exec("SELECT FROM payments.orders FOR UPDATE")
+	answer := make(chan int, 1)
+	go func() {
+		answer <- post(t, paused, "/v1/charges",
+			`{"order_id":"order-1","provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"CNY"}`)
+	}()
+	require.Eventually(t, holds("SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"), time.Minute, time.Millisecond)
+	paused.Pause()
+	exec("COMMIT")
+	require.Eventually(t, holds("SELECT FROM payments.charges WHERE status = 'in_doubt'"), time.Minute, 100*time.Millisecond)
+	// The pause also outlasts the in-flight window.
+	exec("UPDATE payments.movements SET sent_at = sent_at - interval '1 hour', due_at = now()")
+	require.Eventually(t, holds("SELECT FROM payments.charges WHERE failure_kind = 'unsent'"), time.Minute, 100*time.Millisecond)
+	created("/v1/charges", `{"order_id":"order-1","provider":"alipay","amount":1000,"currency":"CNY"}`)
+	paused.Continue()
+	require.Contains(t, []int{http.StatusConflict, http.StatusServiceUnavailable}, <-answer)
+	require.Len(t, simulator.Ledger(), 1)
+}
+
+// post sends a request with a key of its own and tells the status, 0 for an error.
+func post(t *testing.T, server *testenv.Server, path, body string) int {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL()+path, strings.NewReader(body))
+	if err != nil {
+		return 0
+	}
+	request.Header.Set("Authorization", "Bearer sk_test")
+	request.Header.Set("Idempotency-Key", server.Name()+path)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return 0
+	}
+	defer func() { _ = response.Body.Close() }()
+	_, _ = io.Copy(io.Discard, response.Body)
+	return response.StatusCode
+}

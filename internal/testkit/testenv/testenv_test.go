@@ -1,0 +1,142 @@
+//go:build slow
+
+package testenv_test
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/testenv"
+)
+
+func TestMain(m *testing.M) { pgtest.Main(m) }
+
+var simulatorKeys = sync.OnceValues(pspsim.NewKeys)
+
+func newSimulator(t *testing.T) *testenv.Simulator {
+	t.Helper()
+	keys, err := simulatorKeys()
+	require.NoError(t, err)
+	simulator, err := testenv.NewSimulator(t.Context(), keys, "http://"+freeport.Closed())
+	require.NoError(t, err)
+	t.Cleanup(simulator.Close)
+	return simulator
+}
+
+// Every provider is on the stage.
+func TestEnvironmentConfiguresEveryProvider(t *testing.T) {
+	t.Parallel()
+	given := map[string]string{}
+	for _, variable := range newSimulator(t).Environment("http://" + freeport.Closed()) {
+		name, value, ok := strings.Cut(variable, "=")
+		require.True(t, ok)
+		given[name] = value
+	}
+	all, err := providers.Configured(func(name string) string { return given[name] }, nil)
+	require.NoError(t, err)
+	keys, err := simulatorKeys()
+	require.NoError(t, err)
+	registered, err := providers.Configured(keys.Configure("http://"+freeport.Closed(), "http://"+freeport.Closed()), nil)
+	require.NoError(t, err)
+	require.Len(t, all, len(registered))
+}
+
+func newServer(t *testing.T, args ...string) *testenv.Server {
+	t.Helper()
+	dir := t.TempDir()
+	binary, err := testenv.Build(t.Context(), dir)
+	require.NoError(t, err)
+	server, err := testenv.NewServer(t.Context(), testenv.ServerOptions{
+		Binary: binary, Args: args, Dir: dir, Name: "server",
+		Environment: append(newSimulator(t).Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+pgtest.New(t).AppURL),
+	})
+	require.NoError(t, err)
+	t.Cleanup(server.Kill)
+	return server
+}
+
+// answers tells whether the server is ready, asked once.
+func answers(t *testing.T, server *testenv.Server, within time.Duration) bool {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), within)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL()+"/readyz", nil)
+	require.NoError(t, err)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return false
+	}
+	require.NoError(t, response.Body.Close())
+	return response.StatusCode == http.StatusOK
+}
+
+func TestServerIsPausedKilledAndStopped(t *testing.T) {
+	t.Parallel()
+	server := newServer(t, "serve")
+	ready := func() {
+		t.Helper()
+		require.Eventually(t, func() bool { return answers(t, server, time.Minute) }, time.Minute, time.Millisecond)
+	}
+	require.NoError(t, server.Start(t.Context()))
+	require.NoError(t, server.Start(t.Context()), "it runs already")
+	ready()
+	server.Pause()
+	require.Eventually(t, func() bool { return !answers(t, server, 200*time.Millisecond) }, time.Minute, time.Millisecond,
+		"what was on its way when the signal was sent may still be answered")
+	server.Continue()
+	ready()
+	server.Pause()
+	server.Kill()
+	require.False(t, answers(t, server, time.Minute))
+	require.NoError(t, server.Start(t.Context()), "on the same address")
+	ready()
+	server.Pause()
+	require.NoError(t, server.Stop(), "a paused one goes on to stop")
+	require.False(t, answers(t, server, time.Minute))
+	require.NoError(t, server.Stop())
+}
+
+func TestServerThatEndsAtOnceSaysWhy(t *testing.T) {
+	t.Parallel()
+	server := newServer(t, "serve", "--lease", "1s")
+	err := server.Start(t.Context())
+	require.ErrorContains(t, err, "--lease is 1s, but must be at least")
+}
+
+func TestMailboxDropsASecondDelivery(t *testing.T) {
+	t.Parallel()
+	mailbox, err := testenv.NewMailbox(t.Context())
+	require.NoError(t, err)
+	t.Cleanup(mailbox.Close)
+	deliver := func(id string) int {
+		body := strings.NewReader(`{"order_id":"o1","kind":"order_confirmation"}`)
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, mailbox.URL(), body)
+		require.NoError(t, err)
+		if id != "" {
+			request.Header.Set("Idempotency-Key", id)
+		}
+		response, err := http.DefaultClient.Do(request)
+		require.NoError(t, err)
+		require.NoError(t, response.Body.Close())
+		return response.StatusCode
+	}
+	mailbox.LoseAnswers(1)
+	require.Equal(t, http.StatusBadGateway, deliver("1"))
+	require.Equal(t, http.StatusNoContent, deliver("1"))
+	require.Equal(t, http.StatusNoContent, deliver("2"))
+	require.Len(t, mailbox.Mails(), 2)
+	deliver("")
+	deliver("")
+	require.Len(t, mailbox.Mails(), 4, "without an id nobody can tell")
+	require.Equal(t, 5, mailbox.Deliveries())
+}
