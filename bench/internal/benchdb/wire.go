@@ -2,109 +2,54 @@ package benchdb
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
-	"net"
-	"sync"
 	"time"
 
 	"github.com/payonce/payonce/bench/internal/load"
+	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
-// Wire forwards TCP connections and holds each piece of data back, half of a
-// round trip in each direction, as a network would.
-type Wire struct {
-	listener net.Listener
-	to       string
-	delay    time.Duration
-	mu       sync.Mutex
-	open     map[net.Conn]struct{}
-	running  sync.WaitGroup
-}
-
-// piece is data on its way.
-type piece struct {
-	data []byte
-	due  time.Time
-}
-
-// StartWire starts forwarding to an address with an added round trip.
-func StartWire(ctx context.Context, to string, roundTrip time.Duration) (*Wire, error) {
-	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, fmt.Errorf("listen for the delayed connections: %w", err)
-	}
-	w := &Wire{listener: listener, to: to, delay: roundTrip / 2, open: map[net.Conn]struct{}{}}
-	w.running.Go(func() { w.accept(ctx) })
-	return w, nil
-}
-
-// Address is where the delayed server is reached.
-func (w *Wire) Address() string { return w.listener.Addr().String() }
+// Wire is a relay with the delay of a network.
+type Wire struct{ *relay.Relay }
 
 // Close ends all connections.
-func (w *Wire) Close() error {
-	err := w.listener.Close()
-	w.mu.Lock()
-	for conn := range w.open {
-		_ = conn.Close()
-	}
-	w.mu.Unlock()
-	w.running.Wait()
-	return err
+func (w Wire) Close() error {
+	w.Relay.Close()
+	return nil
 }
 
-func (w *Wire) accept(ctx context.Context) {
-	dialer := net.Dialer{Timeout: 10 * time.Second}
-	for {
-		near, err := w.listener.Accept()
-		if err != nil {
-			return
-		}
-		far, err := dialer.DialContext(ctx, "tcp", w.to)
-		if err != nil {
-			_ = near.Close()
-			continue
-		}
-		w.mu.Lock()
-		w.open[near], w.open[far] = struct{}{}, struct{}{}
-		w.mu.Unlock()
-		w.running.Go(func() { w.carry(far, near) })
-		w.running.Go(func() { w.carry(near, far) })
-	}
+// StartWire forwards connections to an address, and delays their data by half of a round trip in each direction.
+func StartWire(ctx context.Context, to string, roundTrip time.Duration) (Wire, error) {
+	delayed := func(to io.Writer, from io.Reader) (int64, error) { return copyDelayed(to, from, roundTrip/2) }
+	link, err := relay.Intercept(ctx, func() (relay.Copier, relay.Copier) { return delayed, delayed }, to)
+	return Wire{link}, err
 }
 
-// carry moves data in one direction: reading goes on while earlier pieces are
-// still on their way, so that the delay does not limit the throughput.
-func (w *Wire) carry(to, from net.Conn) {
+// copyDelayed goes on reading while earlier pieces wait, so that the delay does not limit the throughput.
+func copyDelayed(to io.Writer, from io.Reader, delay time.Duration) (written int64, err error) {
+	type piece struct {
+		data []byte
+		due  time.Time
+	}
 	pieces := make(chan piece, 1024)
-	w.running.Go(func() {
+	go func() {
 		defer close(pieces)
 		for {
 			buffer := make([]byte, 16<<10)
 			n, err := from.Read(buffer)
-			if n > 0 {
-				pieces <- piece{data: buffer[:n], due: time.Now().Add(w.delay)}
-			}
 			if err != nil {
 				return
 			}
+			pieces <- piece{buffer[:n], time.Now().Add(delay)}
 		}
-	})
-	var failed error
+	}()
 	for p := range pieces {
-		if failed != nil {
-			continue // the reader must not be left waiting
-		}
-		load.Sleep(p.due)
-		if _, failed = to.Write(p.data); failed != nil {
-			_ = from.Close()
-		}
-	}
-	if closer, ok := to.(interface{ CloseWrite() error }); ok {
-		if err := closer.CloseWrite(); err != nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, io.EOF) {
-			_ = to.Close()
+		if err == nil { // After an error, the loop only keeps the reader from blocking.
+			load.Sleep(p.due)
+			var n int
+			n, err = to.Write(p.data)
+			written += int64(n)
 		}
 	}
+	return written, err
 }

@@ -1,40 +1,52 @@
-// Package relay forwards TCP connections, and imitates a host that loses power: its open connections
-// stay open and silent for ever, while new ones reach its successor.
+// Package relay forwards TCP connections for tests. It balances them over servers, lets a test observe, delay or
+// cut their data, and imitates a host that loses power.
 package relay
 
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
-// Relay listens on loopback and forwards each connection to one address.
+// Copier carries one direction of a connection until its source ends, as io.Copy does. An error cuts the connection.
+type Copier func(to io.Writer, from io.Reader) (int64, error)
+
+// Relay listens on loopback and hands connections to its upstreams in turn, skipping those that refuse them.
 type Relay struct {
-	listener net.Listener
-	upstream atomic.Pointer[string]
+	listener  net.Listener
+	upstreams []string
+	accepted  atomic.Uint64
 	// epoch counts the calls of Silence. A connection forwards only during the epoch in which it was opened.
 	epoch atomic.Int64
 	stop  context.CancelFunc
 }
 
-// Start forwards connections to upstream until Close.
-func Start(ctx context.Context, upstream string) (*Relay, error) {
+// Start forwards connections unchanged until Close. An upstream is host:port, or the path of a Unix socket.
+func Start(ctx context.Context, upstreams ...string) (*Relay, error) {
+	return Intercept(ctx, func() (Copier, Copier) { return io.Copy, io.Copy }, upstreams...)
+}
+
+// Intercept is Start with the caller's own copiers. It calls newCopiers once for each connection.
+func Intercept(ctx context.Context, newCopiers func() (requests, responses Copier), upstreams ...string) (*Relay, error) {
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, fmt.Errorf("start a relay: %w", err)
 	}
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
-	r := &Relay{listener: listener, stop: stop}
-	r.Redirect(upstream)
+	r := &Relay{listener: listener, upstreams: upstreams, stop: stop}
 	go func() {
 		for {
 			client, err := listener.Accept()
 			if err != nil {
 				return
 			}
-			go r.forward(ctx, client)
+			requests, responses := newCopiers()
+			go r.forward(ctx, client, requests, responses)
 		}
 	}()
 	return r, nil
@@ -43,10 +55,7 @@ func Start(ctx context.Context, upstream string) (*Relay, error) {
 // Address is where the relay listens.
 func (r *Relay) Address() string { return r.listener.Addr().String() }
 
-// Redirect sends new connections to another address. Open ones stay where they are.
-func (r *Relay) Redirect(upstream string) { r.upstream.Store(&upstream) }
-
-// Silence makes every open connection drop its data. The client is never told.
+// Silence makes every open connection drop its data for ever, without telling the client. New connections work.
 func (r *Relay) Silence() { r.epoch.Add(1) }
 
 // Close ends all connections.
@@ -55,39 +64,77 @@ func (r *Relay) Close() {
 	r.stop()
 }
 
-func (r *Relay) forward(ctx context.Context, client net.Conn) {
-	defer func() { _ = client.Close() }()
+func (r *Relay) forward(ctx context.Context, client net.Conn, requests, responses Copier) {
 	epoch := r.epoch.Load()
-	server, err := (&net.Dialer{}).DialContext(ctx, "tcp", *r.upstream.Load())
-	if err != nil {
+	isLive := func() bool { return r.epoch.Load() == epoch }
+	server := r.dial(ctx)
+	if server == nil {
+		_ = client.Close()
 		return
 	}
 	closeBoth := func() { _, _ = client.Close(), server.Close() }
+	defer closeBoth()
 	defer context.AfterFunc(ctx, closeBoth)()
-	isSilent := func() bool { return r.epoch.Load() != epoch }
-	var directions sync.WaitGroup
-	directions.Go(func() {
-		copyUnless(isSilent, server, client)
-		closeBoth()
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		// A client that has finished sending may still wait for its response.
+		if _, err := requests(gate{server, isLive}, client); err != nil || server.CloseWrite() != nil {
+			closeBoth()
+		}
 	})
-	if copyUnless(isSilent, client, server); !isSilent() {
+	if _, _ = responses(gate{client, isLive}, server); isLive() {
 		closeBoth()
 	}
-	directions.Wait()
+	sending.Wait()
 }
 
-// copyUnless copies until either side fails, and discards what it reads while isSilent is true.
-func copyUnless(isSilent func() bool, to, from net.Conn) {
-	buffer := make([]byte, 32<<10)
-	for {
-		n, err := from.Read(buffer)
-		if n > 0 && !isSilent() {
-			if _, err := to.Write(buffer[:n]); err != nil {
-				return
-			}
+// socket is a TCP or Unix connection.
+type socket interface {
+	net.Conn
+	CloseWrite() error
+}
+
+// dial returns nil if no upstream accepts the connection.
+func (r *Relay) dial(ctx context.Context) socket {
+	dialer := net.Dialer{Timeout: 10 * time.Second}
+	first, count := r.accepted.Add(1), uint64(len(r.upstreams))
+	for i := range count {
+		network, address := "tcp", r.upstreams[(first+i)%count]
+		if strings.HasPrefix(address, "/") {
+			network = "unix"
 		}
-		if err != nil {
-			return
+		if server, err := dialer.DialContext(ctx, network, address); err == nil {
+			return server.(socket)
 		}
 	}
+	return nil
+}
+
+// gate discards what is written while isOpen is false.
+type gate struct {
+	to     io.Writer
+	isOpen func() bool
+}
+
+func (g gate) Write(data []byte) (int, error) {
+	if !g.isOpen() {
+		return len(data), nil
+	}
+	return g.to.Write(data)
+}
+
+// Inspect returns a Copier that calls check before it forwards each piece of data. An error cuts the connection instead.
+func Inspect(check func() error) Copier {
+	return func(to io.Writer, from io.Reader) (int64, error) {
+		return io.Copy(to, io.TeeReader(from, inspector(check)))
+	}
+}
+
+type inspector func() error
+
+func (check inspector) Write(data []byte) (int, error) {
+	if err := check(); err != nil {
+		return 0, err
+	}
+	return len(data), nil
 }

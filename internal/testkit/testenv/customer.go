@@ -170,7 +170,7 @@ func (s *Stage) Cancel(ctx context.Context, orderID string, each, patience time.
 func (s *Stage) send(ctx context.Context, method, path, key, body string, within time.Duration) Answer {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, s.balancer.url()+path, strings.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+s.balancer.Address()+path, strings.NewReader(body))
 	if err != nil {
 		panic(err) // our own address
 	}

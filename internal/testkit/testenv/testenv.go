@@ -20,6 +20,7 @@ import (
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/relay"
 	"github.com/payonce/payonce/migrations"
 )
 
@@ -45,7 +46,7 @@ type Stage struct {
 	Mailbox   *Mailbox
 	Servers   []*Server
 
-	balancer *balancer
+	balancer *relay.Relay
 	client   *http.Client
 
 	mu       sync.Mutex
@@ -71,10 +72,10 @@ func (s *Stage) open(ctx context.Context, options Options) error {
 			return err
 		}
 	}
-	if s.balancer, err = newBalancer(ctx, addresses); err != nil {
+	if s.balancer, err = relay.Start(ctx, addresses...); err != nil {
 		return err
 	}
-	if s.Simulator, err = NewSimulator(ctx, options.Keys, s.balancer.url()); err != nil {
+	if s.Simulator, err = NewSimulator(ctx, options.Keys, "http://"+s.balancer.Address()); err != nil {
 		return err
 	}
 	if s.Mailbox, err = NewMailbox(ctx); err != nil {
@@ -83,7 +84,7 @@ func (s *Stage) open(ctx context.Context, options Options) error {
 	for i, address := range addresses {
 		server, err := NewServer(ctx, ServerOptions{
 			Binary: options.Binary, Args: options.Args, Address: address, Dir: options.Dir, Name: fmt.Sprintf("%s-%d", options.Name, i),
-			Environment: append(s.Simulator.Environment(s.balancer.url()),
+			Environment: append(s.Simulator.Environment("http://"+s.balancer.Address()),
 				"PAYONCE_DATABASE_URL="+options.DatabaseURL(i), "PAYONCE_OUTBOX_URL="+s.Mailbox.URL()),
 		})
 		if err != nil {
@@ -104,7 +105,7 @@ func (s *Stage) Close() {
 		server.Kill()
 	}
 	if s.balancer != nil {
-		s.balancer.close()
+		s.balancer.Close()
 	}
 	if s.Mailbox != nil {
 		s.Mailbox.Close()
