@@ -113,6 +113,8 @@ func (r *running) charge(provider, key, orderID string) int {
 	_, err := r.conn.Exec(r.t.Context(), `DO $do$ BEGIN
 		CREATE FUNCTION public.defer_query() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.due_at := now() + '1 hour'; RETURN NEW; END $$;
 		CREATE TRIGGER defer_query BEFORE INSERT ON payments.movements FOR EACH ROW WHEN (NEW.kind = 'charge') EXECUTE FUNCTION public.defer_query();
+		CREATE TRIGGER defer_next_query BEFORE UPDATE ON payments.movements FOR EACH ROW
+			WHEN (NEW.kind = 'charge' AND 'in_doubt' IN (OLD.status, NEW.status) AND NEW.due_at > clock_timestamp()) EXECUTE FUNCTION public.defer_query();
 		EXCEPTION WHEN duplicate_function THEN NULL; END $do$`)
 	require.NoError(r.t, err)
 	method := map[string]string{"wechat": `"method":"native",`}[provider]
@@ -124,9 +126,6 @@ func (r *running) charge(provider, key, orderID string) int {
 // server would ask again by itself in two seconds; it is made to wait.
 func (r *running) inDoubt(key, orderID string) {
 	r.t.Helper()
-	_, err := r.conn.Exec(r.t.Context(), `CREATE OR REPLACE FUNCTION payments.schedule_query(p_attempt payments.movements, p_in_flight_window interval DEFAULT NULL)
-		RETURNS timestamptz LANGUAGE sql AS $$ SELECT now() + '1 hour' WHERE p_attempt.status NOT IN ('succeeded', 'failed') $$`)
-	require.NoError(r.t, err)
 	require.NoError(r.t, r.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "charge", Fault: "drop_after"}))
 	require.NoError(r.t, r.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "drop_after"}))
 	status := r.charge("alipay", key, orderID)

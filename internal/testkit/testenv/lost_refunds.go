@@ -2,10 +2,5 @@ package testenv
 
 // ShortenLostRefundWaitSQL makes refunds wait 20 seconds after a loss of commits instead of ten minutes, so that a run in
 // real time can see them go out. That is still several times the longest delay of a simulated provider.
-const ShortenLostRefundWaitSQL = `DO $$
-DECLARE
-    v_definition text := pg_get_functiondef('payments.find_lost_refund_wait'::regproc);
-BEGIN
-    ASSERT strpos(v_definition, '10 minutes') > 0, 'the wait to be shortened was not found';
-    EXECUTE replace(v_definition, '10 minutes', '20 seconds');
-END $$`
+// Unlike a setting of the database, a setting of the function also reaches open connections and Citus workers.
+const ShortenLostRefundWaitSQL = `ALTER FUNCTION payments.find_lost_refund_wait(payments.movements) SET payonce.test_lost_refund_wait = '20s'`
