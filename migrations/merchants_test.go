@@ -1,7 +1,6 @@
 package migrations_test
 
 import (
-	"os"
 	"testing"
 	"testing/fstest"
 
@@ -16,12 +15,9 @@ import (
 // The first upgrade fails after its online steps, and a released server goes on writing.
 func TestUpgradeGivesEveryRowItsMerchant(t *testing.T) {
 	t.Parallel()
-	for _, dump := range []string{"schema3.sql", "schema7.sql"} {
-		db := pgtest.Empty(t)
-		text, err := os.ReadFile("../internal/suites/upgrade/testdata/" + dump)
-		require.NoError(t, err)
-		_, err = db.Conn(t).Exec(t.Context(), string(text))
-		require.NoError(t, err)
+	for _, release := range upgrade.Releases[:2] {
+		db, dump := pgtest.Empty(t), release.Name()
+		require.NoError(t, release.Restore(t.Context(), db.Conn(t)))
 		conn, server := db.Conn(t), db.AppConn(t)
 		createOrder := func(merchant string) {
 			_, err := server.Exec(t.Context(), `SELECT payments.create_order($1, 'k', 'POST /v1/orders', sha256('x'), 'of-' || $1, 100, 'CNY',
@@ -29,7 +25,7 @@ func TestUpgradeGivesEveryRowItsMerchant(t *testing.T) {
 			require.NoError(t, err, "%s: %s", dump, merchant)
 		}
 		createOrder("before")
-		_, err = conn.Exec(t.Context(), `INSERT INTO payments.journal (order_id, event, at) SELECT 'of-before', 'notified', now() FROM generate_series(1, 2500)`)
+		_, err := conn.Exec(t.Context(), `INSERT INTO payments.journal (order_id, event, at) SELECT 'of-before', 'notified', now() FROM generate_series(1, 2500)`)
 		require.NoError(t, err)
 		broken := upgrade.Copy(sql.Files)
 		broken["payments/zzz.sql"] = &fstest.MapFile{Data: []byte("SELECT 1 / 0;")}

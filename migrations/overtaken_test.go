@@ -3,7 +3,6 @@
 package migrations_test
 
 import (
-	"os"
 	"slices"
 	"testing"
 	"testing/fstest"
@@ -100,12 +99,9 @@ func TestCallsUnderWay(t *testing.T) {
 func callsUnderWay(t *testing.T, known knows) {
 	t.Helper()
 	db := pgtest.Empty(t)
-	dump, err := os.ReadFile("../internal/suites/upgrade/testdata/schema3.sql")
-	require.NoError(t, err)
 	admin := db.Conn(t)
-	_, err = admin.Exec(t.Context(), string(dump))
-	require.NoError(t, err)
-	_, err = admin.Exec(t.Context(), "SELECT pg_advisory_lock(42)")
+	require.NoError(t, upgrade.Releases[0].Restore(t.Context(), admin))
+	_, err := admin.Exec(t.Context(), "SELECT pg_advisory_lock(42)")
 	require.NoError(t, err)
 
 	// A server prepares all its statements in order, and this one first.

@@ -5,7 +5,6 @@ package sharding
 import (
 	"encoding/json"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -99,7 +98,7 @@ func TestReleasedDumpIsUpgradedDistributedAndUsed(t *testing.T) {
 
 // replayRecorded repeats the requests for which the released version stored a response.
 func (s *shop) replayRecorded(to *testenv.Server) (count int) {
-	content, err := os.ReadFile("../upgrade/testdata/schema7.json")
+	content, err := upgrade.Releases[1].ReadRecord("json")
 	require.NoError(s.t, err)
 	var calls []struct {
 		request

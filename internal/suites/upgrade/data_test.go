@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -209,7 +208,7 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 // recorded are the requests that the released version answered, by key or path.
 func recorded(t *testing.T, release Release) map[string]call {
 	t.Helper()
-	content, err := os.ReadFile(release.file("json"))
+	content, err := release.ReadRecord("json")
 	require.NoError(t, err)
 	var calls []call
 	require.NoError(t, json.Unmarshal(content, &calls))

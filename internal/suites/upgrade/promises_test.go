@@ -40,7 +40,7 @@ func checkPromises(t *testing.T, release Release) {
 	kept := promises(t, release, program)
 	reads := findVariables(t, program)
 
-	content, err := os.ReadFile(release.file("txt"))
+	content, err := os.ReadFile("testdata/" + release.Name() + ".txt")
 	require.NoError(t, err)
 	promised := strings.Split(strings.TrimSpace(string(content)), "\n")
 	require.Greater(t, len(promised), 1000)

@@ -3,7 +3,10 @@
 package upgrade
 
 import (
+	"bytes"
+	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -59,10 +62,18 @@ func TestRecordData(t *testing.T) {
 	dump, err := exec.CommandContext(t.Context(), "pg_dump", "--inserts", "--no-owner", "--dbname="+r.db.URL).Output()
 	require.NoError(t, err)
 	dump = regexp.MustCompile(`(?m)^\\.*\n`).ReplaceAll(dump, nil) // psql commands
-	require.NoError(t, os.WriteFile(release.file("sql"), dump, 0o600))
+	r.writeRecord("sql", dump)
 	responses, err := json.MarshalIndent(r.calls, "", " ")
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(release.file("json"), append(responses, '\n'), 0o600))
+	r.writeRecord("json", responses)
+}
+
+func (r *recorder) writeRecord(extension string, content []byte) {
+	var compressed bytes.Buffer
+	writer := gzip.NewWriter(&compressed)
+	_, err := writer.Write(content)
+	require.NoError(r.t, errors.Join(err, writer.Close()))
+	require.NoError(r.t, os.WriteFile(r.release.file(extension), compressed.Bytes(), 0o600))
 }
 
 // TestRecordNames writes the public names of the newest release. It needs the
@@ -78,7 +89,7 @@ func TestRecordNames(t *testing.T) {
 		names = append(names, "environment "+strings.Trim(name, `"`))
 	}
 	slices.Sort(names)
-	require.NoError(t, os.WriteFile(release.file("txt"), []byte(strings.Join(slices.Compact(names), "\n")+"\n"), 0o600))
+	require.NoError(t, os.WriteFile("testdata/"+release.Name()+".txt", []byte(strings.Join(slices.Compact(names), "\n")+"\n"), 0o600))
 }
 
 func (r *recorder) start() *testenv.Server {

@@ -1,10 +1,13 @@
 package upgrade
 
 import (
+	"cmp"
+	"compress/gzip"
 	"context"
 	"embed"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,8 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Release is a released version. Its record in testdata is a database dump (.sql),
-// the responses that its clients got (.json) and its public names (.txt).
+// Release is a released version.
 type Release struct {
 	Commit string
 	Schema int
@@ -27,17 +29,32 @@ var Releases = []Release{
 	{Commit: "4e63e1b532e249a0b38486a5bb679c3c1f859e85", Schema: 12},
 }
 
-//go:embed testdata/*.sql
-var dumps embed.FS
+//go:embed testdata/*.gz
+var records embed.FS
 
 // Name identifies the release in file and test names.
 func (r Release) Name() string { return fmt.Sprintf("schema%d", r.Schema) }
 
-func (r Release) file(extension string) string { return "testdata/" + r.Name() + "." + extension }
+func (r Release) file(extension string) string {
+	return "testdata/" + r.Name() + "." + extension + ".gz"
+}
+
+// ReadRecord returns the release's database dump ("sql"), or its clients' requests with their responses ("json").
+func (r Release) ReadRecord(extension string) ([]byte, error) {
+	compressed, err := records.Open(r.file(extension))
+	if err != nil {
+		return nil, err
+	}
+	content, err := gzip.NewReader(compressed)
+	if err != nil {
+		return nil, fmt.Errorf("decompress %s: %w", r.file(extension), err)
+	}
+	return io.ReadAll(content)
+}
 
 // Restore loads the release's dump into an empty database.
 func (r Release) Restore(ctx context.Context, conn *pgx.Conn) error {
-	dump, err := dumps.ReadFile(r.file("sql"))
+	dump, err := r.ReadRecord("sql")
 	if err == nil {
 		_, err = conn.Exec(ctx, string(dump))
 	}
@@ -54,7 +71,7 @@ func (r Release) Build(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("find a folder for the released version: %w", err)
 	}
-	dir := filepath.Join(cache, "payonce", "released-"+r.Commit[:12])
+	dir := filepath.Join(cmp.Or(os.Getenv("PAYONCE_CACHE_DIR"), filepath.Join(cache, "payonce")), "released-"+r.Commit[:12])
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
 	}
@@ -84,7 +101,7 @@ func (r Release) build(ctx context.Context, dir string) error {
 	for _, step := range [][]string{
 		{"git", "-C", strings.TrimSpace(string(root)), "archive", "--prefix", "sources/", "--output", archive, r.Commit},
 		{"tar", "-x", "-f", archive, "-C", dir},
-		{"go", "-C", filepath.Join(dir, "sources"), "build", "-buildvcs=false", "-o", dir + string(filepath.Separator), "./cmd/..."},
+		{"go", "-C", filepath.Join(dir, "sources"), "build", "-buildvcs=false", "-ldflags=-w", "-o", dir + string(filepath.Separator), "./cmd/..."},
 	} {
 		output, err := exec.CommandContext(ctx, step[0], step[1:]...).CombinedOutput() //nolint:gosec // our own arguments
 		if err != nil {
