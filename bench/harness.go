@@ -5,27 +5,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/payonce/payonce/bench/internal/load"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
 // harness is a client of an HTTP server.
-type harness struct {
-	client *http.Client
-	url    string
-}
+type harness struct{ client apiclient.Client }
 
 func newHarness(address string) *harness {
-	return &harness{
-		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2048}, Timeout: time.Minute},
-		url:    "http://" + address,
-	}
+	return &harness{apiclient.Client{
+		URL: "http://" + address, APIKey: apiKey, Header: apiclient.JSON,
+		HTTP: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2048}, Timeout: time.Minute},
+	}}
 }
 
 // postNew sends each request with a new key, which is also its order ID.
@@ -69,46 +66,16 @@ func (a answer) expect(err error, status int, replayed string, body []byte) erro
 const busyRetries = 20
 
 func (h *harness) post(ctx context.Context, path, key string, body []byte) (answer, error) {
-	for retry := 0; ; retry++ {
-		got, err := h.postOnce(ctx, path, key, body)
-		if retry == busyRetries || got.status != http.StatusServiceUnavailable || got.retryAfter == "" {
-			return got, err
-		}
-		time.Sleep(time.Second)
-	}
+	patient := *h
+	patient.client.Retry = apiclient.Retry{Times: busyRetries, Pause: time.Second, While: func(got apiclient.Response) bool {
+		return got.Status == http.StatusServiceUnavailable && got.Header.Get("Retry-After") != ""
+	}}
+	return patient.postOnce(ctx, path, key, body)
 }
 
 func (h *harness) postOnce(ctx context.Context, path, key string, body []byte) (answer, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, h.url+path, bytes.NewReader(body))
-	if err != nil {
-		return answer{}, fmt.Errorf("make a request: %w", err)
-	}
-	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("Authorization", "Bearer "+apiKey)
-	if key != "" {
-		request.Header.Set("Idempotency-Key", key)
-	}
-	response, err := h.client.Do(request)
-	if err != nil {
-		return answer{}, fmt.Errorf("send a request: %w", err)
-	}
-	defer func() { _ = response.Body.Close() }()
-	read, err := io.ReadAll(response.Body)
-	if err != nil {
-		return answer{}, fmt.Errorf("read an answer: %w", err)
-	}
-	return answer{
-		status: response.StatusCode, retryAfter: response.Header.Get("Retry-After"), replayed: response.Header.Get("Idempotency-Replayed"), body: read,
-	}, nil
+	got := h.client.Post(ctx, path, key, string(body))
+	return answer{got.Status, got.Header.Get("Idempotency-Replayed"), got.Header.Get("Retry-After"), []byte(got.Body)}, got.Err
 }
 
-// listen serves a handler on a free port of loopback.
-func listen(ctx context.Context, handler http.Handler) (address string, stop func(), err error) {
-	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", nil, fmt.Errorf("listen: %w", err)
-	}
-	server := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second}
-	go func() { _ = server.Serve(listener) }()
-	return listener.Addr().String(), func() { _ = server.Close() }, nil
-}
+var listen = testenv.Serve

@@ -3,23 +3,20 @@ package main
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/suite"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/process"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
 // findRoot returns the repository's folder.
 func findRoot(ctx context.Context) (string, error) {
-	module, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
-	if err != nil {
-		return "", fmt.Errorf("find the repository: %w", err)
-	}
-	return filepath.Dir(strings.TrimSpace(string(module))), nil
+	module, err := process.Run(ctx, "", "go", "env", "GOMOD")
+	return filepath.Dir(module), err
 }
 
 // buildProgram compiles into bin/bench, where an unchanged program is not linked again.
@@ -30,12 +27,8 @@ func buildProgram(ctx context.Context, name, dir string, args ...string) (string
 		return "", err
 	}
 	program := filepath.Join(root, "bin", "bench", name)
-	build := exec.CommandContext(ctx, "go", append([]string{"build", "-C", dir, "-buildvcs=false", "-o", program}, args...)...) //nolint:gosec // our own arguments
-	build.Dir = root
-	if output, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build %s: %w\n%s", name, err, output)
-	}
-	return program, nil
+	_, err = process.Run(ctx, root, append([]string{"go", "build", "-C", dir, "-buildvcs=false", "-o", program}, args...)...)
+	return program, err
 }
 
 // installation is a payonce program with a migrated database and an API key.

@@ -33,7 +33,7 @@ type Options struct {
 	Seed uint64
 	// Progress gets a line for each customer.
 	Progress io.Writer
-	// tamper changes the guarded side's database, to see that the judge sees it.
+	// tamper changes the guarded side's database, to see that the checker sees it.
 	tamper string
 }
 
@@ -78,10 +78,10 @@ func Run(ctx context.Context, options Options) (result Result, err error) {
 	}
 	purchases := plan(options.Seed)
 	result.Seed = options.Seed
-	if result.Unguarded, err = d.perform(ctx, unguardedSide, purchases); err != nil {
+	if result.Unguarded, err = d.runSide(ctx, unguardedSide, purchases); err != nil {
 		return Result{}, err
 	}
-	if result.Guarded, err = d.perform(ctx, guardedSide, purchases); err != nil {
+	if result.Guarded, err = d.runSide(ctx, guardedSide, purchases); err != nil {
 		return Result{}, err
 	}
 	result.Statements = d.statements

@@ -84,7 +84,7 @@ func rightColumn(table string) []string {
 	return lines
 }
 
-// The judge sees a guard that is broken.
+// The checker sees a guard that is broken.
 func TestABrokenGuardIsCaught(t *testing.T) {
 	t.Parallel()
 	options := setup(t)

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -54,11 +55,11 @@ const (
 	settleWithin = 30 * time.Second
 )
 
-// performance is one side with everything around it.
-type performance struct {
+// trial is one side with everything around it.
+type trial struct {
 	side
 	*Demo
-	*testenv.Stage
+	*testenv.Env
 	customers []*customer
 }
 
@@ -66,21 +67,21 @@ type performance struct {
 // ended, as an app on a bad network does.
 type customer struct {
 	purchase
-	charge *testenv.Story
+	charge *apiclient.Call
 }
 
-// perform lets all customers buy from one side.
-func (d *Demo) perform(ctx context.Context, s side, purchases []purchase) (Tally, error) {
+// runSide lets all customers buy from one side.
+func (d *Demo) runSide(ctx context.Context, s side, purchases []purchase) (Tally, error) {
 	d.say("\n%s\n", s.name)
-	played, err := testenv.Open(ctx, testenv.Options{
+	env, err := testenv.Open(ctx, testenv.Options{
 		Binary: d.options.Binary, Args: s.command, Servers: 1, DatabaseURL: func(int) string { return d.databaseURL },
 		Dir: d.dir, Name: s.command[0], Keys: d.keys,
 	})
 	if err != nil {
 		return Tally{}, err
 	}
-	defer played.Close()
-	p := performance{side: s, Demo: d, Stage: played}
+	defer env.Close()
+	p := trial{side: s, Demo: d, Env: env}
 	for _, bought := range purchases {
 		c, err := p.order(ctx, bought)
 		if err != nil {
@@ -110,27 +111,27 @@ func (d *Demo) perform(ctx context.Context, s side, purchases []purchase) (Tally
 }
 
 // order stores what a customer will pay; nothing goes wrong yet.
-func (p *performance) order(ctx context.Context, b purchase) (*customer, error) {
-	got := p.Begin("/v1/orders", "order-"+b.orderID, b.orderID, b.amount, map[string]any{
+func (p *trial) order(ctx context.Context, b purchase) (*customer, error) {
+	got := p.NewCall("/v1/orders", "order-"+b.orderID, b.orderID, b.amount, map[string]any{
 		"order_id": b.orderID, "amount": b.amount, "currency": b.currency, "items": []map[string]any{{"sku": sku, "quantity": 1}},
-	}).Until(ctx, requestTimeout, patience)
+	}).SendUntilFinal(ctx, requestTimeout, patience)
 	if got.Status != http.StatusCreated {
 		return nil, fmt.Errorf("order %s was answered %d: %s", b.orderID, got.Status, got.Body)
 	}
-	return &customer{purchase: b, charge: p.Begin("/v1/charges", "pay-"+b.orderID, b.orderID, b.amount,
+	return &customer{purchase: b, charge: p.NewCall("/v1/charges", "pay-"+b.orderID, b.orderID, b.amount,
 		testenv.Charge(b.orderID, b.provider, b.amount, b.currency))}, nil
 }
 
 // pay charges the order until that has an end.
 func (c *customer) pay(ctx context.Context) error {
-	if got := c.charge.Until(ctx, requestTimeout, patience); got.Status == 0 {
-		return fmt.Errorf("order %s had no end after %s: %+v", c.orderID, patience, c.charge.Answers())
+	if got := c.charge.SendUntilFinal(ctx, requestTimeout, patience); got.Status == 0 {
+		return fmt.Errorf("order %s had no end after %s: %+v", c.orderID, patience, c.charge.Responses())
 	}
 	return nil
 }
 
 // strike lets a customer pay while their trouble happens.
-func (p *performance) strike(ctx context.Context, c *customer) error {
+func (p *trial) strike(ctx context.Context, c *customer) error {
 	if err := p.arm(c); err != nil {
 		return err
 	}
@@ -148,7 +149,7 @@ func (p *performance) strike(ctx context.Context, c *customer) error {
 }
 
 // arm has the customer's provider fail as their trouble says.
-func (p *performance) arm(c *customer) error {
+func (p *trial) arm(c *customer) error {
 	for _, fault := range c.trouble.faults {
 		fault.Provider = c.provider
 		if err := p.FailProvider(fault); err != nil {
@@ -168,26 +169,18 @@ func together(customers []*customer, do func(*customer) error) error {
 	return errors.Join(errs...)
 }
 
-// numbers are those of a customer's orders at the provider; paid: of paid ones only.
-func (p *performance) numbers(ctx context.Context, reference string, paid bool) ([]string, error) {
-	var numbers []string
-	err := p.db.QueryRow(ctx, "SELECT coalesce(array_agg(number), '{}') FROM ("+p.ordersSQL+
-		") AS o (number, reference, paid) WHERE o.reference = $1 AND (o.paid OR NOT $2)", reference, paid).Scan(&numbers)
-	if err != nil {
-		return nil, fmt.Errorf("read the orders of customer %s: %w", reference, err)
-	}
-	return numbers, nil
-}
-
 // awaitPayment waits until the order is paid, and finds its number at the
 // provider.
-func (p *performance) awaitPayment(ctx context.Context, c *customer) (string, error) {
+func (p *trial) awaitPayment(ctx context.Context, c *customer) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, settleWithin)
 	defer cancel()
 	for {
-		numbers, err := p.numbers(ctx, c.orderID, true)
-		if err != nil || len(numbers) > 0 {
-			return strings.Join(numbers[:min(1, len(numbers))], ""), err
+		orders, _, err := p.readOrders(ctx)
+		if err != nil {
+			return "", err
+		}
+		if i := slices.IndexFunc(orders, func(o order) bool { return o.Reference == c.orderID && o.Paid }); i >= 0 {
+			return orders[i].Number, nil
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
@@ -195,7 +188,7 @@ func (p *performance) awaitPayment(ctx context.Context, c *customer) (string, er
 
 // killMidCharge kills the server while the providers work on the customers'
 // charges, and starts it again. The customers keep trying.
-func (p *performance) killMidCharge(ctx context.Context, customers []*customer) error {
+func (p *trial) killMidCharge(ctx context.Context, customers []*customer) error {
 	for _, c := range customers {
 		if err := p.arm(c); err != nil {
 			return err
@@ -219,7 +212,7 @@ func (p *performance) killMidCharge(ctx context.Context, customers []*customer) 
 }
 
 // chargesAsked counts the calls of the providers that move money.
-func (p *performance) chargesAsked() int {
+func (p *trial) chargesAsked() int {
 	n := 0
 	for operation, times := range p.Simulator.Requests() {
 		if strings.HasSuffix(operation, "/charge") {
@@ -230,27 +223,21 @@ func (p *performance) chargesAsked() int {
 }
 
 // show tells how one customer fared so far.
-func (p *performance) show(ctx context.Context, i int) error {
+func (p *trial) show(ctx context.Context, i int) error {
 	c := p.customers[i]
-	numbers, err := p.numbers(ctx, c.orderID, false)
+	_, accounts, err := p.readOrders(ctx)
 	if err != nil {
 		return err
 	}
-	charged := 0
-	for _, entry := range p.Simulator.Ledger() {
-		if slices.Contains(numbers, entry.OutTradeNo) {
-			charged++
-		}
-	}
-	note, requests, word := "", len(c.charge.Answers()), "requests"
-	if charged > 1 {
+	note, requests, word := "", len(c.charge.Responses()), "requests"
+	if charged := accounts[c.orderID].Charges; charged > 1 {
 		note = fmt.Sprintf("  CHARGED %d TIMES", charged)
 	}
 	if requests == 1 {
 		word = "request"
 	}
 	told := 0
-	for _, end := range c.charge.Ends() {
+	for _, end := range c.charge.Outcomes() {
 		told = end.Status
 	}
 	p.say("  %2d/%d  %-6s  %-36s  %d after %d %s%s\n", i+1, len(p.customers), c.provider, c.trouble.says, told, requests, word, note)
@@ -259,14 +246,12 @@ func (p *performance) show(ctx context.Context, i int) error {
 
 // settle waits for the notifications and mails that are under way, until
 // nothing changes any more, and counts.
-func (p *performance) settle(ctx context.Context) (Tally, error) {
+func (p *trial) settle(ctx context.Context) (Tally, error) {
 	p.say("  waiting for the last notifications and mails\n")
 	started, since := time.Now(), time.Now()
 	var last Tally
 	for {
-		tally, err := count(ctx, account{
-			side: p.side, db: p.db, ledger: p.Simulator.Ledger(), mails: p.Mailbox.Mails(), customers: p.customers,
-		})
+		tally, err := p.count(ctx)
 		if err != nil {
 			return Tally{}, err
 		}
@@ -278,10 +263,8 @@ func (p *performance) settle(ctx context.Context) (Tally, error) {
 		if time.Since(since) > calmFor && (expected || time.Since(started) > settleWithin) {
 			return tally, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !apiclient.Sleep(ctx, 100*time.Millisecond) {
 			return Tally{}, ctx.Err()
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

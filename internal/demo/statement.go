@@ -29,7 +29,7 @@ type Statement struct {
 }
 
 // closeBooks has the next days come at the providers, and compares their statements.
-func (p *performance) closeBooks(ctx context.Context) ([]Statement, error) {
+func (p *trial) closeBooks(ctx context.Context) ([]Statement, error) {
 	p.say("  comparing the providers' statements of the day\n")
 	all, err := providers.Configured(p.keys.Configure(p.Simulator.URL(), p.Simulator.URL()), nil)
 	if err != nil {
@@ -67,7 +67,7 @@ func days(provider string, began time.Time) []time.Time {
 	return found
 }
 
-func (p *performance) compare(ctx context.Context, read *reconciliation.Books, provider psp.Provider, day time.Time) error {
+func (p *trial) compare(ctx context.Context, read *reconciliation.Books, provider psp.Provider, day time.Time) error {
 	if _, downloads := provider.(psp.Statements); downloads {
 		done, err := read.Fetch(ctx, []psp.Provider{provider}, day)
 		for _, f := range done {

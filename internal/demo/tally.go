@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/internal/pspsim"
-	"github.com/payonce/payonce/internal/testkit/testenv"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // Tally is how one side ended, counted from the providers' ledger, the database
@@ -52,59 +52,53 @@ func (t Tally) Broken() []string {
 	return broken
 }
 
-// account is what the judge looks at.
-type account struct {
-	side      side
-	db        *pgxpool.Pool
-	ledger    []pspsim.Entry
-	mails     []testenv.Mail
-	customers []*customer
+// order is a row of a side's orders. Number is its merchant reference, and Reference is what its customer calls it.
+type order struct {
+	Number, Reference string
+	Paid              bool
 }
 
-// order is a row of a side's orders.
-type order struct {
-	number    string // the number at the provider
-	reference string // what the customer calls it
-	paid      bool
+// readOrders returns the side's orders, and the ledger of each customer.
+func (p *trial) readOrders(ctx context.Context) ([]order, map[string]ledger.Account, error) {
+	trades := p.Simulator.Trades()
+	rows, _ := p.db.Query(ctx, p.ordersSQL)
+	orders, err := pgx.CollectRows(rows, pgx.RowToStructByPos[order])
+	if err != nil {
+		return nil, nil, fmt.Errorf("read the orders: %w", err)
+	}
+	customers := map[string]string{}
+	for _, o := range orders {
+		customers[o.Number] = o.Reference
+	}
+	return orders, ledger.Group(trades, func(t pspsim.Trade) string { return customers[t.OutTradeNo] }), nil
 }
 
 // count tallies a side up.
-func count(ctx context.Context, a account) (Tally, error) {
-	rows, err := a.db.Query(ctx, a.side.ordersSQL)
+func (p *trial) count(ctx context.Context) (Tally, error) {
+	orders, accounts, err := p.readOrders(ctx)
 	if err != nil {
-		return Tally{}, fmt.Errorf("read the orders: %w", err)
-	}
-	orders, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (o order, err error) {
-		return o, row.Scan(&o.number, &o.reference, &o.paid)
-	})
-	if err != nil {
-		return Tally{}, fmt.Errorf("read the orders: %w", err)
+		return Tally{}, err
 	}
 	var left int
-	if err := a.db.QueryRow(ctx, a.side.stockSQL, sku).Scan(&left); err != nil {
+	if err := p.db.QueryRow(ctx, p.stockSQL, sku).Scan(&left); err != nil {
 		return Tally{}, fmt.Errorf("read the stock: %w", err)
 	}
-	t := Tally{Customers: len(a.customers), Orders: len(orders), StockSold: stock - left, Mails: len(a.mails)}
-	byNumber := map[string]order{}
-	for _, o := range orders {
-		byNumber[o.number] = o
-	}
-	charged := map[string]int{} // by the customer's name of the order
-	for _, entry := range a.ledger {
-		o, known := byNumber[entry.OutTradeNo]
-		t.Charges++
-		charged[o.reference]++
-		if !known || !o.paid {
-			t.Lost++
+	t := Tally{Customers: len(p.customers), Orders: len(orders), StockSold: stock - left, Mails: len(p.Mailbox.Mails())}
+	for reference, account := range accounts {
+		for _, payment := range account.Payments {
+			t.Charges += len(payment.Entries)
+			if !slices.Contains(orders, order{payment.OutTradeNo, reference, true}) {
+				t.Lost += len(payment.Entries)
+			}
 		}
 	}
-	for _, c := range a.customers {
-		t.Requests += len(c.charge.Answers()) + 1 // the order's
-		t.DoubleCharges += max(0, charged[c.orderID]-1)
-		if c.charge.Told(http.StatusCreated) && charged[c.orderID] == 0 {
+	for _, c := range p.customers {
+		t.Requests += len(c.charge.Responses()) + 1 // the order's
+		t.DoubleCharges += max(0, accounts[c.orderID].Charges-1)
+		if c.charge.Got(http.StatusCreated) && accounts[c.orderID].Charges == 0 {
 			t.Lost++
 		}
-		if len(c.charge.Ends()) > 1 {
+		if len(c.charge.Outcomes()) > 1 {
 			t.Unequal++
 		}
 	}

@@ -12,10 +12,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -52,7 +54,7 @@ type Options struct {
 	Dir string
 	// Progress gets a line now and then.
 	Progress io.Writer
-	// tamper changes the database, to see that the judge sees it.
+	// tamper changes the database, to see that the checker sees it.
 	tamper string
 }
 
@@ -65,16 +67,15 @@ var stock = map[string]int64{"tea": 1_000_000, "cup": 1_000_000, "rare": 40}
 
 // world is everything that takes part in a run.
 type world struct {
-	*testenv.Stage
+	*testenv.Env
 
 	options  Options
 	dir      string
 	database *database
 	started  time.Time
 
-	mu      sync.Mutex
-	stories []*testenv.Story
-	paid    []purchase
+	mu   sync.Mutex
+	paid []purchase
 	// wavered are orders whose buyer changed the way of paying or left: a charge that
 	// was begun may have no payment.
 	wavered map[string]bool
@@ -83,7 +84,7 @@ type world struct {
 // purchase is an order that a client saw paid.
 type purchase struct{ provider, orderID string }
 
-// Run does one run and returns what the judge found. An error means that the
+// Run does one run and returns what the checker found. An error means that the
 // run itself did not work.
 func Run(ctx context.Context, options Options) (report Report, err error) {
 	switch options.Failover {
@@ -125,7 +126,7 @@ func Run(ctx context.Context, options Options) (report Report, err error) {
 	if err := w.settle(ctx); err != nil {
 		return Report{}, err
 	}
-	return w.judge(ctx)
+	return w.check(ctx)
 }
 
 func (w *world) say(format string, args ...any) {
@@ -150,7 +151,7 @@ func (w *world) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.Stage, err = testenv.Open(ctx, testenv.Options{
+	w.Env, err = testenv.Open(ctx, testenv.Options{
 		Binary: binary, Args: []string{"serve", "--lease", lease.String(), "--provider-deadline", "2s", "--stop-within", "3s", "--second-payment", "refund"},
 		Servers: w.options.Servers, DatabaseURL: w.database.serverURL, Dir: w.dir, Name: "server", Keys: keys,
 	})
@@ -162,7 +163,7 @@ func (w *world) open(ctx context.Context) error {
 }
 
 func (w *world) close(ctx context.Context) error {
-	if w.Stage != nil {
+	if w.Env != nil {
 		w.Close()
 	}
 	if w.database == nil {
@@ -171,13 +172,9 @@ func (w *world) close(ctx context.Context) error {
 	return w.database.close(ctx)
 }
 
-// begin makes a story that the judge will read.
-func (w *world) begin(path, key, orderID string, amount int64, request map[string]any) *testenv.Story {
-	s := w.Begin(path, key, orderID, amount, request)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.stories = append(w.stories, s)
-	return s
+// listKeyedCalls leaves out the cancellations, which have no idempotency key.
+func (w *world) listKeyedCalls() []*apiclient.Call {
+	return slices.DeleteFunc(w.Calls(), func(call *apiclient.Call) bool { return call.Key == "" })
 }
 
 // run lets clients buy and things break until the time is over, and each

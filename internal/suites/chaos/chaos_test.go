@@ -49,7 +49,7 @@ func TestShortRun(t *testing.T) {
 		exercised = exercised[:3]
 	}
 	for _, verdict := range exercised {
-		require.Positive(t, verdict.Judged, verdict.Promise)
+		require.Positive(t, verdict.Checks, verdict.Invariant)
 	}
 }
 

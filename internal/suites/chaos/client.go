@@ -2,12 +2,14 @@ package chaos
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"sync"
 	"time"
 
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -37,7 +39,7 @@ type client struct {
 	name   string
 	random *rand.Rand
 	orders int
-	past   []*testenv.Story
+	past   []*apiclient.Call
 	// background are clicks whose answer the client does not wait for.
 	background sync.WaitGroup
 }
@@ -51,13 +53,6 @@ func newClient(w *world, number int) *client {
 
 func (c *client) chance(percent int) bool { return c.random.IntN(100) < percent }
 
-func (c *client) pause(ctx context.Context, most time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Duration(c.random.Int64N(int64(most)))):
-	}
-}
-
 // shop buys until ending is over; what is begun then is finished.
 func (c *client) shop(ctx, ending context.Context) {
 	defer c.background.Wait()
@@ -65,9 +60,9 @@ func (c *client) shop(ctx, ending context.Context) {
 		c.buy(ctx)
 		if c.chance(20) && len(c.past) > 0 {
 			// Somebody presses the back button, minutes later.
-			c.past[c.random.IntN(len(c.past))].Ask(ctx, requestTimeout)
+			c.past[c.random.IntN(len(c.past))].Send(ctx, requestTimeout)
 		}
-		c.pause(ending, 1500*time.Millisecond)
+		apiclient.Sleep(ending, time.Duration(c.random.Int64N(int64(1500*time.Millisecond))))
 	}
 }
 
@@ -86,7 +81,7 @@ func (c *client) buy(ctx context.Context) {
 	order := c.begin("/v1/orders", "order-"+orderID, orderID, amount, map[string]any{
 		"order_id": orderID, "amount": amount, "currency": what.currency, "items": items,
 	})
-	if order.Until(ctx, requestTimeout, finishWithin).Status != http.StatusCreated {
+	if order.SendUntilFinal(ctx, requestTimeout, finishWithin).Status != http.StatusCreated {
 		return
 	}
 	if c.chance(3) {
@@ -118,11 +113,12 @@ func (c *client) buy(ctx context.Context) {
 // cancel has the shop give up an order, whatever its buyer is at.
 func (c *client) cancel(ctx context.Context, orderID string) {
 	c.waver(orderID)
+	call := c.NewCall("/v1/orders/"+orderID+"/cancel", "", orderID, 0, nil)
 	if c.chance(50) {
-		c.background.Go(func() { c.Cancel(ctx, orderID, requestTimeout, finishWithin) })
+		c.background.Go(func() { call.SendUntilFinal(ctx, requestTimeout, finishWithin) })
 		return
 	}
-	c.Cancel(ctx, orderID, requestTimeout, finishWithin)
+	call.SendUntilFinal(ctx, requestTimeout, finishWithin)
 }
 
 func (w *world) waver(orderID string) {
@@ -131,8 +127,8 @@ func (w *world) waver(orderID string) {
 	w.wavered[orderID] = true
 }
 
-func (c *client) begin(path, key, orderID string, amount int64, request map[string]any) *testenv.Story {
-	s := c.world.begin(path, key, orderID, amount, request)
+func (c *client) begin(path, key, orderID string, amount int64, request map[string]any) *apiclient.Call {
+	s := c.NewCall(path, key, orderID, amount, request)
 	c.past = append(c.past, s)
 	return s
 }
@@ -146,29 +142,29 @@ func (c *client) charge(ctx context.Context, orderID string, what sale, provider
 	case way < 20: // a double or triple click
 		c.clicks(ctx, s, 1+c.random.IntN(2))
 	case way < 40: // hangs up early
-		s.Ask(ctx, time.Duration(5+c.random.Int64N(600))*time.Millisecond)
+		s.Send(ctx, time.Duration(5+c.random.Int64N(600))*time.Millisecond)
 	case way < 47: // a second tab, with a key of its own and perhaps another way of paying
 		otherwise := what.providers[c.random.IntN(len(what.providers))]
 		c.waver(orderID)
 		other := c.begin("/v1/charges", key+"-tab", orderID, amount, testenv.Charge(orderID, otherwise, amount, what.currency))
 		c.clicks(ctx, other, 1)
 	case way < 50: // gives up: the reconciler has to end it
-		s.Ask(ctx, time.Duration(5+c.random.Int64N(300))*time.Millisecond)
+		s.Send(ctx, time.Duration(5+c.random.Int64N(300))*time.Millisecond)
 		return 0
 	}
-	status := s.Until(ctx, requestTimeout, finishWithin).Status
+	status := s.SendUntilFinal(ctx, requestTimeout, finishWithin).Status
 	if c.chance(40) && (status == http.StatusCreated || status == http.StatusPaymentRequired) {
 		for range 1 + c.random.IntN(2) {
-			s.Ask(ctx, requestTimeout)
+			s.Send(ctx, requestTimeout)
 		}
 	}
 	return status
 }
 
 // clicks sends the same request a few more times, at once, and does not wait.
-func (c *client) clicks(ctx context.Context, s *testenv.Story, times int) {
+func (c *client) clicks(ctx context.Context, s *apiclient.Call, times int) {
 	for range times {
-		c.background.Go(func() { s.Ask(ctx, requestTimeout) })
+		c.background.Go(func() { s.Send(ctx, requestTimeout) })
 	}
 }
 
@@ -195,7 +191,7 @@ func (c *client) refund(ctx context.Context, orderID string, amount int64) {
 		if c.chance(30) {
 			c.clicks(ctx, s, 1)
 		}
-		refunds.Go(func() { s.Until(ctx, requestTimeout, finishWithin) })
+		refunds.Go(func() { s.SendUntilFinal(ctx, requestTimeout, finishWithin) })
 	}
 	refunds.Wait()
 }
@@ -204,11 +200,10 @@ func (c *client) refund(ctx context.Context, orderID string, amount int64) {
 func (c *client) awaitPaid(ctx context.Context, orderID string) bool {
 	ctx, cancel := context.WithTimeout(ctx, waitPaid)
 	defer cancel()
-	for !c.Paid(ctx, orderID, requestTimeout) {
-		select {
-		case <-ctx.Done():
+	var order struct{ Status string }
+	for json.Unmarshal([]byte(c.Client.Get(ctx, "/v1/orders/"+orderID).Body), &order) != nil || order.Status != "paid" {
+		if !apiclient.Sleep(ctx, pollPaid) {
 			return false
-		case <-time.After(pollPaid):
 		}
 	}
 	return true

@@ -20,6 +20,7 @@ import (
 
 	"github.com/payonce/payonce/internal/database/localpg"
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 	"github.com/payonce/payonce/internal/testkit/relay"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
@@ -57,7 +58,7 @@ type database struct {
 	// copiedAt is when the standby's base backup began.
 	copiedAt time.Time
 	// outages are the crashes and failovers so far. In losses, commits may have been lost.
-	outages, losses []period
+	outages, losses []ledger.Period
 }
 
 // newDatabase starts a primary, with a standby where there is failover, and
@@ -288,7 +289,7 @@ func (d *database) failOver(ctx context.Context) error {
 
 // recordOutage is called when the database is back. The caller holds mu.
 func (d *database) recordOutage(from time.Time) {
-	d.outages = append(d.outages, period{from, time.Now()})
+	d.outages = append(d.outages, ledger.Period{From: from, Until: time.Now()})
 }
 
 // recordLoss asks the promoted standby for the last commit that it has of the old primary. The caller holds mu.
@@ -299,7 +300,7 @@ func (d *database) recordLoss(ctx context.Context, killedAt time.Time) error {
 			return fmt.Errorf("read the time of the standby's last commit: %w", err)
 		}
 		// A lost transaction may have begun before that commit.
-		d.losses = append(d.losses, period{kept.Add(-givenUp), killedAt})
+		d.losses = append(d.losses, ledger.Period{From: kept.Add(-givenUp), Until: killedAt})
 		return nil
 	})
 }

@@ -10,6 +10,7 @@ import (
 	toxiproxy "github.com/Shopify/toxiproxy/v2"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 )
 
 // monkey breaks things. What, when and for how long follows from the seed.
@@ -64,7 +65,7 @@ func (m *monkey) rage(ctx, ending context.Context) error {
 	failovers := m.failovers()
 	told := time.Now()
 	for ending.Err() == nil {
-		m.pause(ending, time.Duration(20+m.random.Int64N(200))*time.Millisecond)
+		apiclient.Sleep(ending, time.Duration(20+m.random.Int64N(200))*time.Millisecond)
 		number := m.random.IntN(total)
 		for _, t := range troubles {
 			if number -= t.weight; number < 0 {
@@ -104,20 +105,10 @@ func (m *monkey) failovers() []time.Duration {
 }
 
 func (m *monkey) tell() {
-	faults := 0
-	for _, n := range m.Faults() {
-		faults += n
-	}
+	faults := Report{Faults: m.Faults()}.FaultCount()
 	m.world.mu.Lock()
 	defer m.world.mu.Unlock()
-	m.say("%d faults, %d keys, %d orders seen paid", faults, len(m.stories), len(m.paid))
-}
-
-func (m *monkey) pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
+	m.say("%d faults, %d keys, %d orders seen paid", faults, len(m.listKeyedCalls()), len(m.paid))
 }
 
 func (m *monkey) between(least, most time.Duration) time.Duration {
@@ -210,7 +201,7 @@ func (m *monkey) killDatabase(ctx context.Context) {
 		return
 	}
 	m.database.mu.Unlock()
-	m.Strike("database: kill -9")
+	m.CountFault("database: kill -9")
 	m.running.Go(func() { m.fail(m.database.crash(ctx, down)) })
 }
 
@@ -221,13 +212,13 @@ func (m *monkey) loseStandby(ctx context.Context) {
 		return
 	}
 	m.database.mu.Unlock()
-	m.Strike("database: synchronous standby away")
+	m.CountFault("database: synchronous standby away")
 	m.running.Go(func() { m.fail(m.database.loseStandby(ctx, away)) })
 }
 
 func (m *monkey) failOver(ctx context.Context) {
 	m.say("failover: the primary is killed for good")
-	m.Strike("database: failover")
+	m.CountFault("database: failover")
 	m.running.Go(func() {
 		began := time.Now()
 		m.fail(m.database.failOver(ctx))
@@ -238,7 +229,7 @@ func (m *monkey) failOver(ctx context.Context) {
 // onLinks does something to a server's connections to the database.
 func (m *monkey) onLinks(kind string, lasts time.Duration, do, undo func(*toxiproxy.Proxy) error) {
 	m.on(func(server int) error {
-		m.Strike(kind)
+		m.CountFault(kind)
 		var errs []error
 		for _, link := range m.database.links[server] {
 			errs = append(errs, do(link))
@@ -288,7 +279,7 @@ func (m *monkey) silenceConnections(ctx context.Context) {
 // notice that by itself, as it must when a primary loses power.
 func (m *monkey) abandonConnections(context.Context) {
 	m.on(func(server int) error {
-		m.Strike("connections: silent for ever")
+		m.CountFault("connections: silent for ever")
 		for _, front := range m.database.relays[server] {
 			front.Silence()
 		}

@@ -94,8 +94,8 @@ func figures(reports []Report) string {
 	var promises []string
 	for _, r := range reports {
 		for _, v := range r.Verdicts {
-			if !slices.Contains(promises, v.Promise) {
-				promises = append(promises, v.Promise)
+			if !slices.Contains(promises, v.Invariant) {
+				promises = append(promises, v.Invariant)
 			}
 		}
 	}
@@ -108,11 +108,11 @@ func figures(reports []Report) string {
 func (r Report) formatVerdict(promise string) string {
 	for _, v := range r.Verdicts {
 		switch {
-		case v.Promise != promise:
-		case len(v.Broken) > 0:
-			return fmt.Sprintf("%d, **%d**", v.Judged, len(v.Broken))
+		case v.Invariant != promise:
+		case len(v.Violations) > 0:
+			return fmt.Sprintf("%d, **%d**", v.Checks, len(v.Violations))
 		default:
-			return fmt.Sprintf("%d, 0", v.Judged)
+			return fmt.Sprintf("%d, 0", v.Checks)
 		}
 	}
 	return ""

@@ -8,9 +8,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
-// Report is what a run was and what the judge found.
+// Report is what a run was and what the checker found.
 type Report struct {
 	Seed     uint64   `json:"seed"`
 	Seconds  float64  `json:"seconds"`
@@ -30,20 +32,20 @@ type Report struct {
 	Statuses map[string]int `json:"statuses"`
 	Faults   map[string]int `json:"faults"`
 	// Cases are what a person would have to look at, by kind.
-	Cases    map[string]int `json:"cases"`
-	Verdicts []Verdict      `json:"verdicts"`
+	Cases    map[string]int   `json:"cases"`
+	Verdicts []ledger.Verdict `json:"verdicts"`
 	// Exposed counts the orders that were active while commits were lost.
 	Exposed int `json:"exposed,omitempty"`
 	// Exemptions are all that the checker used. Nil means that it did not record them.
-	Exemptions []Exemption `json:"exemptions"`
+	Exemptions []ledger.Exemption `json:"exemptions"`
 }
 
 // Broken says which promises did not hold, and where.
 func (r Report) Broken() []string {
 	var broken []string
 	for _, v := range r.Verdicts {
-		for _, where := range v.Broken {
-			broken = append(broken, v.Promise+": "+where)
+		for _, where := range v.Violations {
+			broken = append(broken, v.Invariant+": "+where)
 		}
 	}
 	return broken
@@ -91,8 +93,8 @@ func (r Report) Print(out io.Writer) error {
 	}
 	line("\n%-90s %8s %8s", "invariant", "checks", "violated")
 	for _, v := range r.Verdicts {
-		line("%-90s %8d %8d", v.Promise, v.Judged, len(v.Broken))
-		for _, where := range v.Broken[:min(shown, len(v.Broken))] {
+		line("%-90s %8d %8d", v.Invariant, v.Checks, len(v.Violations))
+		for _, where := range v.Violations[:min(shown, len(v.Violations))] {
 			line("    %s", strings.ReplaceAll(where, "\n", " "))
 		}
 	}

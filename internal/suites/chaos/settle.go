@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -45,12 +47,7 @@ func (w *world) shortenLostRefundWait(ctx context.Context) error {
 
 // shortenWindows runs until ctx ends. It ignores errors, since the database is often down.
 func (w *world) shortenWindows(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(2 * time.Second):
-		}
+	for apiclient.Sleep(ctx, 2*time.Second) {
 		w.database.mu.Lock()
 		url := w.database.ownerURL()
 		w.database.mu.Unlock()
@@ -59,29 +56,6 @@ func (w *world) shortenWindows(ctx context.Context) {
 			_ = conn.Close(ctx)
 		}
 	}
-}
-
-// openSQL counts what has no end yet. A provisional recovery window is still to be dismissed or announced.
-const openSQL = `SELECT (SELECT count(*) FROM payments.movements WHERE kind = 'charge' AND due_at IS NOT NULL)
-       + (SELECT count(*) FROM payments.orders WHERE due_at = reserved_until),
-       (SELECT count(*) FROM payments.movements WHERE kind = 'refund' AND due_at IS NOT NULL),
-       (SELECT count(*) FROM payments.outbox WHERE delivered_at IS NULL AND withdrawn_at IS NULL),
-       (SELECT count(*) FROM guard.idempotency_keys WHERE completed_at IS NULL),
-       (SELECT count(*) FROM payments.recoveries WHERE ended_at IS NULL AND awaited IS NOT NULL)`
-
-// unended is what openSQL counts.
-type unended struct{ charges, refunds, mails, keys, windows int }
-
-func (u *unended) read(ctx context.Context, conn *pgx.Conn) error {
-	return conn.QueryRow(ctx, openSQL).Scan(&u.charges, &u.refunds, &u.mails, &u.keys, &u.windows)
-}
-
-func (w *world) unended(ctx context.Context) (u unended, err error) {
-	err = w.database.owner(ctx, func(conn *pgx.Conn) error { return u.read(ctx, conn) })
-	if err != nil {
-		return u, fmt.Errorf("count what has no end: %w", err)
-	}
-	return u, nil
 }
 
 // settle waits until the servers have ended everything by themselves, or the
@@ -105,18 +79,15 @@ func (w *world) settle(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !apiclient.Sleep(ctx, 500*time.Millisecond) {
 			return ctx.Err()
-		case <-time.After(500 * time.Millisecond):
 		}
-		left, err := w.unended(ctx)
-		if err != nil {
-			return err
+		var left ledger.Unfinished
+		if err := w.database.owner(ctx, func(conn *pgx.Conn) error { return left.Read(ctx, conn) }); err != nil {
+			return fmt.Errorf("count the unfinished work: %w", err)
 		}
-		if left == (unended{}) || time.Since(began) > settleWithin {
-			w.say("without an end after %.1f s: %d charges, %d refunds, %d mails, %d keys, %d provisional windows",
-				time.Since(began).Seconds(), left.charges, left.refunds, left.mails, left.keys, left.windows)
+		if left == (ledger.Unfinished{}) || time.Since(began) > settleWithin {
+			w.say("unfinished after %.1f s: %+v", time.Since(began).Seconds(), left)
 			return nil
 		}
 	}
@@ -125,16 +96,16 @@ func (w *world) settle(ctx context.Context) error {
 // askAgain repeats every request that was ever made until it has an end, as a
 // client who was left without one may.
 func (w *world) askAgain(ctx context.Context) {
-	waiting := make(chan *testenv.Story)
+	waiting := make(chan *apiclient.Call)
 	var running sync.WaitGroup
 	for range askers {
 		running.Go(func() {
 			for s := range waiting {
-				s.Until(ctx, requestTimeout, finishWithin)
+				s.SendUntilFinal(ctx, requestTimeout, finishWithin)
 			}
 		})
 	}
-	for _, s := range w.stories {
+	for _, s := range w.listKeyedCalls() {
 		waiting <- s
 	}
 	close(waiting)

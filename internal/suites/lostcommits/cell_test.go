@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 const price = 1000
@@ -129,13 +130,7 @@ const (
 
 // judge compares the providers' ledger with what the shop wanted and what the database has.
 // It does not use the API, whose GET would itself recover an order.
-func (c *cell) judge(owner *pgx.Conn) (result outcome, cases []string) {
-	moved := map[string]int64{}
-	for _, trade := range c.listTrades() {
-		for _, entry := range trade.Entries {
-			moved[entry.Kind] += entry.Amount
-		}
-	}
+func (c *cell) judge(owner *pgx.Conn, moved ledger.Account) (result outcome, cases []string) {
 	var paid bool
 	var refunded int64
 	require.NoError(c.t, owner.QueryRow(c.t.Context(), `
@@ -143,15 +138,15 @@ func (c *cell) judge(owner *pgx.Conn) (result outcome, cases []string) {
 		       (SELECT coalesce(sum(amount), 0) FROM payments.movements WHERE of_id = o.paid_charge_id AND kind = 'refund' AND status = 'succeeded'),
 		       ARRAY(SELECT kind::text FROM payments.cases WHERE order_id = $1 AND resolved_at IS NULL)
 		  FROM (SELECT) AS one LEFT JOIN payments.orders AS o ON o.order_id = $1`, c.orderID).Scan(&paid, &refunded, &cases))
-	kept, wanted := moved["charge"]-moved["refund"], price-c.situation.refunded
+	kept, wanted := moved.Kept(), price-c.situation.refunded
 	switch cancelled := c.situation.lost == "cancel"; {
 	case cancelled && kept == 0:
 		return right, cases
 	case cancelled:
 		return cancelLost, cases
-	case moved["charge"] == 0:
+	case moved.Paid == 0:
 		return unpaid, cases
-	case kept > wanted && moved["charge"] > price:
+	case kept > wanted && moved.Paid > price:
 		return paidTwice, cases
 	case kept < wanted:
 		return overRefunded, cases

@@ -16,6 +16,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/reconciliation"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
@@ -119,8 +120,9 @@ func (w *world) makeCells() []*cell {
 func (w *world) score(cells []*cell) map[outcome]int {
 	w.t.Helper()
 	owner, score := w.db.Conn(w.t), map[outcome]int{}
+	accounts := ledger.Group(w.simulator.Trades(), func(t pspsim.Trade) string { return t.Subject })
 	for _, c := range cells {
-		result, cases := c.judge(owner)
+		result, cases := c.judge(owner, accounts[c.orderID])
 		score[result]++
 		line := fmt.Sprintf("%s (%s): %s, cases %v", c.situation.name, c.method.name, result, cases)
 		switch {

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -32,6 +31,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/process"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -231,9 +232,9 @@ func copyServer(t *testing.T, primary *pgtest.Instance, promote bool) (start fun
 }
 
 func makeDump(w *world, primary *pgtest.Instance) func() {
-	run := func(program string, args ...string) {
-		output, err := exec.CommandContext(w.t.Context(), program, args...).CombinedOutput()
-		require.NoError(w.t, err, "%s", output)
+	run := func(command ...string) {
+		_, err := process.Run(w.t.Context(), "", command...)
+		require.NoError(w.t, err)
 	}
 	file := filepath.Join(w.t.TempDir(), "payonce.dump")
 	run("pg_dump", "--format=custom", "--file="+file, "--dbname="+w.db.URL)
@@ -259,13 +260,9 @@ func (w *world) sendOnce(method, path, key, body string) response {
 
 func (w *world) sendAs(apiKey, method, path, key, body string) response {
 	w.t.Helper()
-	request := httptest.NewRequestWithContext(w.t.Context(), method, path, strings.NewReader(body))
-	request.Header.Set("Authorization", "Bearer "+apiKey)
-	request.Header.Set("Idempotency-Key", key)
-	recorder := httptest.NewRecorder()
-	w.server.Config.Handler.ServeHTTP(recorder, request)
-	got := response{HTTPStatus: recorder.Code}
-	require.NoError(w.t, json.Unmarshal(recorder.Body.Bytes(), &got))
+	received := servertest.NewClient(w.served.API, apiKey).Send(w.t.Context(), method, path, key, body)
+	got := response{HTTPStatus: received.Status}
+	require.NoError(w.t, json.Unmarshal([]byte(received.Body), &got), received)
 	return got
 }
 

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,8 +19,8 @@ import (
 
 	"github.com/payonce/payonce/internal/database/localpg"
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
-	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -31,8 +30,6 @@ const (
 	password = `it's a \ password`
 	patience = 3 * time.Minute
 )
-
-var simulatorKeys = sync.OnceValues(pspsim.NewKeys)
 
 // platform is a cluster, a server, and a simulator for each merchant.
 type platform struct {
@@ -51,9 +48,8 @@ func newPlatform(t *testing.T, shards int) *platform {
 	p := &platform{t: t, dir: t.TempDir(), Citus: pgtest.StartCitus(t, map[string]string{
 		"synchronous_commit": "on", "citus.shard_count": strconv.Itoa(shards), "citus.node_connection_timeout": "10s",
 	})}
+	p.program = servertest.Build(t)
 	var err error
-	p.program, err = testenv.Build(t.Context(), p.dir)
-	require.NoError(t, err)
 	p.address, err = freeport.Address(t.Context())
 	require.NoError(t, err)
 	p.shared = p.simulate("")
@@ -177,11 +173,7 @@ func (p *platform) serve(node int) *testenv.Server {
 	if node == 0 {
 		options.Address = p.address
 	}
-	started, err := testenv.NewServer(p.t.Context(), options)
-	require.NoError(p.t, err)
-	p.t.Cleanup(started.Kill)
-	require.NoError(p.t, started.Start(p.t.Context()))
-	return started
+	return servertest.Start(p.t, options)
 }
 
 func (p *platform) readLog(node int) string {
@@ -190,12 +182,7 @@ func (p *platform) readLog(node int) string {
 }
 
 func (p *platform) simulate(path string) *testenv.Simulator {
-	keys, err := simulatorKeys()
-	require.NoError(p.t, err)
-	simulator, err := testenv.NewSimulator(p.t.Context(), keys, "http://"+p.address+path)
-	require.NoError(p.t, err)
-	p.t.Cleanup(simulator.Close)
-	return simulator
+	return servertest.StartSimulator(p.t, "http://"+p.address+path)
 }
 
 func (p *platform) await(what string, done func() bool) {

@@ -5,11 +5,10 @@ package sharding
 import (
 	"context"
 	"fmt"
-	"io"
+	"math"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/ledger"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -41,8 +43,7 @@ func (p *platform) addShop(name string) *shop {
 	added := &shop{platform: p, name: name, mailbox: mailbox, simulator: p.simulate("/webhooks/stripe/" + name + "#")}
 	p.shops = append(p.shops, added)
 	require.NoError(p.t, apikeys.Store(p.t.Context(), p.connect(0, owner), "sk_"+name, name, ""))
-	keys, err := simulatorKeys()
-	require.NoError(p.t, err)
+	keys := psptest.Keys(p.t)
 	file := []byte("merchants:\n")
 	for i, s := range p.shops {
 		file = fmt.Appendf(file, "  %s: {number_prefix: s%d, webhook: {url: %q}, providers: {stripe: {secret_key: %q, webhook_secret: %q, base_url: %q}}}\n",
@@ -63,34 +64,23 @@ func refund(order, id string) request {
 	return request{"/v1/refunds", "refund-" + order + id, fmt.Sprintf(`{"order_id":%q,"refund_id":%q,"amount":100}`, order, id)}
 }
 
+func (s *shop) post(to *testenv.Server, r request, retry apiclient.Retry) apiclient.Response {
+	return apiclient.Client{URL: to.URL(), APIKey: "sk_" + s.name, Header: apiclient.JSON, Retry: retry}.Post(s.t.Context(), r.Path, r.Key, r.Body)
+}
+
 // send makes one request. Status 0 means no response.
 func (s *shop) send(to *testenv.Server, r request) (status int, body string) {
-	call, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, to.URL()+r.Path, strings.NewReader(r.Body))
-	if err != nil {
-		return 0, err.Error()
-	}
-	call.Header = http.Header{"Authorization": {"Bearer sk_" + s.name}, "Idempotency-Key": {r.Key}, "Content-Type": {"application/json"}}
-	response, err := http.DefaultClient.Do(call)
-	if err != nil {
-		return 0, err.Error()
-	}
-	defer func() { _ = response.Body.Close() }()
-	content, _ := io.ReadAll(response.Body)
-	return response.StatusCode, string(content)
+	got := s.post(to, r, apiclient.Retry{})
+	return got.Status, got.Body
 }
 
 // insist retries while the response says so, and expects 201 in the end.
 func (s *shop) insist(to *testenv.Server, r request) bool {
-	for deadline := time.Now().Add(patience); s.t.Context().Err() == nil; time.Sleep(300 * time.Millisecond) {
-		status, body := s.send(to, r)
-		if s.t.Context().Err() != nil {
-			break
-		}
-		if !strings.Contains(body, `"same_key"`) || status == http.StatusInternalServerError || time.Now().After(deadline) {
-			return assert.Equal(s.t, http.StatusCreated, status, "%s %s: %s", s.name, r.Key, body)
-		}
-	}
-	return false
+	deadline := time.Now().Add(patience)
+	got := s.post(to, r, apiclient.Retry{Times: math.MaxInt, Pause: 300 * time.Millisecond, While: func(got apiclient.Response) bool {
+		return got.WantsSameKey() && got.Status != http.StatusInternalServerError && time.Now().Before(deadline)
+	}})
+	return s.t.Context().Err() == nil && assert.Equal(s.t, http.StatusCreated, got.Status, "%s %s: %s", s.name, r.Key, got)
 }
 
 // buy pays an order and refunds a part of it.
@@ -135,19 +125,18 @@ func (s *shop) awaitProgress() {
 // audit compares the shop's responses with the provider's ledger, the database and the webhooks.
 func (s *shop) audit() {
 	s.t.Helper()
-	want := map[string]int64{"charge": s.paid.Load(), "refund": s.refunded.Load()}
-	moved := map[string]int64{"charge": 0, "refund": 0}
-	for _, entry := range s.simulator.Ledger() {
-		moved[entry.Kind]++
-	}
+	charges, refunds := s.paid.Load(), s.refunded.Load()
+	want := ledger.Totals{Charges: int(charges), Paid: 1000 * charges, Refunds: int(refunds), Refunded: 100 * refunds}
+	var moved ledger.Totals
+	moved.Book(s.simulator.Ledger()...)
 	require.Equal(s.t, want, moved, "the ledger of %s", s.name)
-	require.Equal(s.t, fmt.Sprintf("%d %d", want["charge"], 100*want["refund"]),
+	require.Equal(s.t, fmt.Sprintf("%d %d", charges, want.Refunded),
 		s.query(0, "SELECT count(paid_charge_id) || ' ' || sum(refunded) FROM payments.orders WHERE merchant = '%s'", s.name))
 	require.Empty(s.t, s.query(0, "SELECT kind FROM payments.cases WHERE merchant = '%s'", s.name))
 	s.await("webhooks to "+s.name, func() bool {
-		return s.countWebhooks("order_confirmation") == want["charge"] && s.countWebhooks("refund_notice") == want["refund"]
+		return s.countWebhooks("order_confirmation") == charges && s.countWebhooks("refund_notice") == refunds
 	})
-	s.t.Logf("%s: %v, the same in responses, ledger, database and webhooks", s.name, want)
+	s.t.Logf("%s: %+v, the same in responses, ledger, database and webhooks", s.name, want)
 }
 
 func (s *shop) countWebhooks(kind string) (count int64) {

@@ -81,9 +81,9 @@ func (w *world) listActions() actions {
 	for _, t := range w.trades {
 		a.addIf(t.debiting, "end bank debit", t.name, func(r *rand.Rand) { w.act("bank", t, pick(r, "debit_succeeds", "debit_fails")) })
 		a.addIf(w.canEndRefund(t), "end refund", t.name, func(r *rand.Rand) { w.endRefund(t, chance(r, 0.3)) })
-		a.addIf(t.paid > 0 && disputeActions[t.Provider] != nil, "dispute", t.name, func(r *rand.Rand) { w.dispute(t, r) })
-		a.addIf(t.kept() > 1000, "refund in dashboard", t.name, func(r *rand.Rand) {
-			w.refundInDashboard(t, pick(r, int64(700+w.step), int64(700+w.step), t.kept()))
+		a.addIf(t.Paid > 0 && disputeActions[t.Provider] != nil, "dispute", t.name, func(r *rand.Rand) { w.dispute(t, r) })
+		a.addIf(t.Kept() > 1000, "refund in dashboard", t.name, func(r *rand.Rand) {
+			w.refundInDashboard(t, pick(r, int64(700+w.step), int64(700+w.step), t.Kept()))
 		})
 	}
 	for _, h := range w.webhooks {

@@ -19,7 +19,7 @@ func (w *world) dispute(t *trade, r *rand.Rand) {
 	steps := disputeActions[t.Provider]
 	for _, n := range r.Perm(len(steps)) {
 		if w.act("bank", t, steps[n]) {
-			t.everDisputed = true
+			t.EverDisputed = true
 			return
 		}
 	}
@@ -29,7 +29,7 @@ func (w *world) canEndRefund(t *trade) bool {
 	if t.Provider == alipay || t.Provider == wechat {
 		return len(t.OpenRefunds) > 0
 	}
-	return t.refunded > 0 || t == t.order.view.payment && slices.ContainsFunc(w.intents, func(i *intent) bool {
+	return t.Refunded > 0 || t == t.order.view.payment && slices.ContainsFunc(w.intents, func(i *intent) bool {
 		return i.order == t.order && i.op == opRefund && i.last.Status == "pending"
 	})
 }
@@ -46,7 +46,7 @@ func (w *world) endRefund(t *trade, succeeds bool) bool {
 	} else if !w.act("bank", t, action) {
 		return false
 	}
-	t.bounced = t.bounced || !succeeds
+	t.Bounced = t.Bounced || !succeeds
 	for _, i := range w.intents {
 		i.bounced = i.bounced || !succeeds && i.order == t.order && i.moved == 0
 	}
@@ -59,7 +59,7 @@ func (w *world) finishAtBanks() {
 		if t.debiting {
 			w.act("bank", t, "debit_succeeds")
 		}
-		for more := t.paid > 0; more; {
+		for more := t.Paid > 0; more; {
 			more = w.endRefund(t, true)
 		}
 	}

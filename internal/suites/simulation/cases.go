@@ -8,30 +8,25 @@ import (
 	"strings"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
-// reportedCase is a case, as a row or as the payload of case_opened.
+// reportedCase is a case that a shop has received as a webhook.
 type reportedCase struct {
-	ID         int64   `json:"case_id"`
-	Kind       string  `json:"kind"`
-	Merchant   string  `json:"merchant"`
-	OrderID    string  `json:"order_id"`
-	ResolvedAt *string `json:"resolved_at"`
-	Detail     struct {
-		Provider string `json:"provider"`
-		TradeNo  string `json:"trade_no"`
-		Amount   int64  `json:"amount"`
-	} `json:"detail"`
+	ledger.Case
 
 	name string
 }
 
-func listCases(in *installation) []reportedCase {
-	return queryAll[reportedCase](in.db, "SELECT to_jsonb(c) FROM payments.cases AS c ORDER BY c.case_id")
+func listCases(in *installation) []ledger.Case {
+	cases, err := ledger.ReadCases(in.db.t.Context(), in.db.owner)
+	require.NoError(in.db.t, err)
+	return cases
 }
 
 // orderOfCase returns the order whose money a case is about, which may be another shop's.
-func (w *world) orderOfCase(in *installation, c reportedCase) *order {
+func (w *world) orderOfCase(in *installation, c ledger.Case) *order {
 	if t := w.findTrade(c.Detail.TradeNo); t != nil {
 		return t.order
 	}
@@ -39,7 +34,7 @@ func (w *world) orderOfCase(in *installation, c reportedCase) *order {
 }
 
 // shopOfCase gives a case without a merchant to the unlisted shop.
-func (in *installation) shopOfCase(c reportedCase) *shop {
+func (in *installation) shopOfCase(c ledger.Case) *shop {
 	return in.shops[max(0, slices.IndexFunc(in.shops, func(s *shop) bool { return s.name == c.Merchant }))]
 }
 
@@ -58,7 +53,7 @@ func (w *world) checkCases(in *installation) {
 	}
 }
 
-func (w *world) isTrue(c reportedCase, o *order) bool {
+func (w *world) isTrue(c ledger.Case, o *order) bool {
 	paid := o.payments()
 	some := func(is func(*trade) bool) bool { return slices.ContainsFunc(paid, is) }
 	switch c.Kind {
@@ -74,17 +69,17 @@ func (w *world) isTrue(c reportedCase, o *order) bool {
 	case "refunded_at_provider":
 		// WeChat Pay reports a payment as refunded once it has accepted a refund, which may still fail.
 		return some(func(t *trade) bool {
-			return t.staffRefunded || t.reversed || (t.refunded > 0 || t.bounced && t.Provider == wechat) && !w.lostAt.IsZero()
+			return t.staffRefunded || t.reversed || (t.Refunded > 0 || t.Bounced && t.Provider == wechat) && !w.lostAt.IsZero()
 		})
 	case "refunded_twice":
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 })
 	case "oversold":
 		return len(paid) > 0 && w.stock < int64(len(w.plans))
 	case "dispute", "disputed", "fraud_warning":
-		return some(func(t *trade) bool { return t.everDisputed })
+		return some(func(t *trade) bool { return t.EverDisputed })
 	case "refund_failed":
 		i := w.findRefund(o, c.Detail.Amount)
-		return some(func(t *trade) bool { return t.bounced || t != o.view.payment }) || i != nil && (i.moved == i.overdue || len(i.requests) > 1)
+		return some(func(t *trade) bool { return t.Bounced || t != o.view.payment }) || i != nil && (i.moved == i.overdue || len(i.requests) > 1)
 	case "unknown_payment":
 		return c.ResolvedAt != nil || some(func(t *trade) bool { return t != o.view.payment })
 	case "unknown_refund":
@@ -111,13 +106,13 @@ func (w *world) resolveBlockingCases(in *installation) {
 // followAdvice does what the text of a case tells support staff to do.
 func (w *world) followAdvice(s *shop, c *reportedCase, r *rand.Rand) {
 	s.inbox = slices.DeleteFunc(s.inbox, func(other *reportedCase) bool { return other == c })
-	if !slices.ContainsFunc(listCases(s.installation), func(row reportedCase) bool { return row.ID == c.ID && row.ResolvedAt == nil }) {
+	if !slices.ContainsFunc(listCases(s.installation), func(row ledger.Case) bool { return row.ID == c.ID && row.ResolvedAt == nil }) {
 		return
 	}
 	switch c.Kind {
 	case "second_payment", "paid_twice", "paid_after_close":
 		t := w.findTrade(c.Detail.TradeNo)
-		if t == nil || t.kept() <= 0 {
+		if t == nil || t.Kept() <= 0 {
 			return
 		}
 		w.logf("support follows the advice of case %s", c.Kind)
@@ -127,7 +122,7 @@ func (w *world) followAdvice(s *shop, c *reportedCase, r *rand.Rand) {
 		if t.order.shop != s || t == t.order.view.payment && c.Kind != "paid_after_close" {
 			w.violateOrderf(t.order, "harmful_advice/"+c.Kind, "the case says to refund %s, which pays %s", t.name, t.order)
 		}
-		w.refundInDashboard(t, t.kept())
+		w.refundInDashboard(t, t.Kept())
 	case "refund_failed":
 		i := w.findRefund(w.findOrder(s, c.OrderID), c.Detail.Amount)
 		if i == nil || !w.readsFailed(i) {

@@ -3,22 +3,21 @@
 package simulation
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 // response has the fields of all API responses that clients read.
@@ -62,16 +61,13 @@ func (r response) wantsSameKey() bool { return r.code == 0 || r.Retry == "same_k
 func (w *world) call(s *shop, verb, path, key string, body map[string]any) response {
 	encoded, err := json.Marshal(body)
 	require.NoError(w.t, err)
-	r, err := http.NewRequestWithContext(w.t.Context(), verb, s.installation.url+path, bytes.NewReader(encoded))
-	require.NoError(w.t, err)
-	r.Header = http.Header{"Authorization": {"Bearer " + s.apiKey()}, "Content-Type": {"application/json"}, "Idempotency-Key": {key}}
 	s.installation.db.syncClock()
-	recorder := httptest.NewRecorder()
+	var received apiclient.Response
 	var returned bool
 	var struck string
 	handle := func() {
 		w.handlers.Go(func() {
-			s.installation.handler.ServeHTTP(recorder, r)
+			received = servertest.NewClient(s.installation.handler, s.apiKey()).Send(w.t.Context(), verb, path, key, string(encoded))
 			w.returned <- true
 		})
 		returned = <-w.returned
@@ -87,9 +83,8 @@ func (w *world) call(s *shop, verb, path, key string, body map[string]any) respo
 	if !returned || isCrash(struck) {
 		return response{}
 	}
-	seconds, _ := strconv.Atoi(recorder.Header().Get("Retry-After"))
-	got := response{code: recorder.Code, retryAfter: time.Duration(seconds) * time.Second}
-	require.NoError(w.t, json.Unmarshal(recorder.Body.Bytes(), &got))
+	got := response{code: received.Status, retryAfter: received.RetryAfter()}
+	require.NoError(w.t, json.Unmarshal([]byte(received.Body), &got), received)
 	if got.code == http.StatusInternalServerError || got.Retry == "changed_request" || got.Problem == "database_unavailable" && struck == "" {
 		w.violatef("server_error/"+got.Problem, "%s %s: %s", verb, path, got.Detail)
 	}

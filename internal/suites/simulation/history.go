@@ -138,7 +138,7 @@ func (w *world) finishRefunds() {
 			w.retry(i, false)
 			w.wait(15 * time.Minute)
 		}
-		if t := i.order.view.payment; unfinished() && t.kept() >= i.amount && !t.everDisputed {
+		if t := i.order.view.payment; unfinished() && t.Kept() >= i.amount && !t.EverDisputed {
 			w.violateOrderf(i.order, "refund_stuck/"+t.Provider, "%s still gets %s", i.name, i.last)
 		}
 	}

@@ -5,23 +5,22 @@ package simulation
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/clock"
-	"github.com/payonce/payonce/internal/suites/chaos"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // checkDebit runs when a direct debit takes the buyer's money (invariant 1).
 func (w *world) checkDebit(t *trade) {
-	if bank := t.debit.during; bank != nil && (bank.debiting || bank.paid > 0) {
+	if bank := t.debit.during; bank != nil && (bank.debiting || bank.Paid > 0) {
 		w.violateOrderf(t.order, "double_debit/bank_debit", "%s was debited while its bank debit was in progress", t.order)
 	}
 	for _, other := range t.order.payments() {
-		if other != t && other.debit != nil && other.kept() > 0 && !other.overdue && !t.overdue {
+		if other != t && other.debit != nil && other.Kept() > 0 && !other.overdue && !t.overdue {
 			w.violateOrderf(t.order, "double_debit/"+t.Provider, "%s was debited by %s and %s", t.order, other.name, t.name)
 			if other.debit.intent == t.debit.intent && other.paidAt.Before(w.lostAt) && clock.Now().Sub(w.lostAt) < keyTTL {
 				w.violateOrderf(t.order, "retry_debited/"+t.Provider, "the retry of %s debited the buyer again", t.debit.intent.name)
@@ -84,8 +83,8 @@ func (w *world) mayMeetBankDebit(i *intent) bool {
 // open case asks a person whose payment that is.
 func (w *world) wouldDebitAgain(i *intent) bool {
 	return i.method.direct && !w.lostAt.IsZero() && slices.ContainsFunc(i.order.payments(), func(t *trade) bool {
-		return t.Provider == i.provider() && slices.ContainsFunc(listCases(i.order.shop.installation), func(c reportedCase) bool {
-			return c.ResolvedAt == nil && aboutPayment(t, "earlier_payment", "unverified_payment")(c)
+		return t.Provider == i.provider() && slices.ContainsFunc(listCases(i.order.shop.installation), func(c ledger.Case) bool {
+			return c.IsOpen("earlier_payment", "unverified_payment") && c.Detail.TradeNo == t.TradeNo
 		})
 	})
 }
@@ -110,7 +109,7 @@ func (w *world) checkConfirmation(o *order, chargeID string) {
 func (w *world) checkPayment(o *order, chargeID string) {
 	charge := w.get(o.shop, "charges", chargeID)
 	for _, t := range o.payments() {
-		if t.Provider == charge.Provider && (t.TradeNo == charge.TradeNo || t.OutTradeNo == charge.Number) {
+		if t.BelongsTo(charge.Provider, charge.TradeNo, charge.Number) {
 			o.view.payment = t
 		}
 	}
@@ -122,83 +121,51 @@ func (w *world) checkPayment(o *order, chargeID string) {
 	}
 }
 
-// discrepancy is a difference from the ledger.
+// discrepancy is a difference from the ledger that no open case explains.
 type discrepancy struct {
 	order              *order
 	signature, message string
-	// isNamedBy reports whether a case of the order is about this very money.
-	isNamedBy func(reportedCase) bool
 }
-
-func ofKind(kinds ...string) func(reportedCase) bool {
-	return func(c reportedCase) bool { return slices.Contains(kinds, c.Kind) }
-}
-
-func aboutPayment(t *trade, kinds ...string) func(reportedCase) bool {
-	return func(c reportedCase) bool { return slices.Contains(kinds, c.Kind) && c.Detail.TradeNo == t.TradeNo }
-}
-
-func aboutRefund(i *intent, kinds ...string) func(reportedCase) bool {
-	return func(c reportedCase) bool {
-		return slices.Contains(kinds, c.Kind) && max(c.Detail.Amount, -c.Detail.Amount) == i.amount
-	}
-}
-
-var (
-	paymentCases = []string{"second_payment", "paid_after_close", "paid_twice", "unknown_payment", "unknown_charge", "unknown_order", "earlier_payment", "unverified_payment"}
-	refundCases  = []string{"unknown_refund", "refunded_at_provider"}
-)
 
 const succeededRefundsSQL = `SELECT coalesce(sum(amount), 0)::bigint FROM payments.movements WHERE of_id = $1 AND kind = 'refund' AND status = 'succeeded'`
 
-// findDiscrepancies compares an order's final state with the ledger (invariants 1, 2 and 4).
-func (w *world) findDiscrepancies(o *order, recorded response) (found []discrepancy) {
-	add := func(signature string, isNamedBy func(reportedCase) bool, format string, args ...any) {
-		found = append(found, discrepancy{o, signature, o.String() + ": " + fmt.Sprintf(format, args...), isNamedBy})
+// findDiscrepancies compares an order's final state with the ledger, and with what its shop asked for (invariants 1, 2 and 4).
+func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Case) (found []discrepancy) {
+	add := func(signature, format string, args ...any) {
+		found = append(found, discrepancy{o, signature, o.String() + ": " + fmt.Sprintf(format, args...)})
 	}
+	final := ledger.Order{Refunded: recorded.Refunded, Disputed: recorded.Disputed, Cases: cases}
 	for _, t := range o.payments() {
-		if t != o.view.payment && t.kept() > 0 {
-			add("payment_kept/"+t.Provider, func(c reportedCase) bool {
-				// Only a statement may show that the refund of this payment failed.
-				return aboutPayment(t, paymentCases...)(c) || t.bounced && aboutPayment(t, "refund_failed")(c) && c.Detail.Amount >= t.kept()
-			}, "%s pays nothing and was not refunded", t.name)
-		}
+		final.Payments = append(final.Payments, &t.Payment)
 	}
 	t := o.view.payment
+	if t != nil {
+		final.Paying = &t.Payment
+		final.SucceededRefunds = queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0]
+	}
+	ledger.Rules{Statements: true, Unmarked: w.walletRules.OmitPassback || w.neighbor && !w.prefixes}.Compare(final, add)
 	if t == nil {
 		return found
 	}
-	returnedByStaff := t.bounced && t.staffRefunded // after payonce's own refund had failed
-	if t.reversed && t.refunded == t.paid && o.view.confirmed && !returnedByStaff {
-		cases := []string{"refunded_at_provider"}
-		if !w.lostAt.IsZero() {
-			cases = append(cases, "unverified_payment") // the extra payment was found first
-		}
-		add("payment_returned/"+t.Provider, ofKind(cases...), "payonce returned %s, which pays the order", t.name)
-	}
-	if recorded.Refunded != t.refunded {
-		cases := refundCases
-		if recorded.Refunded > t.refunded {
-			cases = []string{"missing_refund"}
-			// Once the failed refund itself is recorded, the total must follow.
-			if queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0] > t.refunded {
-				cases = append(cases, "refund_failed")
-			}
-		}
-		add("refunded_total/"+t.Provider, ofKind(cases...), "refunded is %d, the ledger has %d", recorded.Refunded, t.refunded)
-	}
-	if recorded.Disputed != t.disputed {
-		add("disputed_total/"+t.Provider, ofKind("dispute", "disputed"), "disputed is %d, the ledger has %d", recorded.Disputed, t.disputed)
+	returnedByStaff := t.Bounced && t.staffRefunded // after payonce's own refund had failed
+	// After a loss, the extra payment may have been found first.
+	reported := final.HasOpenCase("refunded_at_provider") || !w.lostAt.IsZero() && final.HasOpenCase("unverified_payment")
+	if t.reversed && t.Refunded == t.Paid && o.view.confirmed && !returnedByStaff && !reported {
+		add("payment_returned/"+t.Provider, "payonce returned %s, which pays the order", t.name)
 	}
 	for _, i := range w.intents {
+		lacksCase := func(kinds ...string) bool {
+			return !slices.ContainsFunc(cases, func(c ledger.Case) bool {
+				return c.IsOpen(kinds...) && max(c.Detail.Amount, -c.Detail.Amount) == i.amount
+			})
+		}
 		switch {
 		case i.order != o || i.op != opRefund:
-		case i.moved > 1 && i.overdue > 0:
-			add("late_double_refund/"+t.Provider, aboutRefund(i, "refunded_twice", "unknown_refund"), "%s was paid out %d times", i.name, i.moved)
-		case i.moved == 0 && i.wasAccepted() && t.kept() >= i.amount:
-			add("refund_lost/"+t.Provider, func(c reportedCase) bool {
-				return aboutRefund(i, "missing_refund")(c) || aboutRefund(i, "refund_failed")(c) && o.view.failed[i.amount]
-			}, "%s was accepted, but the buyer has no money", i.name)
+		case i.moved > 1 && i.overdue > 0 && lacksCase("refunded_twice", "unknown_refund"):
+			add("late_double_refund/"+t.Provider, "%s was paid out %d times", i.name, i.moved)
+		case i.moved == 0 && i.wasAccepted() && t.Kept() >= i.amount &&
+			lacksCase("missing_refund") && (lacksCase("refund_failed") || !o.view.failed[i.amount]):
+			add("refund_lost/"+t.Provider, "%s was accepted, but the buyer has no money", i.name)
 		}
 	}
 	return found
@@ -239,12 +206,13 @@ func (w *world) checkFinalState(in *installation) {
 	for _, s := range in.shops {
 		stock[s.sku()] = w.stock
 	}
-	verdicts, err := chaos.CheckDatabase(w.t.Context(), in.db.owner, stock)
-	require.NoError(w.t, err)
-	for _, name := range slices.Sorted(maps.Keys(verdicts)) {
-		if broken := verdicts[name].Broken; len(broken) > 0 {
-			w.violatef("final_state/"+name, "%s", slices.Min(broken))
-		}
+	evidence := ledger.Evidence{Stock: stock}
+	require.NoError(w.t, evidence.Read(w.t.Context(), in.db.owner))
+	if broken := evidence.CheckStock().Violations; len(broken) > 0 {
+		w.violatef("final_state/stock", "%s", slices.Min(broken))
+	}
+	if broken := evidence.CheckFinished().Violations; len(broken) > 0 {
+		w.violatef("final_state/unfinished", "%s", slices.Min(broken))
 	}
 }
 
@@ -271,13 +239,8 @@ func (w *world) findUnexplained(in *installation) (unexplained []discrepancy) {
 		if o.view.payment == nil && recorded.PaidChargeID != "" {
 			w.checkPayment(o, recorded.PaidChargeID)
 		}
-		for _, d := range w.findDiscrepancies(o, recorded) {
-			if !slices.ContainsFunc(cases, func(c reportedCase) bool {
-				return c.ResolvedAt == nil && w.orderOfCase(in, c) == o && d.isNamedBy(c)
-			}) {
-				unexplained = append(unexplained, d)
-			}
-		}
+		own := slices.DeleteFunc(slices.Clone(cases), func(c ledger.Case) bool { return w.orderOfCase(in, c) != o })
+		unexplained = append(unexplained, w.findDiscrepancies(o, recorded, own)...)
 	}
 	return unexplained
 }

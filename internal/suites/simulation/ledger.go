@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // order is what really happened to an order, whatever payonce has recorded.
@@ -35,12 +36,12 @@ func (o *order) String() string { return o.shop.name + "/" + o.id }
 func (o *order) subject() string { return "Tea " + o.shop.name + " " + o.id }
 
 func (o *order) payments() []*trade {
-	return slices.DeleteFunc(slices.Clone(o.trades), func(t *trade) bool { return t.paid == 0 })
+	return slices.DeleteFunc(slices.Clone(o.trades), func(t *trade) bool { return t.Paid == 0 })
 }
 
 // trade is a provider's payment with the sums of its ledger entries.
 type trade struct {
-	pspsim.Trade
+	ledger.Payment
 
 	name  string
 	order *order
@@ -51,14 +52,10 @@ type trade struct {
 	debiting            bool
 	submittedAt, paidAt time.Time
 
-	paid, refunded, disputed int64
 	// reversed means that payonce returned the payment without a shop's request.
-	reversed                             bool
-	staffRefunded, bounced, everDisputed bool
+	reversed      bool
+	staffRefunded bool
 }
-
-// kept is how much of the payment the buyer has not got back.
-func (t *trade) kept() int64 { return t.paid - t.refunded - t.disputed }
 
 func (w *world) findTrade(tradeNo string) *trade {
 	for _, t := range w.trades {
@@ -102,7 +99,7 @@ func (w *world) readLedger() {
 }
 
 func (w *world) addTrade(opened pspsim.Trade) {
-	t := &trade{Trade: pspsim.Trade{Payable: true}, name: w.newName("trade"), order: w.ownerOf(opened)}
+	t := &trade{Payment: ledger.Payment{Trade: pspsim.Trade{Payable: true}}, name: w.newName("trade"), order: w.ownerOf(opened)}
 	w.noteDebit(t)
 	w.trades, t.order.trades = append(w.trades, t), append(t.order.trades, t)
 	w.notef("ledger: %s opens %s for %s", opened.Provider, t.name, t.order)
@@ -136,28 +133,21 @@ func (w *world) noteDebit(t *trade) {
 func (w *world) book(t *trade, entry pspsim.Entry) {
 	w.notef("LEDGER: %s %d on %s", entry.Kind, entry.Amount, t.name)
 	w.count("ledger", t.Provider, entry.Kind)
+	t.Book(entry)
 	switch entry.Kind {
 	case opCharge:
-		t.paid, t.paidAt = t.paid+entry.Amount, entry.At
+		t.paidAt = entry.At
 		w.noteDebit(t)
 		if t.debit != nil {
 			w.checkDebit(t)
 			w.checkMovement(t, t.debit.intent, t.debit, t.overdue)
 		}
 	case opRefund:
-		t.refunded += entry.Amount
 		w.bookRefund(t, entry.Amount)
 	case "refund_failed":
-		t.refunded, t.bounced = t.refunded-entry.Amount, true
 		if i := w.refundOf(t, entry.Amount); i != nil && i.moved > 0 {
 			i.moved--
 		}
-	case "dispute":
-		t.disputed, t.everDisputed = t.disputed+entry.Amount, true
-	case "dispute_won":
-		t.disputed -= entry.Amount
-	default:
-		w.t.Fatalf("unknown kind of ledger entry %q", entry.Kind)
 	}
 }
 

@@ -3,11 +3,9 @@
 package simulation
 
 import (
-	"errors"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"runtime"
 	"slices"
 	"strconv"
@@ -17,6 +15,7 @@ import (
 
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 type transport func(*http.Request) (*http.Response, error)
@@ -24,31 +23,6 @@ type transport func(*http.Request) (*http.Response, error)
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
 
 func newClient(t transport) *http.Client { return &http.Client{Transport: t} }
-
-// serve passes a client's request to a handler. A handler that aborts cuts the connection.
-func serve(handler http.Handler, r *http.Request) (response *http.Response, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			if failure, ok := p.(error); !ok || !errors.Is(failure, http.ErrAbortHandler) {
-				panic(p)
-			}
-			err = io.ErrUnexpectedEOF
-		}
-	}()
-	received := r.Clone(r.Context())
-	received.RequestURI, received.Header = r.URL.RequestURI(), http.Header{}
-	for name, values := range r.Header {
-		received.Header[http.CanonicalHeaderKey(name)] = values
-	}
-	if received.Body == nil {
-		received.Body = http.NoBody
-	}
-	recorder := httptest.NewRecorder()
-	handler.ServeHTTP(recorder, received)
-	response = recorder.Result()
-	response.Request = r
-	return response, nil
-}
 
 // callsPerAttempt bounds the provider calls for one attempt in one reconciler round.
 const callsPerAttempt = 10
@@ -76,7 +50,7 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	}
 	if w.strikes(unavailable) {
-		return serve(http.HandlerFunc(respondUnavailable), r)
+		return servertest.Serve(http.HandlerFunc(respondUnavailable), r)
 	}
 	// Recovery calls providers from goroutines that a crash would not freeze.
 	canCrash := w.cause.request != nil && w.lostAt.IsZero()
@@ -84,7 +58,7 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 		w.crash()
 	}
 	disarm := w.aimAtCall()
-	w.runAs(cause{shop: s, request: w.cause.request}, func() { response, err = serve(w.pspHandler, r) }) //nolint:bodyclose // the caller closes it
+	w.runAs(cause{shop: s, request: w.cause.request}, func() { response, err = servertest.Serve(w.pspHandler, r) }) //nolint:bodyclose // the caller closes it
 	disarm()
 	w.checkRetryAfter(s, r, response)
 	if canCrash && w.strikes(crashAfter) {
@@ -173,7 +147,7 @@ func (w *world) deliverWebhook(h *webhook) {
 		var status int
 		var acknowledged bool
 		w.exposeToFaults(in, func() {
-			status, acknowledged = h.Deliver(w.t.Context(), newClient(func(r *http.Request) (*http.Response, error) { return serve(in.handler, r) }))
+			status, acknowledged = h.Deliver(w.t.Context(), newClient(func(r *http.Request) (*http.Response, error) { return servertest.Serve(in.handler, r) }))
 		})
 		w.findTrade(h.TradeNo).order.touch()
 		h.acknowledged = h.acknowledged || acknowledged

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // ending is what the clients do once the faults have stopped.
@@ -148,7 +149,7 @@ func (w *world) checkBuyerCanPay(o *order, passed time.Duration) {
 	isBeingDebited := slices.ContainsFunc(o.trades, func(t *trade) bool { return t.debiting || t.Payable && t.debit != nil })
 	if i.last.wantsSameKey() && i.last.Problem != "out_of_stock" && (i.last.Problem != "charge_in_progress" || !isBeingDebited) {
 		cause := i.provider()
-		if i.last.Problem == "charge_in_progress" && slices.ContainsFunc(listCases(o.shop.installation), func(c reportedCase) bool {
+		if i.last.Problem == "charge_in_progress" && slices.ContainsFunc(listCases(o.shop.installation), func(c ledger.Case) bool {
 			return c.Kind == "earlier_payment" && c.ResolvedAt == nil && c.Merchant == o.shop.name && c.OrderID == o.id
 		}) {
 			cause = "earlier_payment" // That attempt blocks the order, whichever provider the buyer tries next.
@@ -168,7 +169,7 @@ func (w *world) canRefund(i *intent) bool {
 		return false
 	}
 	t := i.order.view.payment
-	return t != nil && t.kept() >= i.amount && !t.everDisputed && !t.staffRefunded && (t.Provider != stripe || !w.storedError)
+	return t != nil && t.Kept() >= i.amount && !t.EverDisputed && !t.staffRefunded && (t.Provider != stripe || !w.storedError)
 }
 
 func (w *world) isRefundOwed(i *intent) bool {

@@ -168,7 +168,7 @@ func (w *world) describeState() (facts []fact) {
 		facts = append(facts, fact{row[0], row[1], row[2]})
 	}
 	for _, t := range w.trades {
-		facts = append(facts, fact{provider: t.Provider, detail: fmt.Sprint(t.Payable, t.debiting, t.paid > 0, t.refunded > 0)})
+		facts = append(facts, fact{provider: t.Provider, detail: fmt.Sprint(t.Payable, t.debiting, t.Paid > 0, t.Refunded > 0)})
 	}
 	return facts
 }

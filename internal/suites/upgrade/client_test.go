@@ -5,14 +5,11 @@ package upgrade
 import (
 	"bytes"
 	"context"
-	"errors"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -21,7 +18,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -56,14 +55,7 @@ func runCommand(t *testing.T, db *pgtest.DB, program string, args ...string) str
 	return string(output)
 }
 
-func startServer(t *testing.T, options testenv.ServerOptions) *testenv.Server {
-	t.Helper()
-	server, err := testenv.NewServer(t.Context(), options)
-	require.NoError(t, err)
-	t.Cleanup(server.Kill)
-	require.NoError(t, server.Start(t.Context()))
-	return server
-}
+var startServer = servertest.Start
 
 func queryStrings(t *testing.T, conn *pgx.Conn, sql string) []string {
 	t.Helper()
@@ -74,7 +66,7 @@ func queryStrings(t *testing.T, conn *pgx.Conn, sql string) []string {
 	return found
 }
 
-var simulatorKeys = sync.OnceValues(pspsim.NewKeys)
+var simulatorKeys = pspsim.SharedKeys
 
 var worth = regexp.MustCompile(`(?m)^.*("level":"(ERROR|WARN)"|panic).*$`)
 
@@ -113,35 +105,10 @@ type answer struct {
 	RetryAfter           string `json:",omitempty"`
 }
 
-var client = &http.Client{Timeout: time.Minute}
-
 // send retries after server_busy: on a busy machine, a new server's connections open slowly.
 func (c call) send(ctx context.Context, server string) (answer, error) {
-	for tries := 1; ; tries++ {
-		got, err := c.sendOnce(ctx, server)
-		if tries == 10 || !strings.Contains(got.Body, `"code":"server_busy"`) {
-			return got, err
-		}
-	}
-}
-
-func (c call) sendOnce(ctx context.Context, server string) (answer, error) {
-	request, err := http.NewRequestWithContext(ctx, c.Method, server+c.Path, strings.NewReader(c.Body))
-	if err != nil {
-		return answer{}, err
-	}
-	request.Header.Set("Authorization", "Bearer "+apiKey)
-	if c.Key != "" {
-		request.Header.Set("Idempotency-Key", c.Key)
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return answer{}, err
-	}
-	content, err := io.ReadAll(response.Body)
-	header := response.Header
-	return answer{
-		Status: response.StatusCode, Type: header.Get("Content-Type"), Location: header.Get("Location"), Body: string(content),
-		RetryAfter: header.Get("Retry-After"),
-	}, errors.Join(err, response.Body.Close())
+	got := apiclient.Client{
+		URL: server, APIKey: apiKey, HTTP: &http.Client{Timeout: time.Minute}, Retry: apiclient.Retry{While: apiclient.Response.IsBusy, Times: 9},
+	}.Send(ctx, c.Method, c.Path, c.Key, c.Body)
+	return answer{got.Status, got.Header.Get("Content-Type"), got.Header.Get("Location"), got.Body, got.Header.Get("Retry-After")}, got.Err
 }

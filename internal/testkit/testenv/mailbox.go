@@ -3,8 +3,6 @@ package testenv
 import (
 	"context"
 	"encoding/json"
-	"fmt"
-	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -23,8 +21,8 @@ type Mail struct {
 // Idempotency-Key it knows, as docs/webhooks.md asks of a receiver; a delivery
 // without one is a mail each time.
 type Mailbox struct {
-	server *http.Server
-	url    string
+	address string
+	stop    func()
 
 	mu         sync.Mutex
 	known      map[string]bool
@@ -34,22 +32,19 @@ type Mailbox struct {
 }
 
 // NewMailbox serves a mailbox on a loopback port.
-func NewMailbox(ctx context.Context) (*Mailbox, error) {
-	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, fmt.Errorf("listen for mails: %w", err)
+func NewMailbox(ctx context.Context) (m *Mailbox, err error) {
+	m = &Mailbox{known: map[string]bool{}}
+	if m.address, m.stop, err = Serve(ctx, m); err != nil {
+		return nil, err
 	}
-	m := &Mailbox{url: "http://" + listener.Addr().String() + "/", known: map[string]bool{}}
-	m.server = &http.Server{Handler: m, ReadHeaderTimeout: 10 * time.Second}
-	go func() { _ = m.server.Serve(listener) }()
 	return m, nil
 }
 
 // Close stops serving.
-func (m *Mailbox) Close() { _ = m.server.Close() }
+func (m *Mailbox) Close() { m.stop() }
 
 // URL is where mails are posted to.
-func (m *Mailbox) URL() string { return m.url }
+func (m *Mailbox) URL() string { return "http://" + m.address + "/" }
 
 // ServeHTTP takes one mail.
 func (m *Mailbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -3,17 +3,16 @@
 package testenv_test
 
 import (
-	"io"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
-	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -21,23 +20,15 @@ import (
 // lease is long over and the buyer has paid in another way: it charges nobody.
 func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
 	t.Parallel()
-	simulator, db, dir := newSimulator(t), pgtest.New(t), t.TempDir()
+	simulator, db, binary := servertest.StartSimulator(t, nowhere), pgtest.New(t), servertest.Build(t)
 	db.WaitForLocks(t)
 	owner := db.Conn(t)
 	require.NoError(t, apikeys.Store(t.Context(), owner, "sk_test", "merchant", ""))
-	binary, err := testenv.Build(t.Context(), dir)
-	require.NoError(t, err)
-	start := func(name string) *testenv.Server {
-		server, err := testenv.NewServer(t.Context(), testenv.ServerOptions{
-			Binary: binary, Args: []string{"serve", "--lease", "11s", "--provider-deadline", "1s"}, Dir: dir, Name: name,
-			Environment: append(simulator.Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+db.AppURL),
-		})
-		require.NoError(t, err)
-		t.Cleanup(server.Kill)
-		require.NoError(t, server.Start(t.Context()))
-		return server
+	options := testenv.ServerOptions{
+		Binary: binary, Args: []string{"serve", "--lease", "11s", "--provider-deadline", "1s"},
+		Environment: append(simulator.Environment(nowhere), "PAYONCE_DATABASE_URL="+db.AppURL),
 	}
-	paused, other := start("paused"), start("other")
+	paused, other := servertest.Start(t, options), servertest.Start(t, options)
 	exec := func(sql string) {
 		_, err := owner.Exec(t.Context(), sql)
 		require.NoError(t, err)
@@ -75,18 +66,5 @@ func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
 
 // post sends a request with a key of its own and tells the status, 0 for an error.
 func post(t *testing.T, server *testenv.Server, path, body string) int {
-	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL()+path, strings.NewReader(body))
-	if err != nil {
-		return 0
-	}
-	request.Header.Set("Authorization", "Bearer sk_test")
-	request.Header.Set("Idempotency-Key", server.Name()+path)
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return 0
-	}
-	defer func() { _ = response.Body.Close() }()
-	_, _ = io.Copy(io.Discard, response.Body)
-	return response.StatusCode
+	return apiclient.Client{URL: server.URL(), APIKey: "sk_test"}.Post(t.Context(), path, server.Address()+path, body).Status
 }

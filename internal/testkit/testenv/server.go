@@ -2,204 +2,57 @@ package testenv
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
-	"syscall"
 	"time"
 
-	"github.com/payonce/payonce/internal/database/localpg/childproc"
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/testkit/process"
 )
 
-const (
-	startTimeout = 30 * time.Second
-	// stopTimeout is above what a server takes to finish or halt its requests.
-	stopTimeout = 75 * time.Second
-)
+// Server is a payonce server in a process of its own.
+type Server = process.Server
 
-// ServerOptions say which server a Server is.
+// ServerOptions describe a Server.
 type ServerOptions struct {
-	// Binary is the payonce program.
+	// Binary is the payonce program. Args are its command and flags, without --listen.
 	Binary string
-	// Args are the command and its flags, without --listen.
-	Args []string
-	// Environment holds its settings, NAME=value; no other PAYONCE_ variable
-	// reaches it.
+	Args   []string
+	// Environment holds its settings, as NAME=value. No other PAYONCE_ variable reaches it.
 	Environment []string
-	// Dir is where its log goes, Name what the log is called.
+	// Its log is Dir/Name.log.
 	Dir, Name string
-	// Address is where it listens; empty: a free one.
+	// Address is where it listens. The default is a free port.
 	Address string
 }
 
-// Server is a payonce server as a process of its own. It listens on the same
-// address each time it is started. Safe for use by several goroutines.
-type Server struct {
-	options ServerOptions
-
-	mu      sync.Mutex
-	process *exec.Cmd
-	exited  chan struct{}
-	paused  bool
-}
-
-// NewServer makes a Server that is not running yet.
-func NewServer(ctx context.Context, options ServerOptions) (*Server, error) {
+// NewServer returns a Server that is not running yet.
+func NewServer(ctx context.Context, options ServerOptions) (server *Server, err error) {
 	if options.Address == "" {
-		address, err := freeport.Address(ctx)
-		if err != nil {
+		if options.Address, err = freeport.Address(ctx); err != nil {
 			return nil, err
 		}
-		options.Address = address
 	}
-	return &Server{options: options}, nil
+	inherited := slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "PAYONCE_") })
+	return &Server{
+		Command: slices.Concat([]string{options.Binary}, options.Args, []string{"--listen", options.Address}),
+		Env:     append(inherited, options.Environment...),
+		Listen:  options.Address, ProbePath: "/healthz", LogFile: filepath.Join(options.Dir, options.Name+".log"),
+	}, nil
 }
 
-// Address is where the server listens, host:port.
-func (s *Server) Address() string { return s.options.Address }
-
-// URL is the address of its API.
-func (s *Server) URL() string { return "http://" + s.options.Address }
-
-// Name is what it is called.
-func (s *Server) Name() string { return s.options.Name }
-
-func (s *Server) logFile() string { return filepath.Join(s.options.Dir, s.options.Name+".log") }
-
-// Start starts the server and returns when it answers. One that ends instead
-// is an error with the end of its log.
-func (s *Server) Start(ctx context.Context) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.running() {
-		return nil
-	}
-	log, err := os.OpenFile(s.logFile(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+// Serve serves a handler from this process, on a free loopback port.
+func Serve(ctx context.Context, handler http.Handler) (address string, stop func(), err error) {
+	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
-		return fmt.Errorf("open the log of %s: %w", s.options.Name, err)
+		return "", nil, fmt.Errorf("listen on loopback: %w", err)
 	}
-	defer func() { _ = log.Close() }()
-	s.process = exec.Command(s.options.Binary, append(s.options.Args, "--listen", s.options.Address)...) //nolint:gosec,noctx // our own program; Stop ends it
-	s.process.Env = environment(s.options.Environment)
-	s.process.Stdout, s.process.Stderr = log, log
-	s.exited, s.paused = make(chan struct{}), false
-	if err := childproc.Start(s.process, syscall.SIGKILL, s.exited); err != nil {
-		s.process = nil
-		return fmt.Errorf("start %s: %w", s.options.Name, err)
-	}
-	if err := s.awaitAnswer(ctx); err != nil {
-		s.end(syscall.SIGKILL)
-		return fmt.Errorf("start %s: %w\n%s", s.options.Name, err, s.logTail())
-	}
-	return nil
-}
-
-func (s *Server) awaitAnswer(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	for {
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.URL()+"/healthz", nil)
-		if err != nil {
-			return fmt.Errorf("make the request: %w", err)
-		}
-		response, err := http.DefaultClient.Do(request)
-		if err == nil {
-			return response.Body.Close()
-		}
-		select {
-		case <-s.exited:
-			return errors.New("it ended at once; its log ends with")
-		case <-ctx.Done():
-			return fmt.Errorf("it did not answer: %w", ctx.Err())
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
-}
-
-// running tells whether the process is there. The caller holds mu.
-func (s *Server) running() bool {
-	if s.process == nil {
-		return false
-	}
-	select {
-	case <-s.exited:
-		return false
-	default:
-		return true
-	}
-}
-
-// Kill ends the server as a crash would: kill -9. It may be paused.
-func (s *Server) Kill() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.end(syscall.SIGKILL)
-}
-
-// Pause stops the server in the middle of whatever it does, with SIGSTOP.
-func (s *Server) Pause() { s.signal(syscall.SIGSTOP, true) }
-
-// Continue lets a paused server go on where it was.
-func (s *Server) Continue() { s.signal(syscall.SIGCONT, false) }
-
-func (s *Server) signal(signal syscall.Signal, paused bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.running() {
-		_ = s.process.Process.Signal(signal)
-		s.paused = paused
-	}
-}
-
-// Stop asks the server to finish its requests and end, as a deployment does;
-// one that does not is killed, which is an error.
-func (s *Server) Stop() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.running() {
-		return nil
-	}
-	if s.paused {
-		_ = s.process.Process.Signal(syscall.SIGCONT)
-	}
-	_ = s.process.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-s.exited:
-		return nil
-	case <-time.After(stopTimeout):
-		s.end(syscall.SIGKILL)
-		return fmt.Errorf("%s did not stop within %s of SIGTERM\n%s", s.options.Name, stopTimeout, s.logTail())
-	}
-}
-
-// end sends a signal and waits until the process has gone. The caller holds mu.
-func (s *Server) end(signal syscall.Signal) {
-	if s.running() {
-		_ = s.process.Process.Signal(signal)
-		<-s.exited
-	}
-}
-
-// logTail is the end of the server's log.
-func (s *Server) logTail() string {
-	const lines = 15
-	content, err := os.ReadFile(s.logFile())
-	if err != nil {
-		return ""
-	}
-	all := strings.Split(strings.TrimSpace(string(content)), "\n")
-	return strings.Join(all[max(0, len(all)-lines):], "\n")
-}
-
-// PID is the process ID of a server that was started.
-func (s *Server) PID() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.process.Process.Pid
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second}
+	go func() { _ = server.Serve(listener) }()
+	return listener.Addr().String(), func() { _ = server.Close() }, nil
 }

@@ -1,7 +1,5 @@
-// Package testenv puts payonce on a stage: real server processes behind one
-// address, the providers' simulator with a ledger, a receiver of mails that
-// counts, customers who retry, and what goes wrong around them. `payonce demo`
-// and `make chaos` play on it.
+// Package testenv is the environment of `payonce demo` and `make chaos`: server processes behind one address, the
+// provider simulator, a receiver of merchant webhooks, and the faults that can be injected into them.
 package testenv
 
 import (
@@ -10,9 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 
 	"github.com/jackc/pgx/v5"
@@ -20,14 +16,16 @@ import (
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/process"
 	"github.com/payonce/payonce/internal/testkit/relay"
 	"github.com/payonce/payonce/migrations"
 )
 
 // APIKey is the key that customers use; Prepare stores it.
-const APIKey = "sk_stage"
+const APIKey = "sk_test_shop"
 
-// Options say what stands on a stage.
+// Options describe an environment.
 type Options struct {
 	// Binary is the payonce program, Args its command and flags for each server.
 	Binary string
@@ -40,31 +38,33 @@ type Options struct {
 	Keys      *pspsim.Keys
 }
 
-// Stage is everything that takes part but the database.
-type Stage struct {
+// Env is everything that takes part but the database.
+type Env struct {
 	Simulator *Simulator
 	Mailbox   *Mailbox
 	Servers   []*Server
+	// Client reaches the servers in turn, including a paused one.
+	Client apiclient.Client
 
 	balancer *relay.Relay
-	client   *http.Client
 
-	mu       sync.Mutex
-	faults   map[string]int
-	requests []Request
+	mu     sync.Mutex
+	faults map[string]int
+	calls  []*apiclient.Call
 }
 
-// Open starts all that stands on a stage.
-func Open(ctx context.Context, options Options) (*Stage, error) {
-	s := &Stage{faults: map[string]int{}, client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}}}
-	if err := s.open(ctx, options); err != nil {
-		s.Close()
+// Open starts an environment.
+func Open(ctx context.Context, options Options) (*Env, error) {
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}}
+	e := &Env{faults: map[string]int{}, Client: apiclient.Client{APIKey: APIKey, Header: apiclient.JSON, HTTP: client, NoResend: true}}
+	if err := e.open(ctx, options); err != nil {
+		e.Close()
 		return nil, err
 	}
-	return s, nil
+	return e, nil
 }
 
-func (s *Stage) open(ctx context.Context, options Options) error {
+func (e *Env) open(ctx context.Context, options Options) error {
 	addresses := make([]string, options.Servers)
 	var err error
 	for i := range addresses {
@@ -72,25 +72,26 @@ func (s *Stage) open(ctx context.Context, options Options) error {
 			return err
 		}
 	}
-	if s.balancer, err = relay.Start(ctx, addresses...); err != nil {
+	if e.balancer, err = relay.Start(ctx, addresses...); err != nil {
 		return err
 	}
-	if s.Simulator, err = NewSimulator(ctx, options.Keys, "http://"+s.balancer.Address()); err != nil {
+	e.Client.URL = "http://" + e.balancer.Address()
+	if e.Simulator, err = NewSimulator(ctx, options.Keys, e.Client.URL); err != nil {
 		return err
 	}
-	if s.Mailbox, err = NewMailbox(ctx); err != nil {
+	if e.Mailbox, err = NewMailbox(ctx); err != nil {
 		return err
 	}
 	for i, address := range addresses {
 		server, err := NewServer(ctx, ServerOptions{
 			Binary: options.Binary, Args: options.Args, Address: address, Dir: options.Dir, Name: fmt.Sprintf("%s-%d", options.Name, i),
-			Environment: append(s.Simulator.Environment("http://"+s.balancer.Address()),
-				"PAYONCE_DATABASE_URL="+options.DatabaseURL(i), "PAYONCE_OUTBOX_URL="+s.Mailbox.URL()),
+			Environment: append(e.Simulator.Environment(e.Client.URL),
+				"PAYONCE_DATABASE_URL="+options.DatabaseURL(i), "PAYONCE_OUTBOX_URL="+e.Mailbox.URL()),
 		})
 		if err != nil {
 			return err
 		}
-		s.Servers = append(s.Servers, server)
+		e.Servers = append(e.Servers, server)
 		if err := server.Start(ctx); err != nil {
 			return err
 		}
@@ -99,29 +100,29 @@ func (s *Stage) open(ctx context.Context, options Options) error {
 }
 
 // Close ends everything, the servers with kill -9.
-func (s *Stage) Close() {
-	s.client.CloseIdleConnections()
-	for _, server := range s.Servers {
+func (e *Env) Close() {
+	e.Client.HTTP.CloseIdleConnections()
+	for _, server := range e.Servers {
 		server.Kill()
 	}
-	if s.balancer != nil {
-		s.balancer.Close()
+	if e.balancer != nil {
+		e.balancer.Close()
 	}
-	if s.Mailbox != nil {
-		s.Mailbox.Close()
+	if e.Mailbox != nil {
+		e.Mailbox.Close()
 	}
-	if s.Simulator != nil {
-		s.Simulator.Close()
+	if e.Simulator != nil {
+		e.Simulator.Close()
 	}
 }
 
 // Prepare makes payonce's schema, the customers' api key and so many pieces of
-// each sku. tamper changes the result by SQL, to see that a judge sees it.
+// each sku. tamper changes the result by SQL, to see that a checker sees it.
 func Prepare(ctx context.Context, conn *pgx.Conn, stock map[string]int64, tamper string) error {
 	if err := migrations.Apply(ctx, conn); err != nil {
 		return err
 	}
-	if err := apikeys.Store(ctx, conn, APIKey, "stage", "stage"); err != nil {
+	if err := apikeys.Store(ctx, conn, APIKey, "shop", "testenv"); err != nil {
 		return err
 	}
 	for sku, pieces := range stock {
@@ -140,7 +141,7 @@ func Prepare(ctx context.Context, conn *pgx.Conn, stock map[string]int64, tamper
 func Folder(given string) (dir string, remove func() error, err error) {
 	remove = func() error { return nil }
 	if dir = given; dir == "" {
-		if dir, err = os.MkdirTemp("", "payonce-stage-"); err != nil {
+		if dir, err = os.MkdirTemp("", "payonce-testenv-"); err != nil {
 			return "", nil, fmt.Errorf("make a folder for the run: %w", err)
 		}
 		remove = func() error { return os.RemoveAll(dir) }
@@ -159,21 +160,6 @@ func Build(ctx context.Context, dir string) (string, error) {
 		return built, nil
 	}
 	path := filepath.Join(dir, "payonce")
-	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", path, "github.com/payonce/payonce/cmd/payonce") //nolint:gosec // our own program
-	if output, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build payonce: %w\n%s", err, output)
-	}
-	return path, nil
-}
-
-// environment is ours without payonce's settings, which a server on the stage
-// gets from the stage alone.
-func environment(settings []string) []string {
-	var kept []string
-	for _, variable := range os.Environ() {
-		if !strings.HasPrefix(variable, "PAYONCE_") {
-			kept = append(kept, variable)
-		}
-	}
-	return append(kept, settings...)
+	_, err := process.Run(ctx, "", "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", path, "github.com/payonce/payonce/cmd/payonce")
+	return path, err
 }

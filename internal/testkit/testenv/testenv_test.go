@@ -6,7 +6,6 @@ import (
 	"context"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -14,51 +13,37 @@ import (
 
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers"
-	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-var simulatorKeys = sync.OnceValues(pspsim.NewKeys)
+var nowhere = "http://" + freeport.Closed()
 
-func newSimulator(t *testing.T) *testenv.Simulator {
-	t.Helper()
-	keys, err := simulatorKeys()
-	require.NoError(t, err)
-	simulator, err := testenv.NewSimulator(t.Context(), keys, "http://"+freeport.Closed())
-	require.NoError(t, err)
-	t.Cleanup(simulator.Close)
-	return simulator
-}
-
-// Every provider is on the stage.
 func TestEnvironmentConfiguresEveryProvider(t *testing.T) {
 	t.Parallel()
 	given := map[string]string{}
-	for _, variable := range newSimulator(t).Environment("http://" + freeport.Closed()) {
+	for _, variable := range servertest.StartSimulator(t, nowhere).Environment(nowhere) {
 		name, value, ok := strings.Cut(variable, "=")
 		require.True(t, ok)
 		given[name] = value
 	}
 	all, err := providers.Configured(func(name string) string { return given[name] }, nil)
 	require.NoError(t, err)
-	keys, err := simulatorKeys()
-	require.NoError(t, err)
-	registered, err := providers.Configured(keys.Configure("http://"+freeport.Closed(), "http://"+freeport.Closed()), nil)
+	registered, err := providers.Configured(psptest.Keys(t).Configure(nowhere, nowhere), nil)
 	require.NoError(t, err)
 	require.Len(t, all, len(registered))
 }
 
 func newServer(t *testing.T, args ...string) *testenv.Server {
 	t.Helper()
-	dir := t.TempDir()
-	binary, err := testenv.Build(t.Context(), dir)
-	require.NoError(t, err)
 	server, err := testenv.NewServer(t.Context(), testenv.ServerOptions{
-		Binary: binary, Args: args, Dir: dir, Name: "server",
-		Environment: append(newSimulator(t).Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+pgtest.New(t).AppURL),
+		Binary: servertest.Build(t), Args: args, Dir: t.TempDir(), Name: "server",
+		Environment: append(servertest.StartSimulator(t, nowhere).Environment(nowhere), "PAYONCE_DATABASE_URL="+pgtest.New(t).AppURL),
 	})
 	require.NoError(t, err)
 	t.Cleanup(server.Kill)
@@ -70,14 +55,7 @@ func answers(t *testing.T, server *testenv.Server, within time.Duration) bool {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL()+"/readyz", nil)
-	require.NoError(t, err)
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return false
-	}
-	require.NoError(t, response.Body.Close())
-	return response.StatusCode == http.StatusOK
+	return apiclient.Client{URL: server.URL()}.Get(ctx, "/readyz").Status == http.StatusOK
 }
 
 func TestServerIsPausedKilledAndStopped(t *testing.T) {
@@ -119,16 +97,9 @@ func TestMailboxDropsASecondDelivery(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(mailbox.Close)
 	deliver := func(id string) int {
-		body := strings.NewReader(`{"order_id":"o1","kind":"order_confirmation"}`)
-		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, mailbox.URL(), body)
-		require.NoError(t, err)
-		if id != "" {
-			request.Header.Set("Idempotency-Key", id)
-		}
-		response, err := http.DefaultClient.Do(request)
-		require.NoError(t, err)
-		require.NoError(t, response.Body.Close())
-		return response.StatusCode
+		got := apiclient.Client{}.Post(t.Context(), mailbox.URL(), id, `{"order_id":"o1","kind":"order_confirmation"}`)
+		require.NoError(t, got.Err)
+		return got.Status
 	}
 	mailbox.LoseAnswers(1)
 	require.Equal(t, http.StatusBadGateway, deliver("1"))

@@ -1,9 +1,9 @@
-package chaos
+package ledger
 
 import (
+	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
@@ -22,19 +23,19 @@ const paidTwice, paidOnce = "c00order00001", "c00order00002"
 // storeOrdersSQL stores two orders. Payment A pays the first, B is its second payment, and C pays the other.
 const storeOrdersSQL = `
 INSERT INTO payments.orders (merchant, order_id, amount, currency, status, paid_charge_id, created_at, updated_at)
-VALUES ('stage', 'c00order00001', 100, 'CNY', 'paid', 'ch_A', now(), now()), ('stage', 'c00order00002', 100, 'CNY', 'paid', 'ch_C', now(), now());
+VALUES ('shop', 'c00order00001', 100, 'CNY', 'paid', 'ch_A', now(), now()), ('shop', 'c00order00002', 100, 'CNY', 'paid', 'ch_C', now(), now());
 INSERT INTO payments.movements (merchant, order_id, movement_id, number, trade_no, attempt, direct, idempotency_key, fence, provider, amount,
                                 currency, status, created_at, updated_at)
-SELECT 'stage', order_id, 'ch_' || name, order_id || name, name, attempt, false, name, 1, 'alipay', 100, 'CNY', 'succeeded', now(), now()
+SELECT 'shop', order_id, 'ch_' || name, order_id || name, name, attempt, false, name, 1, 'alipay', 100, 'CNY', 'succeeded', now(), now()
   FROM (VALUES ('c00order00001', 'A', 1), ('c00order00001', 'B', 2), ('c00order00002', 'C', 1)) AS p (order_id, name, attempt);`
 
 func openCaseSQL(kind, orderID, payment string) string {
-	return "SELECT payments.open_case('stage', '" + kind + "', '" + orderID + "', 'ch_" + payment + "', '" + payment + "', '{}');"
+	return fmt.Sprintf(`SELECT payments.open_case('shop', '%s', '%s', 'ch_%s', '%[3]s', '{"trade_no": "%[3]s"}');`, kind, orderID, payment)
 }
 
 // inventEvidence reads those orders after a script, beside providers that keep all three payments. declined names the
 // payment whose refund a provider declined.
-func inventEvidence(t *testing.T, conn *pgx.Conn, script, declined string) *evidence {
+func inventEvidence(t *testing.T, conn *pgx.Conn, script, declined string) *Evidence {
 	t.Helper()
 	tx, err := conn.Begin(t.Context())
 	require.NoError(t, err)
@@ -48,9 +49,9 @@ func inventEvidence(t *testing.T, conn *pgx.Conn, script, declined string) *evid
 			Entries: []pspsim.Entry{{Provider: "alipay", OutTradeNo: orderID + name, Kind: "charge", Amount: 100}},
 		})
 	}
-	e := &evidence{}
-	e.addTrades(trades)
-	require.NoError(t, e.read(t.Context(), conn))
+	e := &Evidence{OrderOf: func(reference string) string { return reference[:len(paidOnce)] }}
+	e.Accounts = Group(trades, func(t pspsim.Trade) string { return e.OrderOf(t.OutTradeNo) })
+	require.NoError(t, e.Read(t.Context(), conn))
 	return e
 }
 
@@ -65,9 +66,14 @@ func TestOnlyACaseAboutThePaymentExcusesIt(t *testing.T) {
 		"another order":             {openCaseSQL("second_payment", paidOnce, "C"), ""},
 		"no payment":                {openCaseSQL("unverified_payment", paidTwice, "D"), ""},
 		"resolved without a refund": {openCaseSQL("second_payment", paidTwice, "B") + "UPDATE payments.cases SET resolved_at = now()", ""},
+		"no statement was read":     {openCaseSQL("paid_twice", paidTwice, "B"), ""},
+		"all payments are marked":   {openCaseSQL("earlier_payment", paidTwice, "B"), ""},
+		"no refund bounced":         {openCaseSQL("refund_failed", paidTwice, "B"), ""},
+		"no transaction ID":         {openCaseSQL("second_payment", paidTwice, "B") + "UPDATE payments.cases SET detail = '{}'", ""},
+		"another charge":            {openCaseSQL("second_payment", paidTwice, "B") + "UPDATE payments.cases SET charge_id = 'ch_A'", ""},
 		"the second payment":        {openCaseSQL("second_payment", paidTwice, "B"), "second_payment"},
 		"by its transaction ID": {
-			`SELECT payments.open_case('stage', 'unverified_payment', 'c00order00001', NULL, 'B', '{"trade_no": "B"}')`, "unverified_payment",
+			`SELECT payments.open_case('shop', 'unverified_payment', 'c00order00001', NULL, 'B', '{"trade_no": "B"}')`, "unverified_payment",
 		},
 	} {
 		e := inventEvidence(t, conn, test.script, "")
@@ -75,19 +81,20 @@ func TestOnlyACaseAboutThePaymentExcusesIt(t *testing.T) {
 		if test.excusedBy != "" {
 			violations, used = 0, []Exemption{{ruleCase, paidTwice, "alipay payment B, case " + test.excusedBy}}
 		}
-		require.Len(t, e.onePayment().Broken, violations, name)
-		require.Len(t, e.checkPaidOnce().Broken, violations, name)
-		require.Equal(t, used, e.listExemptions(), name)
+		require.Len(t, e.run(checkOnePayment, "").Violations, violations, name)
+		require.Len(t, e.run(checkEachPayment, "").Violations, violations, name)
+		require.Len(t, e.run(checkPaidOnce, "").Violations, violations, name)
+		require.Equal(t, used, e.ListExemptions(), name)
 	}
 }
 
 func TestOnlyAFaultOfThatPaymentExplainsItsCase(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
-	during, before := period{time.Now(), time.Now().Add(time.Hour)}, period{time.Now().Add(-time.Hour), time.Now().Add(-time.Minute)}
+	during, before := Period{time.Now(), time.Now().Add(time.Hour)}, Period{time.Now().Add(-time.Hour), time.Now().Add(-time.Minute)}
 	for name, test := range map[string]struct {
 		kind, script, declined string
-		outage                 period
+		outage                 Period
 		rule                   string
 	}{
 		"its refund was declined":   {"second_payment", "", "B", before, ruleDeclined},
@@ -98,13 +105,13 @@ func TestOnlyAFaultOfThatPaymentExplainsItsCase(t *testing.T) {
 		"refunded twice":            {"refunded_twice", "", "B", during, ""},
 	} {
 		e := inventEvidence(t, conn, openCaseSQL(test.kind, paidTwice, "B")+test.script, test.declined)
-		e.outages = []period{test.outage}
+		e.Outages = []Period{test.outage}
 		violations, used := 1, []Exemption{}
 		if test.rule != "" {
 			violations, used = 0, []Exemption{{test.rule, paidTwice, "alipay payment B"}}
 		}
-		require.Len(t, e.noSecondPayment().Broken, violations, name)
-		require.Equal(t, used, e.listExemptions(), name)
+		require.Len(t, e.run(checkCases, "").Violations, violations, name)
+		require.Equal(t, used, e.ListExemptions(), name)
 	}
 }
 
@@ -113,12 +120,12 @@ func TestRefundFailedWebhookNeedsAFailedRefund(t *testing.T) {
 	e := inventEvidence(t, pgtest.New(t).Conn(t), `
 		INSERT INTO payments.movements (merchant, order_id, kind, movement_id, of_id, idempotency_key, fence, provider, amount, currency,
 		                                status, failure_kind, created_at, updated_at)
-		VALUES ('stage', 'c00order00002', 'refund', 'failed', 'ch_C', 'k1', 0, 'alipay', 10, 'CNY', 'failed', 'refused', now(), now()),
-		       ('stage', 'c00order00002', 'refund', 'made', 'ch_C', 'k2', 0, 'alipay', 10, 'CNY', 'succeeded', NULL, now(), now())`, "")
+		VALUES ('shop', 'c00order00002', 'refund', 'failed', 'ch_C', 'k1', 0, 'alipay', 10, 'CNY', 'failed', 'refused', now(), now()),
+		       ('shop', 'c00order00002', 'refund', 'made', 'ch_C', 'k2', 0, 'alipay', 10, 'CNY', 'succeeded', NULL, now(), now())`, "")
 	require.False(t, e.excuseRefundFailed(paidOnce+" refund_failed failed", 2))
 	require.False(t, e.excuseRefundFailed(paidOnce+" refund_failed made", 1))
 	require.False(t, e.excuseRefundFailed(paidTwice+" refund_failed failed", 1))
-	require.Empty(t, e.listExemptions())
+	require.Empty(t, e.ListExemptions())
 	require.True(t, e.excuseRefundFailed(paidOnce+" refund_failed failed", 1))
 }
 
@@ -129,9 +136,9 @@ func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 	checkAfter := func(sql string) []string {
 		_, err := conn.Exec(t.Context(), sql)
 		require.NoError(t, err)
-		verdicts, err := CheckDatabase(t.Context(), conn, nil)
-		require.NoError(t, err)
-		return verdicts["unfinished"].Broken
+		var e Evidence
+		require.NoError(t, e.Read(t.Context(), conn))
+		return e.CheckFinished().Violations
 	}
 	require.Equal(t, []string{"1 recovery windows are neither dismissed nor announced"},
 		checkAfter("INSERT INTO payments.recoveries (detected_at, since, awaited) VALUES (now(), now(), '{stopped}')"))
@@ -142,43 +149,37 @@ func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 func TestLostCommitsExcuseOneOrderAndNoDoublePayment(t *testing.T) {
 	t.Parallel()
 	e := inventEvidence(t, pgtest.New(t).Conn(t), openCaseSQL("oversold", paidTwice, "A"), "")
-	e.exposed, e.onHand = map[string]bool{paidTwice: true}, map[string][2]int64{}
-	for sku, pieces := range stock {
-		e.onHand[sku] = [2]int64{pieces, 0}
+	e.Exposed, e.Unfinished = map[string]bool{paidTwice: true}, Unfinished{}
+	var violations []string
+	for _, verdict := range e.Check() {
+		violations = append(violations, verdict.Violations...)
 	}
-	report := Report{Verdicts: e.verdictsAfterLoss()}
 	require.Equal(t, []string{
-		e.mailsAreExact().Promise + ": c00order00002 order_confirmation : sent 0 times",
-		"no order stays paid twice without a case: order c00order00001 keeps 2 payments that no case names as an excess",
-	}, report.Broken())
-	report.Exemptions = e.listExemptions()
-	var text strings.Builder
-	require.NoError(t, report.Print(&text))
-	require.Regexp(t, `exemptions used: order in lost commits: 4\n(    order in lost commits, order c00order00001: .+\n){4}$`, text.String())
-}
-
-func TestReportSaysThatNoExemptionWasUsed(t *testing.T) {
-	t.Parallel()
-	var text strings.Builder
-	require.NoError(t, Report{Exemptions: new(evidence).listExemptions()}.Print(&text))
-	require.Contains(t, text.String(), "\nexemptions used: none\n")
+		"c00order00002 order_confirmation : sent 0 times", "order c00order00001 keeps 2 payments that no case names as an excess",
+	}, violations)
+	require.Len(t, e.ListExemptions(), 5)
+	for _, used := range e.ListExemptions() {
+		require.Equal(t, Exemption{ruleLostCommits, paidTwice, used.Detail}, used)
+	}
 }
 
 func TestOnlyOrdersThatWereActiveAreExposed(t *testing.T) {
 	t.Parallel()
 	at := func(second int64) time.Time { return time.Unix(second, 0) }
-	request := func(orderID string, sent, ended int64, final bool) testenv.Request {
-		return testenv.Request{OrderID: orderID, Sent: at(sent), Ended: at(ended), Final: final}
+	request := func(orderID string, sent, ended int64, status int) *apiclient.Call {
+		call := &apiclient.Call{OrderID: orderID}
+		call.Record(apiclient.Response{Status: status, Sent: at(sent), Ended: at(ended)})
+		return call
 	}
 	var trades []pspsim.Trade
 	for orderID, second := range map[string]int64{"before": 99, "refunded": 107, "after": 107} {
-		trades = append(trades, pspsim.Trade{OutTradeNo: orderID, TradeNo: orderID, Entries: []pspsim.Entry{{At: at(second)}}})
+		trades = append(trades, pspsim.Trade{OutTradeNo: orderID, TradeNo: orderID, Entries: []pspsim.Entry{{Kind: "charge", At: at(second)}}})
 	}
-	var e evidence
-	e.addTrades(trades)
-	e.findExposed([]period{{at(100), at(105)}}, []testenv.Request{
-		request("before", 98, 99, true), request("before", 200, 201, true), request("during", 99, 101, true), request("hung up", 98, 99, false),
-		request("refunded", 10, 11, true), request("expired", 10, 11, true), request("after", 106, 107, false),
-	}, []testenv.Mail{{OrderID: "before", CreatedAt: at(99)}, {OrderID: "expired", CreatedAt: at(102)}})
-	require.Equal(t, []string{"during", "expired", "hung up", "refunded"}, slices.Sorted(maps.Keys(e.exposed)))
+	e := Evidence{Webhooks: []testenv.Mail{{OrderID: "before", CreatedAt: at(99)}, {OrderID: "expired", CreatedAt: at(102)}}}
+	e.Accounts = Group(trades, func(t pspsim.Trade) string { return t.OutTradeNo })
+	e.FindExposed([]Period{{at(100), at(105)}}, []*apiclient.Call{
+		request("before", 98, 99, 201), request("before", 200, 201, 201), request("during", 99, 101, 201), request("hung up", 98, 99, 0),
+		request("refunded", 10, 11, 201), request("expired", 10, 11, 201), request("after", 106, 107, 0),
+	}, 12*time.Second)
+	require.Equal(t, []string{"during", "expired", "hung up", "refunded"}, slices.Sorted(maps.Keys(e.Exposed)))
 }

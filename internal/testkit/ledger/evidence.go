@@ -1,0 +1,125 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/testenv"
+)
+
+// Evidence is everything that is known about a finished run of one merchant, without disputes.
+type Evidence struct {
+	// Accounts has the providers' side of each order. OrderOf finds the order of a merchant reference.
+	Accounts map[string]Account
+	OrderOf  func(reference string) string
+	// Calls are the requests with an idempotency key.
+	Calls    []*apiclient.Call
+	Webhooks []testenv.Mail
+	// Stock is the initial quantity of each SKU.
+	Stock map[string]int64
+	// Wavered has the orders whose buyer changed the method or left, so that a started charge may have no payment.
+	Wavered map[string]bool
+	// Outages are the crashes and failovers that the run caused. Exposed has the orders that may have lost commits.
+	Outages []Period
+	Exposed map[string]bool
+	Panics  []string
+
+	Database
+	exemptions map[Exemption]bool
+}
+
+// Database is what payonce has recorded.
+type Database struct {
+	Orders map[string]storedOrder
+	Cases  []Case
+	// Events has the name of each merchant webhook that is due: its order, kind and reference.
+	Events []string
+	// Refunds is indexed by the name of the refund's refund_failed webhook.
+	Refunds map[string]struct {
+		OrderID, ID string
+		Attempts    int
+		Failed      bool // at least one attempt
+	}
+	Items []struct {
+		OrderID, SKU string
+		Quantity     int64
+		// Sold means that the order is paid and has no oversold case.
+		Taken, Sold bool
+	}
+	Inventory  map[string]struct{ OnHand, Reserved int64 }
+	Unfinished Unfinished
+}
+
+type storedOrder struct {
+	Paid             bool
+	Amount, Refunded int64
+	// Provider, TradeNo and Number belong to the charge that paid the order.
+	Provider, TradeNo, Number string
+	// Refunds sums all successful refunds, and Returned those of payments that the order could not take.
+	Refunds, Returned int64
+	// Excess lists such payments.
+	Excess []struct {
+		TradeNo string
+		Amount  int64
+	}
+}
+
+// databaseSQL builds a Database. An order counts as closed if it ever was, since a payment made before a cancel may still pay it.
+const databaseSQL = `
+WITH succeeded AS (
+    SELECT order_id, m.kind, m.amount, m.trade_no, coalesce(m.retry_of, m.movement_id) AS id,
+           coalesce(m.of_id, m.movement_id) IS NOT DISTINCT FROM o.paid_charge_id AS pays
+      FROM payments.movements AS m JOIN payments.orders AS o USING (merchant, order_id) WHERE m.status = 'succeeded'
+), sums AS (
+    SELECT order_id, sum(amount) FILTER (WHERE kind = 'refund') AS refunds, sum(amount) FILTER (WHERE kind = 'refund' AND NOT pays) AS returned,
+           json_agg(json_build_object('tradeno', trade_no, 'amount', amount)) FILTER (WHERE kind <> 'refund' AND NOT pays) AS excess
+      FROM succeeded GROUP BY order_id
+), orders AS (
+    SELECT o.order_id, o.paid_charge_id IS NOT NULL AS paid, o.amount, o.refunded,
+           c.provider, c.trade_no AS tradeno, c.number, s.refunds, s.returned, s.excess
+      FROM payments.orders AS o LEFT JOIN sums AS s USING (order_id) LEFT JOIN payments.charges AS c ON c.charge_id = o.paid_charge_id
+), events (name) AS (
+    SELECT order_id || ' order_confirmation ' FROM orders WHERE paid
+    UNION ALL SELECT order_id || ' order_closed ' FROM payments.orders
+               WHERE status = 'closed' OR order_id IN (SELECT order_id FROM payments.journal WHERE event = 'order_closed')
+    UNION ALL SELECT order_id || ' refund_notice ' || id FROM succeeded WHERE kind = 'refund' AND pays
+    UNION ALL SELECT order_id || ' payment_not_taken ' || id FROM succeeded WHERE kind <> 'refund' AND NOT pays
+    UNION ALL SELECT order_id || ' case_opened ' || payments.case_message(kind, order_id, event_key) FROM payments.cases
+    UNION ALL SELECT ' recovery_started ' || to_char(detected_at AT TIME ZONE 'UTC', 'YYYYMMDD"T"HH24MISS.US"Z"') FROM payments.recoveries
+), refunds AS (
+    SELECT order_id AS orderid, coalesce(retry_of, movement_id) AS id, count(*) AS attempts, bool_or(status = 'failed') AS failed
+      FROM payments.movements WHERE kind = 'refund' GROUP BY 1, 2
+), items AS (
+    SELECT order_id AS orderid, i.sku, i.quantity, i.stock = 'taken' AS taken,
+           o.paid_charge_id IS NOT NULL AND (merchant, order_id) NOT IN (SELECT merchant, order_id FROM payments.cases WHERE kind = 'oversold') AS sold
+      FROM payments.order_items AS i JOIN payments.orders AS o USING (merchant, order_id)
+)
+SELECT (SELECT json_object_agg(order_id, o) FROM orders AS o),
+       (SELECT json_agg(name) FROM events),
+       (SELECT json_object_agg(orderid || ' refund_failed ' || id, r) FROM refunds AS r),
+       (SELECT json_agg(i) FROM items AS i),
+       (SELECT json_object_agg(sku, json_build_object('onhand', on_hand, 'reserved', reserved)) FROM payments.inventory)`
+
+// Read reads a database in which all work has had the time to finish.
+func (d *Database) Read(ctx context.Context, conn *pgx.Conn) (err error) {
+	d.Cases, err = ReadCases(ctx, conn)
+	return errors.Join(err, d.Unfinished.Read(ctx, conn),
+		conn.QueryRow(ctx, databaseSQL).Scan(&d.Orders, &d.Events, &d.Refunds, &d.Items, &d.Inventory))
+}
+
+// Unfinished counts the work that has no final state. Windows are recovery windows that are still provisional.
+type Unfinished struct{ Charges, Refunds, Webhooks, Keys, Windows int }
+
+// Read counts that work.
+func (u *Unfinished) Read(ctx context.Context, conn *pgx.Conn) error {
+	return conn.QueryRow(ctx, `SELECT (SELECT count(*) FROM payments.movements WHERE kind = 'charge' AND due_at IS NOT NULL)
+       + (SELECT count(*) FROM payments.orders WHERE due_at = reserved_until),
+       (SELECT count(*) FROM payments.movements WHERE kind = 'refund' AND due_at IS NOT NULL),
+       (SELECT count(*) FROM payments.outbox WHERE delivered_at IS NULL AND withdrawn_at IS NULL),
+       (SELECT count(*) FROM guard.idempotency_keys WHERE completed_at IS NULL),
+       (SELECT count(*) FROM payments.recoveries WHERE ended_at IS NULL AND awaited IS NOT NULL)`).
+		Scan(&u.Charges, &u.Refunds, &u.Webhooks, &u.Keys, &u.Windows)
+}

@@ -1,0 +1,150 @@
+package ledger
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+)
+
+// Exemption is one place in one order where the checker accepted what an invariant otherwise forbids.
+type Exemption struct {
+	Rule    string `json:"rule"`
+	OrderID string `json:"order_id"`
+	Detail  string `json:"detail"`
+}
+
+// The rules. Each needs a fact that payonce did not supply: from the providers, or from the run's own record of its faults.
+const (
+	// ruleCase accepts a payment that its order cannot take, if the provider still has it and an open case names it.
+	ruleCase = "excess payment with a case"
+	// ruleDeclined accepts a second_payment case for a code or link, if the provider declined a refund of that payment.
+	ruleDeclined = "automatic refund declined"
+	// ruleOutage accepts an unverified_payment case for a charge that began before a crash or failover and ended after
+	// it. A refund of it could have been lost.
+	ruleOutage = "charge across a database outage"
+	// ruleRefundFailed accepts a refund_failed webhook for each attempt of a refund of the order, if the provider
+	// declined one, or the refund is recorded as failed.
+	ruleRefundFailed = "webhook about a failed refund"
+	// ruleLostCommits accepts a violation in an order that was active while commits were lost. It never covers money
+	// that moved twice.
+	ruleLostCommits = "order in lost commits"
+)
+
+// Period is a time during which something happened to the database.
+type Period struct{ From, Until time.Time }
+
+func (p Period) overlaps(from, until time.Time) bool {
+	return !from.After(p.Until) && !until.Before(p.From)
+}
+
+// FindExposed marks the orders whose lost commits somebody could have seen: through a request, a movement of money
+// or a webhook during a loss. It uses nothing that payonce says about the loss. calls includes cancellations.
+func (e *Evidence) FindExposed(losses []Period, calls []*apiclient.Call, lease time.Duration) {
+	e.Exposed = map[string]bool{}
+	for _, loss := range losses {
+		expose := func(orderID string, from, until time.Time) {
+			if loss.overlaps(from, until) {
+				e.Exposed[orderID] = true
+			}
+		}
+		existing := map[string]Account{}
+		for _, call := range calls {
+			for _, got := range call.Responses() {
+				if !got.IsFinal() {
+					got.Ended = got.Ended.Add(2 * lease) // its holder's lease, and that of a takeover
+				}
+				expose(call.OrderID, got.Sent, got.Ended)
+				if got.Sent.Before(loss.Until) {
+					existing[call.OrderID] = e.Accounts[call.OrderID]
+				}
+			}
+		}
+		for id, account := range existing {
+			for _, p := range account.Payments {
+				for _, entry := range p.Entries {
+					expose(id, entry.At.Add(-lease), entry.At) // The commit precedes the provider's work.
+				}
+			}
+		}
+		for _, webhook := range e.Webhooks {
+			expose(webhook.OrderID, webhook.CreatedAt, webhook.CreatedAt)
+		}
+	}
+}
+
+// exempt records that a rule was used, and returns true.
+func (e *Evidence) exempt(rule, orderID, format string, args ...any) bool {
+	if e.exemptions == nil {
+		e.exemptions = map[Exemption]bool{}
+	}
+	e.exemptions[Exemption{Rule: rule, OrderID: orderID, Detail: fmt.Sprintf(format, args...)}] = true
+	return true
+}
+
+// ListExemptions never returns nil, which in a report means that they were not recorded.
+func (e *Evidence) ListExemptions() []Exemption {
+	used := slices.AppendSeq([]Exemption{}, maps.Keys(e.exemptions))
+	slices.SortFunc(used, func(a, b Exemption) int {
+		return cmp.Or(strings.Compare(a.Rule, b.Rule), strings.Compare(a.OrderID, b.OrderID), strings.Compare(a.Detail, b.Detail))
+	})
+	return used
+}
+
+func (e *Evidence) listCases(orderID string) []Case {
+	return slices.DeleteFunc(slices.Clone(e.Cases), func(c Case) bool {
+		return e.OrderOf(c.OrderID) != orderID && e.findPayment(orderID, c.Detail.TradeNo) == nil
+	})
+}
+
+func (e *Evidence) findPayment(orderID, tradeNo string) *Payment {
+	for _, p := range e.Accounts[orderID].Payments {
+		if p.TradeNo == tradeNo {
+			return p
+		}
+	}
+	return nil
+}
+
+// excuseExcess reports whether an open case leaves this very payment to an operator.
+func (e *Evidence) excuseExcess(orderID string, p *Payment) bool {
+	return p != nil && p.Kept() > 0 && p.TradeNo != e.Orders[orderID].TradeNo && slices.ContainsFunc(e.Cases, func(c Case) bool {
+		return Rules{}.ReportsExcess(c, p) && p.TradeNo != e.Orders[c.OrderID].TradeNo &&
+			e.exempt(ruleCase, orderID, "%s payment %s, case %s", p.Provider, p.TradeNo, c.Kind)
+	})
+}
+
+// sumHeld adds up the excess payments of an order that are left to an operator.
+func (e *Evidence) sumHeld(orderID string) (held int64) {
+	for _, excess := range e.Orders[orderID].Excess {
+		if e.excuseExcess(orderID, e.findPayment(orderID, excess.TradeNo)) {
+			held += excess.Amount
+		}
+	}
+	return held
+}
+
+// excuseCase reports whether a fault of the run explains a case that must not open otherwise.
+func (e *Evidence) excuseCase(c Case) bool {
+	switch p := e.findPayment(c.OrderID, cmp.Or(c.Charge.TradeNo, c.Detail.TradeNo)); {
+	case p == nil:
+	case c.Kind == "second_payment":
+		return !c.Charge.Direct && p.RefundDeclined && e.exempt(ruleDeclined, c.OrderID, "%s payment %s", p.Provider, p.TradeNo)
+	case c.Kind == "unverified_payment":
+		began := cmp.Or(c.Charge.CreatedAt, c.OpenedAt)
+		return slices.ContainsFunc(e.Outages, func(outage Period) bool { return outage.overlaps(began, c.OpenedAt) }) &&
+			e.exempt(ruleOutage, c.OrderID, "%s payment %s", p.Provider, p.TradeNo)
+	}
+	return false
+}
+
+// excuseRefundFailed reports whether a refund may have caused so many refund_failed webhooks.
+func (e *Evidence) excuseRefundFailed(webhook string, sent int) bool {
+	refund := e.Refunds[webhook]
+	declined := slices.ContainsFunc(e.Accounts[refund.OrderID].Payments, func(p *Payment) bool { return p.RefundDeclined })
+	return sent <= refund.Attempts && (refund.Failed || declined) && e.exempt(ruleRefundFailed, refund.OrderID, "refund %s", refund.ID)
+}

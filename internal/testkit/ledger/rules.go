@@ -1,0 +1,105 @@
+package ledger
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// Case is a row of payments.cases, or the payload of a case_opened event.
+type Case struct {
+	ID         int64      `json:"case_id"`
+	Kind       string     `json:"kind"`
+	Merchant   string     `json:"merchant"`
+	OrderID    string     `json:"order_id"`
+	OpenedAt   time.Time  `json:"opened_at"`
+	ResolvedAt *time.Time `json:"resolved_at"`
+	Detail     struct {
+		Provider string `json:"provider"`
+		TradeNo  string `json:"trade_no"`
+		Amount   int64  `json:"amount"`
+	} `json:"detail"`
+	// Charge is the attempt that the case refers to, if any.
+	Charge struct {
+		TradeNo   string    `json:"trade_no"`
+		Direct    bool      `json:"direct"`
+		CreatedAt time.Time `json:"created_at"`
+	} `json:"charge_row"`
+}
+
+// ReadCases lists all cases, oldest first.
+func ReadCases(ctx context.Context, conn *pgx.Conn) ([]Case, error) {
+	rows, _ := conn.Query(ctx, `SELECT to_jsonb(c) || jsonb_build_object('charge_row', to_jsonb(m))
+  FROM payments.cases AS c LEFT JOIN payments.movements AS m ON m.merchant = c.merchant AND m.movement_id = c.charge_id ORDER BY c.case_id`)
+	return pgx.CollectRows(rows, pgx.RowTo[Case])
+}
+
+// IsOpen reports whether the case is unresolved and has one of the kinds.
+func (c Case) IsOpen(kinds ...string) bool {
+	return c.ResolvedAt == nil && slices.Contains(kinds, c.Kind)
+}
+
+// Rules are the facts of a run that decide which cases may explain money. The zero value is the strictest.
+type Rules struct {
+	// Statements means that the run imports the providers' statements.
+	Statements bool
+	// Unmarked means that a payment may not show whose it is.
+	Unmarked bool
+}
+
+// ReportsExcess reports whether an open case tells an operator that this very payment has to go back, or may have to.
+// A buyer has paid twice if a payment that does not pay the order is kept without such a case.
+func (r Rules) ReportsExcess(c Case, p *Payment) bool {
+	switch {
+	case c.Detail.TradeNo != p.TradeNo:
+		return false
+	case c.IsOpen("second_payment", "paid_after_close", "unverified_payment", "unknown_order", "unknown_charge"):
+		return c.Charge.TradeNo == "" || c.Charge.TradeNo == p.TradeNo
+	case c.IsOpen("paid_twice", "unknown_payment"):
+		return r.Statements
+	case c.IsOpen("refund_failed"):
+		return p.Bounced && c.Detail.Amount >= p.Kept()
+	}
+	return c.IsOpen("earlier_payment") && r.Unmarked
+}
+
+// Order is what the providers and payonce have about one order.
+type Order struct {
+	Payments []*Payment
+	// Paying is the payment that pays the order according to payonce, or nil.
+	Paying *Payment
+	// Refunded and Disputed are the order's totals in payonce. SucceededRefunds is the sum of its successful refunds of Paying.
+	Refunded, Disputed, SucceededRefunds int64
+	Cases                                []Case
+}
+
+// HasOpenCase reports whether the order has an unresolved case of one of the kinds.
+func (o Order) HasOpenCase(kinds ...string) bool {
+	return slices.ContainsFunc(o.Cases, func(c Case) bool { return c.IsOpen(kinds...) })
+}
+
+// Compare reports each difference between an order and the ledger that no open case explains.
+func (r Rules) Compare(o Order, report func(signature, format string, args ...any)) {
+	for _, p := range o.Payments {
+		if p != o.Paying && p.Kept() > 0 && !slices.ContainsFunc(o.Cases, func(c Case) bool { return r.ReportsExcess(c, p) }) {
+			report("payment_kept/"+p.Provider, "%d of a payment that pays nothing was not refunded", p.Kept())
+		}
+	}
+	p := o.Paying
+	if p == nil {
+		return
+	}
+	explained := o.HasOpenCase("unknown_refund", "refunded_at_provider")
+	if o.Refunded > p.Refunded {
+		// Once the failed refund itself is recorded, the total must follow.
+		explained = o.HasOpenCase("missing_refund") || o.SucceededRefunds > p.Refunded && o.HasOpenCase("refund_failed")
+	}
+	if o.Refunded != p.Refunded && !explained {
+		report("refunded_total/"+p.Provider, "refunded is %d, the ledger has %d", o.Refunded, p.Refunded)
+	}
+	if o.Disputed != p.Disputed && !o.HasOpenCase("dispute", "disputed") {
+		report("disputed_total/"+p.Provider, "disputed is %d, the ledger has %d", o.Disputed, p.Disputed)
+	}
+}
