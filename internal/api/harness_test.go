@@ -223,20 +223,11 @@ func (h *harness) send(ctx context.Context, method, path, body string, header ht
 	return answer{status: response.StatusCode, header: response.Header, body: string(read)}, err
 }
 
-// sendWithRetry retries once after server_busy, as a client would: on a busy machine, connections open slowly.
-func (h *harness) sendWithRetry(method, path, body string, header http.Header) answer {
-	h.t.Helper()
-	got, err := h.send(h.t.Context(), method, path, body, header)
-	if strings.Contains(got.body, `"code":"server_busy"`) {
-		got, err = h.send(h.t.Context(), method, path, body, header)
-	}
-	require.NoError(h.t, err)
-	return got
-}
-
 func (h *harness) get(path string) answer {
 	h.t.Helper()
-	return h.sendWithRetry(http.MethodGet, path, "", nil)
+	got, err := h.send(h.t.Context(), http.MethodGet, path, "", nil)
+	require.NoError(h.t, err)
+	return got
 }
 
 func chargeBody(orderID string, amount int) string {
@@ -405,7 +396,9 @@ func (h *harness) stock(sku string, onHand int) {
 
 func (h *harness) post(path, idempotencyKey, body string) answer {
 	h.t.Helper()
-	return h.sendWithRetry(http.MethodPost, path, body, key(idempotencyKey))
+	got, err := h.send(h.t.Context(), http.MethodPost, path, body, key(idempotencyKey))
+	require.NoError(h.t, err)
+	return got
 }
 
 // ofOrder tells the numbers of an order's charges: its own id, or that with a random end.

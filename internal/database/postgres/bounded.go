@@ -20,6 +20,9 @@ var ErrBusy = errors.New("all database connections are in use")
 // must not tie up clients and connections.
 const maxCallTime = 5 * time.Second
 
+// idleCheckInterval is how often a call that waits for a new connection looks for an idle one.
+const idleCheckInterval = 50 * time.Millisecond
+
 // Bounded calls through a pool and waits for a free connection no longer than
 // a bound, so that a database that is slow makes requests fail early instead
 // of piling up.
@@ -47,22 +50,36 @@ func (b *Bounded) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 func (b *Bounded) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	waiting, cancel := atMost(ctx, b.wait)
 	defer cancel()
-	conn, err := b.pool.Acquire(waiting)
+	conn, err := b.acquireFirstFree(waiting)
 	if err == nil {
 		return conn, nil
 	}
 	if waiting.Err() == nil || ctx.Err() != nil || !b.full() {
 		return nil, unsent{err}
 	}
-	// While Acquire opens a connection, it overlooks those that become idle.
-	idle := b.pool.AcquireAllIdle(ctx)
-	if len(idle) == 0 {
-		return nil, fmt.Errorf("%w after %s", ErrBusy, b.wait)
+	return nil, fmt.Errorf("%w after %s", ErrBusy, b.wait)
+}
+
+// acquireFirstFree is pgxpool.Pool.Acquire, except that it also takes a connection that becomes idle while a new one
+// is being opened. Acquire alone waits for the new one. That one still joins the pool when it is ready.
+func (b *Bounded) acquireFirstFree(ctx context.Context) (*pgxpool.Conn, error) {
+	for {
+		attempt, interrupt := context.WithCancel(ctx)
+		watcher := time.AfterFunc(idleCheckInterval, func() {
+			for ; attempt.Err() == nil; time.Sleep(idleCheckInterval) {
+				if stat := b.pool.Stat(); stat.IdleConns() > 0 && stat.ConstructingConns() > 0 {
+					interrupt()
+				}
+			}
+		})
+		conn, err := b.pool.Acquire(attempt)
+		isInterrupted := attempt.Err() != nil && ctx.Err() == nil
+		watcher.Stop()
+		interrupt()
+		if err == nil || !isInterrupted {
+			return conn, err
+		}
 	}
-	for _, spare := range idle[1:] {
-		spare.Release()
-	}
-	return idle[0], nil
 }
 
 // atMost is context.WithTimeout, but saves the timer if ctx already ends early enough.

@@ -43,7 +43,14 @@ func TestSlowNewConnectionRefusesACallOnlyIfNoneIsIdle(t *testing.T) {
 			held = append(held, conn)
 		}
 
-		err = postgres.NewBounded(pool, 2*time.Second).QueryRow(t.Context(), "SELECT").Scan()
+		// An idle connection must be taken during the wait. At its end, another call may be using it.
+		wait := time.Hour
+		if released == 0 {
+			wait = 2 * time.Second
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		err = postgres.NewBounded(pool, wait).QueryRow(ctx, "SELECT").Scan()
+		cancel()
 		<-stuck
 		require.ErrorIs(t, err, want, "%d idle", released)
 		require.EqualValues(t, 2-released, pool.Stat().AcquiredConns(), "the call keeps no connection")
