@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -118,7 +119,7 @@ func (p *purchase) loseRefundsUnnoticed() {
 func (p *purchase) ageLoss(d time.Duration) {
 	p.t.Helper()
 	p.age(d)
-	p.exec("UPDATE payments.recoveries SET detected_at = detected_at - $1::interval", d)
+	p.execOnEachNode(fmt.Sprintf("UPDATE payments.recoveries SET detected_at = detected_at - interval '%d ms'", d.Milliseconds()))
 }
 
 func TestRefundWaitsWhileItsLostRetryMayBeInFlight(t *testing.T) {
