@@ -3,7 +3,6 @@ package api_test
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"sync"
@@ -15,11 +14,11 @@ import (
 
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
 // wire stands between the API and its database and loses answers.
 type wire struct {
-	to string
 	// lose is how many of the next answers are lost: the database does what it
 	// was asked, and the connection is cut instead of its answer.
 	lose atomic.Int32
@@ -34,60 +33,33 @@ func wired(t *testing.T, databaseURL string) (*wire, string) {
 	t.Helper()
 	u, err := url.Parse(databaseURL)
 	require.NoError(t, err)
-	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	w := &wire{}
+	between, err := relay.Intercept(t.Context(), func() (relay.Copier, relay.Copier) {
+		return relay.Inspect(w.checkRequest), w.copyResponses
+	}, u.Host)
 	require.NoError(t, err)
-	w := &wire{to: u.Host}
-	u.Host = listener.Addr().String()
-	t.Cleanup(func() { _ = listener.Close() })
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go w.join(client)
-		}
-	}()
+	t.Cleanup(between.Close)
+	u.Host = between.Address()
 	return w, u.String()
 }
 
-func (w *wire) join(client net.Conn) {
-	defer func() { _ = client.Close() }()
-	server, err := net.Dial("tcp", w.to) //nolint:noctx // ends with the connection
-	if err != nil {
-		return
+func (w *wire) checkRequest() error {
+	if w.down.Load() {
+		return io.ErrClosedPipe
 	}
-	defer func() { _ = server.Close() }()
-	go func() {
-		defer func() { _ = server.Close() }()
-		request := make([]byte, 64<<10)
-		for {
-			n, err := client.Read(request)
-			if err != nil || w.down.Load() {
-				return
-			}
-			if _, err := server.Write(request[:n]); err != nil {
-				return
-			}
+	return nil
+}
+
+func (w *wire) copyResponses(client io.Writer, server io.Reader) (int64, error) {
+	return relay.Inspect(func() error {
+		if w.lose.Load() <= 0 || w.lose.Add(-1) < 0 {
+			return nil
 		}
-	}()
-	buffer := make([]byte, 64<<10)
-	for {
-		n, err := server.Read(buffer)
-		if err != nil {
-			return
-		}
-		if w.lose.Load() > 0 && w.lose.Add(-1) >= 0 {
-			if !w.silent.Load() {
-				return
-			}
+		if w.silent.Load() {
 			_, _ = io.Copy(io.Discard, server)
-			return
 		}
-		if _, err := client.Write(buffer[:n]); err != nil {
-			return
-		}
-	}
+		return io.ErrClosedPipe
+	})(client, server)
 }
 
 // after is a provider that does something between its answer and ours.
