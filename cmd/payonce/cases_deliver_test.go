@@ -3,10 +3,8 @@ package main
 import (
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,19 +12,14 @@ import (
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 // A refund that the buyer's card does not take is sent on by a person.
 func TestCasesDeliver(t *testing.T) {
-	keys, err := pspsim.SharedKeys()
-	require.NoError(t, err)
-	simulator := pspsim.New(pspsim.Options{Keys: keys, Quiet: true})
-	provider := httptest.NewServer(simulator.Handler())
-	t.Cleanup(func() {
-		simulator.Close()
-		provider.Close()
-	})
+	keys := psptest.Keys(t)
+	simulator, provider := psptest.Simulate(t, pspsim.Options{Keys: keys, Quiet: true})
 	for name, value := range keys.Environment(provider.URL, "https://pay.example") {
 		t.Setenv(name, value)
 	}
@@ -39,13 +32,8 @@ func TestCasesDeliver(t *testing.T) {
 	require.NoError(t, apikeys.Store(t.Context(), pool, "sk_test_shop", "shop", ""))
 	handler := served.API
 	post := func(path, key, body string) {
-		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, strings.NewReader(body))
-		request.Header.Set("Authorization", "Bearer sk_test_shop")
-		request.Header.Set("Idempotency-Key", key)
-		request.Header.Set("Content-Type", "application/json")
-		answer := httptest.NewRecorder()
-		handler.ServeHTTP(answer, request)
-		require.Equal(t, http.StatusCreated, answer.Code, answer.Body)
+		got := servertest.NewClient(handler, "sk_test_shop").Post(t.Context(), path, key, body)
+		require.Equal(t, http.StatusCreated, got.Status, got)
 	}
 	ask := func() {
 		run(t, conn, `UPDATE payments.movements SET due_at = now() WHERE due_at IS NOT NULL`)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
@@ -70,18 +70,9 @@ func (signal signalWriter) Write(text []byte) (int, error) {
 }
 
 func (d devServer) send(method, url, key, body string) (status int, text string) {
-	request, err := http.NewRequestWithContext(d.t.Context(), method, url, strings.NewReader(body))
-	if !assert.NoError(d.t, err) {
-		return 0, ""
-	}
-	request.Header = http.Header{"Authorization": {"Bearer sk_dev_payonce"}, "Idempotency-Key": {key}}
-	response, err := http.DefaultClient.Do(request)
-	if !assert.NoError(d.t, err) {
-		return 0, ""
-	}
-	defer func() { _ = response.Body.Close() }()
-	content, _ := io.ReadAll(response.Body)
-	return response.StatusCode, string(content)
+	got := apiclient.Client{APIKey: "sk_dev_payonce"}.Send(d.t.Context(), method, url, key, body)
+	assert.NoError(d.t, got.Err)
+	return got.Status, got.Body
 }
 
 func (d devServer) readSimulator(path string, into any) {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net/http/httptest"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,20 +8,15 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // startSimulator returns the provider settings of a new simulator.
 func startSimulator(t *testing.T) map[string]string {
 	t.Helper()
-	keys, err := pspsim.SharedKeys()
-	require.NoError(t, err)
+	keys := psptest.Keys(t)
 	nowhere := "https://" + freeport.Closed()
-	simulator := pspsim.New(pspsim.Options{Keys: keys, Buyer: pspsim.BuyerWaits, NotifyURL: nowhere})
-	server := httptest.NewServer(simulator.Handler())
-	t.Cleanup(func() {
-		simulator.Close()
-		server.Close()
-	})
+	_, server := psptest.Simulate(t, pspsim.Options{Keys: keys, Buyer: pspsim.BuyerWaits, NotifyURL: nowhere})
 	return buildDevEnvironment(keys, server.URL, nowhere)
 }
 

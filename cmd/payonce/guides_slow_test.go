@@ -17,6 +17,7 @@ import (
 
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -107,8 +108,7 @@ func runGuide(t *testing.T, path, script string) {
 // Runbooks tell operators to search for these messages.
 func TestDocumentedLogMessagesExist(t *testing.T) {
 	t.Parallel()
-	program, err := testenv.Build(t.Context(), t.TempDir())
-	require.NoError(t, err)
+	program := servertest.Build(t)
 	compiled, err := os.ReadFile(program)
 	require.NoError(t, err)
 	page, err := os.ReadFile("../../docs/observability.md")

@@ -22,7 +22,9 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // The server sends its traces where the environment says, and the last of them
@@ -42,12 +44,8 @@ func TestServeIsTraced(t *testing.T) {
 	s := parseServerFlags(t, "--database-url", pgtest.New(t).URL)
 	stopTracing, err := s.startTracing(t.Context(), log)
 	require.NoError(t, err)
-	keys, err := pspsim.SharedKeys()
-	require.NoError(t, err)
-	simulator := pspsim.New(pspsim.Options{Keys: keys, Quiet: true})
-	defer simulator.Close()
-	sim := httptest.NewServer(simulator.Handler())
-	defer sim.Close()
+	keys := psptest.Keys(t)
+	_, sim := psptest.Simulate(t, pspsim.Options{Quiet: true})
 	all, err := providers.Configured(keys.Configure(sim.URL, "http://"+freeport.Closed()), s.config.Tracing.Client())
 	require.NoError(t, err)
 
@@ -68,17 +66,11 @@ func TestServeIsTraced(t *testing.T) {
 	case err := <-ended:
 		require.NoError(t, err)
 	}
-	require.Equal(t, `{"status":"ok"}`, get("http://"+address+"/healthz"))
-	require.Contains(t, get("http://"+address+"/metrics"), "payonce_build_info")
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/v1/charges",
-		strings.NewReader(`{"order_id":"order-1","provider":"alipay","amount":1000,"currency":"CNY","subject":"Tea"}`))
-	require.NoError(t, err)
-	request.Header.Set("Authorization", "Bearer sk_test")
-	request.Header.Set("Idempotency-Key", "pay-1")
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	require.NoError(t, response.Body.Close())
-	require.Equal(t, http.StatusCreated, response.StatusCode)
+	require.Equal(t, `{"status":"ok"}`, get(t.Context(), "http://"+address+"/healthz"))
+	require.Contains(t, get(t.Context(), "http://"+address+"/metrics"), "payonce_build_info")
+	got := apiclient.Client{URL: "http://" + address, APIKey: "sk_test"}.Post(ctx, "/v1/charges", "pay-1",
+		`{"order_id":"order-1","provider":"alipay","amount":1000,"currency":"CNY","subject":"Tea"}`)
+	require.Equal(t, http.StatusCreated, got.Status, got)
 	stop()
 	require.NoError(t, <-ended)
 	stopTracing()

@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
@@ -99,12 +99,8 @@ func openPrefixedServer(t *testing.T, url string) *server.Server {
 // backUpThenPay leaves payonce.dump in a new working directory.
 func backUpThenPay(t *testing.T) *pspsim.Simulator {
 	t.Helper()
-	keys, err := pspsim.SharedKeys()
-	require.NoError(t, err)
-	simulator := pspsim.New(pspsim.Options{Keys: keys, Quiet: true})
-	provider := httptest.NewServer(simulator.Handler())
-	t.Cleanup(provider.Close)
-	t.Cleanup(simulator.Close)
+	keys := psptest.Keys(t)
+	simulator, provider := psptest.Simulate(t, pspsim.Options{Keys: keys, Quiet: true})
 	for name, value := range keys.Environment(provider.URL, provider.URL) {
 		t.Setenv(name, value)
 	}
@@ -116,11 +112,8 @@ func backUpThenPay(t *testing.T) *pspsim.Simulator {
 	require.NoError(t, apikeys.Store(t.Context(), pool, "sk_test_shop", "shop", ""))
 	handler := openPrefixedServer(t, db.AppURL).API
 	post := func(path, key, body string) {
-		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, strings.NewReader(body))
-		request.Header = http.Header{"Authorization": {"Bearer sk_test_shop"}, "Idempotency-Key": {key}, "Content-Type": {"application/json"}}
-		response := httptest.NewRecorder()
-		handler.ServeHTTP(response, request)
-		require.Equal(t, http.StatusCreated, response.Code, response.Body)
+		got := servertest.NewClient(handler, "sk_test_shop").Post(t.Context(), path, key, body)
+		require.Equal(t, http.StatusCreated, got.Status, got)
 	}
 	const byCode = `"provider":"alipay","auth_code":"287634438256643948","amount":1000,"currency":"CNY"}`
 	post("/v1/charges", "k1", `{"order_id":"order-kept",`+byCode)

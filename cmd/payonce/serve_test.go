@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
@@ -53,31 +54,26 @@ func stopWhileRunning(t *testing.T, s *settings, release chan struct{}) *stopped
 			drain: func() { it.drained.Store(true) }, halt: func() { close(it.halted) },
 		})
 	}()
-	go func() { it.answer <- get(it.url + "/slow") }()
+	go func() { it.answer <- get(t.Context(), it.url+"/slow") }()
 	<-running
 	stop()
 	return it
 }
 
 // get is the body, or the error.
-func get(url string) string {
-	response, err := http.Get(url) //nolint:noctx // ends with the server
-	if err != nil {
-		return err.Error()
+func get(ctx context.Context, url string) string {
+	got := apiclient.Client{}.Get(ctx, url)
+	if got.Err != nil {
+		return got.Err.Error()
 	}
-	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(response.Body)
-	if err != nil {
-		return err.Error()
-	}
-	return string(body)
+	return got.Body
 }
 
 func TestStopFinishesRunningRequests(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})
 	it := stopWhileRunning(t, parseServerFlags(t), release)
-	require.Eventually(t, func() bool { return get(it.url+"/quick") != "" }, time.Minute, time.Millisecond,
+	require.Eventually(t, func() bool { return get(t.Context(), it.url+"/quick") != "" }, time.Minute, time.Millisecond,
 		"no new connections")
 	close(release)
 	require.Equal(t, "finished", <-it.answer)
@@ -141,7 +137,7 @@ func TestStopServesOnWhileItLooksUnready(t *testing.T) {
 	release := make(chan struct{})
 	it := stopWhileRunning(t, parseServerFlags(t, "--drain-delay", "5s"), release)
 	require.Eventually(t, it.drained.Load, time.Minute, time.Millisecond)
-	require.Empty(t, get(it.url+"/quick"), "served while load balancers look away")
+	require.Empty(t, get(t.Context(), it.url+"/quick"), "served while load balancers look away")
 	close(release)
 	require.Equal(t, "finished", <-it.answer)
 	require.NoError(t, <-it.ended)

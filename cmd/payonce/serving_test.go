@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -16,7 +15,9 @@ import (
 
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // shop is a database with an API key, and a simulator that sends no webhooks.
@@ -30,13 +31,8 @@ type shop struct {
 
 func newShop(t *testing.T, buyer pspsim.Buyer) *shop {
 	t.Helper()
-	keys, err := pspsim.SharedKeys()
-	require.NoError(t, err)
-	s := &shop{t: t, db: pgtest.New(t), simulator: pspsim.New(pspsim.Options{Keys: keys, Quiet: true, Buyer: buyer})}
-	provider := httptest.NewServer(s.simulator.Handler())
-	t.Cleanup(provider.Close)
-	t.Cleanup(s.simulator.Close)
-	s.providers = keys.Environment(provider.URL, "https://pay.example")
+	simulator, provider := psptest.Simulate(t, pspsim.Options{Quiet: true, Buyer: buyer})
+	s := &shop{t: t, db: pgtest.New(t), simulator: simulator, providers: psptest.Keys(t).Environment(provider.URL, "https://pay.example")}
 	require.NoError(t, apikeys.Store(t.Context(), s.db.Conn(t), "sk_test_shop", "shop", ""))
 	return s
 }
@@ -79,22 +75,14 @@ func (s *shop) serve(args ...string) (stop func() error, err error) {
 
 // post returns status 0 if there was no response. It retries while a new server's connections open.
 func (s *shop) post(path, key, body string) (status int, text string) {
-	for range 30 {
-		request, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://"+s.address+path, strings.NewReader(body))
-		require.NoError(s.t, err)
-		request.Header = http.Header{"Authorization": {"Bearer sk_test_shop"}, "Idempotency-Key": {key}}
-		request.Close = true
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			return 0, err.Error()
-		}
-		content, _ := io.ReadAll(response.Body)
-		_ = response.Body.Close()
-		if status, text = response.StatusCode, string(content); !strings.Contains(text, `"server_busy"`) {
-			break
-		}
+	got := apiclient.Client{
+		URL: "http://" + s.address, APIKey: "sk_test_shop", HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
+		Retry: apiclient.Retry{While: apiclient.Response.IsBusy, Times: 29},
+	}.Post(s.t.Context(), path, key, body)
+	if got.Err != nil {
+		return 0, got.Err.Error()
 	}
-	return status, text
+	return got.Status, got.Body
 }
 
 func (s *shop) expect(want int, path, key, body string) string {

@@ -9,7 +9,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"math"
 	"net/http"
@@ -36,7 +35,9 @@ import (
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/telemetry/metrics"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/process"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -408,18 +409,12 @@ func start(t *testing.T, target string) server {
 	require.NoError(t, os.WriteFile(file, []byte(config), 0o600))
 	address, err := freeport.Address(t.Context())
 	require.NoError(t, err)
-	var log bytes.Buffer
-	command := exec.CommandContext(t.Context(), installed(t, "prometheus"), "--config.file="+file,
-		"--storage.tsdb.path="+filepath.Join(folder, "data"), "--web.listen-address="+address, "--log.level=warn")
-	command.Stderr = &log
-	require.NoError(t, command.Start())
-	t.Cleanup(func() {
-		_ = command.Process.Kill()
-		_ = command.Wait()
-		if t.Failed() {
-			t.Log(log.String())
-		}
-	})
+	program := &process.Server{Listen: address, StartTimeout: time.Minute, Log: t.Output(), Command: []string{
+		installed(t, "prometheus"), "--config.file=" + file,
+		"--storage.tsdb.path=" + filepath.Join(folder, "data"), "--web.listen-address=" + address, "--log.level=warn",
+	}}
+	require.NoError(t, program.Start(t.Context()))
+	t.Cleanup(program.Kill)
 	s := server{t, address}
 	require.Eventually(t, func() bool { return s.get("/api/v1/status/config", &struct{}{}) }, time.Minute, 50*time.Millisecond)
 	return s
@@ -428,19 +423,12 @@ func start(t *testing.T, target string) server {
 // get reads the data of an answer; false when there is none yet.
 func (s server) get(path string, into any) bool {
 	s.t.Helper()
-	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "http://"+s.address+path, nil)
-	require.NoError(s.t, err)
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode == http.StatusServiceUnavailable {
+	got := apiclient.Client{}.Get(s.t.Context(), "http://"+s.address+path)
+	if got.Err != nil || got.Status == http.StatusServiceUnavailable {
 		return false // still starting
 	}
-	require.Equal(s.t, http.StatusOK, response.StatusCode, "%s: %s", path, body)
-	require.NoError(s.t, json.Unmarshal(body, &struct {
+	require.Equal(s.t, http.StatusOK, got.Status, "%s: %s", path, got)
+	require.NoError(s.t, json.Unmarshal([]byte(got.Body), &struct {
 		Data any `json:"data"`
 	}{into}))
 	return true

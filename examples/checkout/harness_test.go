@@ -3,8 +3,8 @@
 package main
 
 import (
-	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
@@ -20,16 +20,15 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/server"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
 const apiKey = "sk_test_checkout"
-
-// simulatorKeys are made once: RSA keys take their time.
-var simulatorKeys = sync.OnceValues(pspsim.NewKeys)
 
 // street is a shop with payonce and the providers behind it, where buyers pay when
 // they are told to.
@@ -47,18 +46,13 @@ type street struct {
 func open(t *testing.T) *street {
 	t.Helper()
 	db := pgtest.New(t)
-	keys, err := simulatorKeys()
-	require.NoError(t, err)
+	keys := psptest.Keys(t)
 
 	web := httptest.NewUnstartedServer(nil)
 	address := "http://" + web.Listener.Addr().String()
-	s := &street{t: t, simulator: pspsim.New(pspsim.Options{Keys: keys, NotifyURL: address, Buyer: pspsim.BuyerWaits}), db: db.Conn(t)}
+	simulator, providersAt := psptest.Simulate(t, pspsim.Options{NotifyURL: address, Buyer: pspsim.BuyerWaits})
+	s := &street{t: t, simulator: simulator, db: db.Conn(t)}
 	require.NoError(t, apikeys.Store(t.Context(), s.db, apiKey, "shop", ""))
-	providersAt := httptest.NewServer(s.simulator.Handler())
-	t.Cleanup(func() {
-		s.simulator.Close()
-		providersAt.Close()
-	})
 	all, err := providers.Configured(keys.Configure(providersAt.URL, address), nil)
 	require.NoError(t, err)
 	served, _ := servertest.New(t, db.AppURL, all, server.DefaultConfig(), slog.New(slog.DiscardHandler))
@@ -133,16 +127,9 @@ func (s *street) visitor() visitor {
 
 func (v visitor) send(method, address string, header http.Header, form ...string) (status int, body string) {
 	v.t.Helper()
-	request, err := http.NewRequestWithContext(v.t.Context(), method, address, strings.NewReader(strings.Join(form, "&")))
-	require.NoError(v.t, err)
-	for name := range header {
-		request.Header.Set(name, header.Get(name))
-	}
-	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	response, err := v.client.Do(request)
-	require.NoError(v.t, err)
-	defer func() { _ = response.Body.Close() }()
-	text, err := io.ReadAll(response.Body)
-	require.NoError(v.t, err)
-	return response.StatusCode, string(text)
+	client := apiclient.Client{HTTP: &v.client, Header: apiclient.Form.Clone()}
+	maps.Copy(client.Header, header)
+	got := client.Send(v.t.Context(), method, address, "", strings.Join(form, "&"))
+	require.NoError(v.t, got.Err)
+	return got.Status, got.Body
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -20,8 +21,7 @@ import (
 // run out and the server has asked the provider.
 func TestServerKilledAtWork(t *testing.T) {
 	t.Parallel()
-	binary, err := testenv.Build(t.Context(), t.TempDir())
-	require.NoError(t, err)
+	binary := servertest.Build(t)
 	for name, command := range programs(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -51,20 +51,12 @@ func startProcess(t *testing.T, binary string) (*testenv.Server, *testenv.Simula
 	ctx := t.Context()
 	db := pgtest.New(t)
 	require.NoError(t, apikeys.Store(ctx, db.Conn(t), apiKey, "shop", ""))
-	keys, err := simulatorKeys()
-	require.NoError(t, err)
 	address, err := freeport.Address(ctx)
 	require.NoError(t, err)
-	simulator, err := testenv.NewSimulator(ctx, keys, "http://"+address)
-	require.NoError(t, err)
-	t.Cleanup(simulator.Close)
-	server, err := testenv.NewServer(ctx, testenv.ServerOptions{
+	simulator := servertest.StartSimulator(t, "http://"+address)
+	server := servertest.Start(t, testenv.ServerOptions{
 		Binary: binary, Args: []string{"serve", "--provider-deadline", "2s", "--lease", "12s"}, Address: address,
 		Environment: append(simulator.Environment("http://"+address), "PAYONCE_DATABASE_URL="+db.AppURL),
-		Dir:         t.TempDir(), Name: "server",
 	})
-	require.NoError(t, err)
-	t.Cleanup(server.Kill)
-	require.NoError(t, server.Start(ctx))
 	return server, simulator
 }

@@ -32,6 +32,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 	payonce "github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
@@ -46,9 +47,6 @@ const (
 )
 
 const apiKey = "sk_test_client"
-
-// simulatorKeys are made once: RSA keys take their time.
-var simulatorKeys = sync.OnceValues(pspsim.NewKeys)
 
 // server is payonce behind a front.
 type server struct {
@@ -81,17 +79,11 @@ func serve(t *testing.T, options pspsim.Options, script ...action) *server {
 	db := pgtest.New(t)
 	require.NoError(t, apikeys.Store(ctx, db.Conn(t), apiKey, "shop", ""))
 
-	keys, err := simulatorKeys()
-	require.NoError(t, err)
+	keys := psptest.Keys(t)
 	started := httptest.NewUnstartedServer(nil)
 	address := "http://" + started.Listener.Addr().String()
 	options.Keys, options.NotifyURL = keys, address
-	simulator := pspsim.New(options)
-	sim := httptest.NewServer(simulator.Handler())
-	t.Cleanup(func() {
-		simulator.Close()
-		sim.Close()
-	})
+	simulator, sim := psptest.Simulate(t, options)
 	all, err := providers.Configured(keys.Configure(sim.URL, address), nil)
 	require.NoError(t, err)
 	served, _ := servertest.New(t, db.AppURL, all, payonce.DefaultConfig(), slog.New(slog.DiscardHandler))
@@ -414,13 +406,7 @@ func buyerPaysLater(t *testing.T, p program) {
 	}
 	s.charged(0)
 
-	pay := `{"provider":"alipay","out_trade_no":"order-1","action":"pay"}`
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.simURL+"/buyer", strings.NewReader(pay))
-	require.NoError(t, err)
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	require.NoError(t, response.Body.Close())
-	require.Equal(t, http.StatusOK, response.StatusCode)
+	psptest.Control(t, s.simURL+"/buyer", `{"provider":"alipay","out_trade_no":"order-1","action":"pay"}`, nil)
 	p.pays(s.url, "order-1")
 	s.charged(1)
 }

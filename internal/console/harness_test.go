@@ -6,6 +6,7 @@ import (
 	"html"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
@@ -23,7 +24,9 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/server"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
@@ -33,9 +36,6 @@ const (
 	apiKey   = "sk_test_merchant"
 	password = "a password of tests"
 )
-
-// simulatorKeys are made once: RSA keys take their time.
-var simulatorKeys = sync.OnceValues(pspsim.NewKeys)
 
 // harness is a server with API, console, simulator and a database of its own.
 // No reconciler runs by itself.
@@ -59,17 +59,12 @@ func setupWith(t *testing.T, access console.Access, db *pgtest.DB) *harness {
 	ctx := t.Context()
 	h := &harness{t: t, db: db, conn: db.Conn(t), log: &strings.Builder{}}
 	require.NoError(t, apikeys.Store(ctx, h.conn, apiKey, "shop", ""))
-	keys, err := simulatorKeys()
-	require.NoError(t, err)
+	keys := psptest.Keys(t)
 
 	h.server = httptest.NewUnstartedServer(nil)
 	address := "http://" + h.server.Listener.Addr().String()
-	h.simulator = pspsim.New(pspsim.Options{Keys: keys, NotifyURL: address, Quiet: true})
-	sim := httptest.NewServer(h.simulator.Handler())
-	t.Cleanup(func() {
-		h.simulator.Close()
-		sim.Close()
-	})
+	simulator, sim := psptest.Simulate(t, pspsim.Options{NotifyURL: address, Quiet: true})
+	h.simulator = simulator
 	all, err := providers.Configured(keys.Configure(sim.URL, address), http.DefaultClient)
 	require.NoError(t, err)
 	log := slog.New(slog.NewTextHandler(&locked{out: h.log}, nil))
@@ -112,14 +107,9 @@ func (h *harness) chargeAmount(key, orderID string, amount int) int {
 
 func (h *harness) post(path, key, body string) int {
 	h.t.Helper()
-	request, err := http.NewRequestWithContext(h.t.Context(), http.MethodPost, h.server.URL+path, strings.NewReader(body))
-	require.NoError(h.t, err)
-	request.Header.Set("Authorization", "Bearer "+apiKey)
-	request.Header.Set("Idempotency-Key", key)
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(h.t, err)
-	require.NoError(h.t, response.Body.Close())
-	return response.StatusCode
+	got := apiclient.Client{URL: h.server.URL, APIKey: apiKey}.Post(h.t.Context(), path, key, body)
+	require.NoError(h.t, got.Err)
+	return got.Status
 }
 
 // chargeInDoubt leaves a charge in doubt: the money moved, the answer was lost,
@@ -219,18 +209,17 @@ func (v *visitor) submit(from answered, action string, fields url.Values) answer
 
 func (v *visitor) do(method, path string, form url.Values) answered {
 	v.t.Helper()
-	request, err := http.NewRequestWithContext(context.WithoutCancel(v.t.Context()), method, v.server.URL+path, strings.NewReader(form.Encode()))
-	require.NoError(v.t, err)
+	header := http.Header{}
 	if form != nil {
-		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		header = apiclient.Form.Clone()
 	}
-	for name, values := range v.header {
-		request.Header[name] = values
-	}
-	response, err := v.client.Do(request)
-	require.NoError(v.t, err)
-	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(response.Body)
-	require.NoError(v.t, err)
-	return answered{response.StatusCode, response.Header, response.Request.URL.RequestURI(), string(body)}
+	maps.Copy(header, v.header)
+	return v.send(method, path, header, form.Encode())
+}
+
+func (v *visitor) send(method, path string, header http.Header, body string) answered {
+	v.t.Helper()
+	got := apiclient.Client{URL: v.server.URL, Header: header, HTTP: v.client}.Send(context.WithoutCancel(v.t.Context()), method, path, "", body)
+	require.NoError(v.t, got.Err)
+	return answered{got.Status, got.Header, got.URL.RequestURI(), got.Body}
 }

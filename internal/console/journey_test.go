@@ -5,7 +5,6 @@ package console_test
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -23,15 +22,16 @@ import (
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
 // Journeys through the console of the program itself, in a real browser.
 func TestJourneys(t *testing.T) {
 	t.Parallel()
-	program, err := testenv.Build(t.Context(), t.TempDir())
-	require.NoError(t, err)
+	program := servertest.Build(t)
 	for name, journey := range map[string]func(t *testing.T, program string){
 		"newcomer": newcomer, "support": supportStaff, "operator": operatorInAConsole, "operator in a shell": operatorInAShell,
 		"without JavaScript": withoutJavaScript, "live updates": liveUpdates, "keyboard": keyboardAlone,
@@ -66,21 +66,13 @@ func serve(t *testing.T, program string) *running {
 	db := pgtest.New(t)
 	r := &running{t: t, program: program, db: db, conn: db.Conn(t)}
 	require.NoError(t, apikeys.Store(t.Context(), r.conn, apiKey, "shop", ""))
-	address, err := freeport.Address(t.Context())
-	require.NoError(t, err)
-	keys, err := simulatorKeys()
-	require.NoError(t, err)
 	// Notifications are lost: what is in doubt stays so until somebody asks.
-	r.simulator, err = testenv.NewSimulator(t.Context(), keys, nowhere)
-	require.NoError(t, err)
-	t.Cleanup(r.simulator.Close)
+	r.simulator = servertest.StartSimulator(t, nowhere)
 	r.env = append(r.simulator.Environment(nowhere), "PAYONCE_DATABASE_URL="+db.AppURL)
-	r.Server, err = testenv.NewServer(t.Context(), testenv.ServerOptions{
-		Binary: program, Args: []string{"serve"}, Address: address, Dir: t.TempDir(), Name: "serve",
+	r.Server = servertest.Start(t, testenv.ServerOptions{
+		Binary: program, Args: []string{"serve"},
 		Environment: append(r.env, "PAYONCE_CONSOLE_PASSWORD="+password, "PAYONCE_CONSOLE_DATABASE_URL="+db.URL),
 	})
-	require.NoError(t, err)
-	require.NoError(t, r.Start(t.Context()))
 	t.Cleanup(func() { require.NoError(t, r.Stop()) })
 	return r
 }
@@ -95,16 +87,9 @@ func (r *running) makePendingDue() {
 // charge sends what a client sends with curl, and returns the status.
 func charge(t *testing.T, url, apiKey, key, body string) int {
 	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/v1/charges", strings.NewReader(body))
-	require.NoError(t, err)
-	request.Header.Set("Authorization", "Bearer "+apiKey)
-	request.Header.Set("Idempotency-Key", key)
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	defer func() { _ = response.Body.Close() }()
-	_, err = io.Copy(io.Discard, response.Body)
-	require.NoError(t, err)
-	return response.StatusCode
+	got := apiclient.Client{URL: url, APIKey: apiKey}.Post(t.Context(), "/v1/charges", key, body)
+	require.NoError(t, got.Err)
+	return got.Status
 }
 
 func (r *running) charge(provider, key, orderID string) int {
@@ -163,17 +148,14 @@ func newcomer(t *testing.T, program string) {
 	sim, err := freeport.Address(t.Context())
 	require.NoError(t, err)
 	dir, databaseURL := t.TempDir(), pgtest.New(t).URL
-	server, err := testenv.NewServer(t.Context(), testenv.ServerOptions{
+	server := servertest.Start(t, testenv.ServerOptions{
 		Binary: program, Args: []string{"dev", "--sim-listen", sim, "--data-dir", dir}, Dir: dir, Name: "dev",
 		Environment: []string{"PAYONCE_DATABASE_URL=" + databaseURL},
 	})
-	require.NoError(t, err)
-	require.NoError(t, server.Start(t.Context()))
 	t.Cleanup(func() { require.NoError(t, server.Stop()) })
-	said, err := os.ReadFile(dir + "/dev.log")
-	require.NoError(t, err)
-	require.Contains(t, string(said), "The console, with each order's timeline: "+server.URL()+"/console\n")
-	require.Contains(t, string(said), "(any name, password payonce-in-dev)\n")
+	said := server.ReadLog()
+	require.Contains(t, said, "The console, with each order's timeline: "+server.URL()+"/console\n")
+	require.Contains(t, said, "(any name, password payonce-in-dev)\n")
 
 	readme, err := os.ReadFile("../../README.md")
 	require.NoError(t, err)

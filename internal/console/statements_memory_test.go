@@ -18,7 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/testkit/testenv"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 // writeFullWorkbook is near the limits of size, shared strings and lines at once.
@@ -50,8 +50,7 @@ func writeFullWorkbook(t *testing.T) string {
 
 func TestUploadsFitTheMemoryLimit(t *testing.T) {
 	t.Setenv("GOGC", "")
-	program, err := testenv.Build(t.Context(), t.TempDir())
-	require.NoError(t, err)
+	program := servertest.Build(t)
 	r := serve(t, program)
 	ann := (&harness{t: t, server: &httptest.Server{URL: r.URL()}}).visitor()
 	page := ann.submit(ann.get("/console/statements"), "/console/login", url.Values{"name": {"ann"}, "password": {password}})

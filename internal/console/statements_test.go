@@ -26,15 +26,7 @@ func (v *visitor) upload(token, content string) answered {
 	require.NoError(v.t, err)
 	_, err = io.WriteString(file, content)
 	require.NoError(v.t, errors.Join(err, form.Close()))
-	request, err := http.NewRequestWithContext(v.t.Context(), http.MethodPost, v.server.URL+"/console/statements", &body)
-	require.NoError(v.t, err)
-	request.Header.Set("Content-Type", form.FormDataContentType())
-	response, err := v.client.Do(request)
-	require.NoError(v.t, err)
-	defer func() { _ = response.Body.Close() }()
-	page, err := io.ReadAll(response.Body)
-	require.NoError(v.t, err)
-	return answered{response.StatusCode, response.Header, response.Request.URL.RequestURI(), string(page)}
+	return v.send(http.MethodPost, "/console/statements", http.Header{"Content-Type": {form.FormDataContentType()}}, body.String())
 }
 
 func TestStatementsPage(t *testing.T) {

@@ -12,12 +12,12 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func TestExpiringCertificateIsReported(t *testing.T) {
 	t.Parallel()
-	keys, err := pspsim.SharedKeys()
-	require.NoError(t, err)
+	keys := psptest.Keys(t)
 	files, err := pspsim.NewAlipayCertificates(keys) // valid for five years
 	require.NoError(t, err)
 	provider, err := providers.FromMap("alipay", map[string]string{

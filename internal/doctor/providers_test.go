@@ -14,6 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // asked asks all providers of a simulator, which is in another time by ahead, with the
@@ -32,8 +33,7 @@ func asked(t *testing.T, ahead time.Duration, change func(map[string]string)) ma
 // askAccount uses buyers who pay whatever they see, and requires that no money moves.
 func askAccount(t *testing.T, account pspsim.Account, ahead time.Duration, change func(map[string]string)) map[string][]Finding {
 	t.Helper()
-	keys, err := pspsim.SharedKeys()
-	require.NoError(t, err)
+	keys := psptest.Keys(t)
 	simulator := pspsim.New(pspsim.Options{Keys: keys, Account: account, Quiet: true, NotifyURL: "https://pay.example"})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Date", time.Now().Add(ahead).UTC().Format(http.TimeFormat))
@@ -71,8 +71,7 @@ func TestAskProviders(t *testing.T) {
 		require.Equal(t, []Code{ProviderWorks}, codes, name)
 	}
 	wrong := asked(t, 0, func(settings map[string]string) {
-		other, err := pspsim.NewKeys()
-		require.NoError(t, err)
+		other := psptest.OtherKeys(t)
 		for _, name := range []string{"PAYONCE_ALIPAY_PRIVATE_KEY", "PAYONCE_WECHAT_PUBLIC_KEY", "PAYONCE_STRIPE_SECRET_KEY"} {
 			settings[name] = other.Environment("", "")[name]
 		}

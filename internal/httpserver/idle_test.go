@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/netutil"
+
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 )
 
 func TestIdleConnectionMakesRoom(t *testing.T) {
@@ -19,11 +21,8 @@ func TestIdleConnectionMakesRoom(t *testing.T) {
 	server.Start()
 	defer server.Close()
 	for range 2 { // each client keeps its connection
-		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
-		require.NoError(t, err)
-		response, err := (&http.Client{Transport: &http.Transport{}, Timeout: time.Minute}).Do(request)
-		require.NoError(t, err)
-		require.NoError(t, response.Body.Close())
+		client := apiclient.Client{HTTP: &http.Client{Transport: &http.Transport{}, Timeout: time.Minute}}
+		require.NoError(t, client.Get(t.Context(), server.URL).Err)
 	}
 }
 

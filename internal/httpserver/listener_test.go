@@ -2,7 +2,6 @@ package httpserver_test
 
 import (
 	"bytes"
-	"context"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -18,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/httpserver"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/tlstest"
 )
 
@@ -135,14 +135,9 @@ func TestTLSHandshakes(t *testing.T) {
 
 func get(t *testing.T, client *http.Client, url string) string {
 	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-	require.NoError(t, err)
-	response, err := client.Do(request)
-	require.NoError(t, err)
-	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(response.Body)
-	require.NoError(t, err)
-	return string(body)
+	got := apiclient.Client{HTTP: client}.Get(t.Context(), url)
+	require.NoError(t, got.Err)
+	return got.Body
 }
 
 func TestRenewedCertificateIsServed(t *testing.T) {
@@ -214,19 +209,10 @@ func TestConnectionsAreBounded(t *testing.T) {
 		t.Cleanup(func() { _ = conn.Close() })
 		idle = append(idle, conn)
 	}
-	responded := make(chan string, 1)
+	responded := make(chan apiclient.Response, 1)
 	go func() {
 		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-		request, err := http.NewRequestWithContext(context.WithoutCancel(t.Context()), http.MethodGet, "http://"+address, nil)
-		if err == nil {
-			var response *http.Response
-			if response, err = client.Do(request); err == nil {
-				_ = response.Body.Close()
-				responded <- response.Status
-				return
-			}
-		}
-		responded <- err.Error()
+		responded <- apiclient.Client{HTTP: client}.Get(t.Context(), "http://"+address)
 	}()
 	select {
 	case early := <-responded:
@@ -234,7 +220,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	case <-time.After(300 * time.Millisecond):
 	}
 	_ = idle[0].Close()
-	require.Equal(t, "200 OK", <-responded)
+	require.Equal(t, http.StatusOK, (<-responded).Status)
 }
 
 func TestPublicAddressWithoutTLSIsLogged(t *testing.T) {

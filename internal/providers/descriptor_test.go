@@ -11,6 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func TestDescriptorsDeclareWhatTheyRead(t *testing.T) {
@@ -33,7 +34,7 @@ func TestDescriptorsDeclareWhatTheyRead(t *testing.T) {
 
 func TestFromMap(t *testing.T) {
 	t.Parallel()
-	env := simulatorKeys(t).Configure("http://"+freeport.Closed(), "http://"+freeport.Closed())
+	env := psptest.Keys(t).Configure("http://"+freeport.Closed(), "http://"+freeport.Closed())
 	for _, d := range providers.All() {
 		values := map[string]string{}
 		for _, setting := range d.Settings {

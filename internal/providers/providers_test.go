@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -25,22 +24,14 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
-
-var madeKeys = sync.OnceValues(pspsim.NewKeys)
-
-func simulatorKeys(t *testing.T) *pspsim.Keys {
-	t.Helper()
-	keys, err := madeKeys()
-	require.NoError(t, err)
-	return keys
-}
 
 // configurations are the settings that each provider needs, and none that it
 // does not.
 func configurations(t *testing.T) map[string]map[string]string {
 	t.Helper()
-	keys := simulatorKeys(t)
+	keys := psptest.Keys(t)
 	file := func(content string) string {
 		path := filepath.Join(t.TempDir(), "secret")
 		require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
@@ -102,7 +93,7 @@ func TestConfigured(t *testing.T) {
 	all, err := providers.Configured(environment(everything...), nil)
 	require.NoError(t, err)
 	require.Len(t, all, len(everything))
-	simulated, err := providers.Configured(simulatorKeys(t).Configure("http://"+freeport.Closed(), "http://"+freeport.Closed()), nil)
+	simulated, err := providers.Configured(psptest.Keys(t).Configure("http://"+freeport.Closed(), "http://"+freeport.Closed()), nil)
 	require.NoError(t, err)
 	require.Len(t, everything, len(simulated), "a provider's settings are not in the table")
 }
@@ -194,7 +185,7 @@ func TestNotifyURLsAreAddresses(t *testing.T) {
 
 func TestSimulatedProvidersAreAllThereAre(t *testing.T) {
 	t.Parallel()
-	all, err := providers.Configured(simulatorKeys(t).Configure("http://"+freeport.Closed(), "http://"+freeport.Closed()), nil)
+	all, err := providers.Configured(psptest.Keys(t).Configure("http://"+freeport.Closed(), "http://"+freeport.Closed()), nil)
 	require.NoError(t, err)
 	names := map[string]bool{}
 	for _, provider := range all {
@@ -218,7 +209,7 @@ func TestAStrangersCertificateIsRefused(t *testing.T) {
 	stranger.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	stranger.StartTLS()
 	t.Cleanup(stranger.Close)
-	all, err := providers.Configured(simulatorKeys(t).Configure(stranger.URL, "http://"+freeport.Closed()), nil)
+	all, err := providers.Configured(psptest.Keys(t).Configure(stranger.URL, "http://"+freeport.Closed()), nil)
 	require.NoError(t, err)
 	for _, provider := range all {
 		currency := "CNY"
@@ -239,7 +230,7 @@ func TestAStrangersCertificateIsRefused(t *testing.T) {
 // Alipay's.
 func TestAlipayWithCertificates(t *testing.T) {
 	t.Parallel()
-	keys := simulatorKeys(t)
+	keys := psptest.Keys(t)
 	files, err := pspsim.NewAlipayCertificates(keys)
 	require.NoError(t, err)
 	settings := map[string]string{"PAYONCE_ALIPAY_APP_ID": keys.AlipayAppID, "PAYONCE_ALIPAY_PRIVATE_KEY": keys.AlipayMerchantPrivateKey}

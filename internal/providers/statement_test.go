@@ -4,9 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,15 +12,15 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // Each provider's statement says what its ledger holds, once it is published.
 func TestStatements(t *testing.T) {
 	t.Parallel()
-	simulator := pspsim.New(pspsim.Options{Keys: simulatorKeys(t), Quiet: true})
-	server := httptest.NewServer(simulator.Handler())
-	t.Cleanup(func() { simulator.Close(); server.Close() })
-	configured, err := providers.Configured(simulatorKeys(t).Configure(server.URL, server.URL), nil)
+	simulator, server := psptest.Simulate(t, pspsim.Options{Keys: psptest.Keys(t), Quiet: true})
+	configured, err := providers.Configured(psptest.Keys(t).Configure(server.URL, server.URL), nil)
 	require.NoError(t, err)
 	noon := time.Now().UTC().Truncate(24 * time.Hour).Add(8 * time.Hour) // the same day everywhere
 	currencies := map[string]string{"alipay": "CNY", "wechat": "CNY", "stripe": "JPY", "2c2p": "THB"}
@@ -46,7 +43,7 @@ func TestStatements(t *testing.T) {
 			require.ErrorIs(t, source.Statement(t.Context(), source.StatementReports()[0], noon, io.Discard), psp.ErrStatementLater)
 		}
 	}
-	pass(t, server.URL, "48h")
+	psptest.Control(t, server.URL+"/clock", `{"pass":"48h"}`, nil)
 	for _, provider := range configured {
 		source, downloads := provider.(psp.Statements)
 		if !downloads {
@@ -69,25 +66,12 @@ func TestStatements(t *testing.T) {
 	}
 
 	settlement := summary(t, func(into io.Writer) error {
-		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+"/statements/2c2p/"+noon.Format(time.DateOnly)+"/THB", nil)
-		require.NoError(t, err)
-		answer, err := http.DefaultClient.Do(request)
-		require.NoError(t, err)
-		defer func() { _ = answer.Body.Close() }()
-		_, err = io.Copy(into, answer.Body)
+		got := apiclient.Client{URL: server.URL}.Get(t.Context(), "/statements/2c2p/"+noon.Format(time.DateOnly)+"/THB")
+		require.NoError(t, got.Err)
+		_, err := io.WriteString(into, got.Body)
 		return err
 	})
 	require.Equal(t, []string{"THB dispute 1 -100.00 0.00", "THB payment 3 300.00 9.63", "THB refund 1 -50.00 0.00"}, settlement)
-}
-
-func pass(t *testing.T, simulator, time string) {
-	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, simulator+"/clock", strings.NewReader(`{"pass":"`+time+`"}`))
-	require.NoError(t, err)
-	answer, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	require.NoError(t, answer.Body.Close())
-	require.Equal(t, http.StatusOK, answer.StatusCode)
 }
 
 func summary(t *testing.T, write func(io.Writer) error) []string {

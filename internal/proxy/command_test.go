@@ -17,15 +17,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 // The same cases as TestConformance, against the program as it is shipped; and
 // what only the program can show.
 func TestCommand(t *testing.T) {
 	t.Parallel()
-	program := filepath.Join(t.TempDir(), "payonce")
-	output, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, "../../cmd/payonce").CombinedOutput()
-	require.NoError(t, err, "%s", output)
+	program := servertest.Build(t)
 	for name, test := range map[string]func(*testing.T, string){
 		"conformance":                    conformanceOfCommand,
 		"keys resolve ends what is lost": resolveByHand,

@@ -3,8 +3,6 @@
 package proxy_test
 
 import (
-	"bufio"
-	"context"
 	"io"
 	"log/slog"
 	"math/rand/v2"
@@ -12,8 +10,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"net/url"
-	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -23,33 +19,9 @@ import (
 	stripe "github.com/stripe/stripe-go/v85"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
+	"github.com/payonce/payonce/internal/testkit/relay"
 )
-
-// stripeMock starts Stripe's own fake of its API, as it comes.
-func stripeMock(t *testing.T) *url.URL {
-	t.Helper()
-	path, err := exec.CommandContext(t.Context(), "../../scripts/stripe-mock.sh").Output()
-	require.NoError(t, err, "scripts/stripe-mock.sh builds stripe-mock with go install")
-	command := exec.CommandContext(t.Context(), strings.TrimSpace(string(path)), "-http-addr", "127.0.0.1:0", "-https-addr", "127.0.0.1:0",
-		"-strict-version-check=false")
-	output, err := command.StdoutPipe()
-	require.NoError(t, err)
-	command.Stderr = t.Output()
-	require.NoError(t, command.Start())
-	t.Cleanup(func() {
-		_ = command.Process.Kill()
-		_ = command.Wait()
-	})
-	lines := bufio.NewScanner(output)
-	for lines.Scan() {
-		if _, address, ok := strings.Cut(lines.Text(), "Listening for HTTP at address: "); ok {
-			go func() { _, _ = io.Copy(io.Discard, output) }()
-			return &url.URL{Scheme: "http", Host: address}
-		}
-	}
-	require.Fail(t, "stripe-mock did not say where it listens")
-	return nil
-}
 
 // chance is a seeded source that goroutines share.
 type chance struct {
@@ -91,42 +63,22 @@ func (c *counted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // four: half of them before the request gets through, half before the answer.
 func badNetwork(t *testing.T, target string, chance *chance) (address string, lost *atomic.Int64) {
 	t.Helper()
-	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = listener.Close() })
 	lost = &atomic.Int64{}
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			lose, early := chance.oneIn(4), chance.oneIn(2)
-			if lose {
-				lost.Add(1)
-			}
-			go relay(t.Context(), client, target, lose, early)
+	cut := relay.Inspect(func() error { return net.ErrClosed })
+	network, err := relay.Intercept(t.Context(), func() (requests, responses relay.Copier) {
+		lose, early := chance.oneIn(4), chance.oneIn(2)
+		if !lose {
+			return io.Copy, io.Copy
 		}
-	}()
-	return listener.Addr().String(), lost
-}
-
-func relay(ctx context.Context, client net.Conn, target string, lose, early bool) {
-	defer func() { _ = client.Close() }()
-	if lose && early {
-		return
-	}
-	server, err := (&net.Dialer{}).DialContext(ctx, "tcp", target)
-	if err != nil {
-		return
-	}
-	defer func() { _ = server.Close() }()
-	go func() { _, _ = io.Copy(server, client) }()
-	if lose {
-		_, _ = server.Read(make([]byte, 1)) // the answer is there, and does not arrive
-		return
-	}
-	_, _ = io.Copy(client, server)
+		lost.Add(1)
+		if early {
+			return cut, io.Copy
+		}
+		return io.Copy, cut
+	}, target)
+	require.NoError(t, err)
+	t.Cleanup(network.Close)
+	return network.Address(), lost
 }
 
 // Stripe's client and Stripe's fake, neither changed, with the proxy between
@@ -136,7 +88,7 @@ func TestStripeClientThroughTheProxy(t *testing.T) {
 	t.Parallel()
 	const seed = 20261207
 	random := &chance{source: rand.New(rand.NewPCG(seed, 0))}
-	toMock := httputil.NewSingleHostReverseProxy(stripeMock(t))
+	toMock := httputil.NewSingleHostReverseProxy(psptest.StartStripeMock(t, "../.."))
 	toMock.Transport = &http.Transport{} // of its own: no connection to what had the port before
 	service := &counted{service: toMock, chance: random, work: map[string]int{}}
 	upstream := httptest.NewServer(service)

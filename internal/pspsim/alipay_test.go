@@ -15,6 +15,7 @@ import (
 
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // alipayClient is Alipay's protocol as an independent library speaks it.
@@ -306,7 +307,7 @@ func TestAlipayFaults(t *testing.T) {
 func TestAlipayRefusesWhatIsNotSignedRight(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})
-	other := keysOf(t, otherKeys)
+	other := psptest.OtherKeys(t)
 	for name, test := range map[string]struct {
 		change  func(*pspsim.Keys)
 		subCode string

@@ -17,13 +17,14 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // loseCharge sends a charge whose response the fault keeps from the caller, and returns once its trade exists.
 // Under a delay, the caller hangs up first.
 func loseCharge(t *testing.T, buyer pspsim.Buyer, name, fault string, request psp.ChargeRequest) (*pspsim.Simulator, psp.Provider) {
 	t.Helper()
-	keys := keysOf(t, ownKeys)
+	keys := psptest.Keys(t)
 	sim := pspsim.New(pspsim.Options{Keys: keys, Buyer: buyer, Quiet: true})
 	armed := pspsim.Fault{Provider: name, Op: "charge", Fault: fault}
 	if fault == "delay" {

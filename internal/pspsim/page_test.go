@@ -2,7 +2,6 @@ package pspsim_test
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -14,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 )
 
 // shown is a payment page as its buyer sees it.
@@ -24,14 +24,10 @@ type shown struct {
 
 var pageState = regexp.MustCompile(`data-state="(\w+)"`)
 
-func (f *fixture) read(request *http.Request) shown {
+func (f *fixture) read(got apiclient.Response) shown {
 	f.t.Helper()
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(f.t, err)
-	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(response.Body)
-	require.NoError(f.t, err)
-	page := shown{status: response.StatusCode, body: string(body)}
+	require.NoError(f.t, got.Err)
+	page := shown{status: got.Status, body: got.Body}
 	if found := pageState.FindStringSubmatch(page.body); found != nil {
 		page.state = found[1]
 	}
@@ -40,19 +36,14 @@ func (f *fixture) read(request *http.Request) shown {
 
 func (f *fixture) page(address string) shown {
 	f.t.Helper()
-	request, err := http.NewRequestWithContext(f.t.Context(), http.MethodGet, address, nil)
-	require.NoError(f.t, err)
-	return f.read(request)
+	return f.read(apiclient.Client{}.Get(f.t.Context(), address))
 }
 
 // press presses a button of the page.
 func (f *fixture) press(address, button string) shown {
 	f.t.Helper()
 	form := url.Values{"do": {button}}
-	request, err := http.NewRequestWithContext(f.t.Context(), http.MethodPost, address, strings.NewReader(form.Encode()))
-	require.NoError(f.t, err)
-	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	return f.read(request)
+	return f.read(apiclient.Client{Header: apiclient.Form}.Post(f.t.Context(), address, "", form.Encode()))
 }
 
 func (f *fixture) alipayCode(t *testing.T, orderID string) string {

@@ -1,34 +1,22 @@
 package pspsim_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // Keys are made once: RSA keys take their time.
-var (
-	ownKeys   = sync.OnceValues(pspsim.NewKeys)
-	otherKeys = sync.OnceValues(pspsim.NewKeys)
-)
-
-func keysOf(t *testing.T, make func() (*pspsim.Keys, error)) *pspsim.Keys {
-	t.Helper()
-	keys, err := make()
-	require.NoError(t, err)
-	return keys
-}
-
 // fixture is a simulator behind real HTTP.
 type fixture struct {
 	t    *testing.T
@@ -39,13 +27,8 @@ type fixture struct {
 
 func setup(t *testing.T, options pspsim.Options) *fixture {
 	t.Helper()
-	options.Keys = keysOf(t, ownKeys)
-	sim := pspsim.New(options)
-	server := httptest.NewServer(sim.Handler())
-	t.Cleanup(func() {
-		sim.Close()
-		server.Close()
-	})
+	options.Keys = psptest.Keys(t)
+	sim, server := psptest.Simulate(t, options)
 	return &fixture{t: t, keys: options.Keys, sim: sim, url: server.URL}
 }
 
@@ -68,17 +51,9 @@ func (f *fixture) moved(provider, outTradeNo string) []string {
 // send sends a request to the simulator and reads the answer.
 func (f *fixture) send(method, path string, header http.Header, body string) (int, http.Header, string) {
 	f.t.Helper()
-	request, err := http.NewRequestWithContext(f.t.Context(), method, f.url+path, bytes.NewBufferString(body))
-	require.NoError(f.t, err)
-	if header != nil {
-		request.Header = header
-	}
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(f.t, err)
-	defer func() { _ = response.Body.Close() }()
-	read, err := io.ReadAll(response.Body)
-	require.NoError(f.t, err)
-	return response.StatusCode, response.Header, string(read)
+	got := apiclient.Client{URL: f.url, Header: header}.Send(f.t.Context(), method, path, "", body)
+	require.NoError(f.t, got.Err)
+	return got.Status, got.Header, got.Body
 }
 
 func (f *fixture) control(path, body string) (int, string) {

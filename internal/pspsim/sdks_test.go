@@ -13,6 +13,7 @@ import (
 
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // drives runs a program of a folder whose package-lock.json names the libraries of
@@ -36,7 +37,7 @@ func TestAlipayForNode(t *testing.T) {
 	t.Parallel()
 	events, err := freeport.Address(t.Context())
 	require.NoError(t, err)
-	files, err := pspsim.NewAlipayCertificates(keysOf(t, ownKeys))
+	files, err := pspsim.NewAlipayCertificates(psptest.Keys(t))
 	require.NoError(t, err)
 	f := setup(t, pspsim.Options{Buyer: pspsim.BuyerWaits, AlipayCertificates: files})
 	drives(t, "sdks", "alipay.js", 8, "APP_CERT="+files.App, "ALIPAY_CERT="+files.Alipay, "ROOT_CERT="+files.Root, "SIMULATOR="+f.url, "EVENTS="+events, "APP_ID="+f.keys.AlipayAppID,

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 const actionPath = "/2c2p/PaymentAction/2.0/action"
@@ -183,7 +184,7 @@ func TestTwoCTwoPMaintenanceRefusals(t *testing.T) {
 	text := "<PaymentProcessRequest><version>4.3</version><merchantID>JT01</merchantID><invoiceNo>order1</invoiceNo>" +
 		"<actionAmount>1.00</actionAmount><processType>R</processType></PaymentProcessRequest>"
 	for name, body := range map[string]string{
-		"other keys":              sealed(t, keysOf(t, otherKeys), documented, text),
+		"other keys":              sealed(t, psptest.OtherKeys(t), documented, text),
 		"another signature":       sealed(t, f.keys, algorithms{jose.RS256, jose.RSA_OAEP, jose.A256GCM}, text),
 		"another key encryption":  sealed(t, f.keys, algorithms{jose.PS256, jose.RSA_OAEP_256, jose.A256GCM}, text),
 		"another encryption":      sealed(t, f.keys, algorithms{jose.PS256, jose.RSA_OAEP, jose.A128GCM}, text),

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 const (
@@ -86,14 +87,9 @@ const (
 
 func TestTwoCTwoPTakesThePublishedSample(t *testing.T) {
 	t.Parallel()
-	keys := *keysOf(t, ownKeys)
+	keys := *psptest.Keys(t)
 	keys.TwoCTwoPSecretKey = publishedSecret
-	sim := pspsim.New(pspsim.Options{Keys: &keys})
-	server := httptest.NewServer(sim.Handler())
-	t.Cleanup(func() {
-		sim.Close()
-		server.Close()
-	})
+	sim, server := psptest.Simulate(t, pspsim.Options{Keys: &keys})
 	f := &fixture{t: t, keys: &keys, sim: sim, url: server.URL}
 	_, _, answer := f.send(http.MethodPost, tokenPath, nil, `{"payload":"`+publishedToken+`"}`)
 	require.Equal(t, "0000", f.opened(answer)["respCode"])
@@ -227,14 +223,8 @@ func TestTwoCTwoPFaults(t *testing.T) {
 	}
 	f := setup(t, pspsim.Options{Quiet: true})
 	f.arm("2c2p", "charge", "drop_after")
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, f.url+tokenPath,
-		strings.NewReader(`{"payload":"`+signHS256(t, f.invoice("order1"), f.keys.TwoCTwoPSecretKey)+`"}`))
-	require.NoError(t, err)
-	response, err := http.DefaultClient.Do(request)
-	if err == nil {
-		_ = response.Body.Close()
-	}
-	require.Error(t, err)
+	body := `{"payload":"` + signHS256(t, f.invoice("order1"), f.keys.TwoCTwoPSecretKey) + `"}`
+	require.Error(t, apiclient.Client{URL: f.url}.Post(t.Context(), tokenPath, "", body).Err)
 	require.Len(t, f.sim.Ledger(), 1)
 }
 

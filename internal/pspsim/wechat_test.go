@@ -28,6 +28,7 @@ import (
 	"github.com/wechatpay-apiv3/wechatpay-go/utils"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // redirect sends requests to another place below a path: the SDK's address is
@@ -338,7 +339,7 @@ func TestWeChatFaults(t *testing.T) {
 func TestWeChatRefusesWhatIsNotSignedRight(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})
-	other := keysOf(t, otherKeys)
+	other := psptest.OtherKeys(t)
 	for name, change := range map[string]func(*pspsim.Keys){
 		"other key":      func(k *pspsim.Keys) { k.WeChatMerchantPrivateKey = other.WeChatMerchantPrivateKey },
 		"other serial":   func(k *pspsim.Keys) { k.WeChatMerchantSerial = other.WeChatMerchantSerial },

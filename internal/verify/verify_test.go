@@ -26,13 +26,12 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 	"github.com/payonce/payonce/internal/testkit/servertest"
 	"github.com/payonce/payonce/internal/verify"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
-
-var otherKeys = sync.OnceValues(pspsim.NewKeys)
 
 // setup is how an installation differs from a right one.
 type setup struct {
@@ -56,10 +55,8 @@ type installation struct {
 
 func install(t *testing.T, s setup) *installation {
 	t.Helper()
-	keys, err := pspsim.SharedKeys()
-	require.NoError(t, err)
-	other, err := otherKeys()
-	require.NoError(t, err)
+	keys := psptest.Keys(t)
+	other := psptest.OtherKeys(t)
 	in := &installation{events: make(chan string, 100), handled: make(chan bool, 100)}
 	front := httptest.NewUnstartedServer(nil)
 	url := "http://" + front.Listener.Addr().String()

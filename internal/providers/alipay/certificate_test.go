@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -20,21 +19,13 @@ import (
 	"github.com/payonce/payonce/internal/providers/alipay"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
-
-var otherCertificates = sync.OnceValues(func() (*pspsim.AlipayCertificates, error) {
-	made, err := otherKeys()
-	if err != nil {
-		return nil, err
-	}
-	return pspsim.NewAlipayCertificates(made)
-})
 
 // withCertificates makes an adapter that signs with certificates, and its simulator.
 func withCertificates(t *testing.T, change func(*alipay.Config)) (*alipay.Provider, *pspsim.Simulator, *pspsim.AlipayCertificates) {
 	t.Helper()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	files, err := pspsim.NewAlipayCertificates(made)
 	require.NoError(t, err)
 	provider, simulator, _ := setup(t, func(c *alipay.Config, o *pspsim.Options) {
@@ -117,11 +108,10 @@ func TestCertificateThatCannotBeDownloaded(t *testing.T) {
 
 func TestCertificateSettings(t *testing.T) {
 	t.Parallel()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	files, err := pspsim.NewAlipayCertificates(made)
 	require.NoError(t, err)
-	foreign, err := otherCertificates()
+	foreign, err := pspsim.NewAlipayCertificates(psptest.OtherKeys(t))
 	require.NoError(t, err)
 	good := alipay.Config{
 		AppID: "1", PrivateKey: made.AlipayMerchantPrivateKey, AppCert: files.App, AlipayCert: files.Alipay, RootCert: files.Root,
@@ -157,8 +147,7 @@ func TestRealCertificates(t *testing.T) {
 		require.NoError(t, err)
 		return string(text)
 	}
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	_, err = alipay.New(alipay.Config{
 		AppID: "1", PrivateKey: made.AlipayMerchantPrivateKey, AppCert: read("appPublicCert.crt"),
 		AlipayCert: read("alipayPublicCert.crt"), RootCert: read("alipayRootCert.crt"),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers/alipay"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
@@ -254,7 +255,7 @@ func TestHTTPErrorsAreInDoubt(t *testing.T) {
 	t.Parallel()
 	for _, status := range []int{http.StatusFound, http.StatusTemporaryRedirect, http.StatusBadGateway, http.StatusTooManyRequests} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Location", stoppedServer())
+			w.Header().Set("Location", "http://"+freeport.Closed())
 			w.WriteHeader(status)
 		}))
 		t.Cleanup(server.Close)
@@ -319,7 +320,7 @@ func TestUnpaidAndClosedTrades(t *testing.T) {
 	provider, _, server := setup(t, func(_ *alipay.Config, o *pspsim.Options) { o.ManualBuyer = true })
 	require.Equal(t, psp.Pending, provider.Charge(t.Context(), order("order-1", 1000)).Verdict)
 	require.Equal(t, psp.Pending, provider.Query(t.Context(), trade("order-1", 1000)).Verdict)
-	post(t, server.URL+"/buyer", `{"provider":"alipay","out_trade_no":"order-1","action":"cancel"}`, nil)
+	psptest.Control(t, server.URL+"/buyer", `{"provider":"alipay","out_trade_no":"order-1","action":"cancel"}`, nil)
 	asked := provider.Query(t.Context(), trade("order-1", 1000))
 	require.Equal(t, psp.Terminal, asked.Verdict)
 	require.Equal(t, "TRADE_CLOSED", asked.Code)
@@ -338,7 +339,7 @@ func TestCloseTrades(t *testing.T) {
 	require.Equal(t, psp.Terminal, provider.Charge(t.Context(), order("order-1", 1000)).Verdict, "nobody can pay it")
 
 	provider.Charge(t.Context(), order("order-2", 1000))
-	post(t, server.URL+"/buyer", `{"provider":"alipay","out_trade_no":"order-2","action":"pay"}`, nil)
+	psptest.Control(t, server.URL+"/buyer", `{"provider":"alipay","out_trade_no":"order-2","action":"pay"}`, nil)
 	late := provider.Close(t.Context(), trade("order-2", 1000))
 	require.Equal(t, psp.Succeeded, late.Verdict, "the buyer was faster")
 	require.Equal(t, cny(1000), late.Paid)

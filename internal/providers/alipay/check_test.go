@@ -5,19 +5,20 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers/alipay"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func withNotifyURL(c *alipay.Config, _ *pspsim.Options) {
-	c.NotifyURL = stoppedServer() + "/webhooks/alipay"
+	c.NotifyURL = "http://" + freeport.Closed() + "/webhooks/alipay"
 }
 
 func TestCheck(t *testing.T) {
 	t.Parallel()
-	other, err := otherKeys()
-	require.NoError(t, err)
+	other := psptest.OtherKeys(t)
 	for name, test := range map[string]struct {
 		change func(*alipay.Config, *pspsim.Options)
 		kind   psp.TroubleKind
@@ -28,7 +29,7 @@ func TestCheck(t *testing.T) {
 			func(c *alipay.Config, _ *pspsim.Options) { c.AlipayPublicKey = other.AlipayPublicKey }, psp.TroubleProviderKey, "does not verify",
 		},
 		"the application": {func(c *alipay.Config, _ *pspsim.Options) { c.AppID = "2021000000000999" }, psp.TroubleAccount, "isv.invalid-app-id"},
-		"nobody there":    {func(c *alipay.Config, _ *pspsim.Options) { c.GatewayURL = stoppedServer() }, psp.TroubleUnreachable, "refused"},
+		"nobody there":    {func(c *alipay.Config, _ *pspsim.Options) { c.GatewayURL = "http://" + freeport.Closed() }, psp.TroubleUnreachable, "refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

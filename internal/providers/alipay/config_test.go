@@ -11,12 +11,12 @@ import (
 	"github.com/payonce/payonce/internal/providers/alipay"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func TestConfigurationErrorsAndSecrets(t *testing.T) {
 	t.Parallel()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	good := alipay.Config{AppID: "1", PrivateKey: made.AlipayMerchantPrivateKey, AlipayPublicKey: made.AlipayPublicKey}
 	for says, change := range map[string]func(*alipay.Config){
 		"app id is missing":            func(c *alipay.Config) { c.AppID = "" },
@@ -55,8 +55,7 @@ func bare(text string) string {
 
 func TestWrongKeyMaterial(t *testing.T) {
 	t.Parallel()
-	other, err := otherKeys()
-	require.NoError(t, err)
+	other := psptest.OtherKeys(t)
 	t.Run("ours", func(t *testing.T) {
 		t.Parallel()
 		provider, simulator, _ := setup(t, func(c *alipay.Config, _ *pspsim.Options) { c.PrivateKey = other.AlipayMerchantPrivateKey })

@@ -2,7 +2,6 @@ package alipay_test
 
 import (
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -15,6 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/alipay"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
@@ -25,15 +25,9 @@ func browse(t *testing.T, address, button string) (page, at string) {
 	if button != "" {
 		method, body = http.MethodPost, url.Values{"do": {button}}.Encode()
 	}
-	request, err := http.NewRequestWithContext(t.Context(), method, address, strings.NewReader(body))
-	require.NoError(t, err)
-	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	defer func() { _ = response.Body.Close() }()
-	text, err := io.ReadAll(response.Body)
-	require.NoError(t, err)
-	return string(text), response.Request.URL.String()
+	got := apiclient.Client{Header: apiclient.Form}.Send(t.Context(), method, address, "", body)
+	require.NoError(t, got.Err)
+	return got.Body, got.URL.String()
 }
 
 // A browser or an app takes the buyer to Alipay: nothing is asked of Alipay before, and

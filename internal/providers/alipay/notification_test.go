@@ -14,9 +14,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers/alipay"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func TestNotifications(t *testing.T) {
@@ -56,7 +58,7 @@ func TestNotifications(t *testing.T) {
 	}
 	for _, test := range tests {
 		var told struct{ Acknowledgements []struct{ Body string } }
-		post(t, sim.URL+"/notify", fmt.Sprintf(`{"provider":"alipay","out_trade_no":"order-1","event":%q,"times":2}`, test.name), &told)
+		psptest.Control(t, sim.URL+"/notify", fmt.Sprintf(`{"provider":"alipay","out_trade_no":"order-1","event":%q,"times":2}`, test.name), &told)
 		require.Len(t, told.Acknowledgements, 2)
 		require.Equal(t, "success", told.Acknowledgements[0].Body)
 		first, err := provider.ParseNotification(t.Context(), nil, <-received)
@@ -136,8 +138,7 @@ var published = map[string]string{
 
 func TestPublishedNotification(t *testing.T) {
 	t.Parallel()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	provider, err := alipay.New(alipay.Config{
 		AppID: "2019073166072302", PrivateKey: made.AlipayMerchantPrivateKey, AlipayPublicKey: publishedKey,
 		SellerID: "2088531891668739",
@@ -171,8 +172,7 @@ func TestPublishedNotification(t *testing.T) {
 // notification is a form as Alipay posts it, signed by platform.
 func notification(t *testing.T, change map[string]string) []byte {
 	t.Helper()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	parameters := map[string]string{
 		"app_id": made.AlipayAppID, "seller_id": made.AlipaySellerID, "notify_type": "trade_status_sync",
 		"out_trade_no": "order-1", "trade_no": "7", "total_amount": "10.00", "subject": "Tea",
@@ -251,8 +251,7 @@ func TestEventOfEachStatus(t *testing.T) {
 
 func TestRefusedNotifications(t *testing.T) {
 	t.Parallel()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	for says, told := range map[string]map[string]string{
 		"for app":                {"app_id": "2021000000000999"},
 		"for seller":             {"seller_id": "2088000000000999"},
@@ -263,7 +262,7 @@ func TestRefusedNotifications(t *testing.T) {
 		"signature does not ver": {"alipay_cert_sn": "28d1147972121b91734da59aa10f3c16", "trade_status": "TRADE_SUCCESS"},
 	} {
 		g := newRawGateway(t, func(string) string { return "" })
-		provider := newForPlatform(t, stoppedServer(), made.AlipaySellerID)
+		provider := newForPlatform(t, "http://"+freeport.Closed(), made.AlipaySellerID)
 		_, err := provider.ParseNotification(t.Context(), nil, notification(t, told))
 		require.ErrorContains(t, err, says)
 		_, err = g.provider.ParseNotification(t.Context(), nil, notification(t, told))
@@ -316,7 +315,7 @@ func TestAmbiguousNotification(t *testing.T) {
 		})
 	}
 
-	silent := newForPlatform(t, stoppedServer(), "")
+	silent := newForPlatform(t, "http://"+freeport.Closed(), "")
 	genuine := notification(t, refund)
 	_, err := silent.ParseNotification(t.Context(), nil, genuine)
 	require.ErrorContains(t, err, "ambiguous", "it comes again")

@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/json"
 	"encoding/pem"
 	"fmt"
 	"io"
@@ -25,20 +24,16 @@ import (
 	"github.com/payonce/payonce/internal/providers/alipay"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-var (
-	keys      = sync.OnceValues(pspsim.NewKeys)
-	otherKeys = sync.OnceValues(pspsim.NewKeys)
-	// platform is Alipay's key where a test speaks for Alipay itself.
-	platform = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
-)
+// platform is Alipay's key where a test speaks for Alipay itself.
+var platform = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
 
 // setup makes the adapter and the simulator that it talks to.
 func setup(t *testing.T, change func(*alipay.Config, *pspsim.Options)) (*alipay.Provider, *pspsim.Simulator, *httptest.Server) {
 	t.Helper()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	options := pspsim.Options{Keys: made}
 	config := alipay.Config{
 		AppID: made.AlipayAppID, PrivateKey: made.AlipayMerchantPrivateKey, AlipayPublicKey: made.AlipayPublicKey,
@@ -46,12 +41,7 @@ func setup(t *testing.T, change func(*alipay.Config, *pspsim.Options)) (*alipay.
 	if change != nil {
 		change(&config, &options)
 	}
-	simulator := pspsim.New(options)
-	server := httptest.NewServer(simulator.Handler())
-	t.Cleanup(func() {
-		simulator.Close()
-		server.Close()
-	})
+	simulator, server := psptest.Simulate(t, options)
 	if config.GatewayURL == "" {
 		config.GatewayURL = server.URL + "/alipay/gateway.do"
 	}
@@ -101,8 +91,7 @@ func newRawGateway(t *testing.T, answer func(method string) string) *gateway {
 // newForPlatform makes an adapter that trusts platform.
 func newForPlatform(t *testing.T, address, sellerID string) *alipay.Provider {
 	t.Helper()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	key, err := platform()
 	require.NoError(t, err)
 	public, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
@@ -147,24 +136,4 @@ func trade(id string, fen int64) psp.Trade {
 
 func refundOf(id string, fen int64) psp.RefundRequest {
 	return psp.RefundRequest{Trade: trade("order-1", 1000), RefundID: id, Money: cny(fen), Reason: "returned"}
-}
-
-func post(t *testing.T, address, body string, into any) {
-	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, address, strings.NewReader(body))
-	require.NoError(t, err)
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	defer func() { _ = response.Body.Close() }()
-	require.Equal(t, http.StatusOK, response.StatusCode)
-	if into != nil {
-		require.NoError(t, json.NewDecoder(response.Body).Decode(into))
-	}
-}
-
-// stoppedServer is the URL of a server of ours that refuses connections.
-func stoppedServer() string {
-	server := httptest.NewServer(nil)
-	server.Close()
-	return server.URL
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 )
 
 func TestWatchResponses(t *testing.T) {
@@ -19,11 +20,7 @@ func TestWatchResponses(t *testing.T) {
 	ctx, outer := psp.WatchResponses(t.Context())
 	ctx, last := psp.WatchResponses(ctx)
 	require.Zero(t, last())
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL, nil)
-	require.NoError(t, err)
-	response, err := psp.NewClient(nil).Do(request)
-	require.NoError(t, err)
-	require.NoError(t, response.Body.Close())
+	require.NoError(t, apiclient.Client{HTTP: psp.NewClient(nil)}.Get(ctx, server.URL).Err)
 	require.InDelta(t, -time.Hour, last().Ahead, float64(time.Minute))
 	require.Equal(t, last(), outer())
 }

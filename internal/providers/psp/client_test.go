@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,30 +14,16 @@ import (
 
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 )
 
 func post(t *testing.T, client *http.Client, address string) error {
-	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, address, strings.NewReader("pay"))
-	require.NoError(t, err)
-	response, err := client.Do(request)
-	if err == nil {
-		require.NoError(t, response.Body.Close())
-	}
-	return err
-}
-
-// closedAddress is one where nobody listens.
-func closedAddress(t *testing.T) string {
-	t.Helper()
-	address, err := freeport.Address(t.Context())
-	require.NoError(t, err)
-	return "http://" + address
+	return apiclient.Client{HTTP: client}.Post(t.Context(), address, "", "pay").Err
 }
 
 func TestUnsent(t *testing.T) {
 	t.Parallel()
-	err := post(t, psp.NewClient(nil), closedAddress(t))
+	err := post(t, psp.NewClient(nil), "http://"+freeport.Closed())
 	require.ErrorIs(t, err, psp.ErrUnsent)
 	var operation *net.OpError
 	require.ErrorAs(t, err, &operation, "the cause stays visible")
@@ -55,7 +40,7 @@ func TestCutConnectionMayHaveBeenSent(t *testing.T) {
 
 func TestRedirectIsNotFollowed(t *testing.T) {
 	t.Parallel()
-	away := closedAddress(t)
+	away := "http://" + freeport.Closed()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, away, http.StatusTemporaryRedirect)
 	}))
@@ -132,9 +117,7 @@ func TestFailedHandshakeIsUnsent(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = silent.Close() })
 	ctx := psp.WithConnectTimeout(t.Context(), 50*time.Millisecond)
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+silent.Addr().String(), nil)
-	require.NoError(t, err)
-	_, err = psp.NewClient(nil).Do(request) //nolint:bodyclose // there is no response
+	err = apiclient.Client{HTTP: psp.NewClient(nil)}.Get(ctx, "https://"+silent.Addr().String()).Err
 	require.ErrorIs(t, err, psp.ErrUnsent)
 	require.ErrorContains(t, err, "the connection attempt timed out")
 }

@@ -267,7 +267,7 @@ func TestChargeOfAnOlderProgram(t *testing.T) {
 	require.Equal(t, "payonce/order-1/1.2-create", s.requests()[2].key)
 
 	body := event("payment_intent.succeeded", old)
-	n, err := s.provider.ParseNotification(t.Context(), signed(body, madeKeys(t).StripeWebhookSecret, time.Now()), []byte(body))
+	n, err := s.provider.ParseNotification(t.Context(), signed(body, psptest.Keys(t).StripeWebhookSecret, time.Now()), []byte(body))
 	require.NoError(t, err)
 	require.Equal(t, "order-1/1", n.Number)
 }
@@ -322,11 +322,11 @@ func TestInquiriesCancelNothing(t *testing.T) {
 			asked.StartedAt = time.Now().Add(-48 * time.Hour)
 			provider.Query(t.Context(), asked)
 		}
-		post(t, server.URL+"/buyer", `{"provider":"stripe","out_trade_no":"`+method+`","action":"decline"}`)
+		psptest.Control(t, server.URL+"/buyer", `{"provider":"stripe","out_trade_no":"`+method+`","action":"decline"}`, nil)
 		refused := provider.Query(t.Context(), asked)
 		require.Equal(t, psp.Pending, refused.Verdict, "another card can pay: %+v", refused)
 		require.NotEmpty(t, refused.Next)
-		post(t, server.URL+"/buyer", `{"provider":"stripe","out_trade_no":"`+method+`","action":"pay"}`)
+		psptest.Control(t, server.URL+"/buyer", `{"provider":"stripe","out_trade_no":"`+method+`","action":"pay"}`, nil)
 		require.Equal(t, psp.Succeeded, provider.Query(t.Context(), asked).Verdict)
 	}
 	require.Len(t, simulator.Ledger(), 3)

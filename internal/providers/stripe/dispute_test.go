@@ -12,6 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/stripe"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // A dispute has no metadata of ours: its intent says whose it is.
@@ -54,7 +55,7 @@ func TestDisputes(t *testing.T) {
 	body := event("charge.dispute.created", fmt.Sprintf(dispute, "needs_response"))
 	require.Equal(t, psp.EventOther, notified(t, foreign.provider, body).Event, "another shop of the account")
 	silent := newServer(t, map[string][]told{reads: {problem(http.StatusInternalServerError, "api_error", "")}})
-	_, err := silent.provider.ParseNotification(t.Context(), signed(body, madeKeys(t).StripeWebhookSecret, time.Now()), []byte(body))
+	_, err := silent.provider.ParseNotification(t.Context(), signed(body, psptest.Keys(t).StripeWebhookSecret, time.Now()), []byte(body))
 	require.ErrorIs(t, err, psp.ErrLookupFailed)
 	_, err = foreign.provider.ParseNotification(t.Context(), signed(body, "whsec_another", time.Now()), []byte(body))
 	require.ErrorContains(t, err, "does not verify")
@@ -62,7 +63,7 @@ func TestDisputes(t *testing.T) {
 
 func notified(t *testing.T, provider *stripe.Provider, body string) psp.Notification {
 	t.Helper()
-	n, err := provider.ParseNotification(t.Context(), signed(body, madeKeys(t).StripeWebhookSecret, time.Now()), []byte(body))
+	n, err := provider.ParseNotification(t.Context(), signed(body, psptest.Keys(t).StripeWebhookSecret, time.Now()), []byte(body))
 	require.NoError(t, err)
 	return n
 }

@@ -3,14 +3,12 @@
 package stripe_test
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -21,6 +19,8 @@ import (
 
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/stripe"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // seen keeps what came of each request. stripe-mock's one example of a payment
@@ -75,39 +75,12 @@ func byCard(response *http.Response, tried bool) (*http.Response, error) {
 	return response, nil
 }
 
-// stripeMock starts Stripe's own fake, which checks each request against
-// Stripe's OpenAPI description and answers with that description's examples.
-func stripeMock(t *testing.T) string {
-	t.Helper()
-	path, err := exec.CommandContext(t.Context(), "../../../scripts/stripe-mock.sh").Output()
-	require.NoError(t, err, "scripts/stripe-mock.sh builds stripe-mock with go install")
-	command := exec.CommandContext(t.Context(), strings.TrimSpace(string(path)), "-http-addr", "127.0.0.1:0", "-https-addr", "127.0.0.1:0",
-		"-strict-version-check=false")
-	output, err := command.StdoutPipe()
-	require.NoError(t, err)
-	command.Stderr = t.Output()
-	require.NoError(t, command.Start())
-	t.Cleanup(func() {
-		_ = command.Process.Kill()
-		_ = command.Wait()
-	})
-	lines := bufio.NewScanner(output)
-	for lines.Scan() {
-		if _, address, ok := strings.Cut(lines.Text(), "Listening for HTTP at address: "); ok {
-			go func() { _, _ = io.Copy(io.Discard, output) }()
-			return "http://" + address
-		}
-	}
-	require.Fail(t, "stripe-mock did not say where it listens")
-	return ""
-}
-
 // Every call of the adapter is one that Stripe's description of its API allows.
 func TestAgainstStripeMock(t *testing.T) {
 	t.Parallel()
 	calls := &seen{}
 	config := stripe.Config{
-		SecretKey: "sk_test_123", WebhookSecret: "whsec_123", BaseURL: stripeMock(t), Client: &http.Client{Transport: calls},
+		SecretKey: "sk_test_123", WebhookSecret: "whsec_123", BaseURL: psptest.StartStripeMock(t, "../../..").String(), Client: &http.Client{Transport: calls},
 	}
 	provider, err := stripe.New(config)
 	require.NoError(t, err)
@@ -155,13 +128,6 @@ func TestAgainstStripeMock(t *testing.T) {
 	}, slices.Compact(calls.calls))
 
 	// And it does refuse what the description does not allow.
-	unknown, err := http.NewRequestWithContext(t.Context(), http.MethodPost, config.BaseURL+"/v1/payment_intents",
-		strings.NewReader("amount=1000&currency=usd&nonsense=1"))
-	require.NoError(t, err)
-	unknown.Header.Set("Authorization", "Bearer sk_test_123")
-	unknown.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	response, err := http.DefaultClient.Do(unknown)
-	require.NoError(t, err)
-	require.NoError(t, response.Body.Close())
-	require.Equal(t, http.StatusBadRequest, response.StatusCode)
+	client := apiclient.Client{URL: config.BaseURL, APIKey: "sk_test_123", Header: apiclient.Form}
+	require.Equal(t, http.StatusBadRequest, client.Post(t.Context(), "/v1/payment_intents", "", "amount=1000&currency=usd&nonsense=1").Status)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/stripe"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 const secret = "whsec_test_secret"
@@ -194,7 +195,7 @@ func TestRefundMadeInTheDashboard(t *testing.T) {
 				"payment_intent":"pi_1","failure_reason":"expired_or_canceled_card","metadata":{}}`
 			s := newServer(t, map[string][]told{reads: {test.intent}, readsRefund: {{http.StatusOK, refund, false}}})
 			body := event(test.kind, refund)
-			n, err := s.provider.ParseNotification(t.Context(), signed(body, madeKeys(t).StripeWebhookSecret, time.Now()), []byte(body))
+			n, err := s.provider.ParseNotification(t.Context(), signed(body, psptest.Keys(t).StripeWebhookSecret, time.Now()), []byte(body))
 			if test.want.Key == "" {
 				require.ErrorIs(t, err, psp.ErrLookupFailed)
 			} else {

@@ -1,10 +1,8 @@
 package stripe_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -16,6 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/stripe"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 const (
@@ -43,11 +43,11 @@ func TestCheckoutPage(t *testing.T) {
 	require.Contains(t, shown, "10.00 USD")
 	require.Contains(t, shown, `href="https://shop.example/thanks"`)
 
-	post(t, server.URL+"/buyer", `{"provider":"stripe","out_trade_no":"order-1","action":"decline"}`)
+	psptest.Control(t, server.URL+"/buyer", `{"provider":"stripe","out_trade_no":"order-1","action":"decline"}`, nil)
 	asked := tradeOf(request)
 	asked.TradeNo = opened.TradeNo
 	require.Equal(t, opened.Next, provider.Query(t.Context(), asked).Next, "the same page takes the next card")
-	post(t, server.URL+"/buyer", `{"provider":"stripe","out_trade_no":"order-1","action":"pay"}`)
+	psptest.Control(t, server.URL+"/buyer", `{"provider":"stripe","out_trade_no":"order-1","action":"pay"}`, nil)
 	paid := provider.Query(t.Context(), asked)
 	require.Equal(t, psp.Succeeded, paid.Verdict, "%+v", paid)
 	require.Equal(t, usd(1000), paid.Paid)
@@ -192,15 +192,10 @@ func TestUnknownCustomer(t *testing.T) {
 func TestConfirmationToken(t *testing.T) {
 	t.Parallel()
 	provider, simulator, server := setup(t, nil)
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL+"/v1/test_helpers/confirmation_tokens",
-		strings.NewReader("payment_method=pm_card_visa"))
-	require.NoError(t, err)
-	request.Header = http.Header{"Authorization": {"Bearer " + madeKeys(t).StripeSecretKey}, "Content-Type": {"application/x-www-form-urlencoded"}}
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	defer func() { _ = response.Body.Close() }()
+	client := apiclient.Client{URL: server.URL, APIKey: psptest.Keys(t).StripeSecretKey, Header: apiclient.Form}
+	got := client.Post(t.Context(), "/v1/test_helpers/confirmation_tokens", "", "payment_method=pm_card_visa")
 	var token struct{ ID string }
-	require.NoError(t, json.NewDecoder(response.Body).Decode(&token))
+	require.NoError(t, json.Unmarshal([]byte(got.Body), &token), got)
 	paying := order("order-1", 1000)
 	paying.Fields = map[string]string{"confirmation_token": token.ID}
 	require.NoError(t, provider.Validate(paying))
@@ -214,13 +209,7 @@ func TestConfirmationToken(t *testing.T) {
 
 func get(t *testing.T, address string) string {
 	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, nil)
-	require.NoError(t, err)
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	defer func() { _ = response.Body.Close() }()
-	var body bytes.Buffer
-	_, err = io.Copy(&body, response.Body)
-	require.NoError(t, err)
-	return body.String()
+	got := apiclient.Client{}.Get(t.Context(), address)
+	require.NoError(t, got.Err)
+	return got.Body
 }

@@ -19,21 +19,13 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/stripe"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
-
-var keys = sync.OnceValues(pspsim.NewKeys)
-
-func madeKeys(t *testing.T) *pspsim.Keys {
-	t.Helper()
-	made, err := keys()
-	require.NoError(t, err)
-	return made
-}
 
 // simulatedConfig is what the simulator's account is configured with.
 func simulatedConfig(t *testing.T) stripe.Config {
 	t.Helper()
-	made := madeKeys(t)
+	made := psptest.Keys(t)
 	return stripe.Config{SecretKey: made.StripeSecretKey, WebhookSecret: made.StripeWebhookSecret}
 }
 
@@ -41,17 +33,12 @@ func simulatedConfig(t *testing.T) stripe.Config {
 // notified unless a test says so.
 func setup(t *testing.T, change func(*stripe.Config, *pspsim.Options)) (*stripe.Provider, *pspsim.Simulator, *httptest.Server) {
 	t.Helper()
-	options := pspsim.Options{Keys: madeKeys(t), Quiet: true, Account: pspsim.Account{ManagedPayments: true}}
+	options := pspsim.Options{Keys: psptest.Keys(t), Quiet: true, Account: pspsim.Account{ManagedPayments: true}}
 	config := simulatedConfig(t)
 	if change != nil {
 		change(&config, &options)
 	}
-	simulator := pspsim.New(options)
-	server := httptest.NewServer(simulator.Handler())
-	t.Cleanup(func() {
-		simulator.Close()
-		server.Close()
-	})
+	simulator, server := psptest.Simulate(t, options)
 	if config.BaseURL == "" {
 		config.BaseURL = server.URL + "/stripe"
 	}
@@ -241,16 +228,6 @@ func trade(id string, cents int64) psp.Trade {
 
 func tradeOf(request psp.ChargeRequest) psp.Trade {
 	return psp.Trade{Number: request.Number, Mark: request.Mark, Money: request.Money, Method: request.Method, StartedAt: time.Now()}
-}
-
-func post(t *testing.T, address, body string) {
-	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, address, strings.NewReader(body))
-	require.NoError(t, err)
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	require.NoError(t, response.Body.Close())
-	require.Equal(t, http.StatusOK, response.StatusCode, body)
 }
 
 func refundOf(id string, cents int64) psp.RefundRequest {

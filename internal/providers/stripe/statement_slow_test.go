@@ -11,13 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/providers/stripe"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // Stripe's description of its API allows the request, and its example is read.
 func TestStatementAgainstStripeMock(t *testing.T) {
 	t.Parallel()
 	config := simulatedConfig(t)
-	config.SecretKey, config.BaseURL = "sk_test_123", stripeMock(t)
+	config.SecretKey, config.BaseURL = "sk_test_123", psptest.StartStripeMock(t, "../../..").String()
 	provider, err := stripe.New(config)
 	require.NoError(t, err)
 	var file bytes.Buffer

@@ -190,8 +190,7 @@ func TestRefusedQueryIsInDoubt(t *testing.T) {
 
 func TestUnbelievedAnswersAreInDoubt(t *testing.T) {
 	t.Parallel()
-	other, err := otherKeys()
-	require.NoError(t, err)
+	other := psptest.OtherKeys(t)
 	for _, body := range []string{
 		strings.Replace(signed(t, `{"respCode":"9059"}`), `"}`, `x"}`, 1),
 		signedBy(t, `{"respCode":"0000","webPaymentUrl":"https://evil.example"}`, other.TwoCTwoPSecretKey),
@@ -222,8 +221,7 @@ func TestAnotherInvoiceIsInDoubt(t *testing.T) {
 
 func TestHTTPErrorsAreInDoubt(t *testing.T) {
 	t.Parallel()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	for _, status := range []int{http.StatusFound, http.StatusTemporaryRedirect, http.StatusBadGateway, http.StatusTooManyRequests} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if strings.HasSuffix(r.URL.Path, "/paymentInquiry") {
@@ -245,7 +243,7 @@ func TestCancelledPayment(t *testing.T) {
 	t.Parallel()
 	provider, _, server := setup(t, func(_ *twoctwop.Config, o *pspsim.Options) { o.ManualBuyer = true })
 	provider.Charge(t.Context(), order("order1", 1000))
-	post(t, server.URL+"/buyer", `{"provider":"2c2p","out_trade_no":"order1","action":"cancel"}`, nil)
+	psptest.Control(t, server.URL+"/buyer", `{"provider":"2c2p","out_trade_no":"order1","action":"cancel"}`, nil)
 	asked := provider.Query(t.Context(), trade("order1", 1000))
 	require.Equal(t, psp.Terminal, asked.Verdict)
 	require.Equal(t, "0003", asked.Code)
@@ -343,8 +341,7 @@ func TestPageEndsWithTheOrder(t *testing.T) {
 			_, _ = io.WriteString(w, signed(t, `{"respCode":"0000","webPaymentUrl":"https://pay.example/1","paymentToken":"t"}`))
 		}))
 		t.Cleanup(server.Close)
-		made, err := keys()
-		require.NoError(t, err)
+		made := psptest.Keys(t)
 		config := configOf(made, server.URL)
 		config.TimeZone = zone
 		provider, err := twoctwop.New(config)
@@ -363,9 +360,9 @@ func TestPageEndsWithTheOrder(t *testing.T) {
 	request := order("order1", 1000)
 	request.ExpiresAt = time.Now().Add(10 * time.Minute)
 	require.Equal(t, request.ExpiresAt, provider.Charge(t.Context(), request).PayableUntil)
-	post(t, server.URL+"/clock", `{"pass":"9m"}`, nil)
+	psptest.Control(t, server.URL+"/clock", `{"pass":"9m"}`, nil)
 	require.Equal(t, psp.NotFound, provider.Query(t.Context(), trade("order1", 1000)).Verdict)
-	post(t, server.URL+"/clock", `{"pass":"2m"}`, nil)
+	psptest.Control(t, server.URL+"/clock", `{"pass":"2m"}`, nil)
 	require.Equal(t, "5009", provider.Query(t.Context(), trade("order1", 1000)).Code)
 }
 

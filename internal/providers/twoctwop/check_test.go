@@ -8,13 +8,13 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/twoctwop"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // What is wrong with the settings is told by what 2C2P says to them.
 func TestCheck(t *testing.T) {
 	t.Parallel()
-	other, err := otherKeys()
-	require.NoError(t, err)
+	other := psptest.OtherKeys(t)
 	for name, test := range map[string]struct {
 		change func(*twoctwop.Config)
 		kinds  []psp.TroubleKind

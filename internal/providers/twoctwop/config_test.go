@@ -20,12 +20,12 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/twoctwop"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func TestConfigurationErrorsAndSecrets(t *testing.T) {
 	t.Parallel()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	good := configOf(made, "http://"+freeport.Closed())
 	for says, change := range map[string]func(*twoctwop.Config){
 		"merchant id is missing":           func(c *twoctwop.Config) { c.MerchantID = "" },
@@ -47,7 +47,7 @@ func TestConfigurationErrorsAndSecrets(t *testing.T) {
 		require.NotContains(t, err.Error(), "nonsense")
 	}
 	good.BaseURL, good.MaintenanceURL = "", ""
-	_, err = twoctwop.New(good)
+	_, err := twoctwop.New(good)
 	require.NoError(t, err, "production")
 	var log strings.Builder
 	slog.New(slog.NewTextHandler(&log, nil)).Info("configured", "config", good)
@@ -69,8 +69,7 @@ func (a asked) RoundTrip(request *http.Request) (*http.Response, error) {
 // One base address of 2C2P's own is enough: refunds go to the same environment.
 func TestEnvironments(t *testing.T) {
 	t.Parallel()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	for base, maintenance := range map[string]string{
 		"":                              "https://t.2c2p.com/PaymentAction/2.0/action",
 		"https://pgw.2c2p.com":          "https://t.2c2p.com/PaymentAction/2.0/action",
@@ -92,8 +91,7 @@ func TestEnvironments(t *testing.T) {
 // 2C2P's portal hands its key out as a certificate; tools write PKCS#1.
 func TestKeysInOtherForms(t *testing.T) {
 	t.Parallel()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	provider, _, _ := setup(t, func(c *twoctwop.Config, _ *pspsim.Options) {
 		block, _ := pem.Decode([]byte(made.TwoCTwoPPublicKey))
 		public, err := x509.ParsePKIXPublicKey(block.Bytes)
@@ -111,8 +109,7 @@ func TestKeysInOtherForms(t *testing.T) {
 
 func TestWrongKeyMaterial(t *testing.T) {
 	t.Parallel()
-	other, err := otherKeys()
-	require.NoError(t, err)
+	other := psptest.OtherKeys(t)
 	for name, change := range map[string]func(*twoctwop.Config){
 		"secret":   func(c *twoctwop.Config) { c.SecretKey = other.TwoCTwoPSecretKey },
 		"merchant": func(c *twoctwop.Config) { c.MerchantID = "JT99" },
@@ -133,8 +130,7 @@ func TestWrongKeyMaterial(t *testing.T) {
 		"the merchant":     {func(c *twoctwop.Config) { c.MerchantID = "JT99" }, psp.Transient},
 	} {
 		provider, simulator, server := setup(t, func(c *twoctwop.Config, _ *pspsim.Options) { test.change(c) })
-		made, err := keys()
-		require.NoError(t, err)
+		made := psptest.Keys(t)
 		paying, err := twoctwop.New(configOf(made, server.URL))
 		require.NoError(t, err)
 		paying.Charge(t.Context(), order("order1", 1000))

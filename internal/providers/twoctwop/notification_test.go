@@ -20,6 +20,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/twoctwop"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func signedBy(t *testing.T, claims, secret string) string {
@@ -36,8 +37,7 @@ func parse(t *testing.T, provider *twoctwop.Provider, body string) (psp.Notifica
 // signed with the key that jwt.io shows by default.
 func TestPublishedNotification(t *testing.T) {
 	t.Parallel()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	config := configOf(made, "http://"+freeport.Closed())
 	config.MerchantID, config.SecretKey = "JT04", "your-256-bit-secret"
 	provider, err := twoctwop.New(config)
@@ -57,8 +57,7 @@ func TestPublishedNotification(t *testing.T) {
 // payment token, signed with the same secret: no notification.
 func TestARequestIsNoNotification(t *testing.T) {
 	t.Parallel()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	config := configOf(made, "http://"+freeport.Closed())
 	config.SecretKey = "1F4EDB965BBB3094F791A83750FBDCDA3852131CB5218E21E4F42929A1975E60"
 	provider, err := twoctwop.New(config)
@@ -186,10 +185,8 @@ func TestPaidOtherwise(t *testing.T) {
 func TestForgedAndForeignNotifications(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)
-	other, err := otherKeys()
-	require.NoError(t, err)
-	made, err := keys()
-	require.NoError(t, err)
+	other := psptest.OtherKeys(t)
+	made := psptest.Keys(t)
 	foreign, err := rsa.GenerateKey(rand.Reader, 2048)
 	require.NoError(t, err)
 	good := signed(t, paidClaims)
@@ -243,7 +240,7 @@ func TestNotificationsOfTheSimulator(t *testing.T) {
 	} {
 		request, err := json.Marshal(map[string]any{"provider": "2c2p", "out_trade_no": "order1", "event": event, "times": 2})
 		require.NoError(t, err)
-		post(t, server.URL+"/notify", string(request), nil)
+		psptest.Control(t, server.URL+"/notify", string(request), nil)
 		first, err := parse(t, provider, <-bodies)
 		require.NoError(t, err)
 		second, err := parse(t, provider, <-bodies)

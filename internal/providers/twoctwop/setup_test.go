@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/go-jose/go-jose/v4"
@@ -20,11 +19,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/twoctwop"
 	"github.com/payonce/payonce/internal/pspsim"
-)
-
-var (
-	keys      = sync.OnceValues(pspsim.NewKeys)
-	otherKeys = sync.OnceValues(pspsim.NewKeys)
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func configOf(made *pspsim.Keys, address string) twoctwop.Config {
@@ -38,8 +33,7 @@ func configOf(made *pspsim.Keys, address string) twoctwop.Config {
 // setup makes the adapter and the simulator that it talks to.
 func setup(t *testing.T, change func(*twoctwop.Config, *pspsim.Options)) (*twoctwop.Provider, *pspsim.Simulator, *httptest.Server) {
 	t.Helper()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	options := pspsim.Options{Keys: made}
 	server := httptest.NewUnstartedServer(nil)
 	config := configOf(made, "http://"+server.Listener.Addr().String())
@@ -62,8 +56,7 @@ func setup(t *testing.T, change func(*twoctwop.Config, *pspsim.Options)) (*twoct
 // path that was asked.
 func speaking(t *testing.T, answer func(path string) string) *twoctwop.Provider {
 	t.Helper()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		_, _ = io.WriteString(w, answer(r.URL.Path))
@@ -77,8 +70,7 @@ func speaking(t *testing.T, answer func(path string) string) *twoctwop.Provider 
 // signed is a token in its envelope, signed as 2C2P signs for our merchant.
 func signed(t *testing.T, claims string) string {
 	t.Helper()
-	made, err := keys()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
 	return enveloped(t, jwt.SigningMethodHS256, claims, []byte(made.TwoCTwoPSecretKey))
 }
 
@@ -113,10 +105,7 @@ func private(t *testing.T, text string) *rsa.PrivateKey {
 	return key.(*rsa.PrivateKey)
 }
 
-// platform is 2C2P's key where a test speaks for 2C2P in payment maintenance.
-var platform = sync.OnceValues(otherKeys)
-
-// speakingXML makes an adapter that trusts platform, and answers payment
+// speakingXML makes an adapter that trusts psptest.OtherKeys as 2C2P's, and answers payment
 // maintenance with text, sealed.
 func speakingXML(t *testing.T, text func() string) *twoctwop.Provider {
 	t.Helper()
@@ -127,10 +116,8 @@ func speakingSealed(
 	t *testing.T, sign jose.SignatureAlgorithm, key jose.KeyAlgorithm, content jose.ContentEncryption, text func() string,
 ) *twoctwop.Provider {
 	t.Helper()
-	made, err := keys()
-	require.NoError(t, err)
-	other, err := platform()
-	require.NoError(t, err)
+	made := psptest.Keys(t)
+	other := psptest.OtherKeys(t)
 	theirs := private(t, other.TwoCTwoPMerchantPrivateKey)
 	encrypter, err := jose.NewEncrypter(content,
 		jose.Recipient{Algorithm: key, Key: &private(t, made.TwoCTwoPMerchantPrivateKey).PublicKey}, nil)
@@ -174,17 +161,4 @@ func trade(id string, cents int64) psp.Trade {
 
 func refundOf(id string, cents int64) psp.RefundRequest {
 	return psp.RefundRequest{Trade: trade("order1", 1000), RefundID: id, Money: sgd(cents), Reason: "returned"}
-}
-
-func post(t *testing.T, address, body string, into any) {
-	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, address, strings.NewReader(body))
-	require.NoError(t, err)
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	defer func() { _ = response.Body.Close() }()
-	require.Equal(t, http.StatusOK, response.StatusCode)
-	if into != nil {
-		require.NoError(t, json.NewDecoder(response.Body).Decode(into))
-	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/wechat"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func certificates(t *testing.T, publicKeyPercent int) *pspsim.WeChatCertificates {
@@ -68,7 +69,7 @@ func TestChangeOver(t *testing.T) {
 	notified(t, provider, received)
 	seen := map[string]int{}
 	for range 5 {
-		post(t, sim.URL+"/notify", `{"provider":"wechat","out_trade_no":"order-1","event":"paid","times":8}`, nil)
+		psptest.Control(t, sim.URL+"/notify", `{"provider":"wechat","out_trade_no":"order-1","event":"paid","times":8}`, nil)
 		for range 8 {
 			n, serial := notified(t, provider, received)
 			require.Equal(t, psp.EventPaid, n.Event)
@@ -122,7 +123,7 @@ func TestApplications(t *testing.T) {
 		charged := provider.Charge(t.Context(), request)
 		require.Equal(t, psp.Pending, charged.Verdict, "%+v", charged)
 		if appID == "" {
-			appID = madeKeys(t).WeChatAppID
+			appID = psptest.Keys(t).WeChatAppID
 		}
 		require.Equal(t, appID, charged.Next["appId"])
 		paid, _ := notified(t, provider, received)

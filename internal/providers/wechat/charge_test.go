@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/wechat"
 	"github.com/payonce/payonce/internal/pspsim"
@@ -121,7 +122,7 @@ func TestChargeByEachMethod(t *testing.T) {
 // lines (pages 4012365339 for JSAPI, 4012365340 for apps).
 func TestClientSignatures(t *testing.T) {
 	t.Parallel()
-	made := madeKeys(t)
+	made := psptest.Keys(t)
 	block, _ := pem.Decode([]byte(made.WeChatMerchantPrivateKey))
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	require.NoError(t, err)
@@ -156,7 +157,7 @@ func TestRequestFields(t *testing.T) {
 		"attach": "7", "goods_tag": "WXG", "payer_client_ip": "10.0.0.1", "device_id": "d1", "time_expire": "2126-01-02T15:04:05+08:00",
 	}
 	require.Equal(t, "weixin://1", s.provider.Charge(t.Context(), request).Next["code_url"])
-	made := madeKeys(t)
+	made := psptest.Keys(t)
 	require.JSONEq(t, fmt.Sprintf(`{"appid":%q,"mchid":%q,"description":"order_1","out_trade_no":"order_1","attach":"7",
 		"goods_tag":"WXG","time_expire":"2126-01-02T15:04:05+08:00","notify_url":%q,"amount":{"total":1050,"currency":"CNY"},
 		"scene_info":{"payer_client_ip":"10.0.0.1","device_id":"d1"}}`, made.WeChatAppID, made.WeChatMchID, notifyURL),
@@ -210,7 +211,7 @@ func TestDuplicatesOfAnUnpaidOrder(t *testing.T) {
 	require.True(t, provider.Charge(t.Context(), other).InUse)
 	require.Equal(t, psp.NotFound, provider.Query(t.Context(), trade("order-1", 1000)).Verdict)
 	require.Empty(t, simulator.Ledger())
-	post(t, server.URL+"/buyer", `{"provider":"wechat","out_trade_no":"order-1","action":"pay"}`, nil)
+	psptest.Control(t, server.URL+"/buyer", `{"provider":"wechat","out_trade_no":"order-1","action":"pay"}`, nil)
 	require.Equal(t, psp.Succeeded, provider.Charge(t.Context(), order("order-1", 1000)).Verdict)
 	require.Len(t, simulator.Ledger(), 1)
 }
@@ -234,7 +235,7 @@ func TestDropAfterTheMoneyMoved(t *testing.T) {
 // transaction is an order as a query tells it.
 func transaction(t *testing.T, change map[string]any) told {
 	t.Helper()
-	made := madeKeys(t)
+	made := psptest.Keys(t)
 	content := map[string]any{
 		"appid": made.WeChatAppID, "mchid": made.WeChatMchID, "out_trade_no": "order-1", "trade_state": "SUCCESS",
 		"transaction_id": "4200", "amount": map[string]any{"total": 1000, "payer_total": 900, "currency": "CNY"},
@@ -331,8 +332,8 @@ func TestUnbelievedAnswersAreInDoubt(t *testing.T) {
 		"refusal, other body":   refusal(http.StatusBadRequest, "PARAM_ERROR", stale),
 		"rate, badly signed":    refusal(http.StatusTooManyRequests, "FREQUENCY_LIMITED", probe),
 		"unknown code":          problem(http.StatusBadRequest, "SOMETHING_NEW"),
-		"found":                 {status: http.StatusFound, forge: func(h http.Header) { h.Set("Location", stoppedServer()) }},
-		"temporary redirect":    {status: http.StatusTemporaryRedirect, forge: func(h http.Header) { h.Set("Location", stoppedServer()) }},
+		"found":                 {status: http.StatusFound, forge: func(h http.Header) { h.Set("Location", "http://"+freeport.Closed()) }},
+		"temporary redirect":    {status: http.StatusTemporaryRedirect, forge: func(h http.Header) { h.Set("Location", "http://"+freeport.Closed()) }},
 		"gateway without code":  {status: http.StatusTooManyRequests, forge: withoutSignature},
 		"not the code's string": {status: http.StatusBadRequest, body: `{"code":5}`},
 	} {
@@ -409,7 +410,7 @@ func TestCloseOrders(t *testing.T) {
 	require.Equal(t, "ORDER_CLOSED", closed.Code)
 
 	provider.Charge(t.Context(), order("order-2", 1000))
-	post(t, server.URL+"/buyer", `{"provider":"wechat","out_trade_no":"order-2","action":"pay"}`, nil)
+	psptest.Control(t, server.URL+"/buyer", `{"provider":"wechat","out_trade_no":"order-2","action":"pay"}`, nil)
 	late := provider.Close(t.Context(), trade("order-2", 1000))
 	require.Equal(t, psp.Succeeded, late.Verdict, "the buyer was faster")
 	require.Equal(t, cny(1000), late.Paid)

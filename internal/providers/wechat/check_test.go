@@ -5,15 +5,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/wechat"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func TestCheck(t *testing.T) {
 	t.Parallel()
-	other, err := otherKeys()
-	require.NoError(t, err)
+	other := psptest.OtherKeys(t)
 	for name, test := range map[string]struct {
 		change func(*wechat.Config, *pspsim.Options)
 		kind   psp.TroubleKind
@@ -24,7 +25,7 @@ func TestCheck(t *testing.T) {
 		"their key":       {func(c *wechat.Config, _ *pspsim.Options) { c.PublicKey = other.WeChatPublicKey }, psp.TroubleProviderKey, "does not verify"},
 		"their key's id":  {func(c *wechat.Config, _ *pspsim.Options) { c.PublicKeyID = other.WeChatPublicKeyID }, psp.TroubleProviderKey, "does not verify"},
 		"an application":  {func(c *wechat.Config, _ *pspsim.Options) { c.AppID += ",wx0000000000000009" }, psp.TroubleAccount, "APPID_MCHID_NOT_MATCH"},
-		"nobody there":    {func(c *wechat.Config, _ *pspsim.Options) { c.BaseURL = stoppedServer() }, psp.TroubleUnreachable, "refused"},
+		"nobody there":    {func(c *wechat.Config, _ *pspsim.Options) { c.BaseURL = "http://" + freeport.Closed() }, psp.TroubleUnreachable, "refused"},
 		"no certificates": {func(c *wechat.Config, _ *pspsim.Options) { certificatesOnly(c) }, psp.TroubleProviderKey, "only WeChat Pay's public key"},
 		"the key of seals": {func(c *wechat.Config, o *pspsim.Options) {
 			c.APIv3Key, o.WeChatCertificates = other.WeChatAPIv3Key, certificates(t, 50)

@@ -12,6 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/wechat"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func TestConfigurationErrorsAndSecrets(t *testing.T) {
@@ -52,8 +53,7 @@ func TestConfigurationErrorsAndSecrets(t *testing.T) {
 
 func TestWrongKeyMaterial(t *testing.T) {
 	t.Parallel()
-	other, err := otherKeys()
-	require.NoError(t, err)
+	other := psptest.OtherKeys(t)
 	t.Run("ours", func(t *testing.T) {
 		t.Parallel()
 		provider, simulator, _ := setup(t, func(c *wechat.Config, _ *pspsim.Options) { c.PrivateKey = other.WeChatMerchantPrivateKey })
@@ -99,6 +99,6 @@ func TestBaseURL(t *testing.T) {
 	require.Len(t, s.requests(), 1)
 	require.Equal(t, strings.TrimPrefix(s.address, "http://"), s.requests()[0].host)
 	provider.Query(t.Context(), trade("order|1*", 1))
-	require.Equal(t, "/behind/proxy/v3/pay/transactions/out-trade-no/order%7C1%2A?mchid="+madeKeys(t).WeChatMchID,
+	require.Equal(t, "/behind/proxy/v3/pay/transactions/out-trade-no/order%7C1%2A?mchid="+psptest.Keys(t).WeChatMchID,
 		s.requests()[1].path)
 }

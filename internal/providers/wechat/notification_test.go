@@ -16,9 +16,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/wechat"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // delivery is a notification as it arrives.
@@ -74,7 +76,7 @@ func TestNotifications(t *testing.T) {
 		{"refund_full", psp.EventRefundFull, 1001},
 	} {
 		var answered struct{ Acknowledgements []struct{ Body string } }
-		post(t, sim.URL+"/notify", fmt.Sprintf(`{"provider":"wechat","out_trade_no":"order-1","event":%q,"times":2}`, test.name), &answered)
+		psptest.Control(t, sim.URL+"/notify", fmt.Sprintf(`{"provider":"wechat","out_trade_no":"order-1","event":%q,"times":2}`, test.name), &answered)
 		require.Len(t, answered.Acknowledgements, 2)
 		one, two := <-received, <-received
 		first, err := provider.ParseNotification(t.Context(), one.header, one.body)
@@ -153,8 +155,7 @@ func TestForgedNotifications(t *testing.T) {
 		require.ErrorContains(t, err, test.says, name)
 		require.NotContains(t, err.Error(), "ciphertext", "nothing of the message is in the error")
 	}
-	other, err := otherKeys()
-	require.NoError(t, err)
+	other := psptest.OtherKeys(t)
 	for name, change := range map[string]func(*wechat.Config){
 		"another APIv3 key":  func(c *wechat.Config) { c.APIv3Key = other.WeChatAPIv3Key },
 		"another public key": func(c *wechat.Config) { c.PublicKey = other.WeChatPublicKey },
@@ -170,7 +171,7 @@ func TestForgedNotifications(t *testing.T) {
 // A notification is believed for five minutes, whichever clock is behind.
 func TestToleranceBothWays(t *testing.T) {
 	t.Parallel()
-	provider := newForPlatform(t, stoppedServer())
+	provider := newForPlatform(t, "http://"+freeport.Closed())
 	body := sealed(t, "TRANSACTION.SUCCESS", nil, nil)
 	for offset, fresh := range map[time.Duration]bool{
 		-6 * time.Minute: false, -4 * time.Minute: true, 0: true, 4 * time.Minute: true, 6 * time.Minute: false,
@@ -184,7 +185,7 @@ func TestToleranceBothWays(t *testing.T) {
 // resource change what it says.
 func sealed(t *testing.T, eventType string, content map[string]any, resource map[string]any) []byte {
 	t.Helper()
-	made := madeKeys(t)
+	made := psptest.Keys(t)
 	inner := map[string]any{
 		"mchid": made.WeChatMchID, "out_trade_no": "order-1", "transaction_id": "4200",
 		"amount": map[string]any{"total": 1000, "refund": 300, "payer_total": 900},
@@ -242,7 +243,7 @@ func TestEventOfEachType(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			provider := newForPlatform(t, stoppedServer())
+			provider := newForPlatform(t, "http://"+freeport.Closed())
 			body := sealed(t, test.eventType, test.content, nil)
 			n, err := provider.ParseNotification(t.Context(), signedHeader(t, string(body), time.Now()), body)
 			require.NoError(t, err)
@@ -292,13 +293,13 @@ func TestRefusedNotifications(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			provider := newForPlatform(t, stoppedServer())
+			provider := newForPlatform(t, "http://"+freeport.Closed())
 			body := sealed(t, test.eventType, test.content, test.resource)
 			_, err := provider.ParseNotification(t.Context(), signedHeader(t, string(body), time.Now()), body)
 			require.ErrorContains(t, err, test.says)
 		})
 	}
-	provider := newForPlatform(t, stoppedServer())
+	provider := newForPlatform(t, "http://"+freeport.Closed())
 	for _, body := range []string{"", "null", "{}", "[]", "no JSON", `{"resource":null}`} {
 		_, err := provider.ParseNotification(t.Context(), signedHeader(t, body, time.Now()), []byte(body))
 		require.Error(t, err, body)

@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/json"
 	"encoding/pem"
 	"io"
 	"net/http"
@@ -25,31 +24,21 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/wechat"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-var (
-	keys      = sync.OnceValues(pspsim.NewKeys)
-	otherKeys = sync.OnceValues(pspsim.NewKeys)
-	// platform is WeChat Pay's key where a test speaks for WeChat Pay itself.
-	platform = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
-)
+// platform is WeChat Pay's key where a test speaks for WeChat Pay itself.
+var platform = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
 
 const (
 	platformKeyID = "PUB_KEY_ID_0114232134912410000000000000"
 	notifyURL     = "https://shop.example/webhooks/wechat"
 )
 
-func madeKeys(t *testing.T) *pspsim.Keys {
-	t.Helper()
-	made, err := keys()
-	require.NoError(t, err)
-	return made
-}
-
 // simulatedConfig is what the simulator's merchant is configured with.
 func simulatedConfig(t *testing.T) wechat.Config {
 	t.Helper()
-	made := madeKeys(t)
+	made := psptest.Keys(t)
 	return wechat.Config{
 		MchID: made.WeChatMchID, AppID: made.WeChatAppID, APIv3Key: made.WeChatAPIv3Key,
 		PrivateKey: made.WeChatMerchantPrivateKey, CertSerial: made.WeChatMerchantSerial,
@@ -61,17 +50,12 @@ func simulatedConfig(t *testing.T) wechat.Config {
 // notified unless a test says so.
 func setup(t *testing.T, change func(*wechat.Config, *pspsim.Options)) (*wechat.Provider, *pspsim.Simulator, *httptest.Server) {
 	t.Helper()
-	options := pspsim.Options{Keys: madeKeys(t), Quiet: true}
+	options := pspsim.Options{Keys: psptest.Keys(t), Quiet: true}
 	config := simulatedConfig(t)
 	if change != nil {
 		change(&config, &options)
 	}
-	simulator := pspsim.New(options)
-	server := httptest.NewServer(simulator.Handler())
-	t.Cleanup(func() {
-		simulator.Close()
-		server.Close()
-	})
+	simulator, server := psptest.Simulate(t, options)
 	if config.BaseURL == "" {
 		config.BaseURL = server.URL + "/wechat"
 	}
@@ -204,24 +188,4 @@ func trade(id string, fen int64) psp.Trade {
 
 func refundOf(id string, fen int64) psp.RefundRequest {
 	return psp.RefundRequest{Trade: trade("order-1", 1000), RefundID: id, Money: cny(fen), Reason: "returned"}
-}
-
-func post(t *testing.T, address, body string, into any) {
-	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, address, strings.NewReader(body))
-	require.NoError(t, err)
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	defer func() { _ = response.Body.Close() }()
-	require.Equal(t, http.StatusOK, response.StatusCode)
-	if into != nil {
-		require.NoError(t, json.NewDecoder(response.Body).Decode(into))
-	}
-}
-
-// stoppedServer is the URL of a server of ours that refuses connections.
-func stoppedServer() string {
-	server := httptest.NewServer(nil)
-	server.Close()
-	return server.URL
 }

@@ -121,12 +121,17 @@ func (w *world) score(cells []*cell) map[outcome]int {
 	w.t.Helper()
 	owner, score := w.db.Conn(w.t), map[outcome]int{}
 	accounts := ledger.Group(w.simulator.Trades(), func(t pspsim.Trade) string { return t.Subject })
+	all, err := ledger.ReadCases(w.t.Context(), owner)
+	require.NoError(w.t, err)
+	isReported := func(p *ledger.Payment) bool {
+		return slices.ContainsFunc(all, func(c ledger.Case) bool { return ledger.Rules{Statements: true, Unmarked: true}.ReportsExcess(c, p) })
+	}
 	for _, c := range cells {
 		result, cases := c.judge(owner, accounts[c.orderID])
 		score[result]++
 		line := fmt.Sprintf("%s (%s): %s, cases %v", c.situation.name, c.method.name, result, cases)
 		switch {
-		case result == overRefunded, result == paidTwice && len(cases) == 0:
+		case result == overRefunded, result == paidTwice && (len(cases) == 0 || !slices.ContainsFunc(accounts[c.orderID].Payments, isReported)):
 			w.t.Error(line)
 		case result != right, len(cases) > 0:
 			w.t.Log(line)

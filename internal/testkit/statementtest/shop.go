@@ -5,7 +5,6 @@ package statementtest
 import (
 	"bytes"
 	"fmt"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // Noon is a moment that is on one day at every provider.
@@ -40,11 +40,9 @@ type Shop struct {
 // NewShop starts a simulator for a shop whose references begin with "tea".
 func NewShop(t *testing.T, db *pgtest.DB) *Shop {
 	t.Helper()
-	keys, err := pspsim.SharedKeys()
-	require.NoError(t, err)
-	s := &Shop{T: t, Conn: db.Conn(t), Simulator: pspsim.New(pspsim.Options{Keys: keys, Quiet: true})}
-	server := httptest.NewServer(s.Simulator.Handler())
-	t.Cleanup(func() { s.Simulator.Close(); server.Close() })
+	keys := psptest.Keys(t)
+	simulator, server := psptest.Simulate(t, pspsim.Options{Quiet: true})
+	s := &Shop{T: t, Conn: db.Conn(t), Simulator: simulator}
 	configured, err := providers.Configured(keys.Configure(server.URL, server.URL), nil)
 	require.NoError(t, err)
 	terms, err := reconciliation.ParseTerms("alipay=0.6%, wechat=0.6%, stripe=3%, 2c2p=3.21%")

@@ -8,13 +8,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
-	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -26,7 +22,10 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg"
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -58,24 +57,19 @@ func newWorld(t *testing.T) *world {
 	require.NoError(t, apikeys.Store(t.Context(), db.Conn(t), "sk_test", "merchant", ""))
 	_, err := db.Conn(t).Exec(t.Context(), testenv.ShortenLostRefundWaitSQL)
 	require.NoError(t, err)
-	dir, err := os.MkdirTemp("", "payonce-failover-")
+	dir, remove, err := testenv.Folder("")
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	require.NoError(t, os.Chmod(dir, 0o755)) // PostgreSQL's account has to pass through
+	t.Cleanup(func() { _ = remove() })
 	w.standby, err = w.primary.Replicate(t.Context(), "standby", "", localpg.Options{DataDir: dir, Settings: settings})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = w.standby.Stop(context.Background()) })
 	require.NoError(t, w.primary.Await(t.Context(), "standby"))
 	t.Cleanup(func() { _ = w.primary.Await(context.Background(), "") }) // the databases are dropped without it
 
-	keys, err := pspsim.NewKeys()
-	require.NoError(t, err)
 	address, err := freeport.Address(t.Context())
 	require.NoError(t, err)
-	w.simulator = pspsim.New(pspsim.Options{Keys: keys, Quiet: true, NotifyURL: "http://" + address})
-	simulated := httptest.NewServer(w.simulator.Handler())
-	t.Cleanup(simulated.Close)
-	w.simURL = simulated.URL
+	simulator, simulated := psptest.Simulate(t, pspsim.Options{Quiet: true, NotifyURL: "http://" + address})
+	w.simulator, w.simURL = simulator, simulated.URL
 	service := httptest.NewServer(http.HandlerFunc(func(answer http.ResponseWriter, r *http.Request) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -93,31 +87,19 @@ func newWorld(t *testing.T) *world {
 	query.Set("pool_max_conns", "80")
 	at.RawQuery = query.Encode()
 
-	programs := t.TempDir()
-	binary, err := testenv.Build(t.Context(), programs)
-	require.NoError(t, err)
+	binary := servertest.Build(t)
 	start := func(name string, args ...string) *testenv.Server {
 		options := testenv.ServerOptions{
-			Binary: binary, Args: append([]string{name}, args...), Dir: programs, Name: name,
+			Binary: binary, Args: append([]string{name}, args...),
 			Environment: []string{"PAYONCE_DATABASE_URL=" + at.String()},
 		}
 		if name == "serve" {
 			options.Address = address
-			for variable, value := range keys.Environment(w.simURL, "http://"+address) {
+			for variable, value := range psptest.Keys(t).Environment(w.simURL, "http://"+address) {
 				options.Environment = append(options.Environment, variable+"="+value)
 			}
 		}
-		server, err := testenv.NewServer(t.Context(), options)
-		require.NoError(t, err)
-		t.Cleanup(func() {
-			server.Kill()
-			if t.Failed() {
-				log, _ := os.ReadFile(filepath.Join(programs, name+".log"))
-				t.Logf("%s:\n%s", name, log[max(0, len(log)-5000):])
-			}
-		})
-		require.NoError(t, server.Start(t.Context()))
-		return server
+		return servertest.Start(t, options)
 	}
 	w.server = start("serve", "--lease", "14s", "--provider-deadline", "4s")
 	w.proxy = start("proxy", "--upstream", service.URL)
@@ -125,19 +107,8 @@ func newWorld(t *testing.T) *world {
 }
 
 func (w *world) post(to, key, body string) (status int, read string) {
-	request, err := http.NewRequestWithContext(w.t.Context(), http.MethodPost, to, strings.NewReader(body))
-	if err != nil {
-		return 0, err.Error()
-	}
-	request.Header.Set("Authorization", "Bearer sk_test")
-	request.Header.Set("Idempotency-Key", key)
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return 0, err.Error()
-	}
-	defer func() { _ = response.Body.Close() }()
-	content, _ := io.ReadAll(response.Body)
-	return response.StatusCode, string(content)
+	got := apiclient.Client{APIKey: "sk_test"}.Post(w.t.Context(), to, key, body)
+	return got.Status, got.Body
 }
 
 // notify tells of a payment once, and what the server answered.
