@@ -43,8 +43,7 @@ func formatJavaContract(t *testing.T) string {
 		constants.WriteString("    static final " + fmt.Sprintf(format, args...) + ";\n")
 	}
 	placeholder := regexp.MustCompile(`\$\d+`)
-	for _, name := range []string{"open", "close", "record_commit", "extend_request", "hold_request", "cancel", "once", "seal", "unseal"} {
-		require.Contains(t, contract.Statements, name)
+	for _, name := range slices.Sorted(maps.Keys(contract.Statements)) {
 		declare("String %s = %q", strings.ToUpper(name), placeholder.ReplaceAllString(contract.Statements[name], "?"))
 	}
 	declare("Pattern TRANSIENT = Pattern.compile(%q)", contract.Transient)

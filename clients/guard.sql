@@ -1,4 +1,4 @@
--- payonce: the guard alone, version 13.
+-- payonce: the guard alone, version 14.
 --
 -- Idempotency keys in PostgreSQL 15 or newer: claim a key before the work,
 -- store the response with it, replay that response to every retry. Nothing
@@ -68,8 +68,8 @@ BEGIN
     END LOOP;
     IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
         EXECUTE 'SELECT guard.version()' INTO v_installed;
-        IF v_installed > 13 THEN
-            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version 13', v_installed
+        IF v_installed > 14 THEN
+            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version 14', v_installed
                 USING ERRCODE = 'object_not_in_prerequisite_state';
         END IF;
     END IF;
@@ -366,77 +366,6 @@ COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Raises IK001, IK002 and IK007 for invalid arguments.';
 
--- Earlier releases of the packages call this.
--- Locks: as open_request.
-CREATE OR REPLACE FUNCTION guard.begin_request(
-    p_scope              text,
-    p_key                text,
-    p_target             text,
-    p_request_hash       bytea,
-    p_previous_hash      bytea DEFAULT NULL,
-    p_recovers           boolean DEFAULT false,
-    p_lease              interval DEFAULT '60 seconds',
-    p_ttl                interval DEFAULT '24 hours',
-    OUT outcome          text,
-    OUT fence            bigint,
-    OUT recovered        boolean,
-    OUT downstream_key   text,
-    OUT response_status  int,
-    OUT response_headers jsonb,
-    OUT response_body    bytea
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET lock_timeout = '250ms'
-AS $function$
-DECLARE
-    v_path  text := guard.request_path(p_target);
-    v_claim guard.result;
-BEGIN
-    v_claim := guard.claim_request(
-        p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-        p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => p_recovers, p_transactional => false,
-        p_lease => p_lease, p_ttl => p_ttl);
-    outcome := v_claim.outcome;
-    fence := v_claim.fence;
-    recovered := v_claim.recovered;
-    response_status := v_claim.response_status;
-    response_headers := v_claim.response_headers;
-    response_body := v_claim.response_body;
-    IF outcome = 'claimed' THEN
-        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval) IS
-'An earlier form of open_request, with the same outcomes. It takes no claim token, and claims an unfinished key again only if
-p_recovers is set. End the request with finish_request.';
-
--- Locks: the key's row. Waits for a claim that is still being committed.
-CREATE OR REPLACE FUNCTION guard.cancel_request(p_scope text, p_key text, p_token bytea, OUT ok boolean)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    IF (octet_length(p_token) = 16) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_token must be the 16 bytes that were passed to open_request' USING ERRCODE = 'IK017';
-    END IF;
-    ok := guard.undo_claim(p_scope => p_scope, p_key => p_key, p_token => p_token, p_ttl => NULL);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.cancel_request(text, text, bytea) IS
-'Undoes the claim that open_request made with p_token, so that a retry can start at once. Call it if the result of
-open_request was lost and the handler did not run. A key that was in doubt before the claim stays in doubt.
-Returns false, and changes nothing, if there is no such claim. Raises IK001, IK002 and IK017.';
-
 -- Callers first test the usual arguments with one expression, and call this only if that test fails.
 CREATE OR REPLACE FUNCTION guard.check_claim(
     p_scope        text,
@@ -657,224 +586,6 @@ COMMENT ON FUNCTION guard.claim(text, text, text, bytea, interval, interval) IS
 p_lease is how long the claim is held: 60 seconds by default, more than 0 and at most 1 day. p_ttl is how long the key is
 kept: 24 hours by default, at least p_lease and at most 3650 days.
 Raises IK001 to IK006 for invalid arguments, and IK010 if other transactions change the key 100 times during the call.';
-
--- Decides whether a request may run. open_request and begin_request both call this.
--- Locks: as claim.
-CREATE OR REPLACE FUNCTION guard.claim_request(
-    p_scope         text,
-    p_key           text,
-    p_request_path  text,
-    p_request_hash  bytea,
-    p_previous_hash bytea,
-    p_token         bytea,
-    p_recovers      boolean,
-    p_transactional boolean,
-    p_lease         interval,
-    p_ttl           interval
-)
-RETURNS guard.result
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_claim guard.result;
-    v_row   guard.idempotency_keys;
-BEGIN
-    IF octet_length(p_token) <> 16 THEN
-        RAISE EXCEPTION 'p_token must be 16 random bytes, or null' USING ERRCODE = 'IK017';
-    END IF;
-    v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
-                           p_request_hash => p_request_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
-    IF v_claim.outcome = 'mismatch' AND p_previous_hash <> p_request_hash THEN
-        v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
-                               p_request_hash => p_previous_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
-    END IF;
-    IF v_claim.outcome <> 'claimed' THEN
-        RETURN v_claim;
-    END IF;
-
-    IF v_claim.recovered THEN
-        -- The takeover has locked the row, so this sees every record_commit of the earlier holder.
-        SELECT * INTO v_row
-          FROM guard.idempotency_keys AS k
-         WHERE k.scope = p_scope AND k.key = p_key;
-        IF (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
-            -- Nobody will use the new fencing token, so a holder that only stalled gets its own back.
-            -- That is not safe after the TTL, when the row may describe a different request.
-            UPDATE guard.idempotency_keys AS k
-               SET lease_until = k.locked_at,
-                   fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
-             WHERE k.scope = p_scope AND k.key = p_key;
-            v_claim.outcome := 'in_doubt';
-            v_claim.fence := NULL;
-            RETURN v_claim;
-        END IF;
-        -- After the TTL the row looks like a first claim, and cancel_request would delete the doubt with it.
-        IF v_row.created_at = v_row.locked_at THEN
-            RETURN v_claim;
-        END IF;
-    END IF;
-    IF p_token IS NOT NULL THEN
-        UPDATE guard.idempotency_keys AS k
-           SET claim_token = p_token
-         WHERE k.scope = p_scope AND k.key = p_key;
-    END IF;
-    RETURN v_claim;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval) IS
-'Internal: the rules of open_request.';
-
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.close_request(
-    p_scope        text,
-    p_key          text,
-    p_fence        text,
-    p_recovered    boolean,
-    p_target       text,
-    p_request_hash bytea,
-    p_status       int,
-    p_headers      text,
-    p_body         bytea,
-    p_result       text DEFAULT 'by_status',
-    p_transaction  text DEFAULT 'none',
-    p_recovers     boolean DEFAULT false,
-    p_store_408    boolean DEFAULT false,
-    p_ttl_seconds  double precision DEFAULT 86400,
-    OUT outcome    text,
-    OUT status     int,
-    OUT headers    text,
-    OUT body       bytea
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_now     timestamptz := clock_timestamp();
-    v_fence   bigint := p_fence::bigint;
-    v_headers jsonb := p_headers::jsonb;
-    v_result  guard.result;
-BEGIN
-    -- A shortcut for the lease holder's success. It writes the row that end_request would write.
-    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
-        AND p_transaction IN ('none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
-        AND current_setting('transaction_isolation') = 'read committed'
-    THEN
-        UPDATE guard.idempotency_keys AS k
-           SET response_status = p_status,
-               response_headers = v_headers,
-               response_body = p_body,
-               completed_at = v_now,
-               expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.fence = v_fence
-           AND k.completed_at IS NULL;
-        IF FOUND THEN
-            outcome := 'completed';
-            status := 0;
-            headers := '{}';
-            RETURN;
-        END IF;
-    END IF;
-
-    v_result := guard.end_request(
-        p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_recovered => p_recovered, p_target => p_target,
-        p_request_hash => p_request_hash, p_status => p_status, p_headers => v_headers, p_body => p_body,
-        p_result => coalesce(p_result, 'by_status'), p_transaction => p_transaction, p_recovers => p_recovers,
-        p_store_408 => p_store_408, p_ttl => make_interval(secs => p_ttl_seconds));
-    outcome := v_result.outcome;
-    IF outcome <> 'replay' THEN
-        v_result := NULL;
-    END IF;
-    status := coalesce(v_result.response_status, 0);
-    headers := coalesce(v_result.response_headers::text, '{}');
-    body := v_result.response_body;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision) IS
-'Ends a request that open_request claimed. It is safe to repeat. p_headers is a JSON object, and a null p_body means that
-the response was too large to store. p_result is one of:
-  success    Store the response. The handler''s rows commit with it.
-  failure    Store the response, such as a decline. The handler''s rows roll back.
-  no_effect  Release the key, unless it has recorded effects or an earlier attempt may have done the work.
-  unknown    Leave the key in doubt and record that it may have effects.
-  by_status  307, 308, 401, 425 and 429 mean no_effect. 5xx, and 408 unless p_store_408 is set, are errors.
-             Any other status means success below 400 and failure from 400.
-p_transaction is one of:
-  open   This call is inside the handler''s transaction. Commit only if the outcome is completed. Otherwise, or if the
-         commit fails, roll back and call again with ended.
-  ended  The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
-         p_recovers is set.
-  none   The handler used no transaction of the guard. An error is treated as unknown.
-With p_recovers, an error with status 408, 503 or 504 keeps the lease until it expires, because the handler may still be running.
-The outcome is one of:
-  completed, released, abandoned  Send the handler''s response.
-  replay                          Send the status, headers and body of this result.
-  conflict                        Another attempt took the key over. Respond with 409.
-  failed                          The handler''s transaction did not commit. Respond with 500.
-Raises IK016 for another p_transaction, IK018 for another p_result, and the errors of complete.';
-
--- Locks: the rows that it completes. It skips locked rows, so it never waits and cannot deadlock.
--- Plans: the settings and the lateral lookup keep a plan that was made for a small table from reading a whole index.
-CREATE OR REPLACE FUNCTION guard.close_requests(
-    p_scopes   text[],
-    p_keys     text[],
-    p_fences   text[],
-    p_statuses int[],
-    p_headers  text[],
-    p_bodies   bytea[]
-)
-RETURNS TABLE (member int, outcome text, status int, headers text, body bytea)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET enable_hashjoin = off
-SET enable_mergejoin = off
-SET plan_cache_mode = force_generic_plan
-SET jit = off
-AS $function$
-DECLARE
-    v_now     timestamptz := clock_timestamp();
-    v_fences  bigint[] := p_fences::bigint[];
-    v_headers jsonb[] := p_headers::jsonb[];
-BEGIN
-    IF guard.is_distributed() THEN
-        RETURN;
-    END IF;
-    RETURN QUERY
-    UPDATE guard.idempotency_keys AS k
-       SET response_status = m.status,
-           response_headers = m.headers,
-           response_body = m.body,
-           completed_at = v_now,
-           expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
-      FROM unnest(p_scopes, p_keys, v_fences, p_statuses, v_headers, p_bodies)
-           WITH ORDINALITY AS m (scope, key, fence, status, headers, body, position),
-           LATERAL (SELECT o.ctid AS address
-                      FROM guard.idempotency_keys AS o
-                     WHERE o.scope = m.scope AND o.key = m.key AND o.fence = m.fence AND o.completed_at IS NULL
-                       FOR NO KEY UPDATE SKIP LOCKED) AS held
-     WHERE k.ctid = held.address
-       AND m.status BETWEEN 100 AND 599 AND jsonb_typeof(m.headers) = 'object' AND m.body IS NOT NULL
-    RETURNING m.position::int, 'completed', 0, '{}', NULL::bytea;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.close_requests(text[], text[], text[], int[], text[], bytea[]) IS
-'Stores the responses of a batch in one statement, as close_request does with p_result = success. The arrays have one
-element per request, and member is the position of a request in them, from 1. A request gets no row if its key is locked,
-its fencing token is stale, its arguments are invalid, or the table is distributed: call close_request for it after this
-transaction has ended. A fencing token that is no bigint, or headers that are no jsonb, raise an error for the whole batch.';
 
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.complete(
@@ -1143,29 +854,554 @@ the coordinator; it is safe to repeat. p_by is key or scope. Null keeps the curr
 This is for the guard alone: payonce migrate --distribute distributes the payment service.
 Raises IK013 if Citus 11 or newer is not installed, and IK014 if p_by is invalid or differs from the current choice.';
 
--- Providers remember this value, so the formula must never change. open_request has a copy of it.
-CREATE OR REPLACE FUNCTION guard.downstream_key(p_scope text, p_key text, p_request_path text, p_request_hash bytea)
-RETURNS text
+-- Locks: the key's row. Waits for a claim that is still being committed.
+CREATE OR REPLACE FUNCTION guard.cancel_request(p_scope text, p_key text, p_token bytea, OUT ok boolean)
 LANGUAGE plpgsql
-STABLE
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    IF (octet_length(p_token) = 16) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_token must be the 16 bytes that were passed to open_request' USING ERRCODE = 'IK017';
+    END IF;
+    ok := guard.undo_claim(p_scope => p_scope, p_key => p_key, p_token => p_token, p_ttl => NULL);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.cancel_request(text, text, bytea) IS
+'Undoes the claim that open_request made with p_token, so that a retry can start at once. Call it if the result of
+open_request was lost and the handler did not run. A key that was in doubt before the claim stays in doubt.
+Returns false, and changes nothing, if there is no such claim. Raises IK001, IK002 and IK017.';
+
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.close_request(
+    p_scope        text,
+    p_key          text,
+    p_fence        text,
+    p_recovered    boolean,
+    p_target       text,
+    p_request_hash bytea,
+    p_status       int,
+    p_headers      text,
+    p_body         bytea,
+    p_result       text DEFAULT 'by_status',
+    p_transaction  text DEFAULT 'none',
+    p_recovers     boolean DEFAULT false,
+    p_store_408    boolean DEFAULT false,
+    p_ttl_seconds  double precision DEFAULT 86400,
+    OUT outcome    text,
+    OUT status     int,
+    OUT headers    text,
+    OUT body       bytea
+)
+LANGUAGE plpgsql
+VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_digest text := encode(sha256(convert_to(ARRAY[p_scope, p_key, p_request_path]::text, 'UTF8') || p_request_hash), 'hex');
+    v_now     timestamptz := clock_timestamp();
+    v_fence   bigint := p_fence::bigint;
+    v_headers jsonb := p_headers::jsonb;
+    v_result  guard.result;
 BEGIN
-    RETURN overlay(overlay(left(v_digest, 32) PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
+    -- A shortcut for the lease holder's success. It writes the row that end_request would write.
+    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
+        AND p_transaction IN ('none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
+        AND current_setting('transaction_isolation') = 'read committed'
+    THEN
+        UPDATE guard.idempotency_keys AS k
+           SET response_status = p_status,
+               response_headers = v_headers,
+               response_body = p_body,
+               completed_at = v_now,
+               expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = v_fence
+           AND k.completed_at IS NULL;
+        IF FOUND THEN
+            outcome := 'completed';
+            status := 0;
+            headers := '{}';
+            RETURN;
+        END IF;
+    END IF;
+
+    v_result := guard.end_request(
+        p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_recovered => p_recovered, p_target => p_target,
+        p_request_hash => p_request_hash, p_status => p_status, p_headers => v_headers, p_body => p_body,
+        p_result => coalesce(p_result, 'by_status'), p_transaction => p_transaction, p_recovers => p_recovers,
+        p_store_408 => p_store_408, p_ttl => make_interval(secs => p_ttl_seconds));
+    outcome := v_result.outcome;
+    IF outcome <> 'replay' THEN
+        v_result := NULL;
+    END IF;
+    status := coalesce(v_result.response_status, 0);
+    headers := coalesce(v_result.response_headers::text, '{}');
+    body := v_result.response_body;
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.downstream_key(text, text, text, bytea) IS
-'Internal: a version 8 UUID that is the same for every attempt at one request.';
+COMMENT ON FUNCTION guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision) IS
+'Ends a request that open_request claimed. It is safe to repeat. p_headers is a JSON object, and a null p_body means that
+the response was too large to store. p_result is one of:
+  success    Store the response. The handler''s rows commit with it.
+  failure    Store the response, such as a decline. The handler''s rows roll back.
+  no_effect  Release the key, unless it has recorded effects or an earlier attempt may have done the work.
+  unknown    Leave the key in doubt and record that it may have effects.
+  by_status  307, 308, 401, 425 and 429 mean no_effect. 5xx, and 408 unless p_store_408 is set, are errors.
+             Any other status means success below 400 and failure from 400.
+p_transaction is one of:
+  open   This call is inside the handler''s transaction. Commit only if the outcome is completed. Otherwise, or if the
+         commit fails, roll back and call again with ended.
+  ended  The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
+         p_recovers is set.
+  none   The handler used no transaction of the guard. An error is treated as unknown.
+With p_recovers, an error with status 408, 503 or 504 keeps the lease until it expires, because the handler may still be running.
+The outcome is one of:
+  completed, released, abandoned  Send the handler''s response.
+  replay                          Send the status, headers and body of this result.
+  conflict                        Another attempt took the key over. Respond with 409.
+  failed                          The handler''s transaction did not commit. Respond with 500.
+Raises IK016 for another p_transaction, IK018 for another p_result, and the errors of complete.';
 
--- Decides whether a handler's result stores the response, releases the key or leaves it in doubt.
--- close_request and finish_request both call this.
+-- Locks: the rows that it completes. It skips locked rows, so it never waits and cannot deadlock.
+-- Plans: the settings and the lateral lookup keep a plan that was made for a small table from reading a whole index.
+CREATE OR REPLACE FUNCTION guard.close_requests(
+    p_scopes   text[],
+    p_keys     text[],
+    p_fences   text[],
+    p_statuses int[],
+    p_headers  text[],
+    p_bodies   bytea[]
+)
+RETURNS TABLE (member int, outcome text, status int, headers text, body bytea)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET enable_hashjoin = off
+SET enable_mergejoin = off
+SET plan_cache_mode = force_generic_plan
+SET jit = off
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_fences  bigint[] := p_fences::bigint[];
+    v_headers jsonb[] := p_headers::jsonb[];
+BEGIN
+    IF guard.is_distributed() THEN
+        RETURN;
+    END IF;
+    RETURN QUERY
+    UPDATE guard.idempotency_keys AS k
+       SET response_status = m.status,
+           response_headers = m.headers,
+           response_body = m.body,
+           completed_at = v_now,
+           expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
+      FROM unnest(p_scopes, p_keys, v_fences, p_statuses, v_headers, p_bodies)
+           WITH ORDINALITY AS m (scope, key, fence, status, headers, body, position),
+           LATERAL (SELECT o.ctid AS address
+                      FROM guard.idempotency_keys AS o
+                     WHERE o.scope = m.scope AND o.key = m.key AND o.fence = m.fence AND o.completed_at IS NULL
+                       FOR NO KEY UPDATE SKIP LOCKED) AS held
+     WHERE k.ctid = held.address
+       AND m.status BETWEEN 100 AND 599 AND jsonb_typeof(m.headers) = 'object' AND m.body IS NOT NULL
+    RETURNING m.position::int, 'completed', 0, '{}', NULL::bytea;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.close_requests(text[], text[], text[], int[], text[], bytea[]) IS
+'Stores the responses of a batch in one statement, as close_request does with p_result = success. The arrays have one
+element per request, and member is the position of a request in them, from 1. A request gets no row if its key is locked,
+its fencing token is stale, its arguments are invalid, or the table is distributed: call close_request for it after this
+transaction has ended. A fencing token that is no bigint, or headers that are no jsonb, raise an error for the whole batch.';
+
+-- Locks: as extend.
+CREATE OR REPLACE FUNCTION guard.extend_request(p_scope text, p_key text, p_fence text, p_lease_seconds double precision, OUT ok boolean)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    ok := guard.extend(p_scope => p_scope, p_key => p_key, p_fence => p_fence::bigint, p_lease => make_interval(secs => p_lease_seconds));
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.extend_request(text, text, text, double precision) IS
+'The same as extend, for a claim that open_request made.';
+
+-- Locks: as hold.
+CREATE OR REPLACE FUNCTION guard.hold_request(p_scope text, p_key text, p_fence text, OUT ok boolean)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    ok := guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence::bigint);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.hold_request(text, text, text) IS
+'The same as hold, for a claim that open_request made.';
+
+-- Locks: as claim. The short lock_timeout keeps a blocked call from claiming the
+-- key long after its caller gave up.
+CREATE OR REPLACE FUNCTION guard.open_request(
+    p_scope            text,
+    p_key              text,
+    p_target           text,
+    p_request_hash     bytea,
+    p_previous_hash    bytea DEFAULT NULL,
+    p_token            bytea DEFAULT NULL,
+    p_recovers         boolean DEFAULT false,
+    p_transactional    boolean DEFAULT false,
+    p_lease_seconds    double precision DEFAULT 60,
+    p_ttl_seconds      double precision DEFAULT 86400,
+    OUT outcome        text,
+    OUT status         int,
+    OUT headers        text,
+    OUT body           bytea,
+    OUT fence          text,
+    OUT recovered      boolean,
+    OUT downstream_key text,
+    OUT check_first    boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_now   timestamptz := clock_timestamp();
+    v_row   guard.idempotency_keys;
+    v_fence bigint;
+    v_path  text;
+    v_claim guard.result;
+BEGIN
+    -- Another server may run this route with enter_request, whose claim has no row.
+    IF p_transactional AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') THEN
+        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
+    -- Shortcuts for a new key and for a replay, with ordinary arguments. They do what claim_request would do.
+    ELSIF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
+        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
+    THEN
+        -- An insert would wait for a transaction that is changing an existing key, so look first.
+        -- Under SERIALIZABLE that lookup would make unrelated keys collide; see claim.
+        IF current_setting('transaction_isolation') <> 'serializable' THEN
+            SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+        END IF;
+        IF NOT FOUND THEN
+            INSERT INTO guard.idempotency_keys AS k (
+                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
+            VALUES (
+                p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
+                v_now, v_now + make_interval(secs => p_lease_seconds), v_now, v_now + make_interval(secs => p_ttl_seconds), p_token)
+            ON CONFLICT (scope, key) DO NOTHING
+            RETURNING k.fence INTO v_fence;
+        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
+            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target
+        THEN
+            IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
+                PERFORM pg_logical_emit_message(true, 'payonce', '');
+            END IF;
+            outcome := 'replay';
+            status := v_row.response_status;
+            headers := coalesce(v_row.response_headers::text, '{}');
+            body := v_row.response_body;
+            fence := '0';
+            recovered := false;
+            downstream_key := '';
+            check_first := false;
+            RETURN;
+        END IF;
+    END IF;
+
+    IF v_fence IS NOT NULL THEN
+        fence := v_fence::text;
+        IF clock_timestamp() > v_now + make_interval(secs => p_lease_seconds / 10) THEN -- see claim
+            PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
+        END IF;
+        outcome := 'claimed';
+        recovered := false;
+        status := 0;
+        headers := '{}';
+        -- This repeats the formula of guard.downstream_key, to save the nested call.
+        downstream_key := overlay(overlay(
+            left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
+            PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
+    ELSE
+        v_path := guard.request_path(p_target);
+        v_claim := coalesce(v_claim, guard.claim_request(
+            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
+            p_previous_hash => p_previous_hash, p_token => p_token, p_recovers => p_recovers, p_transactional => p_transactional,
+            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds)));
+        outcome := v_claim.outcome;
+        recovered := v_claim.recovered;
+        fence := coalesce(v_claim.fence, 0)::text;
+        status := coalesce(v_claim.response_status, 0);
+        headers := coalesce(v_claim.response_headers::text, '{}');
+        body := v_claim.response_body;
+        IF outcome <> 'claimed' THEN
+            downstream_key := '';
+            check_first := recovered;
+            RETURN;
+        END IF;
+        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+    END IF;
+
+    check_first := recovered;
+    IF p_recovers AND NOT recovered THEN
+        check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision) IS
+'Claims the key of an HTTP request durably, in a commit before the work. End the request with close_request. The outcome is one of:
+  claimed   Run the handler. Pass fence and recovered to the later calls.
+  replay    Send the stored status, headers (a JSON object) and body.
+  conflict  Another attempt is running. Respond with 409.
+  mismatch  The key was used for a different request. Respond with 422.
+  in_doubt  An earlier attempt may have done the work. Respond with 409.
+p_target is the method, path and query, of any length. p_previous_hash also matches a stored key, for callers whose
+fingerprint has changed. p_token is 16 random bytes for cancel_request. A key whose earlier attempt did not finish is claimed
+again, with recovered = true, if p_recovers is set, or if p_transactional is set and the key has no recorded effects.
+check_first means that the work may already be done: the key is recovered, or p_recovers is set and is_recovering is true.
+downstream_key is a UUID that is the same for every attempt at this request.
+Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';
+
+-- Locks: the rows that it inserts, in the order of scope and key, so two batches cannot deadlock.
+-- It waits only for a transaction that is inserting one of the same keys.
+CREATE OR REPLACE FUNCTION guard.open_requests(
+    p_scopes         text[],
+    p_keys           text[],
+    p_targets        text[],
+    p_request_hashes bytea[],
+    p_tokens         bytea[],
+    p_recovers       boolean[],
+    p_lease_seconds  double precision[],
+    p_ttl_seconds    double precision[]
+)
+RETURNS TABLE (member int, outcome text, status int, headers text, body bytea, fence text, recovered boolean, check_first boolean)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET plan_cache_mode = force_generic_plan
+SET jit = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_now      timestamptz := clock_timestamp();
+    v_fence    bigint := (date_part('epoch', v_now) * 1000000)::bigint;
+    v_valid    int[];
+    v_member   int;
+    v_inserted text[];
+    v_name     text;
+    v_elapsed  double precision;
+    v_lost     double precision;
+    v_row      guard.idempotency_keys;
+BEGIN
+    -- The loop below indexes the arrays, so they must all run from 1 to the same length.
+    IF (array_lower(p_keys, 1) = 1 AND array_ndims(p_keys) = 1 AND array_dims(p_keys) = ALL (ARRAY[
+            array_dims(p_scopes), array_dims(p_targets), array_dims(p_request_hashes), array_dims(p_tokens),
+            array_dims(p_recovers), array_dims(p_lease_seconds), array_dims(p_ttl_seconds)])) IS NOT TRUE
+        OR guard.is_distributed()
+    THEN
+        RETURN;
+    END IF;
+    WITH valid AS (
+        SELECT m.*
+          FROM unnest(p_scopes, p_keys, p_targets, p_request_hashes, p_tokens, p_lease_seconds, p_ttl_seconds)
+               WITH ORDINALITY AS m (scope, key, target, hash, token, lease, ttl, position)
+         WHERE '' NOT IN (m.scope, m.key, m.target) AND octet_length(m.scope) <= 255 AND octet_length(m.key) <= 255
+           AND octet_length(m.target) <= 2048 AND octet_length(m.hash) = 32 AND coalesce(octet_length(m.token), 16) = 16
+           AND m.lease BETWEEN 0.001 AND 86400 AND m.ttl BETWEEN m.lease AND 300000000
+    ), inserted AS (
+        INSERT INTO guard.idempotency_keys AS k (
+            scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
+        SELECT m.scope, m.key, m.target, m.hash, v_fence,
+               v_now, v_now + make_interval(secs => m.lease), v_now, v_now + make_interval(secs => m.ttl), m.token
+          FROM valid AS m
+         -- The insert alone would wait for a transaction that is changing an existing key. OFFSET 0 keeps this one lookup per key.
+         WHERE NOT EXISTS (SELECT 1 FROM guard.idempotency_keys AS o WHERE o.scope = m.scope AND o.key = m.key OFFSET 0)
+         ORDER BY m.scope COLLATE "C", m.key COLLATE "C", m.position
+        ON CONFLICT (scope, key) DO NOTHING
+        RETURNING k.scope, k.key
+    )
+    SELECT ARRAY(SELECT m.position::int FROM valid AS m ORDER BY m.position),
+           ARRAY(SELECT ARRAY[i.scope, i.key]::text FROM inserted AS i)
+      INTO v_valid, v_inserted;
+
+    v_elapsed := date_part('epoch', clock_timestamp() - v_now);
+    IF true = ANY (p_recovers) THEN
+        v_lost := date_part('epoch', v_now - guard.detect_loss()); -- see is_recovering
+    END IF;
+    IF cardinality(v_inserted) = cardinality(p_keys) AND v_elapsed * 10 < ALL (p_lease_seconds) THEN
+        RETURN QUERY
+        SELECT m.position::int, 'claimed', 0, '{}', NULL::bytea, v_fence::text, false, coalesce(m.recovers AND v_lost < m.ttl, false)
+          FROM unnest(p_recovers, p_ttl_seconds) WITH ORDINALITY AS m (recovers, ttl, position);
+        RETURN;
+    END IF;
+
+    IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
+        PERFORM pg_logical_emit_message(true, 'payonce', '');
+    END IF;
+    recovered := false;
+    FOREACH v_member IN ARRAY v_valid LOOP
+        member := v_member;
+        status := 0;
+        headers := '{}';
+        body := NULL;
+        v_name := ARRAY[p_scopes[member], p_keys[member]]::text;
+        IF v_name = ANY (v_inserted) THEN
+            -- Only the first member with this key has claimed it.
+            v_inserted := array_remove(v_inserted, v_name);
+            outcome := 'claimed';
+            fence := v_fence::text;
+            check_first := coalesce(p_recovers[member] AND v_lost < p_ttl_seconds[member], false);
+            IF v_elapsed * 10 > p_lease_seconds[member] THEN -- see claim
+                PERFORM guard.extend_request(p_scope => p_scopes[member], p_key => p_keys[member], p_fence => fence,
+                                             p_lease_seconds => p_lease_seconds[member]);
+            END IF;
+        ELSE
+            v_now := clock_timestamp();
+            SELECT * INTO v_row
+              FROM guard.idempotency_keys AS k
+             WHERE k.scope = p_scopes[member] AND k.key = p_keys[member];
+            -- A takeover would have to wait for the row's lock.
+            CONTINUE WHEN (CASE WHEN v_row.completed_at IS NULL THEN v_row.lease_until ELSE v_row.expires_at END > v_now) IS NOT TRUE;
+            fence := '0';
+            check_first := false;
+            IF v_row.request_hash <> p_request_hashes[member] OR v_row.request_path <> p_targets[member] THEN
+                outcome := 'mismatch';
+            ELSIF v_row.completed_at IS NULL THEN
+                outcome := 'conflict';
+            ELSE
+                outcome := 'replay';
+                status := v_row.response_status;
+                headers := v_row.response_headers::text;
+                body := v_row.response_body;
+            END IF;
+        END IF;
+        RETURN NEXT;
+    END LOOP;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.open_requests(text[], text[], text[], bytea[], bytea[], boolean[], double precision[], double precision[]) IS
+'Runs open_request for a batch, in one statement. The arrays have one element per request, and member is the position of a
+request in them, from 1. The same key may occur more than once. A request gets no row if it needs a takeover, has unusual
+or invalid arguments, or the table is distributed: call open_request for it after this transaction has ended.
+Unlike open_request, it returns no downstream key. Arrays of different lengths are invalid arguments.
+Raises 55P03 after waiting 250 ms for a transaction that is inserting one of the keys.';
+
+-- Locks: the key's row until the transaction ends, so a takeover either comes first or sees the mark.
+CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_fence   bigint := p_fence::bigint;
+    v_address tid;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => v_fence);
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => v_fence);
+        UPDATE guard.idempotency_keys AS k
+           SET has_effects = true
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+    ELSE
+        UPDATE guard.idempotency_keys AS k
+           SET has_effects = true
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = v_fence
+           AND k.completed_at IS NULL;
+    END IF;
+    ok := FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.record_commit(text, text, text) IS
+'Records that the key has effects. Call it in the handler''s transaction, just before a commit that does not store the
+response. After that commit, a failure or crash leaves the key in doubt instead of running the handler again.
+Returns false if the key was taken over, completed or deleted: roll back in that case. Raises IK001, IK002 and IK007.';
+
+-- Earlier releases of the packages call this.
+-- Locks: as open_request.
+CREATE OR REPLACE FUNCTION guard.begin_request(
+    p_scope              text,
+    p_key                text,
+    p_target             text,
+    p_request_hash       bytea,
+    p_previous_hash      bytea DEFAULT NULL,
+    p_recovers           boolean DEFAULT false,
+    p_lease              interval DEFAULT '60 seconds',
+    p_ttl                interval DEFAULT '24 hours',
+    OUT outcome          text,
+    OUT fence            bigint,
+    OUT recovered        boolean,
+    OUT downstream_key   text,
+    OUT response_status  int,
+    OUT response_headers jsonb,
+    OUT response_body    bytea
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_path  text := guard.request_path(p_target);
+    v_claim guard.result;
+BEGIN
+    -- The earlier packages set p_recovers for a route with a transaction, which another server may run with enter_request.
+    IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
+        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
+    END IF;
+    v_claim := coalesce(v_claim, guard.claim_request(
+        p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
+        p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => p_recovers, p_transactional => false,
+        p_lease => p_lease, p_ttl => p_ttl));
+    outcome := v_claim.outcome;
+    fence := v_claim.fence;
+    recovered := v_claim.recovered;
+    response_status := v_claim.response_status;
+    response_headers := v_claim.response_headers;
+    response_body := v_claim.response_body;
+    IF outcome = 'claimed' THEN
+        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval) IS
+'An earlier form of open_request, with the same outcomes. It takes no claim token, and claims an unfinished key again only if
+p_recovers is set. End the request with finish_request.';
+
+-- Earlier releases of the packages call this.
 -- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.end_request(
+CREATE OR REPLACE FUNCTION guard.finish_request(
     p_scope        text,
     p_key          text,
     p_fence        bigint,
@@ -1175,11 +1411,11 @@ CREATE OR REPLACE FUNCTION guard.end_request(
     p_status       int,
     p_headers      jsonb,
     p_body         bytea,
-    p_result       text,
-    p_transaction  text,
-    p_recovers     boolean,
-    p_store_408    boolean,
-    p_ttl          interval
+    p_no_effect    boolean DEFAULT false,
+    p_transaction  text DEFAULT 'none',
+    p_recovers     boolean DEFAULT false,
+    p_store_408    boolean DEFAULT false,
+    p_ttl          interval DEFAULT '24 hours'
 )
 RETURNS guard.result
 LANGUAGE plpgsql
@@ -1188,102 +1424,21 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
-DECLARE
-    v_meaning text := CASE
-        WHEN p_result <> 'by_status' THEN p_result
-        WHEN p_status IN (307, 308, 401, 425, 429) THEN 'no_effect'
-        WHEN p_status < 400 THEN 'success'
-        WHEN p_status < 500 AND (p_status <> 408 OR p_store_408) THEN 'failure'
-        ELSE 'error' END;
-    v_final   boolean := v_meaning IN ('success', 'failure');
-    v_held    boolean := false;
-    v_row     guard.idempotency_keys;
-    v_result  guard.result;
 BEGIN
-    IF (p_transaction IN ('none', 'open', 'ended')) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_transaction must be none, open or ended' USING ERRCODE = 'IK016';
-    END IF;
-    IF (p_result IN ('by_status', 'success', 'failure', 'no_effect', 'unknown')) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_result must be by_status, success, failure, no_effect or unknown' USING ERRCODE = 'IK018';
-    END IF;
-    IF p_transaction = 'open' AND v_meaning <> 'success' THEN
-        v_result.outcome := 'failed';
-        RETURN v_result;
-    END IF;
-
-    -- A success is never stored apart from the rows that it reports.
-    IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
-        IF p_body IS NULL THEN
-            p_status := 409;
-            p_headers := jsonb_build_object('Content-Type', 'application/problem+json');
-            p_body := convert_to(jsonb_build_object(
-                'type', 'https://github.com/payonce/payonce/blob/main/docs/problems.md#answer_not_stored',
-                'title', 'The work was done; its answer was too large to be stored',
-                'detail', 'Only the first caller received the response. Look up the result instead of retrying.',
-                'status', p_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
-        END IF;
-        v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
-                                   p_status => p_status, p_headers => p_headers, p_body => p_body);
-        -- A late result is still the result: keep it unless another attempt is running.
-        IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
-            v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
-                                    p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
-            IF v_result.outcome = 'claimed' THEN
-                v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,
-                                           p_status => p_status, p_headers => p_headers, p_body => p_body);
-            END IF;
-        END IF;
-        IF v_result.outcome = 'completed' THEN
-            v_result.response_body := NULL; -- the caller has it
-            RETURN v_result;
-        END IF;
-        v_result := NULL;
-    ELSE
-        -- Lock before reading has_effects: the handler's own commit may still be in progress.
-        v_held := guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        IF v_held AND (v_meaning = 'unknown' OR v_meaning = 'error' AND p_transaction = 'none') THEN
-            PERFORM guard.record_commit(p_scope => p_scope, p_key => p_key, p_fence => p_fence::text);
-        END IF;
-        SELECT * INTO v_row
-          FROM guard.idempotency_keys AS k
-         WHERE k.scope = p_scope AND k.key = p_key AND k.fence = p_fence;
-
-        v_result.outcome := 'abandoned';
-        IF v_row.has_effects IS NOT TRUE AND v_meaning <> 'unknown'
-            AND (v_meaning = 'no_effect' AND NOT p_recovered OR p_transaction = 'ended' AND NOT p_recovers)
-        THEN
-            PERFORM guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-            v_result.outcome := 'released';
-        -- A timeout middleware may have responded while the handler still runs. Keep its lease, or a retry would run beside it.
-        ELSIF (p_recovers AND v_meaning = 'error' AND p_status IN (408, 503, 504)) IS NOT TRUE THEN
-            PERFORM guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        END IF;
-    END IF;
-    IF v_final THEN
-        v_result.outcome := CASE WHEN v_held THEN 'failed' ELSE 'conflict' END;
-    END IF;
-
-    -- Another attempt may have won, or a commit that seemed lost went through.
-    SELECT * INTO v_row
-      FROM guard.idempotency_keys AS k
-     WHERE k.scope = p_scope AND k.key = p_key;
-    IF v_row.completed_at IS NOT NULL
-        AND (v_row.fence = p_fence OR v_row.request_hash = p_request_hash AND v_row.request_path = guard.request_path(p_target))
-    THEN
-        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
-            PERFORM pg_logical_emit_message(true, 'payonce', '');
-        END IF;
-        v_result.outcome := CASE WHEN v_row.fence = p_fence THEN 'completed' ELSE 'replay' END;
-        v_result.response_status := v_row.response_status;
-        v_result.response_headers := v_row.response_headers;
-        v_result.response_body := v_row.response_body;
-    END IF;
-    RETURN v_result;
+    -- This function never keeps the lease after a timeout status, so it reports those as unknown.
+    RETURN guard.end_request(
+        p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
+        p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
+        p_result => CASE WHEN p_no_effect THEN 'no_effect'
+                         WHEN p_recovers AND (p_status IN (503, 504) OR p_status = 408 AND p_store_408 IS NOT TRUE) THEN 'unknown'
+                         ELSE 'by_status' END,
+        p_transaction => p_transaction, p_recovers => p_recovers, p_store_408 => p_store_408, p_ttl => p_ttl);
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, text, text, boolean, boolean, interval) IS
-'Internal: the rules of close_request.';
+COMMENT ON FUNCTION guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval) IS
+'An earlier form of close_request, with the same outcomes. The result is no_effect if p_no_effect is set, and by_status
+otherwise. It never keeps the lease after a 408, 503 or 504.';
 
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.extend(p_scope text, p_key text, p_fence bigint, p_lease interval)
@@ -1327,63 +1482,6 @@ COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
 'Makes the lease end p_lease from now (more than 0, at most 1 day). This also works after the lease has expired, unless the key
 was taken over. Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Stop working in that case. Raises IK001, IK002, IK005 and IK007 for invalid arguments.';
-
--- Locks: as extend.
-CREATE OR REPLACE FUNCTION guard.extend_request(p_scope text, p_key text, p_fence text, p_lease_seconds double precision, OUT ok boolean)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    ok := guard.extend(p_scope => p_scope, p_key => p_key, p_fence => p_fence::bigint, p_lease => make_interval(secs => p_lease_seconds));
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.extend_request(text, text, text, double precision) IS
-'The same as extend, for a claim that open_request made.';
-
--- Earlier releases of the packages call this.
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.finish_request(
-    p_scope        text,
-    p_key          text,
-    p_fence        bigint,
-    p_recovered    boolean,
-    p_target       text,
-    p_request_hash bytea,
-    p_status       int,
-    p_headers      jsonb,
-    p_body         bytea,
-    p_no_effect    boolean DEFAULT false,
-    p_transaction  text DEFAULT 'none',
-    p_recovers     boolean DEFAULT false,
-    p_store_408    boolean DEFAULT false,
-    p_ttl          interval DEFAULT '24 hours'
-)
-RETURNS guard.result
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    -- This function never keeps the lease after a timeout status, so it reports those as unknown.
-    RETURN guard.end_request(
-        p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
-        p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
-        p_result => CASE WHEN p_no_effect THEN 'no_effect'
-                         WHEN p_recovers AND (p_status IN (503, 504) OR p_status = 408 AND p_store_408 IS NOT TRUE) THEN 'unknown'
-                         ELSE 'by_status' END,
-        p_transaction => p_transaction, p_recovers => p_recovers, p_store_408 => p_store_408, p_ttl => p_ttl);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval) IS
-'An earlier form of close_request, with the same outcomes. The result is no_effect if p_no_effect is set, and by_status
-otherwise. It never keeps the lease after a 408, 503 or 504.';
 
 -- A restore into another cluster changes the system identifier, and a promotion or point-in-time recovery the timeline.
 -- Some managed services refuse these functions: Aurora does so for WAL positions unless wal_level is logical.
@@ -1444,22 +1542,6 @@ COMMENT ON FUNCTION guard.hold(text, text, bigint) IS
 'Checks that the caller still holds the key, and blocks takeovers until the current transaction ends. Call it first in a
 transaction that writes results. Returns false if the fencing token is stale or the key is completed or deleted.
 Raises IK001, IK002 and IK007 for invalid arguments.';
-
--- Locks: as hold.
-CREATE OR REPLACE FUNCTION guard.hold_request(p_scope text, p_key text, p_fence text, OUT ok boolean)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    ok := guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence::bigint);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.hold_request(text, text, text) IS
-'The same as hold, for a claim that open_request made.';
 
 -- Finds the lease holder's row in transactions above READ COMMITTED.
 --
@@ -1696,259 +1778,6 @@ $function$;
 COMMENT ON FUNCTION guard.once(text, text, interval) IS
 'True the first time a key is seen, false for a duplicate within p_ttl (1 second to 3650 days). Call it in the transaction
 that does the work: a rollback forgets the key. Raises IK001, IK002, IK006, and IK015 if a request uses the key.';
-
--- Locks: as claim. The short lock_timeout keeps a blocked call from claiming the
--- key long after its caller gave up.
-CREATE OR REPLACE FUNCTION guard.open_request(
-    p_scope            text,
-    p_key              text,
-    p_target           text,
-    p_request_hash     bytea,
-    p_previous_hash    bytea DEFAULT NULL,
-    p_token            bytea DEFAULT NULL,
-    p_recovers         boolean DEFAULT false,
-    p_transactional    boolean DEFAULT false,
-    p_lease_seconds    double precision DEFAULT 60,
-    p_ttl_seconds      double precision DEFAULT 86400,
-    OUT outcome        text,
-    OUT status         int,
-    OUT headers        text,
-    OUT body           bytea,
-    OUT fence          text,
-    OUT recovered      boolean,
-    OUT downstream_key text,
-    OUT check_first    boolean
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET lock_timeout = '250ms'
-AS $function$
-DECLARE
-    v_now   timestamptz := clock_timestamp();
-    v_row   guard.idempotency_keys;
-    v_fence bigint;
-    v_path  text;
-    v_claim guard.result;
-BEGIN
-    -- Shortcuts for a new key and for a replay, with ordinary arguments. They do what claim_request would do.
-    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
-        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
-        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
-    THEN
-        -- An insert would wait for a transaction that is changing an existing key, so look first.
-        -- Under SERIALIZABLE that lookup would make unrelated keys collide; see claim.
-        IF current_setting('transaction_isolation') <> 'serializable' THEN
-            SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
-        END IF;
-        IF NOT FOUND THEN
-            INSERT INTO guard.idempotency_keys AS k (
-                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
-            VALUES (
-                p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
-                v_now, v_now + make_interval(secs => p_lease_seconds), v_now, v_now + make_interval(secs => p_ttl_seconds), p_token)
-            ON CONFLICT (scope, key) DO NOTHING
-            RETURNING k.fence INTO v_fence;
-        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
-            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target
-        THEN
-            IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
-                PERFORM pg_logical_emit_message(true, 'payonce', '');
-            END IF;
-            outcome := 'replay';
-            status := v_row.response_status;
-            headers := coalesce(v_row.response_headers::text, '{}');
-            body := v_row.response_body;
-            fence := '0';
-            recovered := false;
-            downstream_key := '';
-            check_first := false;
-            RETURN;
-        END IF;
-    END IF;
-
-    IF v_fence IS NOT NULL THEN
-        fence := v_fence::text;
-        IF clock_timestamp() > v_now + make_interval(secs => p_lease_seconds / 10) THEN -- see claim
-            PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
-        END IF;
-        outcome := 'claimed';
-        recovered := false;
-        status := 0;
-        headers := '{}';
-        -- This repeats the formula of guard.downstream_key, to save the nested call.
-        downstream_key := overlay(overlay(
-            left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
-            PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
-    ELSE
-        v_path := guard.request_path(p_target);
-        v_claim := guard.claim_request(
-            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-            p_previous_hash => p_previous_hash, p_token => p_token, p_recovers => p_recovers, p_transactional => p_transactional,
-            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds));
-        outcome := v_claim.outcome;
-        recovered := v_claim.recovered;
-        fence := coalesce(v_claim.fence, 0)::text;
-        status := coalesce(v_claim.response_status, 0);
-        headers := coalesce(v_claim.response_headers::text, '{}');
-        body := v_claim.response_body;
-        IF outcome <> 'claimed' THEN
-            downstream_key := '';
-            check_first := recovered;
-            RETURN;
-        END IF;
-        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
-    END IF;
-
-    check_first := recovered;
-    IF p_recovers AND NOT recovered THEN
-        check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision) IS
-'Claims the key of an HTTP request. End the request with close_request. The outcome is one of:
-  claimed   Run the handler. Pass fence and recovered to the later calls.
-  replay    Send the stored status, headers (a JSON object) and body.
-  conflict  Another attempt is running. Respond with 409.
-  mismatch  The key was used for a different request. Respond with 422.
-  in_doubt  An earlier attempt may have done the work. Respond with 409.
-p_target is the method, path and query, of any length. p_previous_hash also matches a stored key, for callers whose
-fingerprint has changed. p_token is 16 random bytes for cancel_request. A key whose earlier attempt did not finish is claimed
-again, with recovered = true, if p_recovers is set, or if p_transactional is set and the key has no recorded effects.
-check_first means that the work may already be done: the key is recovered, or p_recovers is set and is_recovering is true.
-downstream_key is a UUID that is the same for every attempt at this request.
-Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';
-
--- Locks: the rows that it inserts, in the order of scope and key, so two batches cannot deadlock.
--- It waits only for a transaction that is inserting one of the same keys.
-CREATE OR REPLACE FUNCTION guard.open_requests(
-    p_scopes         text[],
-    p_keys           text[],
-    p_targets        text[],
-    p_request_hashes bytea[],
-    p_tokens         bytea[],
-    p_recovers       boolean[],
-    p_lease_seconds  double precision[],
-    p_ttl_seconds    double precision[]
-)
-RETURNS TABLE (member int, outcome text, status int, headers text, body bytea, fence text, recovered boolean, check_first boolean)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET plan_cache_mode = force_generic_plan
-SET jit = off
-SET lock_timeout = '250ms'
-AS $function$
-DECLARE
-    v_now      timestamptz := clock_timestamp();
-    v_fence    bigint := (date_part('epoch', v_now) * 1000000)::bigint;
-    v_valid    int[];
-    v_member   int;
-    v_inserted text[];
-    v_name     text;
-    v_elapsed  double precision;
-    v_lost     double precision;
-    v_row      guard.idempotency_keys;
-BEGIN
-    -- The loop below indexes the arrays, so they must all run from 1 to the same length.
-    IF (array_lower(p_keys, 1) = 1 AND array_ndims(p_keys) = 1 AND array_dims(p_keys) = ALL (ARRAY[
-            array_dims(p_scopes), array_dims(p_targets), array_dims(p_request_hashes), array_dims(p_tokens),
-            array_dims(p_recovers), array_dims(p_lease_seconds), array_dims(p_ttl_seconds)])) IS NOT TRUE
-        OR guard.is_distributed()
-    THEN
-        RETURN;
-    END IF;
-    WITH valid AS (
-        SELECT m.*
-          FROM unnest(p_scopes, p_keys, p_targets, p_request_hashes, p_tokens, p_lease_seconds, p_ttl_seconds)
-               WITH ORDINALITY AS m (scope, key, target, hash, token, lease, ttl, position)
-         WHERE '' NOT IN (m.scope, m.key, m.target) AND octet_length(m.scope) <= 255 AND octet_length(m.key) <= 255
-           AND octet_length(m.target) <= 2048 AND octet_length(m.hash) = 32 AND coalesce(octet_length(m.token), 16) = 16
-           AND m.lease BETWEEN 0.001 AND 86400 AND m.ttl BETWEEN m.lease AND 300000000
-    ), inserted AS (
-        INSERT INTO guard.idempotency_keys AS k (
-            scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
-        SELECT m.scope, m.key, m.target, m.hash, v_fence,
-               v_now, v_now + make_interval(secs => m.lease), v_now, v_now + make_interval(secs => m.ttl), m.token
-          FROM valid AS m
-         -- The insert alone would wait for a transaction that is changing an existing key. OFFSET 0 keeps this one lookup per key.
-         WHERE NOT EXISTS (SELECT 1 FROM guard.idempotency_keys AS o WHERE o.scope = m.scope AND o.key = m.key OFFSET 0)
-         ORDER BY m.scope COLLATE "C", m.key COLLATE "C", m.position
-        ON CONFLICT (scope, key) DO NOTHING
-        RETURNING k.scope, k.key
-    )
-    SELECT ARRAY(SELECT m.position::int FROM valid AS m ORDER BY m.position),
-           ARRAY(SELECT ARRAY[i.scope, i.key]::text FROM inserted AS i)
-      INTO v_valid, v_inserted;
-
-    v_elapsed := date_part('epoch', clock_timestamp() - v_now);
-    IF true = ANY (p_recovers) THEN
-        v_lost := date_part('epoch', v_now - guard.detect_loss()); -- see is_recovering
-    END IF;
-    IF cardinality(v_inserted) = cardinality(p_keys) AND v_elapsed * 10 < ALL (p_lease_seconds) THEN
-        RETURN QUERY
-        SELECT m.position::int, 'claimed', 0, '{}', NULL::bytea, v_fence::text, false, coalesce(m.recovers AND v_lost < m.ttl, false)
-          FROM unnest(p_recovers, p_ttl_seconds) WITH ORDINALITY AS m (recovers, ttl, position);
-        RETURN;
-    END IF;
-
-    IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
-        PERFORM pg_logical_emit_message(true, 'payonce', '');
-    END IF;
-    recovered := false;
-    FOREACH v_member IN ARRAY v_valid LOOP
-        member := v_member;
-        status := 0;
-        headers := '{}';
-        body := NULL;
-        v_name := ARRAY[p_scopes[member], p_keys[member]]::text;
-        IF v_name = ANY (v_inserted) THEN
-            -- Only the first member with this key has claimed it.
-            v_inserted := array_remove(v_inserted, v_name);
-            outcome := 'claimed';
-            fence := v_fence::text;
-            check_first := coalesce(p_recovers[member] AND v_lost < p_ttl_seconds[member], false);
-            IF v_elapsed * 10 > p_lease_seconds[member] THEN -- see claim
-                PERFORM guard.extend_request(p_scope => p_scopes[member], p_key => p_keys[member], p_fence => fence,
-                                             p_lease_seconds => p_lease_seconds[member]);
-            END IF;
-        ELSE
-            v_now := clock_timestamp();
-            SELECT * INTO v_row
-              FROM guard.idempotency_keys AS k
-             WHERE k.scope = p_scopes[member] AND k.key = p_keys[member];
-            -- A takeover would have to wait for the row's lock.
-            CONTINUE WHEN (CASE WHEN v_row.completed_at IS NULL THEN v_row.lease_until ELSE v_row.expires_at END > v_now) IS NOT TRUE;
-            fence := '0';
-            check_first := false;
-            IF v_row.request_hash <> p_request_hashes[member] OR v_row.request_path <> p_targets[member] THEN
-                outcome := 'mismatch';
-            ELSIF v_row.completed_at IS NULL THEN
-                outcome := 'conflict';
-            ELSE
-                outcome := 'replay';
-                status := v_row.response_status;
-                headers := v_row.response_headers::text;
-                body := v_row.response_body;
-            END IF;
-        END IF;
-        RETURN NEXT;
-    END LOOP;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.open_requests(text[], text[], text[], bytea[], bytea[], boolean[], double precision[], double precision[]) IS
-'Runs open_request for a batch, in one statement. The arrays have one element per request, and member is the position of a
-request in them, from 1. The same key may occur more than once. A request gets no row if it needs a takeover, has unusual
-or invalid arguments, or the table is distributed: call open_request for it after this transaction has ended.
-Unlike open_request, it returns no downstream key. Arrays of different lengths are invalid arguments.
-Raises 55P03 after waiting 250 ms for a transaction that is inserting one of the keys.';
 
 CREATE OR REPLACE FUNCTION guard.operator_history(p_scope text, p_key text)
 RETURNS TABLE (
@@ -2382,41 +2211,6 @@ schedule is null if there is no job, and active shows whether pg_cron runs it. l
 last_message and last_run_at describe the newest finished run; pg_cron before 1.6.3 records no time if it cannot connect.
 log_rows counts the rows that both jobs have in pg_cron''s run log.';
 
--- Locks: the key's row until the transaction ends, so a takeover either comes first or sees the mark.
-CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_fence   bigint := p_fence::bigint;
-    v_address tid;
-BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => v_fence);
-    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
-        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => v_fence);
-        UPDATE guard.idempotency_keys AS k
-           SET has_effects = true
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.ctid = v_address;
-    ELSE
-        UPDATE guard.idempotency_keys AS k
-           SET has_effects = true
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.fence = v_fence
-           AND k.completed_at IS NULL;
-    END IF;
-    ok := FOUND;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.record_commit(text, text, text) IS
-'Records that the key has effects. Call it in the handler''s transaction, just before a commit that does not store the
-response. After that commit, a failure or crash leaves the key in doubt instead of running the handler again.
-Returns false if the key was taken over, completed or deleted: roll back in that case. Raises IK001, IK002 and IK007.';
-
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.release(p_scope text, p_key text, p_fence bigint)
 RETURNS boolean
@@ -2450,6 +2244,494 @@ COMMENT ON FUNCTION guard.release(text, text, bigint) IS
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Raises IK001, IK002 and IK007 for invalid arguments.';
 
+-- An attempt usually ends long before its lease does, so a client should retry after a second at most.
+CREATE OR REPLACE FUNCTION guard.retry_after_ms(p_lease_left interval)
+RETURNS int
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN least(greatest(ceil(extract(epoch FROM p_lease_left) * 1000), 1), 1000)::int;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.retry_after_ms(interval) IS
+'Internal: how many milliseconds a client should wait after a conflict, from 1 to 1000.';
+
+-- Decides whether a request may run. Every function that begins a request calls this.
+-- Locks: as claim.
+CREATE OR REPLACE FUNCTION guard.claim_request(
+    p_scope         text,
+    p_key           text,
+    p_request_path  text,
+    p_request_hash  bytea,
+    p_previous_hash bytea,
+    p_token         bytea,
+    p_recovers      boolean,
+    p_transactional boolean,
+    p_lease         interval,
+    p_ttl           interval
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_claim guard.result;
+    v_row   guard.idempotency_keys;
+BEGIN
+    IF octet_length(p_token) <> 16 THEN
+        RAISE EXCEPTION 'p_token must be 16 random bytes, or null' USING ERRCODE = 'IK017';
+    END IF;
+    v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                           p_request_hash => p_request_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
+    IF v_claim.outcome = 'mismatch' AND p_previous_hash <> p_request_hash THEN
+        v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                               p_request_hash => p_previous_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
+    END IF;
+    IF v_claim.outcome <> 'claimed' THEN
+        RETURN v_claim;
+    END IF;
+
+    IF v_claim.recovered THEN
+        -- The takeover has locked the row, so this sees every record_commit of the earlier holder.
+        SELECT * INTO v_row
+          FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key;
+        IF (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
+            -- Nobody will use the new fencing token, so a holder that only stalled gets its own back.
+            -- That is not safe after the TTL, when the row may describe a different request.
+            UPDATE guard.idempotency_keys AS k
+               SET lease_until = k.locked_at,
+                   fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
+             WHERE k.scope = p_scope AND k.key = p_key;
+            v_claim.outcome := 'in_doubt';
+            v_claim.fence := NULL;
+            RETURN v_claim;
+        END IF;
+        -- After the TTL the row looks like a first claim, and cancel_request would delete the doubt with it.
+        IF v_row.created_at = v_row.locked_at THEN
+            RETURN v_claim;
+        END IF;
+    END IF;
+    IF p_token IS NOT NULL THEN
+        UPDATE guard.idempotency_keys AS k
+           SET claim_token = p_token
+         WHERE k.scope = p_scope AND k.key = p_key;
+    END IF;
+    RETURN v_claim;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval) IS
+'Internal: the rules of open_request.';
+
+-- Gives an attempt that began with enter_request the row that a durable claim would have. The ticket becomes the row's
+-- claim token, by which later calls of the same attempt find it.
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.claim_ticket(
+    p_scope         text,
+    p_key           text,
+    p_ticket        text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_previous_hash bytea,
+    p_lease_seconds double precision,
+    p_ttl_seconds   double precision
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_entered timestamptz := guard.read_ticket(p_ticket);
+    v_token   bytea := decode(p_ticket, 'hex');
+    v_now     timestamptz := clock_timestamp();
+    v_path    text := guard.request_path(p_target);
+    v_ttl     interval := make_interval(secs => p_ttl_seconds);
+    v_lease   interval := least(make_interval(secs => p_lease_seconds), v_ttl);
+    v_claim   guard.result;
+BEGIN
+    PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
+                              p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
+    -- Unlike a lookup, this waits for a commit in progress, and does not make unrelated keys collide; see holder_row.
+    INSERT INTO guard.idempotency_keys AS k (
+        scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
+    VALUES (
+        p_scope, p_key, v_path, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
+        v_now, v_now + v_lease, v_now, v_now + v_ttl, v_token)
+    ON CONFLICT (scope, key) DO UPDATE
+       SET fence = k.fence
+     WHERE k.claim_token = v_token
+    RETURNING k.fence, k.created_at < k.locked_at INTO v_claim.fence, v_claim.recovered;
+    IF FOUND THEN
+        RETURN v_claim;
+    END IF;
+
+    -- An attempt that finished while this one ran has won, even if its TTL has passed since.
+    PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key AND k.completed_at >= v_entered;
+    IF FOUND THEN
+        RETURN v_claim;
+    END IF;
+    v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl);
+    -- Only a claim that succeeds is made for real, because an in_doubt outcome would erase the token of the row's holder.
+    IF v_claim.outcome = 'claimed' THEN
+        v_claim := guard.claim_request(
+            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
+            p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => false, p_transactional => true,
+            p_lease => v_lease, p_ttl => v_ttl);
+        UPDATE guard.idempotency_keys AS k
+           SET claim_token = v_token
+         WHERE k.scope = p_scope AND k.key = p_key AND k.fence = v_claim.fence;
+    END IF;
+    RETURN v_claim;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.claim_ticket(text, text, text, text, bytea, bytea, double precision, double precision) IS
+'Internal: returns the fencing token of the ticket''s row, or a null one if another attempt has the key.';
+
+-- close_request documents these rules.
+CREATE OR REPLACE FUNCTION guard.classify_result(
+    p_result    text,
+    p_status    int,
+    p_store_408 boolean
+)
+RETURNS text
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN CASE
+        WHEN p_result <> 'by_status' THEN p_result
+        WHEN p_status IN (307, 308, 401, 425, 429) THEN 'no_effect'
+        WHEN p_status < 400 THEN 'success'
+        WHEN p_status < 500 AND (p_status <> 408 OR p_store_408) THEN 'failure'
+        ELSE 'error' END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.classify_result(text, int, boolean) IS
+'Internal: what a handler''s response means: success, failure, no_effect, unknown or error.';
+
+-- Providers remember this value, so the formula must never change. open_request has a copy of it.
+CREATE OR REPLACE FUNCTION guard.downstream_key(p_scope text, p_key text, p_request_path text, p_request_hash bytea)
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_digest text := encode(sha256(convert_to(ARRAY[p_scope, p_key, p_request_path]::text, 'UTF8') || p_request_hash), 'hex');
+BEGIN
+    RETURN overlay(overlay(left(v_digest, 32) PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.downstream_key(text, text, text, bytea) IS
+'Internal: a version 8 UUID that is the same for every attempt at one request.';
+
+-- Decides whether a handler's result stores the response, releases the key or leaves it in doubt.
+-- Every function that ends a request calls this.
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.end_request(
+    p_scope        text,
+    p_key          text,
+    p_fence        bigint,
+    p_recovered    boolean,
+    p_target       text,
+    p_request_hash bytea,
+    p_status       int,
+    p_headers      jsonb,
+    p_body         bytea,
+    p_result       text,
+    p_transaction  text,
+    p_recovers     boolean,
+    p_store_408    boolean,
+    p_ttl          interval
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_meaning text := guard.classify_result(p_result, p_status, p_store_408);
+    v_final   boolean := v_meaning IN ('success', 'failure');
+    v_held    boolean := false;
+    v_row     guard.idempotency_keys;
+    v_result  guard.result;
+BEGIN
+    IF (p_transaction IN ('none', 'open', 'ended')) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_transaction must be none, open or ended' USING ERRCODE = 'IK016';
+    END IF;
+    IF (p_result IN ('by_status', 'success', 'failure', 'no_effect', 'unknown')) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_result must be by_status, success, failure, no_effect or unknown' USING ERRCODE = 'IK018';
+    END IF;
+    IF p_transaction = 'open' AND v_meaning <> 'success' THEN
+        v_result.outcome := 'failed';
+        RETURN v_result;
+    END IF;
+
+    -- A success is never stored apart from the rows that it reports.
+    IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
+        IF p_body IS NULL THEN
+            p_status := 409;
+            p_headers := jsonb_build_object('Content-Type', 'application/problem+json');
+            p_body := convert_to(jsonb_build_object(
+                'type', 'https://github.com/payonce/payonce/blob/main/docs/problems.md#answer_not_stored',
+                'title', 'The work was done; its answer was too large to be stored',
+                'detail', 'Only the first caller received the response. Look up the result instead of retrying.',
+                'status', p_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
+        END IF;
+        v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
+                                   p_status => p_status, p_headers => p_headers, p_body => p_body);
+        -- A late result is still the result: keep it unless another attempt is running.
+        IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
+            v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
+                                    p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
+            IF v_result.outcome = 'claimed' THEN
+                v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,
+                                           p_status => p_status, p_headers => p_headers, p_body => p_body);
+            END IF;
+        END IF;
+        IF v_result.outcome = 'completed' THEN
+            v_result.response_body := NULL; -- the caller has it
+            RETURN v_result;
+        END IF;
+        v_result := NULL;
+    ELSE
+        -- Lock before reading has_effects: the handler's own commit may still be in progress.
+        v_held := guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        IF v_held AND (v_meaning = 'unknown' OR v_meaning = 'error' AND p_transaction = 'none') THEN
+            PERFORM guard.record_commit(p_scope => p_scope, p_key => p_key, p_fence => p_fence::text);
+        END IF;
+        SELECT * INTO v_row
+          FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key AND k.fence = p_fence;
+
+        v_result.outcome := 'abandoned';
+        IF v_row.has_effects IS NOT TRUE AND v_meaning <> 'unknown'
+            AND (v_meaning = 'no_effect' AND NOT p_recovered OR p_transaction = 'ended' AND NOT p_recovers)
+        THEN
+            PERFORM guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+            v_result.outcome := 'released';
+        -- A timeout middleware may have responded while the handler still runs. Keep its lease, or a retry would run beside it.
+        ELSIF (p_recovers AND v_meaning = 'error' AND p_status IN (408, 503, 504)) IS NOT TRUE THEN
+            PERFORM guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        END IF;
+    END IF;
+    IF v_final THEN
+        v_result.outcome := CASE WHEN v_held THEN 'failed' ELSE 'conflict' END;
+    END IF;
+
+    -- Another attempt may have won, or a commit that seemed lost went through.
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+    IF v_row.completed_at IS NOT NULL
+        AND (v_row.fence = p_fence OR v_row.request_hash = p_request_hash AND v_row.request_path = guard.request_path(p_target))
+    THEN
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+            PERFORM pg_logical_emit_message(true, 'payonce', '');
+        END IF;
+        v_result.outcome := CASE WHEN v_row.fence = p_fence THEN 'completed' ELSE 'replay' END;
+        v_result.response_status := v_row.response_status;
+        v_result.response_headers := v_row.response_headers;
+        v_result.response_body := v_row.response_body;
+    END IF;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, text, text, boolean, boolean, interval) IS
+'Internal: the rules of close_request.';
+
+-- The advisory locks that keep duplicates out while a request runs without a row. They never wait, and safety does not
+-- depend on them: the primary key lets only one attempt commit.
+--
+-- Time is divided into periods of one lease. A holder locks the key for the period of p_at and for the next one, so a frozen
+-- holder stops blocking after one to two leases. It also takes a marker lock, whose two numbers name the key and the request.
+CREATE OR REPLACE FUNCTION guard.lock_key(
+    p_scope         text,
+    p_key           text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_lease_seconds double precision,
+    p_at            timestamptz,
+    p_action        text
+)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_name    text := ARRAY['guard', p_scope, p_key]::text;
+    v_period  bigint := floor(date_part('epoch', p_at) / greatest(p_lease_seconds, 0.001))::bigint;
+    v_this    bigint := hashtextextended(v_name, v_period);
+    v_next    bigint := hashtextextended(v_name, v_period + 1);
+    v_key     int := hashtext(v_name);
+    v_request int := hashtext(p_target || encode(p_request_hash, 'hex'));
+    v_locked  boolean;
+BEGIN
+    CASE p_action
+    WHEN 'take', 'unpin' THEN
+        v_locked := CASE WHEN NOT pg_try_advisory_xact_lock(v_this) THEN false
+                         WHEN NOT pg_try_advisory_xact_lock(v_next) THEN false
+                         -- The holder may go on without its marker. Another body then gets conflict instead of mismatch.
+                         ELSE pg_try_advisory_xact_lock(v_key, v_request) IS NOT NULL END;
+        IF p_action = 'unpin' THEN
+            PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next);
+        END IF;
+        RETURN v_locked;
+    WHEN 'pin' THEN
+        RETURN pg_try_advisory_lock(v_this) AND pg_try_advisory_lock(v_next);
+    WHEN 'share' THEN
+        RETURN pg_try_advisory_xact_lock_shared(v_this);
+    ELSE -- compare
+        IF NOT pg_try_advisory_xact_lock_shared(v_key, v_request) THEN
+            RETURN true;
+        END IF;
+        -- A free marker proves nothing, because a holder takes and releases its locks one by one. A false mismatch
+        -- would tell the client to pay under a new key, so another request's marker must be seen.
+        RETURN NOT EXISTS (
+            SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
+             WHERE l.locktype = 'advisory' AND l.mode = 'ExclusiveLock' AND l.objsubid = 2
+               AND l.classid = v_key::oid AND l.objid <> v_request::oid AND d.datname = current_database());
+    END CASE;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.lock_key(text, text, text, bytea, double precision, timestamptz, text) IS
+'Internal: take locks the key for this transaction, and share keeps it from being taken. pin and unpin move the lock to the
+session and back. Each returns false if another session has the key. compare returns false if that session runs another request.';
+
+-- Asks claim_request and undoes its writes. A row lock that lasted as long as the handler would let a frozen holder block for ever.
+-- Locks: as claim, but only during the call.
+CREATE OR REPLACE FUNCTION guard.preview_claim(
+    p_scope         text,
+    p_key           text,
+    p_request_path  text,
+    p_request_hash  bytea,
+    p_previous_hash bytea,
+    p_lease         interval,
+    p_ttl           interval
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_claim guard.result;
+BEGIN
+    v_claim := guard.claim_request(
+        p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
+        p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => false, p_transactional => true,
+        p_lease => p_lease, p_ttl => p_ttl);
+    RAISE EXCEPTION 'undo the claim' USING ERRCODE = 'IK019';
+EXCEPTION
+    WHEN SQLSTATE 'IK019' THEN
+        RETURN v_claim;
+    WHEN serialization_failure THEN
+        -- Another attempt changed the key after this transaction's snapshot. The client's retry will see its result.
+        v_claim.outcome := 'conflict';
+        v_claim.recovered := false;
+        RETURN v_claim;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval) IS
+'Internal: returns what claim_request would decide for a transactional route, and leaves the key unchanged.';
+
+-- A ticket is 16 bytes in hexadecimal: the time of enter_request in microseconds since 1970, and 8 random bytes.
+CREATE OR REPLACE FUNCTION guard.read_ticket(
+    p_ticket text
+)
+RETURNS timestamptz
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF (p_ticket ~ '^00[0-9a-f]{30}$') IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_ticket must be the ticket that enter_request returned' USING ERRCODE = 'IK017';
+    END IF;
+    RETURN to_timestamp(('x' || left(p_ticket, 16))::bit(64)::bigint / 1000000::double precision);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.read_ticket(text) IS
+'Internal: returns the time at which a ticket was issued. Raises IK017.';
+
+-- Decides the outcome for a key that another transaction has locked. A stored row outranks the lock, whose holder may only be replaying it.
+-- Locks: as lock_key.
+CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
+    p_scope         text,
+    p_key           text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_previous_hash bytea
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now    timestamptz := clock_timestamp();
+    v_row    guard.idempotency_keys;
+    v_same   boolean;
+    v_result guard.result;
+BEGIN
+    -- The marker is compared first, so that the lookup sees the row of a holder that commits in between.
+    v_same := guard.lock_key(p_scope, p_key, p_target, p_request_hash, 1, v_now, 'compare');
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+    IF v_row.expires_at > v_now THEN
+        v_same := v_row.request_path = guard.request_path(p_target) AND v_row.request_hash IN (p_request_hash, p_previous_hash);
+    END IF;
+    v_result.outcome := CASE WHEN v_same THEN 'conflict' ELSE 'mismatch' END;
+    v_result.recovered := false;
+    IF v_same AND v_row.expires_at > v_now AND v_row.completed_at IS NOT NULL THEN
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
+            PERFORM pg_logical_emit_message(true, 'payonce', '');
+        END IF;
+        v_result.outcome := 'replay';
+        v_result.response_status := v_row.response_status;
+        v_result.response_headers := v_row.response_headers;
+        v_result.response_body := v_row.response_body;
+    END IF;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.refuse_locked_key(text, text, text, bytea, bytea) IS
+'Internal: returns replay, conflict or mismatch for a key that lock_key could not lock.';
+
 -- Fits a request's method, path and query into the key's row.
 CREATE OR REPLACE FUNCTION guard.request_path(p_target text)
 RETURNS text
@@ -2469,22 +2751,6 @@ $function$;
 
 COMMENT ON FUNCTION guard.request_path(text) IS
 'Internal: the target itself, or its hash if it is longer than claim accepts.';
-
--- An attempt usually ends long before its lease does, so a client should retry after a second at most.
-CREATE OR REPLACE FUNCTION guard.retry_after_ms(p_lease_left interval)
-RETURNS int
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    RETURN least(greatest(ceil(extract(epoch FROM p_lease_left) * 1000), 1), 1000)::int;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.retry_after_ms(interval) IS
-'Internal: how many milliseconds a client should wait after a conflict, from 1 to 1000.';
 
 -- The job belongs to the owner of this schema, whoever calls. Statements on schema cron are
 -- dynamic, because the extension may be missing.
@@ -2605,8 +2871,9 @@ BEGIN
         ('IK014', 'invalid_operation', 'a parameter of an operator''s function is out of range'),
         ('IK015', 'scope_shared', 'the key given to once belongs to a request'),
         ('IK016', 'invalid_transaction', 'the transaction state is not none, open or ended'),
-        ('IK017', 'invalid_token', 'the claim token is not 16 bytes'),
+        ('IK017', 'invalid_token', 'the claim token is not 16 bytes, or the ticket is not one of enter_request'),
         ('IK018', 'invalid_result', 'the result is not by_status, success, failure, no_effect or unknown'),
+        ('IK019', 'not_stored', 'store_request did not store the response, so the transaction must not commit'),
         ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
         ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
         ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),
@@ -2731,6 +2998,253 @@ $function$;
 COMMENT ON FUNCTION guard.table_pages() IS
 'Internal: the size of the key table in pages, for the procedure purge.';
 
+-- Locks: the advisory locks of lock_key, until the transaction ends. It leaves no row changed or locked.
+CREATE OR REPLACE FUNCTION guard.enter_request(
+    p_scope            text,
+    p_key              text,
+    p_target           text,
+    p_request_hash     bytea,
+    p_previous_hash    bytea DEFAULT NULL,
+    p_lease_seconds    double precision DEFAULT 60,
+    p_ttl_seconds      double precision DEFAULT 86400,
+    OUT outcome        text,
+    OUT status         int,
+    OUT headers        text,
+    OUT body           bytea,
+    OUT ticket         text,
+    OUT recovered      boolean,
+    OUT downstream_key text,
+    OUT confirm        boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_now   timestamptz := clock_timestamp();
+    v_path  text := p_target;
+    v_row   guard.idempotency_keys;
+    v_claim guard.result;
+BEGIN
+    IF ('' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
+        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000) IS NOT TRUE
+    THEN
+        v_path := guard.request_path(p_target);
+        PERFORM guard.check_claim(
+            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
+            p_lease => make_interval(secs => least(p_lease_seconds, p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
+    END IF;
+
+    IF NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'take') THEN
+        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
+    ELSIF current_setting('transaction_isolation') = 'read committed' THEN
+        -- Shortcuts for a new key and for a replay. The lookup follows the lock, so it sees the previous holder's commit.
+        -- At a higher isolation level it could miss that commit, which the insert of a claim cannot.
+        SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+        IF NOT FOUND THEN
+            v_claim.outcome := 'claimed';
+        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
+            AND v_row.request_hash = p_request_hash AND v_row.request_path = v_path
+        THEN
+            v_claim.outcome := 'replay';
+            v_claim.response_status := v_row.response_status;
+            v_claim.response_headers := v_row.response_headers;
+            v_claim.response_body := v_row.response_body;
+        END IF;
+    END IF;
+    IF v_claim.outcome IS NULL THEN
+        v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
+                                       make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds));
+    END IF;
+
+    outcome := v_claim.outcome;
+    status := coalesce(v_claim.response_status, 0);
+    headers := coalesce(v_claim.response_headers::text, '{}');
+    body := v_claim.response_body;
+    recovered := v_claim.recovered IS TRUE;
+    confirm := current_setting('synchronous_standby_names') <> '' AND outcome IN ('claimed', 'replay');
+    IF outcome = 'claimed' THEN
+        ticket := encode(int8send((date_part('epoch', v_now) * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex');
+        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+        RETURN;
+    END IF;
+    ticket := '';
+    downstream_key := '';
+    IF confirm THEN -- see claim
+        PERFORM pg_logical_emit_message(true, 'payonce', '');
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.enter_request(text, text, text, bytea, bytea, double precision, double precision) IS
+'Claims the key of an HTTP request inside the transaction that does its work. It stores nothing: the claim is a lock, which
+ends with the transaction or after one to two leases. Use open_request instead if a retry must know about an attempt that crashed.
+The arguments, the outcomes and downstream_key are those of open_request. After claimed, set a savepoint, run the handler and
+pass ticket to store_request. After any other outcome, end the transaction.
+recovered means that an earlier durable claim did not finish. confirm means that the server has a synchronous standby: send
+the response, also a replay, only after this transaction has committed without a warning about that standby.
+Raises IK001 to IK006 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';
+
+-- Locks: as lock_key.
+CREATE OR REPLACE FUNCTION guard.pin_claim(
+    p_scope         text,
+    p_key           text,
+    p_ticket        text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_pinned        boolean,
+    p_lease_seconds double precision DEFAULT 60,
+    OUT ok          boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    ok := guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, guard.read_ticket(p_ticket),
+                         CASE WHEN p_pinned THEN 'pin' ELSE 'unpin' END);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.pin_claim(text, text, text, text, bytea, boolean, double precision) IS
+'Carries the claim of enter_request across a full rollback, for a transaction that wrote before its savepoint. Call it with
+p_pinned = true, then ROLLBACK AND CHAIN, and then call it with false. The chain keeps the server connection behind PgBouncer.
+Returns false if another session has locked the key. Raises IK017.';
+
+-- Locks: the key's row until the transaction ends.
+CREATE OR REPLACE FUNCTION guard.record_claim(
+    p_scope         text,
+    p_key           text,
+    p_ticket        text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_has_effects   boolean DEFAULT true,
+    p_previous_hash bytea DEFAULT NULL,
+    p_lease_seconds double precision DEFAULT 60,
+    p_ttl_seconds   double precision DEFAULT 86400,
+    OUT ok          boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    v_claim guard.result;
+BEGIN
+    v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
+    ok := CASE WHEN v_claim.fence IS NULL THEN false
+               WHEN NOT p_has_effects THEN guard.hold(p_scope => p_scope, p_key => p_key, p_fence => v_claim.fence)
+               ELSE guard.record_commit(p_scope => p_scope, p_key => p_key, p_fence => v_claim.fence::text) END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.record_claim(text, text, text, text, bytea, boolean, bytea, double precision, double precision) IS
+'Writes the claim of enter_request as an unfinished row. Call it just before a commit that does not store the response. After
+that commit, a failure or crash leaves the key in doubt. With p_has_effects = false it only holds the key, as hold_request does.
+Returns false if another attempt has the key: roll back in that case. The request still ends with store_request.
+Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 2 s for a lock.';
+
+-- Locks: the key's row. It waits for another attempt that has stored its response and not yet committed.
+CREATE OR REPLACE FUNCTION guard.store_request(
+    p_scope         text,
+    p_key           text,
+    p_ticket        text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_status        int,
+    p_headers       text,
+    p_body          bytea,
+    p_result        text DEFAULT 'by_status',
+    p_transaction   text DEFAULT 'open',
+    p_store_408     boolean DEFAULT false,
+    p_previous_hash bytea DEFAULT NULL,
+    p_lease_seconds double precision DEFAULT 60,
+    p_ttl_seconds   double precision DEFAULT 86400,
+    OUT outcome     text,
+    OUT status      int,
+    OUT headers     text,
+    OUT body        bytea
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_headers jsonb := p_headers::jsonb;
+    v_state   text := CASE p_transaction WHEN 'committing' THEN 'open' ELSE p_transaction END;
+    v_token   bytea;
+    v_claim   guard.result;
+BEGIN
+    -- A shortcut for the success of a new key. The primary key is the fence: of two attempts, one inserts.
+    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
+        AND v_state = 'open' AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) = 32
+        AND '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
+        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
+    THEN
+        INSERT INTO guard.idempotency_keys AS k (
+            scope, key, request_path, request_hash, fence, response_status, response_headers, response_body,
+            locked_at, lease_until, completed_at, created_at, expires_at, claim_token)
+        VALUES (
+            p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint, p_status, v_headers, p_body,
+            v_now, v_now, v_now, v_now, v_now + make_interval(secs => p_ttl_seconds), decode(p_ticket, 'hex'))
+        ON CONFLICT (scope, key) DO NOTHING;
+        IF FOUND THEN
+            outcome := 'completed';
+            status := 0;
+            headers := '{}';
+            RETURN;
+        END IF;
+    END IF;
+
+    IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
+        AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
+    THEN
+        -- A retry is running and may succeed, so this late failure is stored only in a row that it already has.
+        v_token := decode(p_ticket, 'hex');
+        SELECT k.fence INTO v_claim.fence
+          FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key AND k.claim_token = v_token;
+        v_state := CASE v_state WHEN 'none' THEN 'ended' ELSE v_state END;
+    ELSE
+        v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
+    END IF;
+    -- No row has the fencing token 0, so an attempt without a row ends like one whose key was taken over.
+    SELECT c.outcome, c.status, c.headers, c.body INTO outcome, status, headers, body
+      FROM guard.close_request(
+               p_scope => p_scope, p_key => p_key, p_fence => coalesce(v_claim.fence, 0)::text, p_recovered => v_claim.recovered IS TRUE,
+               p_target => p_target, p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
+               p_result => p_result, p_transaction => v_state, p_store_408 => p_store_408, p_ttl_seconds => p_ttl_seconds) AS c;
+    IF p_transaction = 'committing' AND outcome <> 'completed' THEN
+        RAISE EXCEPTION 'the response was not stored (%), so this transaction must not commit', outcome USING ERRCODE = 'IK019';
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.store_request(text, text, text, text, bytea, int, text, bytea, text, text, boolean, bytea, double precision, double precision) IS
+'Ends a request that enter_request claimed, and takes the same request, lease and TTL. It is safe to repeat, on any connection.
+p_result and the outcomes are those of close_request. p_transaction is one of:
+  open        The handler succeeded, and its rows are in this transaction. Commit only if the outcome is completed.
+  committing  The same, but any other outcome raises IK019. COMMIT can therefore be sent without waiting for the result.
+  ended       The handler''s rows are rolled back. Roll back to the savepoint, which keeps duplicates out, then call this and commit.
+  none        The same, for a handler that did its work outside the transaction. An error is treated as unknown.
+If open does not complete, or if a call or its commit fails, roll back and call again with ended (or none) in a new transaction.
+That call also returns completed if a commit that seemed lost went through.
+Raises the errors of enter_request and close_request, IK017 for an invalid ticket, and 55P03 after waiting 2 s for a lock.';
+
 -- Earlier releases of the packages and the proxy call this.
 -- Locks: the key's row. Waits for a claim that is still being committed.
 CREATE OR REPLACE FUNCTION guard.unclaim(p_scope text, p_key text, p_ttl interval)
@@ -2841,7 +3355,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN 13;
+    RETURN 14;
 END;
 $function$;
 
@@ -2853,7 +3367,7 @@ COMMENT ON FUNCTION guard.version() IS
 DO $do$
 DECLARE
     c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
-    c_gone   CONSTANT text := 'Gone since version 13.';
+    c_gone   CONSTANT text := 'Gone since version 14.';
     v_schema text;
     v_old    record;
     v_type   pg_catalog.regtype;
@@ -2998,7 +3512,8 @@ BEGIN
                'claim', 'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'stats', 'sqlstates',
                'version', 'purge_job', 'purge_batch', 'table_pages', 'purge', 'begin_request', 'finish_request', 'once',
                'detect_loss', 'is_recovering', 'is_distributed', 'open_request', 'close_request', 'record_commit',
-               'extend_request', 'hold_request', 'cancel_request', 'open_requests', 'close_requests')
+               'extend_request', 'hold_request', 'cancel_request', 'open_requests', 'close_requests',
+               'enter_request', 'store_request', 'record_claim', 'pin_claim')
     LOOP
         EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO payonce_app', v_function);
     END LOOP;

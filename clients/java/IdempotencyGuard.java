@@ -704,14 +704,18 @@ public class IdempotencyGuard implements Filter {
 
     /** Generated from clients/contract.json by "make generate". Do not edit. */
     private static final class Contract {
-        static final String OPEN = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
         static final String CLOSE = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-        static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
+        static final String ENTER = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?)";
         static final String EXTEND_REQUEST = "SELECT * FROM guard.extend_request(?, ?, ?, ?)";
         static final String HOLD_REQUEST = "SELECT * FROM guard.hold_request(?, ?, ?)";
-        static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
         static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
+        static final String OPEN = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        static final String PIN_CLAIM = "SELECT * FROM guard.pin_claim(?, ?, ?, ?, ?, ?, ?)";
+        static final String RECORD_CLAIM = "SELECT * FROM guard.record_claim(?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
         static final String SEAL = "DECLARE payonce_transaction CURSOR WITH HOLD FOR SELECT current_setting('only payonce may commit this transaction')";
+        static final String STORE = "SELECT * FROM guard.store_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String UNSEAL = "CLOSE payonce_transaction";
         static final Pattern TRANSIENT = Pattern.compile("^(08|25006|40|53|55|57|IK010)");
         static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");

@@ -55,19 +55,29 @@ func TestPgTAP(t *testing.T) {
 }
 
 // testedElsewhere are the functions without a file of their own: they need an
-// extension, or are the internal part of another function.
+// extension or several sessions, or are the internal part of another function.
 var testedElsewhere = map[string]string{
-	"cron_place":       "TestFF30_PgCronHere",
-	"schedule_purge":   "TestFF30_PgCronHere",
-	"unschedule_purge": "TestFF30_PgCronHere",
-	"purge_job":        "TestFF30_PgCronHere",
-	"claim_request":    "pgtap/open_request.sql",
-	"downstream_key":   "pgtap/open_request.sql",
-	"end_request":      "pgtap/close_request.sql",
-	"undo_claim":       "pgtap/cancel_request.sql",
-	"extend_request":   "pgtap/record_commit.sql",
-	"hold_request":     "pgtap/record_commit.sql",
-	"distribute":       "TestDistribute",
+	"cron_place":        "TestFF30_PgCronHere",
+	"schedule_purge":    "TestFF30_PgCronHere",
+	"unschedule_purge":  "TestFF30_PgCronHere",
+	"purge_job":         "TestFF30_PgCronHere",
+	"claim_request":     "pgtap/open_request.sql",
+	"downstream_key":    "pgtap/open_request.sql",
+	"end_request":       "pgtap/close_request.sql",
+	"undo_claim":        "pgtap/cancel_request.sql",
+	"extend_request":    "pgtap/record_commit.sql",
+	"hold_request":      "pgtap/record_commit.sql",
+	"classify_result":   "pgtap/close_request.sql",
+	"enter_request":     "transactional_test.go",
+	"store_request":     "transactional_test.go",
+	"record_claim":      "transactional_test.go",
+	"pin_claim":         "transactional_test.go",
+	"lock_key":          "transactional_test.go",
+	"refuse_locked_key": "transactional_test.go",
+	"preview_claim":     "transactional_test.go",
+	"claim_ticket":      "transactional_test.go",
+	"read_ticket":       "transactional_test.go",
+	"distribute":        "TestDistribute",
 }
 
 func TestEveryFunctionHasItsPgTAP(t *testing.T) {

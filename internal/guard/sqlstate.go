@@ -21,6 +21,7 @@ const (
 	InvalidTransaction  = "IK016"
 	InvalidToken        = "IK017"
 	InvalidResult       = "IK018"
+	NotStored           = "IK019"
 	InvalidCharge       = "IK101"
 	JournalIsAppendOnly = "IK102"
 	OrderHasCharges     = "IK103"
@@ -48,6 +49,7 @@ func SQLStates() map[string]string {
 		InvalidTransaction:  "invalid_transaction",
 		InvalidToken:        "invalid_token",
 		InvalidResult:       "invalid_result",
+		NotStored:           "not_stored",
 		InvalidCharge:       "invalid_charge",
 		JournalIsAppendOnly: "journal_is_append_only",
 		OrderHasCharges:     "order_has_charges",

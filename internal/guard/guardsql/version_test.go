@@ -16,7 +16,7 @@ import (
 var lastRelease = struct {
 	schemaVersion, guardVersion int
 	checksum                    string
-}{12, 12, "b671615908f1e332"}
+}{18, 13, "c01cb657c43b881a"}
 
 // Without a new version, an older package could install its SQL over the changed one.
 func TestChangedSQLHasANewVersion(t *testing.T) {

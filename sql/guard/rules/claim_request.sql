@@ -1,4 +1,4 @@
--- Decides whether a request may run. open_request and begin_request both call this.
+-- Decides whether a request may run. Every function that begins a request calls this.
 -- Locks: as claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
     p_scope         text,

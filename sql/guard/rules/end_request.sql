@@ -1,5 +1,5 @@
 -- Decides whether a handler's result stores the response, releases the key or leaves it in doubt.
--- close_request and finish_request both call this.
+-- Every function that ends a request calls this.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
     p_scope        text,
@@ -25,12 +25,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_meaning text := CASE
-        WHEN p_result <> 'by_status' THEN p_result
-        WHEN p_status IN (307, 308, 401, 425, 429) THEN 'no_effect'
-        WHEN p_status < 400 THEN 'success'
-        WHEN p_status < 500 AND (p_status <> 408 OR p_store_408) THEN 'failure'
-        ELSE 'error' END;
+    v_meaning text := guard.classify_result(p_result, p_status, p_store_408);
     v_final   boolean := v_meaning IN ('success', 'failure');
     v_held    boolean := false;
     v_row     guard.idempotency_keys;

@@ -28,10 +28,14 @@ DECLARE
     v_path  text := guard.request_path(p_target);
     v_claim guard.result;
 BEGIN
-    v_claim := guard.claim_request(
+    -- The earlier packages set p_recovers for a route with a transaction, which another server may run with enter_request.
+    IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
+        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
+    END IF;
+    v_claim := coalesce(v_claim, guard.claim_request(
         p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
         p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => p_recovers, p_transactional => false,
-        p_lease => p_lease, p_ttl => p_ttl);
+        p_lease => p_lease, p_ttl => p_ttl));
     outcome := v_claim.outcome;
     fence := v_claim.fence;
     recovered := v_claim.recovered;

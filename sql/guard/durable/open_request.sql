@@ -34,8 +34,11 @@ DECLARE
     v_path  text;
     v_claim guard.result;
 BEGIN
+    -- Another server may run this route with enter_request, whose claim has no row.
+    IF p_transactional AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') THEN
+        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     -- Shortcuts for a new key and for a replay, with ordinary arguments. They do what claim_request would do.
-    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
+    ELSIF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
         AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
@@ -85,10 +88,10 @@ BEGIN
             PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
     ELSE
         v_path := guard.request_path(p_target);
-        v_claim := guard.claim_request(
+        v_claim := coalesce(v_claim, guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
             p_previous_hash => p_previous_hash, p_token => p_token, p_recovers => p_recovers, p_transactional => p_transactional,
-            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds));
+            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds)));
         outcome := v_claim.outcome;
         recovered := v_claim.recovered;
         fence := coalesce(v_claim.fence, 0)::text;
@@ -111,7 +114,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision) IS
-'Claims the key of an HTTP request. End the request with close_request. The outcome is one of:
+'Claims the key of an HTTP request durably, in a commit before the work. End the request with close_request. The outcome is one of:
   claimed   Run the handler. Pass fence and recovered to the later calls.
   replay    Send the stored status, headers (a JSON object) and body.
   conflict  Another attempt is running. Respond with 409.

@@ -1,0 +1,39 @@
+-- Asks claim_request and undoes its writes. A row lock that lasted as long as the handler would let a frozen holder block for ever.
+-- Locks: as claim, but only during the call.
+CREATE OR REPLACE FUNCTION guard.preview_claim(
+    p_scope         text,
+    p_key           text,
+    p_request_path  text,
+    p_request_hash  bytea,
+    p_previous_hash bytea,
+    p_lease         interval,
+    p_ttl           interval
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_claim guard.result;
+BEGIN
+    v_claim := guard.claim_request(
+        p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
+        p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => false, p_transactional => true,
+        p_lease => p_lease, p_ttl => p_ttl);
+    RAISE EXCEPTION 'undo the claim' USING ERRCODE = 'IK019';
+EXCEPTION
+    WHEN SQLSTATE 'IK019' THEN
+        RETURN v_claim;
+    WHEN serialization_failure THEN
+        -- Another attempt changed the key after this transaction's snapshot. The client's retry will see its result.
+        v_claim.outcome := 'conflict';
+        v_claim.recovered := false;
+        RETURN v_claim;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval) IS
+'Internal: returns what claim_request would decide for a transactional route, and leaves the key unchanged.';

@@ -1,0 +1,47 @@
+-- Decides the outcome for a key that another transaction has locked. A stored row outranks the lock, whose holder may only be replaying it.
+-- Locks: as lock_key.
+CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
+    p_scope         text,
+    p_key           text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_previous_hash bytea
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now    timestamptz := clock_timestamp();
+    v_row    guard.idempotency_keys;
+    v_same   boolean;
+    v_result guard.result;
+BEGIN
+    -- The marker is compared first, so that the lookup sees the row of a holder that commits in between.
+    v_same := guard.lock_key(p_scope, p_key, p_target, p_request_hash, 1, v_now, 'compare');
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+    IF v_row.expires_at > v_now THEN
+        v_same := v_row.request_path = guard.request_path(p_target) AND v_row.request_hash IN (p_request_hash, p_previous_hash);
+    END IF;
+    v_result.outcome := CASE WHEN v_same THEN 'conflict' ELSE 'mismatch' END;
+    v_result.recovered := false;
+    IF v_same AND v_row.expires_at > v_now AND v_row.completed_at IS NOT NULL THEN
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
+            PERFORM pg_logical_emit_message(true, 'payonce', '');
+        END IF;
+        v_result.outcome := 'replay';
+        v_result.response_status := v_row.response_status;
+        v_result.response_headers := v_row.response_headers;
+        v_result.response_body := v_row.response_body;
+    END IF;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.refuse_locked_key(text, text, text, bytea, bytea) IS
+'Internal: returns replay, conflict or mismatch for a key that lock_key could not lock.';

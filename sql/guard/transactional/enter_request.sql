@@ -1,0 +1,90 @@
+-- Locks: the advisory locks of lock_key, until the transaction ends. It leaves no row changed or locked.
+CREATE OR REPLACE FUNCTION guard.enter_request(
+    p_scope            text,
+    p_key              text,
+    p_target           text,
+    p_request_hash     bytea,
+    p_previous_hash    bytea DEFAULT NULL,
+    p_lease_seconds    double precision DEFAULT 60,
+    p_ttl_seconds      double precision DEFAULT 86400,
+    OUT outcome        text,
+    OUT status         int,
+    OUT headers        text,
+    OUT body           bytea,
+    OUT ticket         text,
+    OUT recovered      boolean,
+    OUT downstream_key text,
+    OUT confirm        boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_now   timestamptz := clock_timestamp();
+    v_path  text := p_target;
+    v_row   guard.idempotency_keys;
+    v_claim guard.result;
+BEGIN
+    IF ('' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
+        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000) IS NOT TRUE
+    THEN
+        v_path := guard.request_path(p_target);
+        PERFORM guard.check_claim(
+            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
+            p_lease => make_interval(secs => least(p_lease_seconds, p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
+    END IF;
+
+    IF NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'take') THEN
+        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
+    ELSIF current_setting('transaction_isolation') = 'read committed' THEN
+        -- Shortcuts for a new key and for a replay. The lookup follows the lock, so it sees the previous holder's commit.
+        -- At a higher isolation level it could miss that commit, which the insert of a claim cannot.
+        SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+        IF NOT FOUND THEN
+            v_claim.outcome := 'claimed';
+        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
+            AND v_row.request_hash = p_request_hash AND v_row.request_path = v_path
+        THEN
+            v_claim.outcome := 'replay';
+            v_claim.response_status := v_row.response_status;
+            v_claim.response_headers := v_row.response_headers;
+            v_claim.response_body := v_row.response_body;
+        END IF;
+    END IF;
+    IF v_claim.outcome IS NULL THEN
+        v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
+                                       make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds));
+    END IF;
+
+    outcome := v_claim.outcome;
+    status := coalesce(v_claim.response_status, 0);
+    headers := coalesce(v_claim.response_headers::text, '{}');
+    body := v_claim.response_body;
+    recovered := v_claim.recovered IS TRUE;
+    confirm := current_setting('synchronous_standby_names') <> '' AND outcome IN ('claimed', 'replay');
+    IF outcome = 'claimed' THEN
+        ticket := encode(int8send((date_part('epoch', v_now) * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex');
+        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+        RETURN;
+    END IF;
+    ticket := '';
+    downstream_key := '';
+    IF confirm THEN -- see claim
+        PERFORM pg_logical_emit_message(true, 'payonce', '');
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.enter_request(text, text, text, bytea, bytea, double precision, double precision) IS
+'Claims the key of an HTTP request inside the transaction that does its work. It stores nothing: the claim is a lock, which
+ends with the transaction or after one to two leases. Use open_request instead if a retry must know about an attempt that crashed.
+The arguments, the outcomes and downstream_key are those of open_request. After claimed, set a savepoint, run the handler and
+pass ticket to store_request. After any other outcome, end the transaction.
+recovered means that an earlier durable claim did not finish. confirm means that the server has a synchronous standby: send
+the response, also a replay, only after this transaction has committed without a warning about that standby.
+Raises IK001 to IK006 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';

@@ -1,0 +1,91 @@
+-- Locks: the key's row. It waits for another attempt that has stored its response and not yet committed.
+CREATE OR REPLACE FUNCTION guard.store_request(
+    p_scope         text,
+    p_key           text,
+    p_ticket        text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_status        int,
+    p_headers       text,
+    p_body          bytea,
+    p_result        text DEFAULT 'by_status',
+    p_transaction   text DEFAULT 'open',
+    p_store_408     boolean DEFAULT false,
+    p_previous_hash bytea DEFAULT NULL,
+    p_lease_seconds double precision DEFAULT 60,
+    p_ttl_seconds   double precision DEFAULT 86400,
+    OUT outcome     text,
+    OUT status      int,
+    OUT headers     text,
+    OUT body        bytea
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_headers jsonb := p_headers::jsonb;
+    v_state   text := CASE p_transaction WHEN 'committing' THEN 'open' ELSE p_transaction END;
+    v_token   bytea;
+    v_claim   guard.result;
+BEGIN
+    -- A shortcut for the success of a new key. The primary key is the fence: of two attempts, one inserts.
+    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
+        AND v_state = 'open' AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) = 32
+        AND '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
+        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
+    THEN
+        INSERT INTO guard.idempotency_keys AS k (
+            scope, key, request_path, request_hash, fence, response_status, response_headers, response_body,
+            locked_at, lease_until, completed_at, created_at, expires_at, claim_token)
+        VALUES (
+            p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint, p_status, v_headers, p_body,
+            v_now, v_now, v_now, v_now, v_now + make_interval(secs => p_ttl_seconds), decode(p_ticket, 'hex'))
+        ON CONFLICT (scope, key) DO NOTHING;
+        IF FOUND THEN
+            outcome := 'completed';
+            status := 0;
+            headers := '{}';
+            RETURN;
+        END IF;
+    END IF;
+
+    IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
+        AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
+    THEN
+        -- A retry is running and may succeed, so this late failure is stored only in a row that it already has.
+        v_token := decode(p_ticket, 'hex');
+        SELECT k.fence INTO v_claim.fence
+          FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key AND k.claim_token = v_token;
+        v_state := CASE v_state WHEN 'none' THEN 'ended' ELSE v_state END;
+    ELSE
+        v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
+    END IF;
+    -- No row has the fencing token 0, so an attempt without a row ends like one whose key was taken over.
+    SELECT c.outcome, c.status, c.headers, c.body INTO outcome, status, headers, body
+      FROM guard.close_request(
+               p_scope => p_scope, p_key => p_key, p_fence => coalesce(v_claim.fence, 0)::text, p_recovered => v_claim.recovered IS TRUE,
+               p_target => p_target, p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
+               p_result => p_result, p_transaction => v_state, p_store_408 => p_store_408, p_ttl_seconds => p_ttl_seconds) AS c;
+    IF p_transaction = 'committing' AND outcome <> 'completed' THEN
+        RAISE EXCEPTION 'the response was not stored (%), so this transaction must not commit', outcome USING ERRCODE = 'IK019';
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.store_request(text, text, text, text, bytea, int, text, bytea, text, text, boolean, bytea, double precision, double precision) IS
+'Ends a request that enter_request claimed, and takes the same request, lease and TTL. It is safe to repeat, on any connection.
+p_result and the outcomes are those of close_request. p_transaction is one of:
+  open        The handler succeeded, and its rows are in this transaction. Commit only if the outcome is completed.
+  committing  The same, but any other outcome raises IK019. COMMIT can therefore be sent without waiting for the result.
+  ended       The handler''s rows are rolled back. Roll back to the savepoint, which keeps duplicates out, then call this and commit.
+  none        The same, for a handler that did its work outside the transaction. An error is treated as unknown.
+If open does not complete, or if a call or its commit fails, roll back and call again with ended (or none) in a new transaction.
+That call also returns completed if a commit that seemed lost went through.
+Raises the errors of enter_request and close_request, IK017 for an invalid ticket, and 55P03 after waiting 2 s for a lock.';
