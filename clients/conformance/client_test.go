@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/httpserver"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 )
 
 var client = http.Client{
@@ -86,25 +87,24 @@ func (r response) expect(t *testing.T, summaries ...string) response {
 	return r
 }
 
+// chunkedTransport hides the length of a request's body.
+type chunkedTransport struct{}
+
+func (chunkedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.ContentLength, r.Body = -1, io.NopCloser(r.Body)
+	return client.Transport.RoundTrip(r)
+}
+
 func (s *target) sendOnce(ctx context.Context, r request) response {
-	var body io.Reader = strings.NewReader(r.body)
+	sender := client
 	if r.chunked {
-		body = io.MultiReader(body)
+		sender.Transport = chunkedTransport{}
 	}
-	outgoing, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.Address+r.path, body)
-	if err != nil {
-		return response{body: err.Error()}
-	}
-	outgoing.Header = r.header
-	incoming, err := client.Do(outgoing)
-	if err != nil {
-		return response{body: err.Error()}
-	}
-	defer func() { _ = incoming.Body.Close() }()
-	content, err := io.ReadAll(incoming.Body)
-	got := response{status: incoming.StatusCode, header: incoming.Header, body: string(content)}
+	incoming := apiclient.Client{URL: "http://" + s.Address, Header: r.header, HTTP: &sender}.Post(ctx, r.path, "", r.body)
+	got, err := response{status: incoming.Status, header: incoming.Header, body: incoming.Body}, incoming.Err
 	if err == nil && got.header.Get("Content-Type") == "application/problem+json" {
-		err = json.Unmarshal(content, &got.problem)
+		err = json.Unmarshal([]byte(got.body), &got.problem)
 	}
 	if err != nil {
 		return response{body: err.Error()}

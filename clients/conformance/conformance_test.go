@@ -21,8 +21,9 @@ type scenario struct {
 }
 
 func listTargets() []*target {
-	proxy := []*target{{name: "proxy", runtime: "proxy"}}
-	return slices.Concat(proxy, listGoTargets(), listNodeTargets(), listJavaTargets(), listPythonTargets())
+	proxy := []*target{{name: "proxy", runtime: "proxy", short: true}}
+	targets := slices.Concat(proxy, listGoTargets(), listNodeTargets(), listJavaTargets(), listPythonTargets())
+	return slices.DeleteFunc(targets, func(s *target) bool { return testing.Short() && !s.short })
 }
 
 func TestConformance(t *testing.T) {
@@ -50,7 +51,7 @@ func TestConformance(t *testing.T) {
 				server := <-servers
 				sub.Cleanup(func() { servers <- server })
 				if server == nil {
-					server = pgtest.Server(t, pgtest.WithSetting("synchronous_standby_names", "absent"), pgtest.WithSetting("synchronous_commit", "local"))
+					server = startServer(t)
 				}
 				s.setUp(sub, server, func(runtime string) []string {
 					command, err := builds[runtime]()
@@ -67,12 +68,32 @@ func TestConformance(t *testing.T) {
 func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 	shared := listPlainScenarios(s, server)
 	if s.tutorial {
-		shared = listTutorialScenarios()
+		shared = listTutorialScenarios(s)
 	}
-	for _, scenario := range slices.Concat([]scenario{{"round trips", s.trips != nil, checkRoundTrips}}, s.own, shared) {
+	for _, scenario := range slices.Concat([]scenario{{"round trips", s.trips != nil, checkRoundTrips}, {"added cost", s.hasOneCommit(), checkAddedCost}}, s.own, shared) {
 		if scenario.applies && !slices.Contains(s.without, scenario.name) {
 			t.Run(scenario.name, func(t *testing.T) { scenario.run(t, s) })
 		}
+	}
+	t.Run("two instances", func(t *testing.T) { runWithPeer(t, s) })
+}
+
+// runWithPeer shares one more instance among its scenarios, because apps start slowly. It ends by killing s.
+func runWithPeer(t *testing.T, s *target) {
+	var peer *target
+	if s.hasOneCommit() {
+		peer = s.start(t, "POOL_SIZE=1")
+		t.Run("no guard pool", func(t *testing.T) { checkNoGuardPool(t, peer) })
+		runTransactionalScenarios(t, s, peer)
+	} else {
+		peer = s.start(t)
+	}
+	if s.tutorial {
+		t.Run("stall past the lease", func(t *testing.T) { checkStalledPurchase(t, peer, s) })
+		t.Run("hold", func(t *testing.T) { checkHold(t, peer, s) })
+		t.Run("kill -9", func(t *testing.T) { checkKilledPurchases(t, peer, s) })
+	} else {
+		t.Run("stall and kill", func(t *testing.T) { checkStallAndKill(t, peer, s) })
 	}
 }
 
@@ -95,7 +116,8 @@ func listPlainScenarios(s *target, server *pgtest.Instance) []scenario {
 		{"lease extension", true, checkExtension},
 		{"released keys", isPackage, checkReleasedKeys},
 		{"U+0000 in a header", isPackage, checkZeroInHeader},
-		{"transaction", s.hasTransactions(), checkTransaction},
+		{"transaction", s.hasTransactions(), func(t *testing.T, s *target) { checkTransactionAt(t, s, "/orders") }},
+		{"durable claim", s.hasOneCommit(), checkDurableClaim},
 		{"once", isPackage, checkOnce},
 		{"claim in an open transaction", isPackage, checkOpenClaim},
 		{"locked table", true, checkLockedTable},
@@ -103,9 +125,10 @@ func listPlainScenarios(s *target, server *pgtest.Instance) []scenario {
 		{"permanent error", true, checkPermanentError},
 		{"cancelled standby wait", true, checkStandby},
 		{"lost commits", true, checkLostCommits},
-		{"stall and kill", true, checkStallAndKill},
 		{"database restart", true, func(t *testing.T, s *target) { checkRestart(t, s, server) }},
 	}
 }
+
+func (s *target) hasOneCommit() bool { return s.oneCommit && s.hasTransactions() }
 
 func (s *target) hasTransactions() bool { return !s.isProxy() && !s.legacy }

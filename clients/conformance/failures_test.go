@@ -15,11 +15,12 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// sendFifty counts the summaries of fifty parallel copies of a request.
-func sendFifty(t *testing.T, s *target, r request) map[string]int {
+// sendFifty counts the summaries of fifty parallel copies of a request, spread over s and its peers.
+func sendFifty(t *testing.T, s *target, r request, peers ...*target) map[string]int {
+	instances := append(peers, s)
 	results, counts := make(chan response), map[string]int{}
-	for range 50 {
-		go func() { results <- s.send(t.Context(), r) }()
+	for i := range 50 {
+		go func() { results <- instances[i%len(instances)].send(t.Context(), r) }()
 	}
 	for range 50 {
 		counts[(<-results).summary()]++
@@ -33,13 +34,13 @@ func checkParallel(t *testing.T, s *target) {
 	require.Len(t, s.psp.charges(r.id), 1)
 }
 
-func checkTransaction(t *testing.T, s *target) {
-	r := newRequest("/orders")
+func checkTransactionAt(t *testing.T, s *target, path string) {
+	r := newRequest(path)
 	require.Equal(t, map[string]int{"201": 1, "201 replay": 49}, sendFifty(t, s, r))
 	require.Equal(t, 1, s.countOrders(t, r.id))
 
 	for _, sql := range []string{`"sql":"COMMIT"`, `"sql":"ROLLBACK"`} { // by the handler itself
-		r = newRequest("/orders", sql)
+		r = newRequest(path, sql)
 		s.send(t.Context(), r).expect(t, "500", "500 internal_error")
 		require.Zero(t, s.countOrders(t, r.id)+s.countKeys(t, r.id), sql)
 	}
@@ -49,7 +50,7 @@ func checkTransaction(t *testing.T, s *target) {
 		statuses = append(statuses, 202) // from the app's error handler
 	}
 	for _, status := range statuses {
-		r = newRequest("/orders")
+		r = newRequest(path)
 		s.psp.respondWith(r.id, status)
 		s.expect(t, r, strconv.Itoa(status))
 		require.Zero(t, s.countOrders(t, r.id)+s.countKeys(t, r.id), "a rollback leaves nothing for an operator")
@@ -57,12 +58,12 @@ func checkTransaction(t *testing.T, s *target) {
 		require.Equal(t, 1, s.countOrders(t, r.id))
 	}
 
-	r = newRequest("/orders")
+	r = newRequest(path)
 	s.psp.respondWith(r.id, 402)
 	s.expect(t, r, "402", "402 replay")
 	require.Zero(t, s.countOrders(t, r.id))
 
-	r = newRequest("/orders").withBody(`{"order_id":"invalid"}`) // its commit fails
+	r = newRequest(path).withBody(`{"order_id":"invalid"}`) // its commit fails
 	got := s.expect(t, r, "500 internal_error")
 	checkProblem(t, s, got)
 	require.Empty(t, got.header.Get("Location"))
@@ -118,13 +119,24 @@ func checkOpenClaim(t *testing.T, s *target) {
 	s.expect(t, r, "201")
 }
 
+// listClaimPaths returns a route for each way in which the app claims a key.
+func (s *target) listClaimPaths() []string {
+	if s.hasTransactions() {
+		return []string{"/charges", "/orders"}
+	}
+	return []string{"/charges"}
+}
+
 func checkLockedTable(t *testing.T, s *target) {
-	r := newRequest("/charges")
-	unlock := s.lock(t, "LOCK guard.idempotency_keys")
-	checkProblem(t, s, s.sendOnce(t.Context(), r).expect(t, "503 database_unavailable"))
-	unlock()
-	s.expect(t, r, "201")
-	require.Len(t, s.psp.charges(r.id), 1)
+	for _, path := range s.listClaimPaths() {
+		r := newRequest(path)
+		unlock := s.lock(t, "LOCK guard.idempotency_keys")
+		got := s.sendOnce(t.Context(), r)
+		checkProblem(t, s, got.expect(t, "503 database_unavailable"))
+		unlock()
+		s.expect(t, r, "201")
+		require.Len(t, s.psp.charges(r.id), 1)
+	}
 }
 
 // checkLateClaim lets a claim commit after its request has timed out.
@@ -139,27 +151,16 @@ func checkLateClaim(t *testing.T, s *target) {
 func checkPermanentError(t *testing.T, s *target) {
 	var functions string
 	require.NoError(t, s.admin.QueryRow(t.Context(), `SELECT string_agg(oid::regprocedure::text, ', ') FROM pg_proc
-		WHERE proname IN ('claim', 'begin_request', 'open_request')`).Scan(&functions))
+		WHERE proname IN ('claim', 'begin_request', 'open_request', 'enter_request')`).Scan(&functions))
 	_, err := s.admin.Exec(t.Context(), "REVOKE EXECUTE ON FUNCTION "+functions+" FROM payonce_app")
 	require.NoError(t, err)
 	defer func() {
 		_, err := s.admin.Exec(t.Context(), "GRANT EXECUTE ON FUNCTION "+functions+" TO payonce_app")
 		require.NoError(t, err)
 	}()
-	checkProblem(t, s, s.expect(t, newRequest("/charges"), "500 internal_error"))
-}
-
-// cancelStandbyWait makes the next INSERT or UPDATE of a key commit without the standby.
-func cancelStandbyWait(t *testing.T, s *target, key, operation string, send func() response) response {
-	s.exec(t, "INSERT INTO standby_waits VALUES ($1, $2)", key, operation)
-	result := make(chan response, 1)
-	go func() { result <- send() }()
-	await(t, "the commit waits for the standby", func() bool {
-		responded := len(result) > 0
-		return s.count(t, "(SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep') AS c") > 0 || responded
-	})
-	s.exec(t, "DELETE FROM standby_waits")
-	return <-result
+	for _, path := range s.listClaimPaths() {
+		checkProblem(t, s, s.expect(t, newRequest(path), "500 internal_error"))
+	}
 }
 
 func checkStandby(t *testing.T, s *target) {
@@ -175,8 +176,7 @@ func checkStandby(t *testing.T, s *target) {
 	s.expect(t, r, "201 replay")
 }
 
-func checkStallAndKill(t *testing.T, s *target) {
-	victim := s.start(t)
+func checkStallAndKill(t *testing.T, s, victim *target) {
 	// stall freezes the victim past its lease while another instance gets the retry.
 	stall := func(r request, retry string) response {
 		finish := victim.sendPaused(t.Context(), t, r)
@@ -195,39 +195,53 @@ func checkStallAndKill(t *testing.T, s *target) {
 		require.Equal(t, 1, s.countOrders(t, r.id))
 	}
 
-	var orders []request
-	var resumes []func()
-	if s.hasTransactions() {
-		stalled, committed, working := newRequest("/orders"), newRequest("/orders"), newRequest("/orders")
-		stall(stalled, "201").expect(t, "201 replay")
-		victim.expect(t, committed, "201")
-		victim.sendPaused(t.Context(), t, working)
-		orders = append(orders, stalled, committed, working)
-	}
 	plain, recovering := newRequest("/charges"), newRequest("/recovering")
 	victim.sendPaused(t.Context(), t, plain)
 	victim.sendPaused(t.Context(), t, recovering)
-	if s.hasTransactions() {
-		for _, step := range []string{"write", "store", "commit", "claim"} {
-			r := newRequest("/orders")
-			orders = append(orders, r)
-			resumes = append(resumes, s.pauseStep(t, step, r.id, func() { go victim.send(t.Context(), r) }))
-		}
-	}
-	victim.Kill()
-	for _, resume := range resumes {
-		resume()
-	}
-	await(t, "the victim's statements have ended", func() bool { return s.count(t, "pg_locks WHERE locktype = 'advisory'") == 0 })
-	for _, r := range orders {
-		s.expireLease(t, r.id)
-		s.send(t.Context(), r).expect(t, "201", "201 replay")
+	if s.hasOneCommit() {
+		r = newRequest("/orders/durable")
+		stall(r, "201").expect(t, "201 replay")
 		require.Equal(t, 1, s.countOrders(t, r.id))
+		checkKilledOrders(t, s, victim)
+	} else {
+		victim.Kill()
 	}
 	for summary, r := range map[string]request{"409 outcome_unknown": plain, "201": recovering} {
 		s.expireLease(t, r.id)
 		s.expect(t, r, summary)
 		require.Len(t, s.psp.charges(r.id), 1)
+	}
+}
+
+// checkKilledOrders kills the victim while it has a request at each step of both transactional routes.
+func checkKilledOrders(t *testing.T, s, victim *target) {
+	committed, working, durable := newRequest("/orders"), s.newOrder(t, ""), newRequest("/orders/durable")
+	victim.expect(t, committed, "201")
+	victim.sendPaused(t.Context(), t, working.request)
+	victim.sendPaused(t.Context(), t, durable)
+	orders := []request{committed, durable}
+	var resumes []func()
+	for _, step := range []string{"write", "store", "commit", "claim"} {
+		for _, path := range []string{working.path, durable.path} {
+			if r := newRequest(path); step != "claim" || path == durable.path {
+				orders = append(orders, r)
+				resumes = append(resumes, s.pauseStep(t, step, r.id, func() { go victim.send(t.Context(), r) }))
+			}
+		}
+	}
+	killed := time.Now()
+	victim.Kill()
+	for _, resume := range resumes {
+		resume()
+	}
+	s.retryAfterKill(t, working, killed)
+	require.Equal(t, 1, s.countKeys(t, durable.id), "a durable claim outlives its process")
+	for _, r := range orders {
+		if r.path == durable.path {
+			s.expireLease(t, r.id)
+		}
+		s.sendWhile(t.Context(), r).expect(t, "201", "201 replay")
+		require.Equal(t, 1, s.countOrders(t, r.id))
 	}
 }
 

@@ -17,161 +17,166 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
-// traffic counts what an app sends to the database. A round trip starts with each message
-// that follows a response, so pipelined statements count once.
-type traffic struct{ trips, parses, namedParses int }
+// traffic counts what an app sends to the database. A round trip starts with each message that follows a response,
+// so pipelined statements count once. A statement outside a transaction counts as a commit.
+type traffic struct{ trips, commits, parses, namedParses int }
 
-// relay forwards the PostgreSQL protocol and counts the traffic of all its connections.
-type relay struct {
-	mu   sync.Mutex
-	seen traffic
+// databaseRelay follows the PostgreSQL protocol on all connections of one process.
+// See https://www.postgresql.org/docs/current/protocol-message-formats.html.
+type databaseRelay struct {
+	// beforeTrip runs before each round trip is forwarded.
+	beforeTrip atomic.Pointer[func()]
+	// losesCommit cuts the connection that next reports a COMMIT, before the app hears of it.
+	losesCommit atomic.Bool
+
+	mu       sync.Mutex
+	seen     traffic
+	sessions map[*session]io.Closer
 }
 
-// startRelay returns the URL of a relay to the database, or to a PgBouncer in front of it.
-// The URL has a TCP port, which the JDBC driver needs.
-func startRelay(t *testing.T, databaseURL string, pooled bool) (*relay, string) {
+// session is the state of one connection, under the relay's mutex.
+type session struct{ responded, uncommitted, inTransaction bool }
+
+// findUpstream returns the address of the database, or of a new PgBouncer in front of it.
+func findUpstream(t *testing.T, databaseURL string, pooled bool) string {
 	config, err := pgx.ParseConfig(databaseURL)
 	require.NoError(t, err)
 	if pooled {
 		pgtest.PgBouncer(t, config, "server_round_robin = 1\nserver_login_retry = 0.2\nignore_startup_parameters = extra_float_digits\n")
 	}
-	network, address := pgconn.NetworkAddress(config.Host, config.Port)
-	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	_, address := pgconn.NetworkAddress(config.Host, config.Port)
+	return address
+}
+
+// startRelay returns a relay to upstream, and databaseURL with the relay's address.
+func startRelay(t *testing.T, databaseURL, upstream string) (*databaseRelay, string) {
+	r := &databaseRelay{sessions: map[*session]io.Closer{}}
+	listener, err := relay.Intercept(t.Context(), func() (requests, responses relay.Copier) {
+		c := &session{}
+		return func(to io.Writer, from io.Reader) (int64, error) { return 0, r.copyRequests(c, to, from.(net.Conn)) },
+			func(to io.Writer, from io.Reader) (int64, error) { return 0, r.copyResponses(c, to, from) }
+	}, upstream)
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = listener.Close() })
-	r := &relay{}
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			server, err := (&net.Dialer{}).DialContext(t.Context(), network, address)
-			if err != nil {
-				_ = client.Close()
-				continue
-			}
-			go r.forward(client, server)
-		}
-	}()
+	t.Cleanup(listener.Close)
 	relayed, err := url.Parse(databaseURL)
 	require.NoError(t, err)
-	relayed.Host, relayed.RawQuery = listener.Addr().String(), "sslmode=disable"
+	relayed.Host, relayed.RawQuery = listener.Address(), "sslmode=disable"
 	return r, relayed.String()
 }
 
-func (r *relay) forward(client, server net.Conn) {
-	disconnect := func() { _, _ = client.Close(), server.Close() }
-	defer disconnect()
-	var responded atomic.Bool
-	go func() {
-		defer disconnect()
-		for buffer := make([]byte, 32<<10); ; {
-			n, err := server.Read(buffer)
-			responded.Store(true)
-			if _, writeErr := client.Write(buffer[:n]); err != nil || writeErr != nil {
-				return
-			}
-		}
-	}()
-	messages, out := bufio.NewReader(client), bufio.NewWriter(server)
-	for {
-		kind, message, err := readMessage(messages)
-		if err != nil {
-			return
-		}
+func (r *databaseRelay) copyRequests(c *session, to io.Writer, from net.Conn) error {
+	r.mu.Lock()
+	r.sessions[c] = from
+	r.mu.Unlock()
+	defer func() {
 		r.mu.Lock()
-		if responded.Swap(false) {
-			r.seen.trips++
+		defer r.mu.Unlock()
+		delete(r.sessions, c)
+	}()
+	return copyMessages(to, bufio.NewReader(from), func(kind byte, body []byte) bool {
+		if hook := r.beforeTrip.Load(); r.countRequest(c, kind, body) && hook != nil {
+			(*hook)()
 		}
-		if kind == 'P' {
-			r.seen.parses++
-			if message[5] != 0 {
-				r.seen.namedParses++
-			}
-		}
-		r.mu.Unlock()
-		if _, err := out.Write(message); err != nil || messages.Buffered() == 0 && out.Flush() != nil {
-			return
-		}
-	}
+		return true
+	})
 }
 
-// readMessage reads one message of a client. Startup messages have no type: they begin
-// with their length, whose first byte is zero.
-func readMessage(from *bufio.Reader) (kind byte, message []byte, err error) {
-	head, err := from.Peek(5)
-	if err != nil {
-		return 0, nil, err
+func (r *databaseRelay) countRequest(c *session, kind byte, body []byte) (startsTrip bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	startsTrip, c.responded = c.responded && kind != 'X', false // Terminate has no response.
+	if startsTrip {
+		r.seen.trips++
 	}
-	kind, size := head[0], binary.BigEndian.Uint32(head[1:])+1
-	if kind == 0 {
-		size = binary.BigEndian.Uint32(head)
+	if kind == 'P' {
+		r.seen.parses++
+		if body[0] != 0 {
+			r.seen.namedParses++
+		}
 	}
-	message = make([]byte, size)
-	_, err = io.ReadFull(from, message)
-	return kind, message, err
+	return startsTrip
+}
+
+func (r *databaseRelay) copyResponses(c *session, to io.Writer, from io.Reader) error {
+	messages := bufio.NewReader(from)
+	if first, _ := messages.Peek(1); string(first) == "N" { // The server refuses TLS with a single byte.
+		if _, err := io.CopyN(to, messages, 1); err != nil {
+			return err
+		}
+	}
+	return copyMessages(to, messages, func(kind byte, body []byte) bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		c.responded = true
+		switch {
+		case kind == 'C' && string(body) == "COMMIT\x00":
+			r.seen.commits++
+			c.uncommitted = false
+			return !r.losesCommit.Swap(false)
+		case kind == 'C':
+			c.uncommitted = string(body) != "ROLLBACK\x00"
+		case kind == 'Z':
+			if c.inTransaction = body[0] != 'I'; c.uncommitted && !c.inTransaction {
+				r.seen.commits++
+			}
+			c.uncommitted = false
+		}
+		return true
+	})
+}
+
+// copyMessages forwards messages until the connection ends or allow returns false.
+func copyMessages(to io.Writer, from *bufio.Reader, allow func(kind byte, body []byte) bool) error {
+	for out := bufio.NewWriter(to); ; {
+		head, err := from.Peek(5)
+		if err != nil {
+			return err
+		}
+		kind, size := head[0], binary.BigEndian.Uint32(head[1:])+1
+		if kind == 0 { // A startup message has no type. It begins with its length, whose first byte is zero.
+			size = binary.BigEndian.Uint32(head)
+		}
+		message := make([]byte, size)
+		if _, err := io.ReadFull(from, message); err != nil {
+			return err
+		}
+		if !allow(kind, message[5:]) {
+			return net.ErrClosed
+		}
+		if _, err = out.Write(message); err == nil && from.Buffered() == 0 {
+			err = out.Flush()
+		}
+		if err != nil {
+			return err
+		}
+	}
 }
 
 // take returns the traffic since the last call.
-func (r *relay) take() (seen traffic) {
+func (r *databaseRelay) take() (seen traffic) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	seen, r.seen = r.seen, traffic{}
 	return seen
 }
 
-// tripBudget is the most round trips that a request may take.
-type tripBudget struct {
-	newKey, replay int
-	// transaction is what the one-transaction form adds to the handler's own transaction.
-	transaction int
-	// transactionParses is the Parse messages that it adds on a direct connection.
-	transactionParses int
+func (r *databaseRelay) countConnections() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.sessions)
 }
 
-// promisedTrips is the budget on a direct connection.
-var promisedTrips = &tripBudget{newKey: 2, replay: 1, transaction: 3}
-
-// measure returns the traffic of a request once five in a row have caused the same, acceptable
-// traffic. New connections, health checks and the first uses of a statement add to some requests.
-func (s *target) measure(t *testing.T, summary string, next func() request, accept func(traffic) bool) (last traffic) {
-	t.Helper()
-	for sent, streak := 0, 0; streak < 5; sent++ {
-		r := next()
-		require.Less(t, sent, 300, "%s (%s) causes %+v", r.path, summary, last)
-		s.send(t.Context(), r).expect(t, summary)
-		seen := s.relay.take()
-		if streak++; seen != last || seen.trips == 0 || !accept(seen) {
-			streak = 0
-		}
-		last = seen
-	}
-	return last
-}
-
-func checkRoundTrips(t *testing.T, s *target) {
-	create := func(path string) func() request { return func() request { return newRequest(path) } }
-	// Behind a pooler, the next statement may reach a server that has not seen a named one.
-	within := func(trips int) func(traffic) bool {
-		return func(seen traffic) bool {
-			return seen.trips <= trips && seen.namedParses == 0 && (seen.parses > 0) == s.pooled
+// cutTransactions closes the connections that are in a transaction, and returns their number.
+func (r *databaseRelay) cutTransactions() (cut int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for c, conn := range r.sessions {
+		if c.inTransaction && conn.Close() == nil {
+			cut++
 		}
 	}
-	first := s.measure(t, "204", create("/capture"), within(s.trips.newKey))
-	r := newRequest("/capture")
-	s.expect(t, r, "204")
-	replay := s.measure(t, "204 replay", func() request { return r }, within(s.trips.replay))
-
-	// The baseline is taken after a warm-up, so that it cannot make the budget larger.
-	for range 20 {
-		s.expect(t, newRequest("/own-transaction"), "204")
-	}
-	own := s.measure(t, "204", create("/own-transaction"), func(seen traffic) bool { return seen.namedParses == 0 || s.pooled })
-	joined := s.measure(t, "204", create("/one-transaction"), func(seen traffic) bool {
-		return seen.trips <= own.trips+s.trips.transaction && (s.pooled || seen.parses <= own.parses+s.trips.transactionParses)
-	})
-	t.Logf("new key %+v, replay %+v, own transaction %+v, one transaction %+v", first, replay, own, joined)
+	return cut
 }

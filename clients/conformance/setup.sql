@@ -1,6 +1,6 @@
 -- No unique key: only the guard prevents duplicates.
 CREATE TABLE orders (order_id text);
--- A row makes the commit of a key's INSERT or UPDATE wait for the absent standby.
+-- A row makes the commit of a key's claim (INSERT) or response (UPDATE) wait for the absent standby.
 CREATE TABLE standby_waits (key text, operation text);
 CREATE TABLE floor_keys (key text PRIMARY KEY, body bytea);
 
@@ -8,7 +8,7 @@ CREATE TABLE floor_keys (key text PRIMARY KEY, body bytea);
 CREATE TABLE users (id bigint PRIMARY KEY, token text UNIQUE, active boolean, balance bigint, last_seen timestamptz);
 CREATE TABLE purchases (id bigserial PRIMARY KEY, user_id bigint, order_id text);
 CREATE TABLE deliveries (id bigserial PRIMARY KEY, event_id text);
--- A row makes the commit of that order's purchase fail.
+-- A row makes the commit of that order fail.
 CREATE TABLE failing_commits (order_id text);
 
 GRANT SELECT, INSERT, UPDATE ON orders, floor_keys, users, purchases, deliveries TO payonce_test_app;
@@ -23,7 +23,9 @@ BEGIN
 END $$;
 CREATE TRIGGER claim BEFORE INSERT ON guard.idempotency_keys FOR EACH ROW EXECUTE FUNCTION pause('key');
 CREATE TRIGGER write BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION pause('order_id');
-CREATE TRIGGER store AFTER UPDATE OF completed_at ON guard.idempotency_keys FOR EACH ROW EXECUTE FUNCTION pause('key');
+CREATE TRIGGER write BEFORE INSERT ON purchases FOR EACH ROW EXECUTE FUNCTION pause('order_id');
+CREATE TRIGGER store AFTER INSERT OR UPDATE OF completed_at ON guard.idempotency_keys
+    FOR EACH ROW WHEN (NEW.completed_at IS NOT NULL) EXECUTE FUNCTION pause('key');
 CREATE CONSTRAINT TRIGGER commit AFTER INSERT ON orders INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION pause('order_id');
 CREATE CONSTRAINT TRIGGER commit AFTER INSERT ON purchases INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION pause('order_id');
 
@@ -34,6 +36,7 @@ BEGIN
     END IF;
     RETURN NEW;
 END $$;
+CREATE CONSTRAINT TRIGGER fail_commit AFTER INSERT ON orders INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION fail_commit();
 CREATE CONSTRAINT TRIGGER fail_commit AFTER INSERT ON purchases INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION fail_commit();
 
 CREATE FUNCTION reject() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE check_violation; END $$;
@@ -42,7 +45,7 @@ CREATE CONSTRAINT TRIGGER reject AFTER INSERT ON orders INITIALLY DEFERRED
 
 CREATE FUNCTION wait_for_standby() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-    DELETE FROM public.standby_waits WHERE key = NEW.key AND operation = TG_OP;
+    DELETE FROM public.standby_waits WHERE key = NEW.key AND operation = CASE WHEN NEW.completed_at IS NULL THEN TG_OP ELSE 'UPDATE' END;
     IF FOUND THEN
         SET LOCAL synchronous_commit = on;
     END IF;

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,6 +43,12 @@ type target struct {
 	pooled bool
 	// tutorial marks an app of frameworks/, which has other routes and scenarios than those of apps/.
 	tutorial bool
+	// oneCommit marks a package that claims keys inside the application's transaction.
+	oneCommit bool
+	// short marks the targets that also run with -short.
+	short bool
+	// environments repeats the transactional scenarios in other deployments. One target of each app has it.
+	environments bool
 	// masksErrors means that the app's error handler responds 202 when the provider does.
 	masksErrors bool
 	// trips switches on the scenario that counts the app's messages to the database.
@@ -52,12 +59,16 @@ type target struct {
 
 	*clientapps.App
 	psp     *provider
-	relay   *relay
+	relay   *databaseRelay
 	db      *pgtest.DB
 	admin   *pgxpool.Pool
 	schema  string
 	command []string
 	log     *os.File
+	// upstream is the address to which the relay of a new instance forwards.
+	upstream string
+	// released marks an instance that runs the released package.
+	released bool
 }
 
 func (s *target) isProxy() bool { return s.runtime == "proxy" }
@@ -95,49 +106,69 @@ func createLog(t *testing.T) *os.File {
 }
 
 func (s *target) setUp(t *testing.T, server *pgtest.Instance, build func(runtime string) []string) {
-	s.db, s.schema, s.log = server.Empty(t), "guard", createLog(t)
-	var err error
-	s.admin, err = pgxpool.New(t.Context(), s.db.URL)
+	s.install(t, server.Empty(t))
+	s.launch(t, build)
+}
+
+// install creates the guard and the apps' tables in an empty database.
+func (s *target) install(t *testing.T, db *pgtest.DB) {
+	s.db, s.schema, s.log = db, "guard", createLog(t)
+	config, err := pgxpool.ParseConfig(db.URL)
+	require.NoError(t, err)
+	// The test's own statements are exempt from configure.
+	config.ConnConfig.RuntimeParams["default_transaction_isolation"] = "read committed"
+	config.ConnConfig.RuntimeParams["synchronous_commit"] = "local"
+	s.admin, err = pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(s.admin.Close)
-	databaseURL := s.db.AppURL
 	if s.pooled {
 		s.schema = "payonce_guard"
-		s.exec(t, "ALTER ROLE payonce_test_app IN DATABASE "+s.admin.Config().ConnConfig.Database+" SET default_transaction_isolation = 'repeatable read'")
-	}
-	if s.pooled || s.trips != nil {
-		s.relay, databaseURL = startRelay(t, databaseURL, s.pooled)
+		s.configure(t, "default_transaction_isolation", "repeatable read")
 	}
 	var script strings.Builder
 	require.NoError(t, guardsql.Print(&script, guardsql.Options{Schema: s.schema}))
 	_, err = s.admin.Exec(t.Context(), script.String())
 	require.NoError(t, err)
 	s.exec(t, readFile(t, "setup.sql"))
+}
 
+// launch starts the provider and the first instance.
+func (s *target) launch(t *testing.T, build func(runtime string) []string) {
 	s.psp = &provider{calls: map[string][]string{}}
 	psp := httptest.NewServer(s.psp)
 	t.Cleanup(psp.Close)
-	s.env = append(s.env, "DATABASE_URL="+databaseURL, "SCHEMA="+s.schema, "PROVIDER="+psp.Listener.Addr().String())
+	s.env = append(s.env, "SCHEMA="+s.schema, "PROVIDER="+psp.Listener.Addr().String())
 	if s.legacy {
 		s.env = append(s.env, "LEGACY=1")
 	}
 	s.command = build(s.runtime)
 	if s.isProxy() {
-		upstream := &target{command: build("go"), env: append(s.env, "UPSTREAM=1"), log: s.log}
+		upstream := &target{command: build("go"), env: append(s.env, "UPSTREAM=1", "DATABASE_URL="+s.db.AppURL), log: s.log}
 		routes := filepath.Join(t.TempDir(), "routes.yaml")
 		require.NoError(t, os.WriteFile(routes, []byte(proxyRoutes), 0o600))
-		s.command = append(s.command, "--upstream", "http://"+upstream.start(t).Address, "--routes", routes, "--database-url", databaseURL)
+		s.command = append(s.command, "--upstream", "http://"+upstream.start(t).Address, "--routes", routes, "--database-url", s.db.AppURL)
+	} else {
+		s.upstream = findUpstream(t, s.db.AppURL, s.pooled)
 	}
-	s.App = s.start(t).App
+	if s.hasOneCommit() && !s.tutorial {
+		s.env = append(s.env, "POOL_SIZE=12") // checkStallAndKill keeps many transactions open.
+	}
+	*s = *s.start(t)
 }
 
-// start returns another instance on the same database.
-func (s *target) start(t *testing.T) *target {
-	app, err := clientapps.Start(t.Context(), s.command, s.log, s.env...)
-	require.NoError(t, err)
-	t.Cleanup(app.Kill)
+// start returns another instance on the same database, with its own relay and with more environment variables.
+func (s *target) start(t *testing.T, env ...string) *target {
 	instance := *s
-	instance.App = app
+	instance.env = slices.Concat(s.env, env)
+	if s.upstream != "" {
+		var databaseURL string
+		instance.relay, databaseURL = startRelay(t, s.db.AppURL, s.upstream)
+		instance.env = append(instance.env, "DATABASE_URL="+databaseURL)
+	}
+	var err error
+	instance.App, err = clientapps.Start(t.Context(), s.command, s.log, instance.env...)
+	require.NoError(t, err)
+	t.Cleanup(instance.Kill)
 	return &instance
 }
 

@@ -8,23 +8,23 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
-func listTutorialScenarios() []scenario {
+func listTutorialScenarios(s *target) []scenario {
 	return []scenario{
 		{"purchase", true, checkPurchase},
 		{"one connection", true, checkOneConnection},
 		{"200 keys", true, checkBurst},
-		{"50 with one key", true, checkDuplicates},
+		{"50 with one key", !s.oneCommit, checkDuplicates},
 		{"errors", true, checkErrors},
-		{"failed commit", true, checkFailedCommit},
-		{"commit then exception", true, checkCommitThenException},
+		{"failed commit", !s.oneCommit, checkFailedCommit},
+		{"commit then exception", !s.oneCommit, checkCommitThenException},
 		{"authorization", true, checkAuthorization},
 		{"enveloped", true, checkEnveloped},
 		{"once", true, checkWebhooks},
-		{"stall and kill", true, checkTutorialStallAndKill},
 	}
 }
 
@@ -222,14 +222,6 @@ func checkWebhooks(t *testing.T, s *target) {
 	require.Equal(t, 1, s.count(t, "deliveries WHERE event_id = $1", r.id))
 }
 
-// checkTutorialStallAndKill shares one more instance among its parts, because apps start slowly.
-func checkTutorialStallAndKill(t *testing.T, s *target) {
-	victim := s.start(t)
-	t.Run("stall past the lease", func(t *testing.T) { checkStalledPurchase(t, s, victim) })
-	t.Run("hold", func(t *testing.T) { checkHold(t, s, victim) })
-	t.Run("kill -9", func(t *testing.T) { checkKilledPurchases(t, s, victim) })
-}
-
 // freeze stops an instance until thaw, or until the test ends.
 func (s *target) freeze(t *testing.T) (thaw func()) {
 	require.NoError(t, s.Process.Signal(syscall.SIGSTOP))
@@ -282,18 +274,18 @@ func checkKilledPurchases(t *testing.T, s, victim *target) {
 		ending = append(ending, p)
 		resumes = append(resumes, s.pauseStep(t, step, p.id, func() { go victim.send(t.Context(), p.request) }))
 	}
+	killed := time.Now()
 	victim.Kill()
 	for _, resume := range resumes {
 		resume()
 	}
-	await(t, "the victim's statements have ended", func() bool { return s.count(t, "pg_locks WHERE locktype = 'advisory'") == 0 })
+	if !s.oneCommit {
+		s.expireLease(t, working.id)
+		ending = nil
+	}
+	s.retryAfterKill(t, working, killed)
 	s.expectPurchased(t, done, s.expect(t, done.request, "201 replay"))
-	s.expireLease(t, working.id)
-	s.expectPurchased(t, working, s.expect(t, working.request, "201"))
 	for _, p := range ending {
-		s.expireLease(t, p.id)
-		// The key is in doubt only if the handler's own commit came before the kill.
-		s.send(t.Context(), p.request).expect(t, "201", "201 replay", "409 outcome_unknown")
-		require.Equal(t, 1, s.countPurchases(t, p))
+		s.expectPurchased(t, p, s.sendWhile(t.Context(), p.request).expect(t, "201", "201 replay"))
 	}
 }

@@ -1,0 +1,92 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// tripBudget is the most round trips that a request may take.
+type tripBudget struct {
+	newKey, replay int
+	// transaction is what the one-transaction form adds to the handler's own transaction.
+	transaction int
+	// transactionParses is the Parse messages that it adds on a direct connection.
+	transactionParses int
+}
+
+// promisedTrips is the budget on a direct connection.
+var promisedTrips = &tripBudget{newKey: 2, replay: 1, transaction: 3}
+
+// measure returns the traffic of a request once five in a row have caused the same, acceptable
+// traffic. New connections, health checks and the first uses of a statement add to some requests.
+func (s *target) measure(t *testing.T, summary string, next func() request, accept func(traffic) bool) (last traffic) {
+	t.Helper()
+	for sent, streak := 0, 0; streak < 5; sent++ {
+		r := next()
+		require.Less(t, sent, 300, "%s (%s) causes %+v", r.path, summary, last)
+		s.send(t.Context(), r).expect(t, summary)
+		seen := s.relay.take()
+		if streak++; seen != last || seen.trips == 0 || !accept(seen) {
+			streak = 0
+		}
+		last = seen
+	}
+	return last
+}
+
+func checkRoundTrips(t *testing.T, s *target) {
+	create := func(path string) func() request { return func() request { return newRequest(path) } }
+	// Behind a pooler, the next statement may reach a server that has not seen a named one.
+	within := func(trips int) func(traffic) bool {
+		return func(seen traffic) bool {
+			return seen.trips <= trips && seen.namedParses == 0 && (seen.parses > 0) == s.pooled
+		}
+	}
+	first := s.measure(t, "204", create("/capture"), within(s.trips.newKey))
+	r := newRequest("/capture")
+	s.expect(t, r, "204")
+	replay := s.measure(t, "204 replay", func() request { return r }, within(s.trips.replay))
+
+	// The baseline is taken after a warm-up, so that it cannot make the budget larger.
+	for range 20 {
+		s.expect(t, newRequest("/own-transaction"), "204")
+	}
+	own := s.measure(t, "204", create("/own-transaction"), func(seen traffic) bool { return seen.namedParses == 0 || s.pooled })
+	joined := s.measure(t, "204", create("/one-transaction"), func(seen traffic) bool {
+		return seen.trips <= own.trips+s.trips.transaction && (s.pooled || seen.parses <= own.parses+s.trips.transactionParses)
+	})
+	t.Logf("new key %+v, replay %+v, own transaction %+v, one transaction %+v", first, replay, own, joined)
+}
+
+// checkAddedCost compares a transactional route with its unguarded twin.
+func checkAddedCost(t *testing.T, s *target) {
+	unguarded, guarded, summary := "/own-transaction", "/one-transaction", "204"
+	if s.tutorial {
+		unguarded, guarded, summary = "/purchases/unguarded", "/purchases", "201"
+	}
+	create := func(path string) func() request {
+		return func() request { return s.newOrder(t, "").withPath(path) }
+	}
+	// The baseline is taken after a warm-up, so that it cannot make the budget larger.
+	for range 10 {
+		s.expect(t, create(unguarded)(), summary)
+	}
+	own := s.measure(t, summary, create(unguarded), func(seen traffic) bool { return seen.commits > 0 })
+	t.Logf("unguarded %+v", own)
+	t.Logf("guarded %+v", s.measure(t, summary, create(guarded), func(seen traffic) bool {
+		return seen.commits <= own.commits && seen.trips <= own.trips+2
+	}))
+}
+
+// checkNoGuardPool needs a new instance whose application has a pool of one connection.
+func checkNoGuardPool(t *testing.T, s *target) {
+	s.expect(t, s.newOrder(t, "").request, "201", "201 replay")
+	p := s.newOrder(t, "")
+	finish := s.sendPaused(t.Context(), t, p.request)
+	connections := s.relay.countConnections()
+	s.expectOrdered(t, p, finish().expect(t, "201"))
+	require.Equal(t, 1, connections, "the process has only the connection of the request's transaction")
+}

@@ -1,0 +1,254 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"maps"
+	"net/http"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// runTransactionalScenarios tests the transactional route of a plain or tutorial app.
+// The instance s gets each first attempt, and peer gets its duplicates.
+func runTransactionalScenarios(t *testing.T, s, peer *target) {
+	for _, c := range []struct {
+		name    string
+		applies bool
+		run     func(t *testing.T, s, peer *target)
+	}{
+		{"50 duplicates", true, checkFiftyDuplicates},
+		{"key in flight", true, checkKeyInFlight},
+		{"duplicates during a decline", true, checkDuplicatesDuringDecline},
+		// The released plain apps have no transactional route with a short lease.
+		{"frozen holder", s.tutorial || !peer.released, checkFrozenHolder},
+		{"early commit", true, checkEarlyCommit},
+		{"failed commit", true, checkRejectedCommit},
+		{"lost connection", !s.released, checkLostConnection},
+		{"unconfirmed commit", !s.released, checkUnconfirmedCommit},
+	} {
+		if c.applies {
+			t.Run(c.name, func(t *testing.T) { c.run(t, s, peer) })
+		}
+	}
+}
+
+// newOrder makes a request for the app's transactional route. Only tutorial apps use then.
+func (s *target) newOrder(t *testing.T, then string) purchase {
+	if s.tutorial {
+		return s.newPurchase(t, "/purchases", then)
+	}
+	return purchase{request: newRequest("/orders")}
+}
+
+func (s *target) countRows(t *testing.T, p purchase) int {
+	t.Helper()
+	if s.tutorial {
+		return s.countPurchases(t, p)
+	}
+	return s.countOrders(t, p.id)
+}
+
+// expectOrdered checks that a response names the order's only row.
+func (s *target) expectOrdered(t *testing.T, p purchase, got response) {
+	t.Helper()
+	if s.tutorial {
+		s.expectPurchased(t, p, got)
+		return
+	}
+	require.Contains(t, got.body, p.id)
+	require.Equal(t, 1, s.countOrders(t, p.id))
+}
+
+// awaitUnlocked waits until PostgreSQL has ended the transactions of closed connections.
+func (s *target) awaitUnlocked(t *testing.T) {
+	t.Helper()
+	await(t, "no key is locked", func() bool {
+		return s.count(t, "pg_locks JOIN pg_database AS d ON d.oid = database WHERE locktype = 'advisory' AND datname = current_database()") == 0
+	})
+}
+
+func checkFiftyDuplicates(t *testing.T, s, peer *target) {
+	p := s.newOrder(t, "")
+	require.Equal(t, map[string]int{"201": 1, "201 replay": 49}, sendFifty(t, s, p.request, peer))
+	require.Equal(t, 1, s.countRows(t, p))
+	require.Len(t, s.psp.charges(p.id), 1)
+	s.awaitUnlocked(t)
+}
+
+func checkKeyInFlight(t *testing.T, s, peer *target) {
+	p := s.newOrder(t, "")
+	other := p.withBody(`{"order_id":"other"}`)
+	finish := s.sendPaused(t.Context(), t, p.request)
+	require.Equal(t, s.released, s.countKeys(t, p.id) == 1, "only the released package commits its claim")
+	peer.sendWhile(t.Context(), p.request).expect(t, "409 key_in_progress")
+	peer.sendWhile(t.Context(), other).expect(t, "422 key_reused")
+	first := finish().expect(t, "201")
+	require.Equal(t, first.body, peer.expect(t, p.request, "201 replay").body)
+	peer.expect(t, other, "422 key_reused")
+	s.expectOrdered(t, p, first)
+	require.Len(t, s.psp.charges(p.id), 1)
+}
+
+// checkDuplicatesDuringDecline sends a duplicate before each round trip that follows the handler's failure.
+func checkDuplicatesDuringDecline(t *testing.T, s, peer *target) {
+	p := s.newOrder(t, "decline")
+	var mu sync.Mutex
+	counts := map[string]int{}
+	sendDuplicate := func() {
+		mu.Lock()
+		defer mu.Unlock()
+		counts[peer.sendWhile(t.Context(), p.request).summary()]++
+	}
+	s.psp.next.Store(p.id, func() int {
+		s.relay.beforeTrip.Store(&sendDuplicate)
+		if s.tutorial {
+			return http.StatusCreated
+		}
+		return http.StatusPaymentRequired
+	})
+	got := s.send(t.Context(), p.request)
+	s.relay.beforeTrip.Store(nil)
+	mu.Lock()
+	duplicates := maps.Clone(counts)
+	mu.Unlock()
+	require.Len(t, s.psp.charges(p.id), 1, "the duplicates got %v", duplicates)
+	require.Positive(t, duplicates["409 key_in_progress"], duplicates)
+	require.Equal(t, got.expect(t, "402").body, peer.expect(t, p.request, "402 replay").body)
+	require.Zero(t, s.countRows(t, p))
+	s.awaitUnlocked(t)
+}
+
+func checkFrozenHolder(t *testing.T, s, peer *target) {
+	const shortLease = time.Second
+	p := s.newOrder(t, "")
+	if !s.released {
+		p.path += "/short-lease"
+	}
+	first, retried := make(chan response, 1), make(chan response, 1)
+	resume := s.pauseStep(t, "write", p.id, func() { go func() { first <- s.send(t.Context(), p.request) }() })
+	thaw := s.freeze(t)
+	resume()
+	if s.released {
+		s.expireLease(t, p.id)
+	} else {
+		time.Sleep(2 * shortLease)
+	}
+	go func() { retried <- peer.sendWhile(t.Context(), p.request) }()
+	await(t, "the retry ends, or waits for a user's row that the frozen handler has locked", func() bool {
+		return len(retried) > 0 || s.count(t,
+			"pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid' AND query ILIKE '%users%'") > 0
+	})
+	winner, loser := retried, first
+	if len(retried) == 0 {
+		winner, loser = first, retried
+	}
+	thaw()
+	won, lost := <-winner, <-loser
+	s.expectOrdered(t, p, won.expect(t, "201"))
+	if lost.status < http.StatusInternalServerError { // The handler's own statements may fail with a serialization error.
+		require.Equal(t, won.body, lost.expect(t, "201 replay").body)
+	}
+	s.expectOrdered(t, p, s.expect(t, p.request, "201 replay"))
+}
+
+// A handler's commit is refused or nested, and rolls back with the request. Or it is real, and is never repeated.
+func checkEarlyCommit(t *testing.T, s, peer *target) {
+	p := s.newOrder(t, "commit_throw")
+	if !s.tutorial {
+		p.request = newRequest("/orders", `"sql":"COMMIT"`)
+		s.psp.respondWith(p.id, http.StatusInternalServerError)
+	}
+	s.expect(t, p.request, "500")
+	committed := s.countRows(t, p)
+	s.expect(t, p.request, map[int]string{0: "500", 1: "409 outcome_unknown"}[committed])
+	require.Equal(t, committed, s.countRows(t, p))
+	if committed == 1 {
+		peer.expect(t, p.request, "409 outcome_unknown")
+		require.Equal(t, 1, s.countRows(t, p))
+	}
+}
+
+func checkRejectedCommit(t *testing.T, s, peer *target) {
+	p := s.newOrder(t, "")
+	s.exec(t, "INSERT INTO failing_commits VALUES ($1)", p.id)
+	got := s.sendPaused(t.Context(), t, p.request)()
+	require.GreaterOrEqual(t, got.status, http.StatusInternalServerError, got.body)
+	require.Zero(t, s.countRows(t, p))
+	s.exec(t, "DELETE FROM failing_commits")
+	s.expectOrdered(t, p, peer.sendWhile(t.Context(), p.request).expect(t, "201"))
+	s.expectOrdered(t, p, s.expect(t, p.request, "201 replay"))
+}
+
+func checkLostConnection(t *testing.T, s, peer *target) {
+	t.Run("before COMMIT", func(t *testing.T) {
+		p := s.newOrder(t, "")
+		finish := s.sendPaused(t.Context(), t, p.request)
+		require.Positive(t, s.relay.cutTransactions())
+		s.awaitUnlocked(t)
+		got := finish()
+		require.GreaterOrEqual(t, got.status, http.StatusInternalServerError, got.body)
+		require.Zero(t, s.countRows(t, p))
+		s.expectOrdered(t, p, peer.sendWhile(t.Context(), p.request).expect(t, "201"))
+	})
+	expectCommitted := func(t *testing.T, p purchase, got response) {
+		s.expectOrdered(t, p, got.expect(t, "201", "201 replay"))
+		s.expectOrdered(t, p, peer.expect(t, p.request, "201 replay"))
+		require.Len(t, s.psp.charges(p.id), 1)
+	}
+	t.Run("during COMMIT", func(t *testing.T) {
+		p, result := s.newOrder(t, ""), make(chan response, 1)
+		resume := s.pauseStep(t, "commit", p.id, func() { go func() { result <- s.send(t.Context(), p.request) }() })
+		require.Positive(t, s.relay.cutTransactions())
+		peer.sendOnce(t.Context(), p.request).expect(t, "409 key_in_progress", "503 database_unavailable")
+		resume()
+		expectCommitted(t, p, <-result)
+	})
+	t.Run("after COMMIT", func(t *testing.T) {
+		p := s.newOrder(t, "")
+		finish := s.sendPaused(t.Context(), t, p.request)
+		s.relay.losesCommit.Store(true)
+		got := finish()
+		require.False(t, s.relay.losesCommit.Swap(false), "the relay has cut the connection")
+		expectCommitted(t, p, got)
+	})
+}
+
+// While every wait for the standby is cancelled, a failover could lose the order. No response may report it.
+func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
+	s.addAbsentStandby(t)
+	s.expect(t, s.newOrder(t, "").request, "201", "201 replay")
+	p := s.newOrder(t, "")
+	s.configure(t, "synchronous_commit", "on")
+	for range 2 { // the first attempt, and then a replay
+		await(t, "the order is committed", func() bool {
+			got := s.cancelStandbyWaits(t, func() response { return s.sendOnce(t.Context(), p.request) })
+			got.expect(t, "500 outcome_unknown", "503 database_unavailable")
+			return s.countRows(t, p) == 1
+		})
+	}
+	s.configure(t, "synchronous_commit", "local")
+	s.expectOrdered(t, p, s.expect(t, p.request, "201 replay"))
+	s.expectOrdered(t, p, peer.expect(t, p.request, "201 replay"))
+	require.Len(t, s.psp.charges(p.id), 1)
+}
+
+// retryAfterKill sends the retry of a request whose process was killed. It must not have to wait for the lease.
+func (s *target) retryAfterKill(t *testing.T, p purchase, killed time.Time) {
+	t.Helper()
+	s.awaitUnlocked(t)
+	got := s.sendWhile(t.Context(), p.request).expect(t, "201")
+	t.Logf("the retry succeeded %v after kill -9", time.Since(killed).Round(time.Millisecond))
+	s.expectOrdered(t, p, got)
+}
+
+func checkDurableClaim(t *testing.T, s *target) {
+	r := newRequest("/orders/durable")
+	finish := s.sendPaused(t.Context(), t, r)
+	require.Equal(t, 1, s.countKeys(t, r.id), "the claim is committed before the handler runs")
+	finish().expect(t, "201")
+	checkTransactionAt(t, s, r.path)
+}
