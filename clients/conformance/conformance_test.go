@@ -28,6 +28,16 @@ func listTargets() []*target {
 
 func TestConformance(t *testing.T) {
 	t.Parallel()
+	runTargets(t, listTargets(), startServer, func(t *testing.T, s *target, server *pgtest.Instance, build func(string) []string) {
+		s.setUp(t, server, build)
+		runScenarios(t, s, server)
+	})
+}
+
+// runTargets runs four targets at once, because they mostly wait. Each has a server to itself, to configure and restart it.
+func runTargets[Server any](t *testing.T, targets []*target, start func(*testing.T) *Server,
+	run func(t *testing.T, s *target, server *Server, build func(runtime string) []string),
+) {
 	root, builds := findRoot(t), map[string]func() ([]string, error){}
 	for _, s := range listTargets() {
 		dir := t.TempDir()
@@ -39,26 +49,24 @@ func TestConformance(t *testing.T) {
 			return clientapps.Build(t.Context(), root, dir, s.runtime)
 		})
 	}
-	// Targets mostly wait, so four run at once. Each has a server to itself, to restart it.
-	servers := make(chan *pgtest.Instance, 4)
+	servers := make(chan *Server, 4)
 	for range cap(servers) {
 		servers <- nil
 	}
 	var running sync.WaitGroup
-	for _, s := range listTargets() {
+	for _, s := range targets {
 		running.Go(func() {
 			t.Run(s.name, func(sub *testing.T) {
 				server := <-servers
 				sub.Cleanup(func() { servers <- server })
 				if server == nil {
-					server = startServer(t)
+					server = start(t)
 				}
-				s.setUp(sub, server, func(runtime string) []string {
+				run(sub, s, server, func(runtime string) []string {
 					command, err := builds[runtime]()
 					require.NoError(sub, err)
 					return command
 				})
-				runScenarios(sub, s, server)
 			})
 		})
 	}
@@ -85,6 +93,9 @@ func runWithPeer(t *testing.T, s *target) {
 		peer = s.start(t, "POOL_SIZE=1")
 		t.Run("no guard pool", func(t *testing.T) { checkNoGuardPool(t, peer) })
 		runTransactionalScenarios(t, s, peer)
+		if s.environments && !testing.Short() {
+			t.Run("environments", func(t *testing.T) { runEnvironments(t, s, peer) })
+		}
 	} else {
 		peer = s.start(t)
 	}

@@ -42,10 +42,9 @@ func (s *target) configure(t *testing.T, name, value string) {
 	}
 }
 
-// addAbsentStandby names a synchronous standby. Only commits with synchronous_commit = on wait for it.
-func (s *target) addAbsentStandby(t *testing.T) {
-	s.configure(t, "synchronous_commit", "local")
-	s.configure(t, "synchronous_standby_names", "absent")
+// nameStandby sets the synchronous standby, which never connects. Commits with synchronous_commit = on wait for it.
+func (s *target) nameStandby(t *testing.T, name string) {
+	s.configure(t, "synchronous_standby_names", name)
 	s.exec(t, "CHECKPOINT") // Commits wait only after the checkpointer has read the setting.
 }
 
@@ -63,7 +62,8 @@ func (s *target) cancelStandbyWaits(t *testing.T, send func() response) response
 
 // cancelStandbyWait makes a key's next claim ("INSERT") or stored response ("UPDATE") commit without the standby.
 func cancelStandbyWait(t *testing.T, s *target, key, operation string, send func() response) response {
-	s.addAbsentStandby(t)
+	s.configure(t, "synchronous_commit", "local")
+	s.nameStandby(t, "absent")
 	s.exec(t, "INSERT INTO standby_waits VALUES ($1, $2)", key, operation)
 	defer s.exec(t, "DELETE FROM standby_waits")
 	return s.cancelStandbyWaits(t, send)

@@ -112,18 +112,18 @@ func (s *target) setUp(t *testing.T, server *pgtest.Instance, build func(runtime
 
 // install creates the guard and the apps' tables in an empty database.
 func (s *target) install(t *testing.T, db *pgtest.DB) {
-	s.db, s.schema, s.log = db, "guard", createLog(t)
+	s.db, s.schema = db, "guard"
 	config, err := pgxpool.ParseConfig(db.URL)
 	require.NoError(t, err)
 	// The test's own statements are exempt from configure.
-	config.ConnConfig.RuntimeParams["default_transaction_isolation"] = "read committed"
+	config.ConnConfig.RuntimeParams[isolationSetting] = "read committed"
 	config.ConnConfig.RuntimeParams["synchronous_commit"] = "local"
 	s.admin, err = pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(s.admin.Close)
 	if s.pooled {
 		s.schema = "payonce_guard"
-		s.configure(t, "default_transaction_isolation", "repeatable read")
+		s.configure(t, isolationSetting, "repeatable read")
 	}
 	var script strings.Builder
 	require.NoError(t, guardsql.Print(&script, guardsql.Options{Schema: s.schema}))
@@ -134,6 +134,7 @@ func (s *target) install(t *testing.T, db *pgtest.DB) {
 
 // launch starts the provider and the first instance.
 func (s *target) launch(t *testing.T, build func(runtime string) []string) {
+	s.log = createLog(t)
 	s.psp = &provider{calls: map[string][]string{}}
 	psp := httptest.NewServer(s.psp)
 	t.Cleanup(psp.Close)

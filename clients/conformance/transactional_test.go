@@ -5,6 +5,7 @@ package conformance_test
 import (
 	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -28,9 +29,10 @@ func runTransactionalScenarios(t *testing.T, s, peer *target) {
 		{"early commit", true, checkEarlyCommit},
 		{"failed commit", true, checkRejectedCommit},
 		{"lost connection", !s.released, checkLostConnection},
+		{"confirmed commit", !s.released, checkConfirmedCommit},
 		{"unconfirmed commit", !s.released, checkUnconfirmedCommit},
 	} {
-		if c.applies {
+		if c.applies && !slices.Contains(s.without, c.name) {
 			t.Run(c.name, func(t *testing.T) { c.run(t, s, peer) })
 		}
 	}
@@ -217,12 +219,18 @@ func checkLostConnection(t *testing.T, s, peer *target) {
 	})
 }
 
+// With a synchronous standby, a package takes further steps. Here its commits end without a warning.
+func checkConfirmedCommit(t *testing.T, s, _ *target) {
+	s.configure(t, "synchronous_commit", "local")
+	s.nameStandby(t, "absent")
+	p := s.newOrder(t, "")
+	s.expectOrdered(t, p, s.expect(t, p.request, "201", "201 replay"))
+}
+
 // While every wait for the standby is cancelled, a failover could lose the order. No response may report it.
 func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
-	s.addAbsentStandby(t)
-	s.expect(t, s.newOrder(t, "").request, "201", "201 replay")
+	s.nameStandby(t, "absent")
 	p := s.newOrder(t, "")
-	s.configure(t, "synchronous_commit", "on")
 	for range 2 { // the first attempt, and then a replay
 		await(t, "the order is committed", func() bool {
 			got := s.cancelStandbyWaits(t, func() response { return s.sendOnce(t.Context(), p.request) })
@@ -230,7 +238,7 @@ func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
 			return s.countRows(t, p) == 1
 		})
 	}
-	s.configure(t, "synchronous_commit", "local")
+	s.nameStandby(t, "")
 	s.expectOrdered(t, p, s.expect(t, p.request, "201 replay"))
 	s.expectOrdered(t, p, peer.expect(t, p.request, "201 replay"))
 	require.Len(t, s.psp.charges(p.id), 1)

@@ -1,0 +1,87 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/clientapps"
+)
+
+const isolationSetting = "default_transaction_isolation"
+
+// runEnvironments repeats the transactional scenarios in other deployments. single has a pool of one connection.
+func runEnvironments(t *testing.T, s, single *target) {
+	t.Run("pool of one", func(t *testing.T) { runTransactionalScenarios(t, single, s) })
+
+	bouncer := *s
+	bouncer.upstream = findUpstream(t, s.db.AppURL, true)
+	pooled := bouncer.start(t, "POOLED=1", "PGBOUNCER=1")
+	t.Run("PgBouncer", func(t *testing.T) {
+		s.configure(t, isolationSetting, "read committed")
+		runTransactionalScenarios(t, pooled, s)
+	})
+	for _, level := range []string{"repeatable read", "serializable"} {
+		t.Run(level, func(t *testing.T) {
+			s.configure(t, isolationSetting, level)
+			p := s.newOrder(t, "")
+			s.expect(t, p.request, "201")
+			s.expectIsolation(t, p, level)
+			runTransactionalScenarios(t, s, pooled)
+		})
+	}
+
+	released := startReleased(t, s)
+	t.Run("released duplicates", func(t *testing.T) { runTransactionalScenarios(t, s, released) })
+	t.Run("released holder", func(t *testing.T) { runTransactionalScenarios(t, released, s) })
+	t.Run("kill -9", func(t *testing.T) { checkKillInEnvironments(t, s, pooled, released) })
+	t.Run("kill -9 of the release", func(t *testing.T) { checkKilledRelease(t, s, released) })
+}
+
+func startReleased(t *testing.T, s *target) *target {
+	command, err := clientapps.BuildReleased(t.Context(), findRoot(t), t.TempDir(), s.runtime)
+	require.NoError(t, err)
+	released := *s
+	released.command, released.released = command, true
+	return released.start(t)
+}
+
+// expectIsolation proves that the app has not overridden the server's level.
+func (s *target) expectIsolation(t *testing.T, p purchase, level string) {
+	t.Helper()
+	table := "orders"
+	if s.tutorial {
+		table = "purchases"
+	}
+	require.Equal(t, 1, s.count(t, table+" WHERE order_id = $1 AND isolation = $2", p.id, level), level)
+}
+
+// checkKillInEnvironments kills the instance behind PgBouncer once, while it has a request at each isolation level.
+func checkKillInEnvironments(t *testing.T, s, victim, released *target) {
+	retries := map[string]*target{"read committed": released, "repeatable read": s, "serializable": s}
+	orders := map[string]purchase{}
+	for level := range retries {
+		s.configure(t, isolationSetting, level)
+		orders[level] = s.newOrder(t, "")
+		victim.sendPaused(t.Context(), t, orders[level].request)
+	}
+	killed := time.Now()
+	victim.Kill()
+	for level, peer := range retries {
+		s.configure(t, isolationSetting, level)
+		peer.retryAfterKill(t, orders[level], killed)
+	}
+}
+
+// The released package leaves a durable claim, which today's package respects until its lease ends.
+func checkKilledRelease(t *testing.T, s, released *target) {
+	p := s.newOrder(t, "")
+	released.sendPaused(t.Context(), t, p.request)
+	released.Kill()
+	s.sendWhile(t.Context(), p.request).expect(t, "409 key_in_progress")
+	s.expireLease(t, p.id)
+	s.expectOrdered(t, p, s.expect(t, p.request, "201", "201 replay"))
+}
