@@ -8,7 +8,7 @@ GOLANGCI_LINT_VERSION := v2.12.0
 GOVULNCHECK_VERSION := v1.9.0
 ACTIONLINT_VERSION := v1.7.12
 
-TEST_TAGS := slow,manual,simulation,citus
+TEST_TAGS := slow,nightly,manual,simulation,citus
 # vet needs only the types of dependencies, so they are compiled without optimization.
 VET_FLAGS := -tags $(TEST_TAGS) -gcflags='all=-N -l -dwarf=false'
 
@@ -38,18 +38,22 @@ test: ## Run the fast tests; they need only Go and PostgreSQL
 	@scripts/test.sh fast
 
 .PHONY: test-all
-test-all: test test-slow test-pooler simulate test-race ## Run all tests, and install what they need
+test-all: test test-slow test-nightly test-pooler simulate test-race ## Run all tests, and install what they need
 
 .PHONY: test-slow
 test-slow: tools ## Run the slow tests: browsers, other languages, chaos, failover, upgrades
 	@scripts/test.sh slow
 
+.PHONY: test-nightly
+test-nightly: tools ## Run the exhaustive tests: old framework versions, every release and PostgreSQL version
+	@scripts/test.sh nightly
+
 .PHONY: test-pooler
-test-pooler: ## Run the database tests with the driver setting that PgBouncer needs
+test-pooler: ## Run the operator's tests with the driver setting that PgBouncer needs
 	@scripts/test.sh pooler
 
 .PHONY: test-race
-test-race: ## Run the fast tests of the concurrent packages with the race detector
+test-race: ## Run the fast tests of the request path with the race detector
 	@scripts/test.sh race
 
 .PHONY: test-docker
@@ -57,7 +61,7 @@ test-docker: ## Check that the tests also run against PostgreSQL in Docker
 	@PAYONCE_TEST_DATABASE_URL= PAYONCE_TEST_SOURCE=docker scripts/test.sh fast ./internal/database/postgres ./internal/payments
 
 .PHONY: test-citus
-test-citus: ## Run the tests on a Citus cluster; needs an installed Citus (docs/scaling.md)
+test-citus: tools ## Run the tests on a Citus cluster; needs an installed Citus (docs/scaling.md)
 	@scripts/test.sh citus
 
 .PHONY: tools

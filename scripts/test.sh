@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs one tier of the Go tests: fast, slow, pooler, race or citus. Further arguments are
-# packages, to run a part of the tier. docs/contributing.md describes the tiers.
+# Runs one tier of the Go tests. Further arguments are packages, to run a part of the tier.
+# docs/contributing.md describes the tiers.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 tier=${1:-}
@@ -20,56 +20,98 @@ done
 # Results are never cached: they depend on PostgreSQL, which Go's cache cannot see.
 # `make lint` runs vet. The fixed -parallel keeps a package within its server's connections.
 # A GOGC that speeds up the compiler must not reach the tests that measure memory.
-run_tests() { go test -count=1 -vet=off -exec 'env -u GOGC' -parallel 4 -timeout 30m "$@"; }
+# Tests often wait, so one more package runs than there are processors.
+run_tests() { go test -count=1 -vet=off -exec 'env -u GOGC' -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -parallel 4 -timeout 30m "$@"; }
+
+# In this mode, which PgBouncer needs, the driver does not learn parameter types from the server.
+run_for_pooler() { PAYONCE_TEST_URL_OPTIONS=default_query_exec_mode=exec run_tests "$@"; }
+
+build_program() {
+    export PAYONCE_TEST_PROGRAM=$PWD/bin/test/payonce
+    go build -buildvcs=false -ldflags=-w -o "$PAYONCE_TEST_PROGRAM" ./cmd/payonce
+}
 
 list_test_files() {
     go list -f '{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}' "$@" | sort
 }
 
+# list_added_files TAGS MORE_TAGS PACKAGE... lists the test files that need MORE_TAGS.
+list_added_files() { list_test_files -tags "$2" "${@:3}" | comm -23 - <(list_test_files -e -tags "$1" "${@:3}"); }
+
+# Runs only the tests of the files on standard input, not the others in their packages.
+run_files() {
+    local file names files=() packages=()
+    while read -r file; do files+=("$file") packages+=("${file%/*}"); done
+    [ ${#files[@]} -gt 0 ] || { echo "these packages have no $tier tests" >&2 && exit 1; }
+    names=$(sed -nE 's/^func ((Test|Fuzz|Example)[^(]*)\(.*/\1/p' "${files[@]}" | paste -s -d '|' -)
+    build_program
+    run_tests "$@" -run "^($names)\$" "${packages[@]}"
+}
+
+# simulate HISTORIES FLAG... runs the random histories beside the other tests, because a simulation uses one processor.
+simulate() {
+    run_tests -tags simulation ./internal/suites/simulation -run '^TestHistories$' -histories "$1" &
+    run_tests -tags simulation ./internal/suites/simulation "${@:2}" || failed=1
+    wait $! || failed=1
+}
+
+# A tier with several runs finishes them all, and then fails if one did.
+failed=0
 case $tier in
 fast)
     run_tests "${@:-./...}"
     ;;
 slow)
-    # The tag adds files to a package. Run only their tests, not the fast ones again.
-    fast=$(list_test_files -e "${@:-./...}")
-    added=$(list_test_files -tags slow "${@:-./...}" | comm -23 - <(echo "$fast"))
-    [ -n "$added" ] || { echo "no slow tests in $*" >&2 && exit 1; }
-    files=() packages=()
-    while read -r file; do files+=("$file") packages+=("${file%/*}"); done <<<"$added"
-    names=$(sed -nE 's/^func ((Test|Fuzz|Example)[^(]*)\(.*/\1/p' "${files[@]}" | paste -s -d '|' -)
-    export PAYONCE_TEST_PROGRAM=$PWD/bin/test/payonce
-    go build -buildvcs=false -o "$PAYONCE_TEST_PROGRAM" ./cmd/payonce
-    run_tests -tags slow -run "^($names)\$" "${packages[@]}"
+    list_added_files '' slow "${@:-./...}" | run_files -tags slow -short
+    ;;
+nightly)
+    # A package that shortens its tables for the slow tier runs again, whole.
+    slow=$(list_added_files '' slow "${@:-./...}")
+    {
+        list_added_files slow slow,nightly "${@:-./...}"
+        while read -r file; do
+            if grep -qsF 'testing.Short()' "${file%/*}"/*_test.go; then echo "$file"; fi
+        done <<<"$slow"
+    } | sort | run_files -tags slow,nightly
+    ;;
+race)
+    if [ $# = 0 ]; then
+        run_for_pooler -race ./internal/{api,outbox} || failed=1
+        set -- ./internal/{database/postgres,payments/...,proxy}
+    fi
+    run_tests -race "$@"
     ;;
 pooler)
-    # In this mode the driver does not learn parameter types from the server.
-    export PAYONCE_TEST_URL_OPTIONS=default_query_exec_mode=exec
-    [ $# -gt 0 ] || set -- ./internal/{api,operator,reconciliation,outbox,console}
-    run_tests "$@"
+    [ $# -gt 0 ] || set -- ./internal/{operator,reconciliation,console}
+    run_for_pooler "$@"
+    ;;
+other-race)
+    # These are the product's remaining packages that synchronize goroutines.
+    concurrent=$(go list -f '{{.ImportPath}} {{join .Imports " "}} ' ./cmd/... ./internal/... |
+        awk '$1 !~ "/internal/(demo|pspsim|suites|testkit|api$|outbox|database/postgres|payments|proxy)" && /[ \/]sync[ \/]/ { print $1 }')
+    # shellcheck disable=SC2086 # a list of import paths
+    run_tests -race $concurrent
+    ;;
+simulation)
+    simulate 100 -run '^(TestRegressionSeeds|TestBroken)'
+    ;;
+long-simulation)
+    simulate 400 -skip '^TestHistories$'
     ;;
 citus)
-    export PAYONCE_TEST_SOURCE=citus PAYONCE_TEST_PROGRAM=$PWD/bin/test/payonce
-    go build -buildvcs=false -o "$PAYONCE_TEST_PROGRAM" ./cmd/payonce
+    build_program
     excluded=internal/suites/sharding/excluded.txt
     cat $excluded
     names=$(awk '/^Test/ { print $1 }' $excluded | paste -s -d '|' -)
     if [ $# = 0 ]; then
-        run_tests -tags citus -run 'OnCitus$' ./migrations
+        PAYONCE_TEST_SOURCE=citus run_tests -tags slow,citus -run 'OnCitus$' ./migrations ./clients/conformance || failed=1
         set -- ./internal/{suites/sharding,api,guard,operator,outbox,reconciliation,console}
     fi
-    run_tests -tags citus -p 2 -skip "^($names)\$" "$@"
-    ;;
-race)
-    # Concurrent code is the product's packages that synchronize goroutines.
-    concurrent=$(go list -f '{{.ImportPath}} {{join .Imports " "}} ' ./cmd/... ./internal/... |
-        awk '$1 !~ "/internal/(demo|pspsim|suites|testkit)" && /[ \/]sync[ \/]/ { print $1 }')
-    # shellcheck disable=SC2086 # a list of import paths
-    [ $# -gt 0 ] || set -- $concurrent
-    run_tests -race "$@"
+    PAYONCE_TEST_SOURCE=citus run_tests -tags citus -p 2 -skip "^($names)\$" "$@"
     ;;
 *)
-    echo "usage: $0 fast|slow|pooler|race|citus [PACKAGE...]" >&2
+    echo "usage: $0 fast|slow|nightly|race|other-race|pooler|simulation|long-simulation|citus [PACKAGE...]" >&2
     exit 2
     ;;
 esac
+exit $failed

@@ -6,7 +6,7 @@ on:
   pull_request:
   workflow_call:
   schedule:
-    - cron: "17 5 * * 1" # vulnerabilities become known without a change here
+    - cron: "17 5 * * *"
 
 permissions:
   contents: read
@@ -62,11 +62,11 @@ jobs:
     container:
       image: debian:bookworm
       options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined # one test mounts a small tmpfs
-    timeout-minutes: 60
+    timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
-        steps: [lint cross, postgres slow, pooler simulate, race, bench quickstart]
+        steps: [lint, postgres slow, race simulation, quickstart]
     env:
       DEBIAN_FRONTEND: noninteractive
     steps:
@@ -88,14 +88,31 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
       - run: .ci/run ${{ matrix.steps }}
 
-  containers:
+  nightly:
+    if: github.event_name == 'schedule' || github.ref_type == 'tag'
     runs-on: ubuntu-24.04
-    timeout-minutes: 20
+    container:
+      image: debian:bookworm
+      options: --init --privileged --volume /var/lib/docker # the docker step starts a daemon of its own
+    timeout-minutes: 120
+    env:
+      DEBIAN_FRONTEND: noninteractive
+      DOCKER_HOST: unix:///run/payonce-docker.sock # the runner's daemon would publish ports outside this container
     steps:
+      - name: Packages
+        run: |
+          apt-get update -qq
+          apt-get install -y -qq --no-install-recommends ca-certificates git
+          git config --global --add safe.directory '*'
       - uses: actions/checkout@v4
         with:
+          fetch-depth: 0 # the upgrade tests build the released versions
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: .ci/run docker
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - run: .ci/run nightly

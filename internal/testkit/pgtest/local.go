@@ -42,8 +42,18 @@ func startLocal(ctx context.Context) (*server, error) {
 	}})
 }
 
+// chooseDataRoot prefers memory, because each test database is about 400 files. A container's /dev/shm is often too small.
+func chooseDataRoot() string {
+	const memory, needed = "/dev/shm", 4 << 30
+	var space syscall.Statfs_t
+	if syscall.Statfs(memory, &space) == nil && float64(space.Bavail)*float64(space.Bsize) >= needed {
+		return memory
+	}
+	return os.TempDir()
+}
+
 func localDir() (string, error) {
-	dir, err := os.MkdirTemp("", localPrefix+strconv.Itoa(os.Getpid())+"-")
+	dir, err := os.MkdirTemp(chooseDataRoot(), localPrefix+strconv.Itoa(os.Getpid())+"-")
 	if err != nil {
 		return "", fmt.Errorf("make a folder for the test server: %w", err)
 	}
@@ -57,7 +67,7 @@ func localDir() (string, error) {
 // sweepLocal removes what killed test processes left behind. Their servers
 // went down with them.
 func sweepLocal() {
-	left, _ := filepath.Glob(filepath.Join(os.TempDir(), localPrefix+"*"))
+	left, _ := filepath.Glob(filepath.Join(chooseDataRoot(), localPrefix+"*"))
 	for _, dir := range left {
 		number, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(dir), localPrefix), "-")
 		pid, err := strconv.Atoi(number)

@@ -277,7 +277,7 @@ func (s *server) database(t testing.TB, migrated bool) *DB {
 	name := fmt.Sprintf("payonce_test_%d_%d", os.Getpid(), s.made.Add(1))
 	create := "CREATE DATABASE " + name
 	if migrated {
-		create += " TEMPLATE " + s.template
+		create += " STRATEGY file_copy TEMPLATE " + s.template
 	}
 	_, err = admin.Exec(ctx, create)
 	if err := errors.Join(err, s.runOnWorkers(ctx, "", create)); err != nil {

@@ -1,4 +1,4 @@
-//go:build slow
+//go:build slow && nightly
 
 // Package versions runs the guard's whole suite on each version of PostgreSQL
 // that the guard supports. Its tests fail where a version is not installed.
