@@ -99,7 +99,9 @@ var transactionalCases = map[string]func(t *testing.T, a, b *entrant){
 		require.Equal(t, "claimed", a.enter())
 		require.Equal(t, "conflict", b.enter())
 		require.Equal(t, "conflict", b.openDurably())
+		b.exec("BEGIN") // Citus sends an autocommit call to a worker, which has locks of its own.
 		require.Equal(t, "conflict", b.query("SELECT outcome FROM guard.begin_request('s', $1, 'POST /', sha256('body'), NULL, true, '1 hour')", b.key))
+		b.exec("COMMIT")
 		require.Equal(t, "completed", a.succeed())
 		require.Equal(t, "replay 201", b.enter())
 		require.Equal(t, "replay", b.openDurably())
@@ -199,8 +201,10 @@ var transactionalCases = map[string]func(t *testing.T, a, b *entrant){
 		require.Equal(t, "claimed", a.enter())
 		a.exec("ROLLBACK")
 		require.Equal(t, "claimed", b.enter())
-		require.Equal(t, "conflict", a.finish(402, "by_status", "ended"))
-		require.Equal(t, "conflict", a.finish(402, "by_status", "none"))
+		for _, transaction := range []string{"ended", "none"} {
+			a.exec("BEGIN")
+			require.Equal(t, "conflict", a.finish(402, "by_status", transaction))
+		}
 		require.Equal(t, "completed", b.succeed())
 	},
 	"a durable claim is respected until it ends": func(t *testing.T, a, b *entrant) {

@@ -1,0 +1,26 @@
+//go:build slow
+
+package guard_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+)
+
+func TestManualsTransactionStoresItsResponse(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/sql.md")
+	require.NoError(t, err)
+	_, rest, _ := strings.Cut(string(page), "<!-- one commit -->\n```sql\n")
+	script, _, _ := strings.Cut(rest, "```")
+	file, db := filepath.Join(t.TempDir(), "manual.sql"), pgtest.New(t)
+	require.NoError(t, os.WriteFile(file, []byte(script), 0o600))
+	require.Equal(t, "completed\n", psql(t, db, "read committed", file))
+	require.Equal(t, []string{"the response"}, rows(t, db.Conn(t), "SELECT encode(response_body, 'escape') FROM guard.idempotency_keys"))
+}
