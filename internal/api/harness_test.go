@@ -1,12 +1,11 @@
 package api_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -27,7 +26,9 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/server"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
@@ -37,9 +38,6 @@ const (
 	apiKey      = "sk_test_merchant"
 	otherAPIKey = "sk_test_other_merchant"
 )
-
-// simulatorKeys are made once: RSA keys take their time.
-var simulatorKeys = sync.OnceValues(pspsim.NewKeys)
 
 // harness is the API with its own database and simulator.
 type harness struct {
@@ -132,7 +130,7 @@ func setupOn(t *testing.T, ownerURL, appURL string, options ...option) *harness 
 	require.NoError(t, apikeys.Store(ctx, owner, apiKey, "merchant", ""))
 	require.NoError(t, apikeys.Store(ctx, owner, otherAPIKey, "other", ""))
 
-	keys, err := simulatorKeys()
+	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
 	web := httptest.NewUnstartedServer(nil)
 	address := "http://" + web.Listener.Addr().String()
@@ -205,22 +203,11 @@ func (a answer) field(t *testing.T, name string) any {
 // send sends one request; header values replace the usual ones, an empty one
 // removes it.
 func (h *harness) send(ctx context.Context, method, path, body string, header http.Header) (answer, error) {
-	request, err := http.NewRequestWithContext(ctx, method, h.api.URL+path, bytes.NewBufferString(body))
-	if err != nil {
-		return answer{}, err
-	}
-	request.Header.Set("Authorization", "Bearer "+apiKey)
-	request.Header.Set("Content-Type", "application/json")
-	for name, values := range header {
-		request.Header[name] = values
-	}
-	response, err := h.api.Client().Do(request)
-	if err != nil {
-		return answer{}, err
-	}
-	defer func() { _ = response.Body.Close() }()
-	read, err := io.ReadAll(response.Body)
-	return answer{status: response.StatusCode, header: response.Header, body: string(read)}, err
+	client := apiclient.Client{URL: h.api.URL, HTTP: h.api.Client(), Header: apiclient.JSON.Clone()}
+	client.Header.Set("Authorization", "Bearer "+apiKey)
+	maps.Copy(client.Header, header)
+	got := client.Send(ctx, method, path, "", body)
+	return answer{status: got.Status, header: got.Header, body: got.Body}, got.Err
 }
 
 func (h *harness) get(path string) answer {
@@ -307,15 +294,7 @@ func (h *harness) tellSim(path string, tell, into any) {
 	h.t.Helper()
 	body, err := json.Marshal(tell)
 	require.NoError(h.t, err)
-	request, err := http.NewRequestWithContext(h.t.Context(), http.MethodPost, h.sim.URL+path, bytes.NewReader(body))
-	require.NoError(h.t, err)
-	response, err := h.sim.Client().Do(request)
-	require.NoError(h.t, err)
-	defer func() { _ = response.Body.Close() }()
-	read, err := io.ReadAll(response.Body)
-	require.NoError(h.t, err)
-	require.Less(h.t, response.StatusCode, 300, string(read))
-	require.NoError(h.t, json.Unmarshal(read, into))
+	psptest.Control(h.t, h.sim.URL+path, string(body), into)
 }
 
 // sum reads one number from the database.
@@ -426,12 +405,8 @@ func (h *harness) charges(orderID string) int {
 
 func (h *harness) readSim(path string, into any) {
 	h.t.Helper()
-	request, err := http.NewRequestWithContext(h.t.Context(), http.MethodGet, h.sim.URL+path, nil)
-	require.NoError(h.t, err)
-	response, err := h.sim.Client().Do(request)
-	require.NoError(h.t, err)
-	defer func() { _ = response.Body.Close() }()
-	require.NoError(h.t, json.NewDecoder(response.Body).Decode(into))
+	got := apiclient.Client{HTTP: h.sim.Client()}.Get(h.t.Context(), h.sim.URL+path)
+	require.NoError(h.t, json.Unmarshal([]byte(got.Body), into), got)
 }
 
 // keyState is the state of an idempotency key, or empty when there is none.

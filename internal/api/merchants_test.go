@@ -32,7 +32,7 @@ type tenant struct {
 // RSA keys are the same for all accounts, so a signature alone does not separate them.
 func (h *harness) newTenant(name, digit string) *tenant {
 	h.t.Helper()
-	shared, err := simulatorKeys()
+	shared, err := pspsim.SharedKeys()
 	require.NoError(h.t, err)
 	keys, view := *shared, *h
 	for _, value := range []*string{&keys.AlipayAppID, &keys.WeChatMchID, &keys.TwoCTwoPMerchantID, &keys.StripeSecretKey, &keys.StripeWebhookSecret} {

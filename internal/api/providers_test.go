@@ -211,7 +211,7 @@ func (h *harness) armFor(provider, op, fault string) {
 // Every registered provider is in the table.
 func TestEveryProviderIsInTheSuite(t *testing.T) {
 	t.Parallel()
-	keys, err := simulatorKeys()
+	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
 	all, err := providers.Configured(keys.Configure("http://"+freeport.Closed(), "http://"+freeport.Closed()), nil)
 	require.NoError(t, err)

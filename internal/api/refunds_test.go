@@ -17,6 +17,7 @@ import (
 
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
@@ -451,7 +452,7 @@ func (h *harness) toldByStripe(n psp.Notification) {
 func (h *harness) stripeEvent(id, kind, object string) {
 	h.t.Helper()
 	body := fmt.Sprintf(`{"id":%q,"object":"event","type":%q,"livemode":false,"data":{"object":%s}}`, id, kind, object)
-	keys, err := simulatorKeys()
+	keys, err := pspsim.SharedKeys()
 	require.NoError(h.t, err)
 	signed := webhook.GenerateTestSignedPayload(&webhook.UnsignedPayload{Payload: []byte(body), Secret: keys.StripeWebhookSecret})
 	got, err := h.send(h.t.Context(), http.MethodPost, "/webhooks/stripe", body, http.Header{"Stripe-Signature": {signed.Header}})

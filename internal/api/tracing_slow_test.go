@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
@@ -22,7 +23,7 @@ func TestNoSecretInLogsAndSpans(t *testing.T) {
 	server := pgtest.Server(t)
 	db := server.New(t)
 	h := setupOn(t, db.URL, db.AppURL, traced)
-	keys, err := simulatorKeys()
+	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
 	secrets := []string{
 		apiKey, "Bearer", "idem-", "Very secret tea", "4111111111111111", "cvc-737", "87654321", "876543.21", "notified-",
