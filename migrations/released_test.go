@@ -32,6 +32,12 @@ func TestReleasedMigrationsAreFrozen(t *testing.T) {
 		"010_statement_imports.sql": "cf113bb3913d3104",
 		"011_guard_continuity.sql":  "3e9b8816aafcfd8a",
 		"012_recovery.sql":          "0e4ee32cab720f3f",
+		"013_guard_claims.sql":      "05ffb46b87421df6",
+		"014_policy.sql":            "fc1cd9e9c5e42679",
+		"015_month_closing.sql":     "3c9d1ffc77f0db5b",
+		"016_named_states.sql":      "5a2232f54184d01d",
+		"017_summaries.sql":         "7a8192a4d1c8e14f",
+		"018_witnesses.sql":         "618b4cf0c50268e8",
 	}
 	require.Len(t, frozen, upgrade.Releases[len(upgrade.Releases)-1].Schema)
 	for name, sum := range frozen {

@@ -26,9 +26,9 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-func forEachRelease(t *testing.T, test func(*testing.T, Release)) {
+func forEachRelease(t *testing.T, releases []Release, test func(*testing.T, Release)) {
 	t.Parallel()
-	for _, release := range Releases {
+	for _, release := range releases {
 		t.Run(release.Name(), func(t *testing.T) {
 			t.Parallel()
 			test(t, release)

@@ -38,6 +38,23 @@ SELECT kind || ':' || CASE WHEN kind = 'recovery_started' THEN (to_jsonb(e) ->> 
   FROM payments.outbox AS e
  WHERE delivered_at IS NULL AND to_jsonb(e) ->> 'withdrawn_at' IS NULL AND order_id <> 'listed'`
 
+// columnsSince18 maps rows that a dump of schema 18 or later must have to the columns that an upgrade must keep.
+var columnsSince18 = map[string]string{
+	"guard.idempotency_keys WHERE has_effects":           "key, claim_token",
+	"payments.movements":                                 "movement_id, origin, request_state, key_hash, parameter_hash, subject, reason",
+	"payments.movements WHERE stalled_since IS NOT NULL": "movement_id, stalled_since",
+	"payments.orders WHERE reserved_until IS NOT NULL":   "order_id, reserved_until",
+	"payments.installation WHERE policy IS NOT NULL":     "policy",
+	"payments.statement_leftovers":                       "line_id, state, amount",
+	"payments.statement_signoffs":                        "month, provider, signed_off, actor",
+	"payments.summaries":                                 "merchant, period, status, attempts, amount",
+	"payments.search_terms":                              "order_id, term",
+	"payments.late_changes":                              "order_id, reindex",
+	"payments.servers":                                   "server_id, beat_at",
+	"payments.recovery_lists WHERE NOT is_read":          "provider, since, error",
+	"payments.order_lookups WHERE error IS NOT NULL":     "order_id, unchecked",
+}
+
 // requireEveryState checks that a dump has what its upgrade test needs to mean something.
 func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 	t.Helper()
@@ -75,6 +92,14 @@ func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 			UNION SELECT 'recovery window' FROM payments.recoveries`
 		want = append(want, "listed merchant", "metadata", "event in the feed", "recovery window")
 	}
+	if release.Schema >= 18 {
+		more += ` UNION SELECT origin::text FROM payments.movements UNION SELECT request_state::text FROM payments.movements`
+		want = append(want, "client", "automatic", "external", "adopted", "unsent", "in_flight", "settled")
+		for rows := range columnsSince18 {
+			more += " UNION SELECT '" + rows + "' FROM " + rows
+			want = append(want, rows)
+		}
+	}
 	found := queryStrings(t, conn, statesSQL+more)
 	require.Empty(t, slices.DeleteFunc(want, func(state string) bool { return slices.Contains(found, state) }), "missing in the dump")
 }
@@ -100,6 +125,11 @@ func readContents(t *testing.T, release Release, conn *pgx.Conn) []string {
 			UNION ALL SELECT (to_jsonb(i) - 'omits_voids')::text FROM payments.statement_imports AS i
 			UNION ALL SELECT (detected_at, since, ended_at)::text FROM payments.recoveries
 			UNION ALL SELECT installation_id FROM payments.installation`
+	}
+	if release.Schema >= 18 {
+		for rows, columns := range columnsSince18 {
+			sql += " UNION ALL SELECT (" + columns + ")::text FROM " + rows
+		}
 	}
 	return queryStrings(t, conn, sql)
 }

@@ -19,7 +19,7 @@ import (
 // and a refund that it recorded as failed although the provider applied it. The new
 // version finishes all under their old references, so no money moves twice.
 func TestWorkInDoubt(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, release Release) {
+	forEachRelease(t, listReleasesToRun(), func(t *testing.T, release Release) {
 		r := startReleased(t, release)
 		s := &scenario{t: t, release: release, server: r.servers[0], simulator: r.simulator.URL()}
 		resend := r.capture2C2P()

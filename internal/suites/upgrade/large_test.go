@@ -17,7 +17,7 @@ import (
 
 var largeOrders = flag.Int("orders", 10_000, "how many paid orders TestLargeInstallation migrates")
 
-// fill stores orders as the previous release has them. One in 20 was refunded, one in 100 waits for its buyer,
+// fill stores orders as schema 12 has them. One in 20 was refunded, one in 100 waits for its buyer,
 // and the oldest fifth is from a release before that. Tables that the upgrade does not read stay empty.
 const fill = `
 INSERT INTO payments.orders (order_id, merchant, amount, currency, status, paid_charge_id, open_charge_id, plain, created_at, updated_at)
@@ -40,7 +40,7 @@ SELECT 'rf_' || md5(n::text), 'refund', 'old-' || n, 'ch_' || md5(n::text), 'sho
 //
 //	go test -tags slow,manual ./internal/suites/upgrade -run TestLargeInstallation -orders 1000000 -timeout 1h -v
 func TestLargeInstallation(t *testing.T) {
-	r := startReleased(t, Releases[len(Releases)-1])
+	r := startReleased(t, Releases[2]) // the newest release whose tables have changed since
 	// What was at its provider when the tables changed may have to be asked about.
 	r.again = append(r.again, http.StatusGatewayTimeout)
 	conn := r.db.Conn(t)

@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -32,7 +33,7 @@ import (
 
 // TestPromises checks that this version still has every public name of each release.
 // Additions are free.
-func TestPromises(t *testing.T) { forEachRelease(t, checkPromises) }
+func TestPromises(t *testing.T) { forEachRelease(t, Releases, checkPromises) }
 
 func checkPromises(t *testing.T, release Release) {
 	program, err := testenv.Build(t.Context(), folder(t))
@@ -40,12 +41,11 @@ func checkPromises(t *testing.T, release Release) {
 	kept := promises(t, release, program)
 	reads := findVariables(t, program)
 
-	content, err := os.ReadFile("testdata/" + release.Name() + ".txt")
-	require.NoError(t, err)
-	promised := strings.Split(strings.TrimSpace(string(content)), "\n")
+	promised := readNames(t)
+	maps.DeleteFunc(promised, func(_ string, schemas []string) bool { return !slices.Contains(schemas, strconv.Itoa(release.Schema)) })
 	require.Greater(t, len(promised), 1000)
 	var broken []string
-	for _, promise := range promised {
+	for _, promise := range slices.Sorted(maps.Keys(promised)) {
 		if name, ok := strings.CutPrefix(promise, "environment "); ok && reads(name) {
 			continue
 		}
@@ -54,6 +54,22 @@ func checkPromises(t *testing.T, release Release) {
 		}
 	}
 	require.Empty(t, broken, "programs that know the released version depend on these, which are gone or changed:\n%s", strings.Join(broken, "\n"))
+}
+
+// namesFile has one line for each public name: the schema versions of the releases that showed it, a tab, and the name.
+// Some names appear only with the data of certain releases, so the first release alone would not be enough.
+const namesFile = "testdata/names.txt"
+
+func readNames(t *testing.T) map[string][]string {
+	content, err := os.ReadFile(namesFile)
+	require.NoError(t, err)
+	names := map[string][]string{}
+	for line := range strings.Lines(string(content)) {
+		schemas, name, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
+		require.True(t, ok, line)
+		names[name] = strings.Split(schemas, ",")
+	}
+	return names
 }
 
 // facts are what a program shows of itself.
@@ -232,6 +248,7 @@ func (f facts) objects(t *testing.T, program, url string) {
 		"keys show shop charge-given-up", "keys show shop charge-paid-wechat", "orders show parted", "orders show running",
 		"orders show sold-out", "cases list", "cases list --state resolved", "orders list", "payments list", "refunds list", "orders find parted",
 		"orders show dispute_open", "statement show 2026-12-25", "statement log --from 2026-12-01 --to 2026-12-31",
+		"statement show 2026-12-28", "statement show 2025-10", "statement imports 2026-12", "events list parted",
 	} {
 		args := append(strings.Fields(command), "--json")
 		if args[0] == "statement" {

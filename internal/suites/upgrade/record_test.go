@@ -8,12 +8,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +26,7 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/statementtest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -51,6 +54,7 @@ func TestRecordData(t *testing.T) {
 	r.makeFinishedWork()
 	r.makeListedPayment()
 	r.makeStatements()
+	r.signOffMonth()
 	r.makeCases()
 	r.crashWithWorkInFlight(server)
 	for _, key := range []string{"charge-given-up", "refund-given-up-1"} {
@@ -58,6 +62,7 @@ func TestRecordData(t *testing.T) {
 	}
 	runCommand(t, r.db, r.program, "recover", "--since", "1h")
 	runCommand(t, r.db, r.program, "recover", "--end", "--yes")
+	r.leaveBackgroundWork()
 
 	dump, err := exec.CommandContext(t.Context(), "pg_dump", "--inserts", "--no-owner", "--dbname="+r.db.URL).Output()
 	require.NoError(t, err)
@@ -76,20 +81,28 @@ func (r *recorder) writeRecord(extension string, content []byte) {
 	require.NoError(r.t, os.WriteFile(r.release.file(extension), compressed.Bytes(), 0o600))
 }
 
-// TestRecordNames writes the public names of the newest release. It needs the
+// TestRecordNames adds the public names of the newest release to the list. It needs the
 // embedded dump, so run it in a second `go test`, after TestRecordData.
 func TestRecordNames(t *testing.T) {
 	release := Releases[len(Releases)-1]
 	program := releasedProgram(t, release)
 	names := promises(t, release, program)
 	variables, err := exec.CommandContext(t.Context(), "git", "-C", "../../..", "grep", "-ohE", `"PAYONCE_[A-Z0-9_]*[A-Z0-9]"`,
-		release.Commit, "--", "cmd/payonce", "internal", ":!internal/lab", ":!*_test.go").Output()
+		release.Commit, "--", "cmd/payonce", "internal", ":!internal/lab", ":!internal/demo", ":!internal/pspsim", ":!internal/suites",
+		":!internal/testkit", ":!*_test.go").Output()
 	require.NoError(t, err)
 	for _, name := range strings.Fields(string(variables)) {
 		names = append(names, "environment "+strings.Trim(name, `"`))
 	}
-	slices.Sort(names)
-	require.NoError(t, os.WriteFile("testdata/"+release.Name()+".txt", []byte(strings.Join(slices.Compact(names), "\n")+"\n"), 0o600))
+	listed := readNames(t)
+	for _, name := range names {
+		listed[name] = slices.Compact(append(listed[name], strconv.Itoa(release.Schema)))
+	}
+	var lines []byte
+	for _, name := range slices.Sorted(maps.Keys(listed)) {
+		lines = fmt.Appendf(lines, "%s\t%s\n", strings.Join(listed[name], ","), name)
+	}
+	require.NoError(t, os.WriteFile(namesFile, lines, 0o600))
 }
 
 func (r *recorder) start() *testenv.Server {
@@ -150,7 +163,7 @@ func (r *recorder) actAsBuyer(provider, order, action string) {
 func (r *recorder) makeFinishedWork() {
 	r.createOrder("new", "tea")
 	r.createOrder("sold-out", "rare")
-	for _, order := range []string{"sold-out", "closed"} {
+	for _, order := range []string{"sold-out", "closed", "too-late"} {
 		r.holdBuyer(order)
 		r.send(chargeCall(order, "wechat"), http.StatusCreated)
 		r.poll(call{Method: http.MethodPost, Path: "/v1/orders/" + order + "/cancel", Key: "cancel-" + order}, http.StatusOK, `"closed"`)
@@ -159,6 +172,7 @@ func (r *recorder) makeFinishedWork() {
 	r.pay("stocked", "wechat")
 	r.pay("paid-wechat", "wechat")
 	r.pay("parted", "wechat")
+	r.pay("lost", "wechat")
 	r.send(refundCall("parted", "parted-1", 300), http.StatusCreated)
 	r.poll(orderCall("parted"), http.StatusOK, "partially_refunded")
 	for _, order := range []string{"repaid", "returned"} {
@@ -227,26 +241,40 @@ func (r *recorder) makeStatements() {
 	}
 }
 
-// makeCases applies, as a server would, webhooks that the simulator does not send.
+// signOffMonth closes a past month that ends with a refund in transit.
+func (r *recorder) signOffMonth() {
+	trades, funds := statementtest.October()
+	refund, _ := statementtest.MidnightRefund()
+	for _, report := range []string{
+		statementtest.TradeBill("wechat", append(trades, refund)...), statementtest.FundsReport("wechat", funds...),
+	} {
+		file := filepath.Join(r.t.TempDir(), "report.csv")
+		require.NoError(r.t, os.WriteFile(file, []byte(report), 0o600))
+		runCommand(r.t, r.db, r.program, "statement", "import", file, "--day", "2025-10")
+	}
+	runCommand(r.t, r.db, r.program, "statement", "sign-off", "2025-10", "--provider", "wechat", "--actor", "ann")
+}
+
+// applyWebhook applies, as a server would, a webhook that the simulator does not send. fields override those of the order's payment.
+func (r *recorder) applyWebhook(provider, event, order, fields string, autoRefund bool) {
+	r.exec(fmt.Sprintf(`SELECT payments.apply_webhook('webhook:%[1]s:' || gen_random_uuid(), '%[2]s', jsonb_build_object(
+		'provider', '%[1]s', 'number', '%[3]s', 'order_id', '%[3]s', 'amount', 1000, 'currency', '%[4]s',
+		'trade_no', (SELECT min(trade_no) FROM payments.movements WHERE kind = 'charge' AND order_id = '%[3]s')) || '{%[5]s}', p_auto_refund => %[6]t)`,
+		provider, event, order, currencies[provider], fields, autoRefund))
+}
+
 func (r *recorder) makeCases() {
 	r.holdBuyer("waiting")
 	r.createOrder("waiting", "tea")
 	r.send(chargeCall("waiting", "wechat"), http.StatusCreated)
-	trade := func(order string) string {
-		return "'" + order + "', (SELECT trade_no FROM payments.movements WHERE kind = 'charge' AND order_id = '" + order + "')"
-	}
-	for i, event := range [][2]string{
-		{"wechat", "'paid', 'paid-wechat', 't1', 1000, 'CNY', NULL, NULL, NULL, NULL"},
-		{"wechat", "'paid', 'waiting', 't2', 999, 'CNY', NULL, NULL, NULL, NULL"},
-		{"wechat", "'paid', 'waiting', 't3', 1000, 'CNY', NULL, NULL, NULL, NULL, p_paid_at => now() - interval '1 day'"},
-		{"wechat", "'paid', 'nowhere', 't4', 1000, 'CNY', NULL, NULL, NULL, NULL"},
-		{"alipay", "'paid', 'new', 't5', 1000, 'CNY', NULL, NULL, NULL, NULL"},
-		{"wechat", "'paid', 'sold-out', 't6', 1000, 'CNY', NULL, NULL, NULL, NULL"},
-		{"wechat", "'refund_undelivered', " + trade("stocked") + ", 1000, 'CNY', 'stocked-1', 500, NULL, 'ABNORMAL'"},
-		{"stripe", "'refund_failed', " + trade("returned") + ", 1000, 'USD', 'returned-1', 1000, NULL, 'failed'"},
-	} {
-		r.exec(fmt.Sprintf("SELECT payments.apply_notification('%s', 'webhook:%[1]s:%d', %s)", event[0], i, event[1]))
-	}
+	r.applyWebhook("wechat", "paid", "paid-wechat", `"trade_no": "t1"`, false)
+	r.applyWebhook("wechat", "paid", "waiting", `"trade_no": "t2", "amount": 999`, false)
+	r.applyWebhook("wechat", "paid", "waiting", `"trade_no": "t3", "paid_at": "yesterday"`, false)
+	r.applyWebhook("wechat", "paid", "nowhere", `"trade_no": "t4"`, false)
+	r.applyWebhook("alipay", "paid", "new", `"trade_no": "t5"`, false)
+	r.applyWebhook("wechat", "paid", "sold-out", `"trade_no": "t6"`, false)
+	r.applyWebhook("wechat", "refund_undelivered", "stocked", `"refund_number": "stocked-1", "refund_amount": 500, "code": "ABNORMAL"`, false)
+	r.applyWebhook("stripe", "refund_failed", "returned", `"number": null, "refund_number": "returned-1", "refund_amount": 1000, "code": "failed"`, false)
 	// The remaining kinds need lost commits or faulty statements.
 	r.exec(`SELECT payments.open_case('shop', k, 'paid-wechat', NULL, 'planted', '{"provider": "wechat", "amount": 1000, "currency": "CNY"}')
 		  FROM unnest(payments.case_kinds()) AS k WHERE k NOT IN (SELECT kind FROM payments.cases)`)
@@ -292,4 +320,23 @@ func (r *recorder) crashWithWorkInFlight(server *testenv.Server) {
 	r.armFault("wechat", "refund", "drop_after", 1)
 	r.send(refundCall("given-back", "given-up-1", 300), http.StatusGatewayTimeout)
 	server.Kill()
+}
+
+// leaveBackgroundWork adds states that a running server would soon change, and those that operators and the middleware make.
+func (r *recorder) leaveBackgroundWork() {
+	marks := queryStrings(r.t, r.conn, `SELECT format('"mark": "%s", "trade_no": "t-%s", "paid_at": "now"', movement_id, order_id)
+		FROM payments.movements WHERE order_id IN ('lost', 'too-late') ORDER BY order_id`)
+	r.applyWebhook("wechat", "paid", "too-late", marks[1], true)
+	for _, table := range []string{"outbox", "journal", "movements", "orders"} {
+		r.exec("SET LOCAL session_replication_role = replica; DELETE FROM payments." + table + " WHERE order_id = 'lost'")
+	}
+	runCommand(r.t, r.db, r.program, "recover", "--since", "1h")
+	r.applyWebhook("wechat", "paid", "lost", marks[0], false)
+	r.exec(`SELECT payments.claim_list(detected_at, 'stripe', '', true, 'server', '1 minute'),
+		       payments.report_list(detected_at, 'stripe', '', 'server', 'failed', '0', 'HTTP 500'),
+		       payments.record_lookup('shop', 'lost', detected_at, '{alipay}', 'HTTP 500') FROM payments.get_recovery();
+		SELECT payments.update_summaries(), payments.erase_order('shop', 'stocked', 'ann', 'the buyer asked');
+		SELECT guard.record_commit('app', 'committed', fence)
+		  FROM guard.open_request('app', 'committed', 'POST /', sha256(''), p_token => uuid_send(gen_random_uuid()), p_ttl_seconds => 3e8);
+		UPDATE payments.orders SET reserved_until = now() WHERE order_id = 'waiting'`)
 }

@@ -27,6 +27,7 @@ var Releases = []Release{
 	{Commit: "b4d9b509b5f6905448aed9d93ae8b8b4f673d336", Schema: 3},
 	{Commit: "c2cc03c442d0bed3d216122b59bafd5679818f30", Schema: 7},
 	{Commit: "4e63e1b532e249a0b38486a5bb679c3c1f859e85", Schema: 12},
+	{Commit: "f9bf0018b0aebea6b6e04cc3c412a30322efa765", Schema: 18},
 }
 
 //go:embed testdata/*.gz

@@ -27,19 +27,30 @@ var (
 	clients = flag.Int("clients", 4, "how many clients charge in TestRollingRestart")
 )
 
+// oldestWorkingSchema is that of the oldest release whose running servers keep working after the migration.
+const oldestWorkingSchema = 12
+
+// listReleasesToRun returns the releases whose programs are built and run: with -short, only the newest.
+func listReleasesToRun() []Release {
+	if testing.Short() {
+		return Releases[len(Releases)-1:]
+	}
+	return Releases
+}
+
 // Two servers of the released version charge while this one migrates their
-// database and replaces them one by one. Only the previous release keeps working meanwhile.
-func TestRollingRestart(t *testing.T) { forEachRelease(t, rollingRestart) }
+// database and replaces them one by one.
+func TestRollingRestart(t *testing.T) { forEachRelease(t, listReleasesToRun(), rollingRestart) }
 
 func rollingRestart(t *testing.T, release Release) {
-	isPrevious := release.Schema == Releases[len(Releases)-1].Schema
+	keepsWorking := release.Schema >= oldestWorkingSchema
 	var environment []string
-	if !isPrevious {
+	if !keepsWorking {
 		// Such a server cannot store the result of a call that it has begun, so the retry waits for the lease.
 		environment = []string{"PAYONCE_LEASE=14s", "PAYONCE_PROVIDER_DEADLINE=4s"}
 	}
 	r := startReleased(t, release, environment...)
-	if !isPrevious {
+	if !keepsWorking {
 		r.again = append(r.again, http.StatusGatewayTimeout)
 	}
 	shopping, close := context.WithCancel(t.Context())
@@ -55,8 +66,8 @@ func rollingRestart(t *testing.T, release Release) {
 	got, err := probe.send(t.Context(), r.servers[0])
 	require.NoError(t, err)
 	probed := 0
-	if isPrevious {
-		require.Equal(t, http.StatusCreated, got.Status, "the previous release keeps charging")
+	if keepsWorking {
+		require.Equal(t, http.StatusCreated, got.Status, "the release keeps charging")
 		probed++
 	} else {
 		require.Equal(t, http.StatusServiceUnavailable, got.Status, "an older release moves no money")
