@@ -94,6 +94,15 @@ func TestRecordNames(t *testing.T) {
 	for _, name := range strings.Fields(string(variables)) {
 		names = append(names, "environment "+strings.Trim(name, `"`))
 	}
+	// The providers compose the names of their variables, so only their pages spell them out.
+	variables, err = exec.CommandContext(t.Context(), "git", "-C", "../../..", "grep", "-ohE", `PAYONCE_[A-Z0-9_]*[A-Z0-9]\b`, release.Commit, "--", "docs/psp").Output()
+	require.NoError(t, err)
+	reads := findVariables(t, program)
+	for _, name := range strings.Fields(string(variables)) {
+		if reads(name) {
+			names = append(names, "environment "+name)
+		}
+	}
 	listed := readNames(t)
 	for _, name := range names {
 		listed[name] = slices.Compact(append(listed[name], strconv.Itoa(release.Schema)))
