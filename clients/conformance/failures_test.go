@@ -269,6 +269,7 @@ func checkRestart(t *testing.T, s *target, server *pgtest.Instance) {
 	finish := s.sendPaused(t.Context(), t, r)
 	server.Stop(t)
 	server.Restart(t)
+	s.admin.Reset()
 	finish().expect(t, "201")
 	s.expect(t, r, "201 replay")
 	if s.hasTransactions() {

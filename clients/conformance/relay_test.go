@@ -20,6 +20,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
+const cancelRequestCode = 80877102
+
 // traffic counts what an app sends to the database. A round trip starts with each message that follows a response,
 // so pipelined statements count once. A statement outside a transaction counts as a commit.
 type traffic struct{ trips, commits, parses, namedParses int }
@@ -31,6 +33,8 @@ type databaseRelay struct {
 	beforeTrip atomic.Pointer[func()]
 	// losesCommit cuts the connection that next reports a COMMIT, before the app hears of it.
 	losesCommit atomic.Bool
+	// losesCancels drops each CancelRequest, which some drivers send when a connection breaks.
+	losesCancels atomic.Bool
 
 	mu       sync.Mutex
 	seen     traffic
@@ -80,7 +84,8 @@ func (r *databaseRelay) copyRequests(c *session, to io.Writer, from net.Conn) er
 		if hook := r.beforeTrip.Load(); r.countRequest(c, kind, body) && hook != nil {
 			(*hook)()
 		}
-		return true
+		isCancel := kind == 0 && binary.BigEndian.Uint32(body) == cancelRequestCode
+		return !isCancel || !r.losesCancels.Load()
 	})
 }
 
@@ -135,15 +140,15 @@ func copyMessages(to io.Writer, from *bufio.Reader, allow func(kind byte, body [
 		if err != nil {
 			return err
 		}
-		kind, size := head[0], binary.BigEndian.Uint32(head[1:])+1
+		kind, bodyStart, size := head[0], 5, binary.BigEndian.Uint32(head[1:])+1
 		if kind == 0 { // A startup message has no type. It begins with its length, whose first byte is zero.
-			size = binary.BigEndian.Uint32(head)
+			bodyStart, size = 4, binary.BigEndian.Uint32(head)
 		}
 		message := make([]byte, size)
 		if _, err := io.ReadFull(from, message); err != nil {
 			return err
 		}
-		if !allow(kind, message[5:]) {
+		if !allow(kind, message[bodyStart:]) {
 			return net.ErrClosed
 		}
 		if _, err = out.Write(message); err == nil && from.Buffered() == 0 {

@@ -204,6 +204,8 @@ func checkLostConnection(t *testing.T, s, peer *target) {
 	t.Run("during COMMIT", func(t *testing.T) {
 		p, result := s.newOrder(t, ""), make(chan response, 1)
 		resume := s.pauseStep(t, "commit", p.id, func() { go func() { result <- s.send(t.Context(), p.request) }() })
+		s.relay.losesCancels.Store(true)
+		defer s.relay.losesCancels.Store(false)
 		require.Positive(t, s.relay.cutTransactions())
 		peer.sendOnce(t.Context(), p.request).expect(t, "409 key_in_progress", "503 database_unavailable")
 		resume()
