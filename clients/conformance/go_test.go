@@ -5,7 +5,6 @@ package conformance_test
 import (
 	"math/rand/v2"
 	"net/url"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,17 +14,16 @@ import (
 
 func listGoTargets() []*target {
 	own := []scenario{{"Go", true, checkGo}, {"header bytes", true, checkGoHeaderBytes}}
-	standby := []scenario{{"cancelled standby wait", true, checkJoinedStandby}}
 	return []*target{
-		{name: "go", runtime: "go", trips: promisedTrips, own: append([]scenario{
+		{name: "go", runtime: "go", oneCommit: true, short: true, environments: true, trips: promisedTrips, own: append([]scenario{
 			{"adapters", true, checkGoAdapters}, {"released program", true, checkReleasedGo},
 		}, own...)},
-		{name: "go-pgbouncer", runtime: "go", pooled: true, trips: promisedTrips, env: []string{"PGBOUNCER=1"}, own: own},
+		{name: "go-pgbouncer", runtime: "go", oneCommit: true, pooled: true, trips: promisedTrips, env: []string{"PGBOUNCER=1"}, own: own},
 		{name: "go-legacy", runtime: "go", legacy: true, own: own},
-		{name: "go-nethttp-pgx", runtime: "go/nethttp", tutorial: true, own: standby},
-		{name: "go-gin-gorm", runtime: "go/gin", tutorial: true},
-		{name: "go-echo4-sql", runtime: "go/echo4", tutorial: true, trips: promisedTrips, own: standby},
-		{name: "go-echo5-pgx", runtime: "go/echo5", tutorial: true},
+		{name: "go-nethttp-pgx", runtime: "go/nethttp", tutorial: true, oneCommit: true, environments: true},
+		{name: "go-gin-gorm", runtime: "go/gin", tutorial: true, short: true, oneCommit: true, environments: true},
+		{name: "go-echo4-sql", runtime: "go/echo4", tutorial: true, oneCommit: true, environments: true, trips: promisedTrips},
+		{name: "go-echo5-pgx", runtime: "go/echo5", tutorial: true, oneCommit: true},
 	}
 }
 
@@ -69,42 +67,34 @@ func checkGoHeaderBytes(t *testing.T, s *target) {
 	}
 }
 
-// The application's pool does not report a cancelled wait, so the guard confirms the commit on a
-// connection of its own. Only that confirmation writes a logical message to the WAL.
-func checkJoinedStandby(t *testing.T, s *target) {
-	s.exec(t, "CREATE EXTENSION pg_walinspect SCHEMA public")
-	var start string
-	require.NoError(t, s.admin.QueryRow(t.Context(), "SELECT pg_current_wal_insert_lsn()::text").Scan(&start))
-	p := s.newPurchase(t, "/purchases", "")
-	got := cancelStandbyWait(t, s, p.id, "UPDATE", s.sendPaused(t.Context(), t, p.request))
-	s.expectPurchased(t, p, got.expect(t, "201"))
-	s.exec(t, "CHECKPOINT")
-	require.Positive(t, s.count(t,
-		"public.pg_get_wal_records_info($1::text::pg_lsn, pg_current_wal_flush_lsn()) WHERE resource_manager = 'LogicalMessage'", start))
-}
-
 // checkGoAdapters runs the module's own tests, which use the oldest frameworks that it allows.
 func checkGoAdapters(t *testing.T, s *target) {
 	_, err := clientapps.Run(t.Context(), findRoot(t)+"/clients/go",
-		"env", "DATABASE_URL="+s.db.AppURL, "go", "test", "-count=1", "-vet=off", "-ldflags=-s -w", "./internal/integration")
+		"env", "DATABASE_URL="+s.db.AppURL, "ADMIN_URL="+s.db.URL, "go", "test", "-count=1", "-vet=off", "-ldflags=-s -w", "./internal/integration")
 	require.NoError(t, err)
 }
 
-// checkReleasedGo builds one program with the released package and with today's, and lets each replay the other's keys.
 func checkReleasedGo(t *testing.T, s *target) {
+	const replay = "200 replay"
+	checkGoProgram(t, s, "4e63e1b", "go", map[string]string{"/options": replay, "/legacy": replay, "/implicit-200": replay, "/once": "200"})
+	checkGoProgram(t, s, "f9bf0018", "go-format4", map[string]string{"/gorm": replay, "/sql": replay, "/pgx": replay})
+}
+
+// checkGoProgram builds one program with a released package and with today's, and lets each replay the other's keys.
+func checkGoProgram(t *testing.T, s *target, commit, program string, retries map[string]string) {
 	dir := t.TempDir()
 	_, err := clientapps.Run(t.Context(), findRoot(t), "sh", "-euc", `
-		git archive 4e63e1b clients/go examples/middleware/nethttp | tar -x -C "$0"
-		mkdir -p "$0/clients/conformance/released"; cp -R clients/conformance/released/go "$0/clients/conformance/released"
-		go build -C clients/conformance/released/go -buildvcs=false -ldflags='-s -w' -o "$0/today"
-		go build -C "$0/clients/conformance/released/go" -buildvcs=false -ldflags='-s -w' -o "$0/released"`, dir)
+		git archive "$1" clients/go examples/middleware/nethttp | tar -x -C "$0"
+		mkdir -p "$0/clients/conformance/released"; cp -R "$2" "$0/$2"
+		go build -C "$2" -buildvcs=false -ldflags='-s -w' -o "$0/today"
+		go build -C "$0/$2" -buildvcs=false -ldflags='-s -w' -o "$0/released"`, dir, commit, "clients/conformance/released/"+program)
 	require.NoError(t, err)
 	start := func(name string) *target {
 		return (&target{command: []string{dir + "/" + name}, env: s.env, log: s.log}).start(t)
 	}
 	released, today := start("released"), start("today")
 	for _, pair := range [][2]*target{{released, today}, {today, released}} {
-		for path, retry := range map[string]string{"/options": "200 replay", "/legacy": "200 replay", "/implicit-200": "200 replay", "/once": "200"} {
+		for path, retry := range retries {
 			r := newRequest(path)
 			first, again := pair[0].expect(t, r, "200"), pair[1].expect(t, r, retry)
 			require.Equal(t, first.body, again.body)
@@ -112,32 +102,4 @@ func checkReleasedGo(t *testing.T, s *target) {
 			require.Equal(t, 1, s.countOrders(t, r.id), path)
 		}
 	}
-}
-
-func TestInstallGo(t *testing.T) {
-	t.Parallel()
-	p := newProject(t)
-	p.run("go mod init shop")
-	p.followReadme("go", "main.go", "", "go build; exec ./shop")
-	require.NotRegexp(t, "gin-gonic|labstack|gorm", p.run("go list -deps"), "a net/http program compiles no framework")
-	require.Equal(t, strings.TrimSpace(readFile(t, "../../LICENSE")),
-		p.run(`cat "$(go list -m -f '{{.Dir}}' github.com/payonce/payonce/clients/go)/LICENSE"`))
-	p.checkScript("go run github.com/payonce/payonce/clients/go/cmd/payonce-guard")
-	p.checkRecipe(`cd "$ROOT"; ` + p.readBlock("docs/sql.md", "-f clients/guard.sql"))
-	p.run(`mkdir earlier; cd earlier; go mod init earlier
-		go get github.com/payonce/payonce/examples/middleware/nethttp; go build github.com/payonce/payonce/examples/middleware/nethttp`)
-
-	// The README's Gin app, with the versions of the tutorial apps.
-	source := p.readBlock("clients/go/README.md", "gin.Default()")
-	p.write("gin/main.go", source)
-	p.run(`cd gin; cp "$ROOT"/clients/conformance/frameworks/go/go.* .
-		go mod edit -module shop -dropreplace github.com/payonce/payonce/clients/go -droprequire github.com/payonce/payonce/clients/go
-		go get github.com/payonce/payonce/clients/go/guard; go build -ldflags='-s -w'`)
-	app, err := clientapps.Start(t.Context(), p.shell("exec gin/shop"), createLog(t))
-	require.NoError(t, err)
-	defer app.Kill()
-	s, r := &target{App: app}, newRequest("/orders").with("X-User", "alice")
-	s.expect(t, r.withBody(`{"amount": 5}`), "201", "201 replay")
-	s.expect(t, r.with("Idempotency-Key", "2").withBody(`{"amount": 5000}`), "402", "402 replay")
-	require.Equal(t, "1", p.run(`psql -XAtc 'SELECT count(*) FROM orders' "$DATABASE_URL"`))
 }

@@ -23,8 +23,12 @@ type Attempt struct {
 	incoming *http.Request
 	ctx      context.Context
 	claim    Claim
-	tookOver bool
-	tx       transaction
+	tx       *transaction
+
+	// A durable claim has a fencing token, and a claim inside the transaction has a ticket.
+	fence, ticket        string
+	tookOver, hasStandby bool
+	held, closed         atomic.Bool
 
 	// failed means that the handler returned an error or panicked; responded, that it had written by then.
 	failed, responded bool
@@ -118,7 +122,7 @@ func (a *Attempt) classify() (result Result) {
 	return cmp.Or(a.route.classify(a.Response()), ByStatus)
 }
 
-// isSuccess says whether a commit is worth trying. For a request with a key, close_request has the last word.
+// isSuccess says whether a commit is worth trying. For a request with a key, the database has the last word.
 func isSuccess(result Result, status int) bool {
 	return result == Success ||
 		result == ByStatus && status < http.StatusBadRequest && status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect

@@ -26,8 +26,8 @@ type Claim struct {
 	// SQL is the transaction of a route with JoinDB.
 	SQL *SQLTx
 
-	guard                     *Guard
-	scope, fence              string
+	attempt                   *Attempt
+	scope                     string
 	released, abandoned, lost uint32 // atomic, because a handler's goroutines may set them
 }
 
@@ -72,8 +72,7 @@ func (c *Claim) hold(ctx context.Context, query queryFunc) error {
 	if c.Key == "" {
 		return nil
 	}
-	var held bool
-	if err := query(ctx, c.guard.statements["hold_request"], c.scope, c.Key, c.fence).Scan(&held); err != nil || held {
+	if held, err := c.attempt.hold(ctx, query); err != nil || held {
 		return err
 	}
 	atomic.StoreUint32(&c.lost, 1)

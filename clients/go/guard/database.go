@@ -5,42 +5,19 @@ import (
 	"errors"
 	"log/slog"
 	"regexp"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 const (
-	claimTimeout   = 2 * time.Second
-	finishTimeout  = 10 * time.Second
-	unconfirmedKey = "payonce.unconfirmed"
-	directKey      = "payonce.direct"
+	claimTimeout  = 2 * time.Second
+	finishTimeout = 10 * time.Second
+	directKey     = "payonce.direct"
 )
 
-var (
-	errUnconfirmed = errors.New("the wait for a synchronous standby was cancelled, so a failover may lose the commit")
-	tupleID        = regexp.MustCompile(`\(\d+, ?\d+\)`)
-)
-
-// OnNotice detects a cancelled wait for a synchronous standby. New sets it; the pool of
-// a Legacy needs it as ConnConfig.OnNotice.
-func OnNotice(conn *pgconn.PgConn, notice *pgconn.Notice) {
-	if slices.Contains(contract.StandbyWarnings, notice.Routine) {
-		conn.CustomData()[unconfirmedKey] = true
-	}
-}
-
-func confirmCommit(conn *pgxpool.Conn, commit func() error) error {
-	data := conn.Conn().PgConn().CustomData()
-	delete(data, unconfirmedKey)
-	if err := commit(); err != nil || data[unconfirmedKey] == nil {
-		return err
-	}
-	return errUnconfirmed
-}
+var tupleID = regexp.MustCompile(`\(\d+, ?\d+\)`)
 
 func isTransient(err error) bool {
 	var state interface{ SQLState() string }
@@ -83,7 +60,7 @@ type pgxQuerier interface {
 func queryPgx(db pgxQuerier) queryFunc {
 	return func(ctx context.Context, statement string, args ...any) row {
 		mode := pgx.QueryExecModeExec
-		if mayPrepare(ctx, db) {
+		if mayPrepare(ctx, db.Conn()) {
 			mode = pgx.QueryExecModeCacheStatement
 		}
 		return db.QueryRow(ctx, statement, append([]any{mode}, args...)...)
@@ -91,15 +68,14 @@ func queryPgx(db pgxQuerier) queryFunc {
 }
 
 // mayPrepare asks once per connection. A pooler makes up the process ID that it announces.
-func mayPrepare(ctx context.Context, db pgxQuerier) bool {
-	conn := db.Conn()
+func mayPrepare(ctx context.Context, conn *pgx.Conn) bool {
 	if conn == nil {
 		return false
 	}
 	direct, known := conn.PgConn().CustomData()[directKey].(bool)
 	if !known {
 		var backend int64
-		if db.QueryRow(ctx, "SELECT pg_catalog.pg_backend_pid()", pgx.QueryExecModeExec).Scan(&backend) != nil {
+		if conn.QueryRow(ctx, "SELECT pg_catalog.pg_backend_pid()", pgx.QueryExecModeExec).Scan(&backend) != nil {
 			return false // the statement itself fails too
 		}
 		config := conn.Config()
@@ -111,7 +87,7 @@ func mayPrepare(ctx context.Context, db pgxQuerier) bool {
 }
 
 // call runs and commits one statement, and returns how often it was sent.
-func (g *Guard) call(ctx context.Context, timeout time.Duration, name string, args []any, into ...any) (sent int, err error) {
+func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement) (sent int, err error) {
 	err = retry(ctx, timeout, func(ctx context.Context) error {
 		conn, err := acquire(ctx, g.claims)
 		if sent > 0 && errors.Is(err, errPoolFull) {
@@ -122,7 +98,10 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, name string, ar
 		}
 		defer conn.Release()
 		sent++
-		err = confirmCommit(conn, func() error { return queryPgx(conn)(ctx, g.statements[name], args...).Scan(into...) })
+		_ = takeWarning(conn.Conn()) // An earlier warning is not about this commit.
+		if err = commitQuery(ctx, conn, query); err == nil {
+			err = takeWarning(conn.Conn())
+		}
 		// The guard's own pool does not ping. When one connection is lost, the idle ones probably are too.
 		if g.transactions != nil && conn.Conn().IsClosed() && ctx.Err() == nil {
 			g.claims.Reset()
@@ -132,8 +111,20 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, name string, ar
 	return sent, err
 }
 
+func commitQuery(ctx context.Context, conn pgxQuerier, query statement) error {
+	if !query.needsLocks {
+		return queryPgx(conn)(ctx, query.text, query.args...).Scan(query.into...)
+	}
+	own := &pgxConnection{conn: conn.Conn()}
+	err := sendBatch(ctx, own, statement{text: ownTransaction.begin}, query, statement{text: ownTransaction.commit})
+	if err != nil {
+		_ = own.exec(ctx, ownTransaction.rollback) // If this fails too, the pool discards the connection.
+	}
+	return err
+}
+
 func (g *Guard) tryCall(ctx context.Context, timeout time.Duration, name string, args ...any) {
-	if _, err := g.call(ctx, timeout, name, args, new(bool)); err != nil {
+	if _, err := g.call(ctx, timeout, statement{text: g.statements[name], args: args, into: []any{new(bool)}}); err != nil {
 		slog.WarnContext(ctx, "payonce: could not update an idempotency key", "statement", name, "error", err)
 	}
 }

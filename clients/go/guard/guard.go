@@ -11,19 +11,22 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Guard owns the connections that claim keys. It is safe for concurrent use.
+// Guard owns the connections for durable claims. It is safe for concurrent use.
 type Guard struct {
 	// Two pools, so that long transactions cannot starve claims and replays.
 	claims, transactions *pgxpool.Pool
 	statements           map[string]string
 	// closeInTransaction also returns whether the commit will wait for a synchronous standby.
 	closeInTransaction string
+	// joined is the configuration of an application's pool whose BeforeConnect also applies to the guard.
+	joined atomic.Pointer[pgxpool.Config]
 }
 
 const defaultPoolSize = 10
@@ -60,6 +63,9 @@ func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (
 	}
 	config = config.Copy()
 	config.ConnConfig.OnNotice = OnNotice
+	if config.BeforeConnect == nil {
+		config.BeforeConnect = g.applyJoinedSettings
+	}
 	claims := config.Copy()
 	if claims.ShouldPing == nil { // a ping would add a round trip after every idle second
 		claims.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
@@ -72,6 +78,23 @@ func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (
 		return nil, err
 	}
 	return g, nil
+}
+
+// followPool lets the guard log in as an application's pool does, if both are for the same database and user.
+func (g *Guard) followPool(pool *pgxpool.Pool) {
+	config := pool.Config()
+	own, other := g.claims.Config().ConnConfig, config.ConnConfig
+	if config.BeforeConnect != nil && own.Host == other.Host && own.Port == other.Port && own.Database == other.Database && own.User == other.User {
+		g.joined.Store(config)
+	}
+}
+
+func (g *Guard) applyJoinedSettings(ctx context.Context, config *pgx.ConnConfig) (err error) {
+	if joined := g.joined.Load(); joined != nil {
+		err = joined.BeforeConnect(ctx, config)
+		config.OnNotice = OnNotice
+	}
+	return err
 }
 
 func newGuard(schema string) (g *Guard, err error) {
@@ -107,27 +130,25 @@ func (g *Guard) OnceInSQL(ctx context.Context, tx SQLTransaction, scope, key str
 // Once runs work in a new transaction unless the key was seen within ttl, and reports
 // whether it ran. If work fails, the key is forgotten.
 func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, work func(pgx.Tx) error) (bool, error) {
-	var tx transaction
+	var tx *transaction
 	err := retry(ctx, finishTimeout, func(ctx context.Context) (err error) {
-		tx, err = beginPgx(g.transactions)(ctx)
+		tx, err = g.Route(Transaction()).begin(ctx)
 		return err
 	})
 	if err != nil {
 		return false, fmt.Errorf("begin a transaction: %w", err)
 	}
 	defer tx.release(ctx)
-	defer tx.detach()
+	defer tx.detach() // in case work panics
 	var lent Claim
 	tx.attach(&lent)
 	first, err := g.OnceIn(ctx, lent.Tx, scope, key, ttl)
 	if first {
 		err = work(lent.Tx)
 	}
+	tx.detach()
 	if err == nil {
-		err = unseal(ctx, tx)
-	}
-	if err == nil {
-		err = tx.commit(ctx) // a duplicate commits too, to wait for the standby
+		err = tx.commit(ctx, false, unseal) // a duplicate commits too, to wait for the standby
 	}
 	return first && err == nil, err
 }

@@ -1,10 +1,12 @@
 package guard
 
 import (
+	"context"
 	"database/sql"
 	"net/http"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
@@ -12,22 +14,49 @@ import (
 type Option func(*Route)
 
 // JoinPool runs the handler in a transaction of the application's pool, Claim.Tx, whose writes
-// commit together with the response. After a failure the handler runs again, so other writes
-// repeat, and calls to other services need Claim.DownstreamKey.
+// commit together with the response. The key is claimed in that transaction too, unless the route has
+// Recovers or DurableClaim. After a failure the handler runs again, so other writes repeat, and calls
+// to other services need Claim.DownstreamKey.
 func JoinPool(pool *pgxpool.Pool) Option {
-	return func(r *Route) { r.begin, r.strict = beginPgx(pool), true }
+	return func(r *Route) {
+		r.connect, r.inTest, r.strict = connectPgx(pool), false, true
+		r.guard.followPool(pool)
+	}
 }
 
 // JoinDB is JoinPool for database/sql. The transaction is Claim.SQL.
-func JoinDB(db *sql.DB) Option { return func(r *Route) { r.begin, r.strict = beginSQL(db), true } }
+func JoinDB(db *sql.DB) Option {
+	return func(r *Route) { r.connect, r.inTest, r.strict = connectSQL(db), false, true }
+}
 
 // Transaction is JoinPool with a pool that the guard opens itself.
-func Transaction() Option { return func(r *Route) { r.begin = beginPgx(r.guard.transactions) } }
+func Transaction() Option {
+	return func(r *Route) { r.connect, r.inTest = connectPgx(r.guard.transactions), false }
+}
+
+// JoinTestTx replaces JoinPool in a test that rolls tx back. The route's writes and keys stay
+// inside tx, and nothing is committed. Send one request at a time.
+func JoinTestTx(tx pgx.Tx) Option { return joinTest(&pgxConnection{conn: tx.Conn()}) }
+
+// JoinTestSQL is JoinTestTx for database/sql.
+func JoinTestSQL(tx *sql.Tx) Option { return joinTest(&sqlConnection{sqlQuerier: tx}) }
+
+func joinTest(conn connection) Option {
+	return func(r *Route) {
+		r.connect = func(context.Context) (connection, error) { return conn, nil }
+		r.inTest, r.strict = true, true
+	}
+}
+
+// DurableClaim commits the claim before the route's transaction begins, as Recovers does. After a
+// crash, the retry then waits for the lease and has Claim.Recovered set. It costs a second commit.
+func DurableClaim() Option { return func(r *Route) { r.durable = true } }
 
 // Recovers declares that the handler checks Claim.Recovered, so it may run again for a key in doubt.
 func Recovers() Option { return func(r *Route) { r.recovers = true } }
 
-// Lease sets how long a claim outlives its process. The default is a minute.
+// Lease sets how long a durable claim outlives its process. A claim inside a transaction ends with
+// its process, or after one to two leases. The default is a minute.
 func Lease(length time.Duration) Option { return func(r *Route) { r.lease = length } }
 
 // TTL sets how long a response is replayed. The default is a day.

@@ -12,11 +12,13 @@ import (
 // Route holds the options of a guarded route. Only framework adapters use it directly.
 type Route struct {
 	guard    *Guard
-	begin    beginFunc // nil without a transaction
+	connect  connectFunc // nil without a transaction
 	findKey  func(*http.Request, []byte) string
 	classify func(Response) Result
 
-	recovers, optional, allowEmpty, legacy bool
+	recovers, durable, optional, allowEmpty, legacy bool
+	// inTest means that connect returns a connection inside a test's transaction.
+	inTest bool
 	// strict withdraws the implicit 200 of net/http.
 	strict     bool
 	lease, ttl time.Duration
@@ -68,17 +70,44 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 	}
 	attempt = &Attempt{
 		recorder: recorder{w: w, header: w.Header().Clone()},
-		route:    s, request: read, incoming: r, ctx: ctx, claim: Claim{Key: read.key, guard: s.guard, scope: scope},
+		route:    s, request: read, incoming: r, ctx: ctx,
 	}
+	attempt.claim = Claim{Key: read.key, attempt: attempt, scope: scope}
 	if instead == nil {
-		instead = attempt.open(ctx)
-	}
-	if instead == nil && s.begin != nil {
-		instead = attempt.join(ctx)
+		instead = attempt.start(ctx)
 	}
 	if instead != nil {
 		instead.send(w, r)
 		return nil, false
 	}
 	return attempt, true
+}
+
+// limitPoolWait returns how long a request waits for a connection. That wait uses up the lease of a durable claim.
+func (s *Route) limitPoolWait() time.Duration {
+	return min(max(s.lease/2, claimTimeout), finishTimeout)
+}
+
+// begin begins a transaction that locks no key.
+func (s *Route) begin(ctx context.Context) (*transaction, error) {
+	conn, err := s.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return beginTransaction(ctx, conn, s.inTest, nil)
+}
+
+// call is Guard.call, except that it stays inside a test's transaction.
+func (s *Route) call(ctx context.Context, timeout time.Duration, query statement) (sent int, err error) {
+	if !s.inTest {
+		return s.guard.call(ctx, timeout, query)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	tx, err := s.begin(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer tx.release(ctx)
+	return 1, tx.commit(ctx, false, unseal, query)
 }

@@ -3,159 +3,128 @@ package guard
 import (
 	"context"
 	"errors"
-	"fmt"
-	"sync/atomic"
+	"sync"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// transaction is the guard's side of a transaction that it lends to a handler. It begins
-// with the seal, which makes a COMMIT statement of the handler's own fail.
-type transaction interface {
-	// attach hands the transaction to the handler.
-	attach(*Claim)
-	// detach takes it back, and reports whether the handler used it.
-	detach() (used bool)
-	exec(ctx context.Context, statement string) error
-	query(ctx context.Context, statement string, args ...any) row
-	commit(context.Context) error
-	// release rolls back unless the transaction has committed, and returns the connection.
-	release(context.Context)
-}
+// boundaries are the commands that begin and end the guard's transaction.
+// undo discards the handler's writes, after which rollback must still work.
+type boundaries struct{ begin, commit, undo, rollback string }
 
-type beginFunc func(context.Context) (transaction, error)
-
-var beginSealed = "BEGIN; " + contract.Statements["seal"]
-
-func unseal(ctx context.Context, tx transaction) error {
-	if err := tx.exec(ctx, contract.Statements["unseal"]); err != nil {
-		return fmt.Errorf("the transaction failed or was rolled back: %w", err)
+var (
+	ownTransaction = boundaries{begin: "BEGIN", commit: "COMMIT", undo: "ROLLBACK", rollback: "ROLLBACK"}
+	// inTestTransaction never ends the outer transaction.
+	inTestTransaction = boundaries{
+		begin: "SAVEPOINT payonce_test", commit: "RELEASE payonce_test",
+		undo: "ROLLBACK TO payonce_test", rollback: "ROLLBACK TO payonce_test; RELEASE payonce_test",
 	}
-	return nil
+
+	// The seal makes a COMMIT statement of the handler's own fail. Undoing the handler's writes
+	// removes it, so unseal then fails and keeps the request from succeeding.
+	seal   = statement{text: contract.Statements["seal"]}
+	unseal = statement{text: contract.Statements["unseal"]}
+
+	// The key's locks are taken before this savepoint, so they outlast a rollback to it.
+	markHandler = statement{text: "SAVEPOINT payonce_handler"}
+	undoHandler = statement{text: "ROLLBACK TO payonce_handler"}
+)
+
+// transaction is the guard's side of a transaction that it lends to a handler.
+type transaction struct {
+	conn      connection
+	commands  boundaries
+	inTest    bool
+	committed bool
+
+	mu sync.Mutex // guards the rest, which the handler's goroutines reach through a level
+	// rolledBack means that the handler has asked for a rollback, even if that failed.
+	used, rolledBack, detached bool
+	savepoints                 int
+	// closers end the handler's results and statements, which would keep the connection.
+	closers []func() error
 }
 
-// pgxTx is the pgx.Tx of a handler. Its Commit is deferred to the guard's.
-type pgxTx struct {
-	tx                        pgx.Tx
-	conn                      *pgxpool.Conn
-	used, committed, detached atomic.Bool
-}
-
-func beginPgx(pool *pgxpool.Pool) beginFunc {
-	if pool == nil {
-		panic("payonce: the transaction's pool is nil")
+// beginTransaction takes over conn, and releases it on failure. enter, unless it is nil, locks a key for the transaction.
+func beginTransaction(ctx context.Context, conn connection, inTest bool, enter *statement) (*transaction, error) {
+	t := &transaction{conn: conn, commands: ownTransaction, inTest: inTest}
+	if inTest { // The handler may write through the test's transaction, which the guard cannot observe.
+		t.commands, t.used = inTestTransaction, true
 	}
-	return func(ctx context.Context) (transaction, error) {
-		conn, err := acquire(ctx, pool)
-		if err != nil {
-			return nil, err
-		}
-		tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSealed})
-		if err != nil {
-			conn.Release()
-			return nil, err
-		}
-		return &pgxTx{tx: tx, conn: conn}, nil
+	batch := []statement{{text: t.commands.begin}}
+	if enter != nil {
+		batch, t.commands.undo = append(batch, *enter, markHandler), undoHandler.text
 	}
-}
-
-func (t *pgxTx) attach(claim *Claim) { claim.Tx = t }
-
-func (t *pgxTx) detach() bool {
-	t.detached.Store(true)
-	return t.used.Load()
-}
-
-func (t *pgxTx) exec(ctx context.Context, statement string) error {
-	_, err := t.tx.Exec(ctx, statement)
-	return err
-}
-
-func (t *pgxTx) query(ctx context.Context, statement string, args ...any) row {
-	return queryPgx(t.tx)(ctx, statement, args...)
-}
-
-func (t *pgxTx) commit(ctx context.Context) error {
-	return confirmCommit(t.conn, func() error { return t.tx.Commit(ctx) })
-}
-
-func (t *pgxTx) release(ctx context.Context) {
-	_ = t.tx.Rollback(ctx) // on failure pgx closes the connection
-	t.conn.Release()
-}
-
-func (t *pgxTx) use() pgx.Tx {
-	t.used.Store(true)
-	return t.tx
-}
-
-func (t *pgxTx) Commit(context.Context) error {
-	if t.detached.Load() {
-		return pgx.ErrTxClosed
+	if err := sendBatch(ctx, conn, append(batch, seal)...); err != nil {
+		t.release(ctx)
+		return nil, err
 	}
-	switch t.tx.Conn().PgConn().TxStatus() {
-	case 'I':
-		return pgx.ErrTxClosed
-	case 'E':
+	return t, nil
+}
+
+// attach hands the transaction to the handler.
+func (t *transaction) attach(claim *Claim) { t.conn.lend(t, claim) }
+
+// detach takes it back, and reports whether the handler used it.
+func (t *transaction) detach() (used bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.closeResults()
+	t.detached = true
+	return t.used
+}
+
+// isOver reports whether the handler can no longer use the transaction.
+func (t *transaction) isOver() bool { return t.detached || t.rolledBack }
+
+func (t *transaction) closeResults() {
+	for _, closeResult := range t.closers {
+		_ = closeResult()
+	}
+	t.closers = nil
+}
+
+// commit runs the last statements and commits unless one fails. It returns errUnconfirmed after a commit that a
+// standby may lack. Only pgx shows the warning about that, so with a standby every other driver gets this error.
+func (t *transaction) commit(ctx context.Context, hasStandby bool, last ...statement) (err error) {
+	if t.rolledBack {
 		return pgx.ErrTxCommitRollback
 	}
-	t.committed.Store(true)
+	hasStandby = hasStandby && !t.inTest
+	isPgx := !errors.Is(t.conn.withPgx(takeWarning), errOtherDriver) // This also drops any earlier warning.
+	if !hasStandby || !isPgx {
+		err = sendBatch(ctx, t.conn, append(last, statement{text: t.commands.commit})...)
+	} else if err = sendBatch(ctx, t.conn, last...); err == nil {
+		err = t.conn.withPgx(func(conn *pgx.Conn) error { return commitWithNotices(ctx, conn.PgConn()) })
+	}
+	t.committed = err == nil
+	switch {
+	case err != nil:
+		return err
+	case isPgx:
+		return t.conn.withPgx(takeWarning)
+	case hasStandby:
+		return errUnconfirmed
+	}
 	return nil
 }
 
-func (t *pgxTx) Rollback(ctx context.Context) error {
-	if t.committed.Load() || t.detached.Load() {
-		return pgx.ErrTxClosed
-	}
-	return t.tx.Rollback(ctx)
+// commitWithoutHandler discards the handler's writes, and commits one statement while the key is still locked.
+func (t *transaction) commitWithoutHandler(ctx context.Context, hasStandby bool, last statement) error {
+	t.rolledBack = false
+	return t.commit(ctx, hasStandby, undoHandler, last)
 }
 
-func (t *pgxTx) Begin(ctx context.Context) (pgx.Tx, error) { return t.use().Begin(ctx) }
-func (t *pgxTx) LargeObjects() pgx.LargeObjects            { return t.use().LargeObjects() }
+// release rolls back unless the transaction has committed, and returns the connection.
+func (t *transaction) release(ctx context.Context) {
+	t.conn.release(t.committed || t.conn.exec(ctx, t.commands.rollback) == nil)
+}
 
-// Conn returns nil after the request, when the connection may belong to another one.
-func (t *pgxTx) Conn() *pgx.Conn {
-	if t.detached.Load() {
+// isHealthy reports whether the transaction is known to be open and free of errors.
+func (t *transaction) isHealthy() (healthy bool) {
+	_ = t.conn.withPgx(func(conn *pgx.Conn) error {
+		healthy = !conn.IsClosed() && !conn.PgConn().IsBusy() && conn.PgConn().TxStatus() == 'T'
 		return nil
-	}
-	return t.use().Conn()
-}
-
-func (t *pgxTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource) (int64, error) {
-	return t.use().CopyFrom(ctx, table, columns, source)
-}
-
-func (t *pgxTx) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
-	return t.use().SendBatch(ctx, batch)
-}
-
-func (t *pgxTx) Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error) {
-	return t.use().Prepare(ctx, name, sql)
-}
-
-func (t *pgxTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	return t.use().Exec(ctx, sql, args...)
-}
-
-func (t *pgxTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	return t.use().Query(ctx, sql, args...)
-}
-
-func (t *pgxTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	return t.use().QueryRow(ctx, sql, args...)
-}
-
-var errPoolFull = errors.New("every connection of the pool is in use")
-
-func acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
-	conn, err := pool.Acquire(ctx)
-	if err == nil || ctx.Err() == nil {
-		return conn, err
-	}
-	if stat := pool.Stat(); stat.IdleConns() == 0 && stat.AcquiredConns() > 0 && stat.TotalConns() >= stat.MaxConns() {
-		err = fmt.Errorf("%w (%d): %w", errPoolFull, stat.MaxConns(), err)
-	}
-	return nil, err
+	})
+	return healthy
 }

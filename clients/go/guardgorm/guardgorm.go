@@ -18,7 +18,15 @@ import (
 // Join is guard.JoinDB for GORM: whatever runs on db.WithContext with the request's context is
 // part of the route's transaction, and its own transactions become savepoints. Statements without
 // that context are not. Pass the result of gorm.Open at startup, before deriving sessions from it.
+// A test may pass the result of db.Begin instead, which works like guard.JoinTestSQL.
 func Join(db *gorm.DB) guard.Option {
+	pool := db.Statement.ConnPool
+	if prepared, ok := pool.(*gorm.PreparedStmtTX); ok {
+		pool = prepared.Tx
+	}
+	if tx, ok := pool.(*sql.Tx); ok {
+		return guard.JoinTestSQL(tx)
+	}
 	base, err := db.DB()
 	if err == nil {
 		err = db.Use(&router{ConnPool: db.ConnPool, base: base})

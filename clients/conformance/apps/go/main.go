@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,6 +26,9 @@ var isUpstream = os.Getenv("UPSTREAM") != ""
 
 func main() {
 	config := must(pgxpool.ParseConfig(os.Getenv("DATABASE_URL")))
+	if size, err := strconv.ParseInt(os.Getenv("POOL_SIZE"), 10, 32); err == nil {
+		config.MaxConns = int32(size)
+	}
 	g := must(guard.NewWithConfig(context.Background(), config, os.Getenv("SCHEMA")))
 	config.ConnConfig.OnNotice = idempotency.OnNotice
 	pool := must(pgxpool.NewWithConfig(context.Background(), config))
@@ -46,6 +50,8 @@ func main() {
 	router.Handle("/short-lease", wrap(charge, idempotency.Guard{Lease: time.Second}, guard.Lease(time.Second)))
 	router.Handle("/recovering", wrap(charge, idempotency.Guard{Recovers: true}, guard.Recovers()))
 	router.Handle("/orders", wrap(charge, idempotency.Guard{}, guard.Transaction()))
+	router.Handle("/orders/durable", wrap(charge, idempotency.Guard{}, guard.Transaction(), guard.DurableClaim()))
+	router.Handle("/orders/short-lease", wrap(charge, idempotency.Guard{}, guard.Transaction(), guard.Lease(time.Second)))
 	router.Handle("/held", wrap(func(w http.ResponseWriter, r *http.Request) {
 		id := readOrder(r).ID
 		callProvider(r.Context(), http.MethodPost, id)

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,28 +20,33 @@ import (
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
-const insertOrder = "INSERT INTO orders VALUES ($1)"
+const (
+	insertOrder = "INSERT INTO orders VALUES ($1)"
+	unavailable = "503 database_unavailable"
+	inProgress  = "409 key_in_progress"
+)
 
 // fixture has one key, which is also the ID of its order.
 type fixture struct {
-	t     *testing.T
-	guard *guard.Guard
-	db    *sql.DB
-	key   string
+	t         *testing.T
+	guard     *guard.Guard
+	db, admin *sql.DB
+	key       string
 }
 
 func newFixture(t *testing.T) *fixture {
-	g, err := guard.New(t.Context(), os.Getenv("DATABASE_URL"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	g := must(guard.New(t.Context(), os.Getenv("DATABASE_URL")))
 	t.Cleanup(g.Close)
-	db, err := sql.Open("pgx", os.Getenv("DATABASE_URL"))
+	db, admin := must(sql.Open("pgx", os.Getenv("DATABASE_URL"))), must(sql.Open("pgx", os.Getenv("ADMIN_URL")))
+	t.Cleanup(func() { _, _ = db.Close(), admin.Close() })
+	return &fixture{t: t, guard: g, db: db, admin: admin, key: rand.Text()}
+}
+
+func must[T any](value T, err error) T {
 	if err != nil {
-		t.Fatal(err)
+		panic(err)
 	}
-	t.Cleanup(func() { _ = db.Close() })
-	return &fixture{t: t, guard: g, db: db, key: rand.Text()}
+	return value
 }
 
 func alice(*http.Request) string { return "alice" }
@@ -96,9 +102,13 @@ func (f *fixture) sendOnce(handler http.Handler, key string) string {
 
 // send retries as a client should: on a busy machine any claim may time out.
 func (f *fixture) send(handler http.Handler, key string) string {
+	return f.sendWhile(handler, key, unavailable, inProgress)
+}
+
+func (f *fixture) sendWhile(handler http.Handler, key string, retried ...string) string {
 	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		got := f.sendOnce(handler, key)
-		if got != "503 database_unavailable" && got != "409 key_in_progress" || time.Now().After(deadline) {
+		if !slices.Contains(retried, got) || time.Now().After(deadline) {
 			return got
 		}
 	}

@@ -3,6 +3,7 @@ package integration
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"net/http"
 	"os"
@@ -11,11 +12,27 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
-// forEachJoin runs a test with a pgx pool and a database/sql pool of one connection.
+// wrappedConnector hides pgx from the guard, as a tracing wrapper does.
+type wrappedConnector struct{ driver.Connector }
+
+func (c wrappedConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := c.Connector.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		driver.Conn
+		driver.ExecerContext
+		driver.QueryerContext
+	}{conn, conn.(driver.ExecerContext), conn.(driver.QueryerContext)}, nil
+}
+
+// forEachJoin runs a test with each kind of pool. A pool has one connection.
 func forEachJoin(t *testing.T, test func(*fixture, guard.Option)) {
 	run(t, "pgx", func(f *fixture) {
 		config, err := pgxpool.ParseConfig(os.Getenv("DATABASE_URL"))
@@ -26,13 +43,15 @@ func forEachJoin(t *testing.T, test func(*fixture, guard.Option)) {
 		defer pool.Close()
 		test(f, guard.JoinPool(pool))
 	})
-	run(t, "sql", func(f *fixture) {
-		db, err := sql.Open("pgx", os.Getenv("DATABASE_URL"))
-		f.check(err)
-		defer func() { _ = db.Close() }()
-		db.SetMaxOpenConns(1)
-		test(f, guard.JoinDB(db))
-	})
+	direct := stdlib.GetConnector(*must(pgx.ParseConfig(os.Getenv("DATABASE_URL"))))
+	for name, connector := range map[string]driver.Connector{"sql": direct, "wrapped driver": wrappedConnector{direct}} {
+		run(t, name, func(f *fixture) {
+			db := sql.OpenDB(connector)
+			defer func() { _ = db.Close() }()
+			db.SetMaxOpenConns(1)
+			test(f, guard.JoinDB(db))
+		})
+	}
 }
 
 func execute(ctx context.Context, claim *guard.Claim, statement string, args ...any) (err error) {
@@ -73,18 +92,21 @@ func TestFullPoolIsBusy(t *testing.T) {
 	})
 }
 
+// endings are the ways in which a handler can end its transaction.
+var endings = map[string]func(context.Context, *guard.Claim) error{
+	"COMMIT":           func(ctx context.Context, c *guard.Claim) error { return execute(ctx, c, "COMMIT") },
+	"ROLLBACK":         func(ctx context.Context, c *guard.Claim) error { return execute(ctx, c, "ROLLBACK") },
+	"failed statement": func(ctx context.Context, c *guard.Claim) error { return execute(ctx, c, "SELECT 1/0") },
+	"Rollback": func(ctx context.Context, c *guard.Claim) error {
+		if c.SQL != nil {
+			return c.SQL.Rollback()
+		}
+		return c.Tx.Rollback(ctx)
+	},
+}
+
 func TestEndedTransactionIsNoSuccess(t *testing.T) {
-	for name, end := range map[string]func(context.Context, *guard.Claim) error{
-		"COMMIT":           func(ctx context.Context, c *guard.Claim) error { return execute(ctx, c, "COMMIT") },
-		"ROLLBACK":         func(ctx context.Context, c *guard.Claim) error { return execute(ctx, c, "ROLLBACK") },
-		"failed statement": func(ctx context.Context, c *guard.Claim) error { return execute(ctx, c, "SELECT 1/0") },
-		"Rollback": func(ctx context.Context, c *guard.Claim) error {
-			if c.SQL != nil {
-				return c.SQL.Rollback()
-			}
-			return c.Tx.Rollback(ctx)
-		},
-	} {
+	for name, end := range endings {
 		t.Run(name, func(t *testing.T) {
 			forEachJoin(t, func(f *fixture, join guard.Option) {
 				handler := f.wrap(func(w http.ResponseWriter, r *http.Request) {

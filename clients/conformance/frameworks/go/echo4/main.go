@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log"
 	"net/http"
-	"os"
 	"time"
 
 	_ "github.com/jackc/pgx/v5/stdlib"
@@ -26,11 +25,11 @@ type server struct {
 }
 
 func main() {
-	db, err := sql.Open("pgx", os.Getenv("DATABASE_URL"))
+	db, err := sql.Open("pgx", shop.ReadDatabaseURL())
 	if err != nil {
 		log.Fatal(err)
 	}
-	db.SetMaxOpenConns(10) // the default has no limit, so a burst of logins would exceed max_connections
+	db.SetMaxOpenConns(int(shop.ReadPoolSize())) // the default has no limit, so a burst of logins would exceed max_connections
 	s, join, short := server{db, shop.NewGuard()}, guard.JoinDB(db), guard.Lease(time.Second)
 	guarded := func(options ...guard.Option) echo.MiddlewareFunc {
 		return guardecho.Middleware(s.guard, func(c echo.Context) string { return fmt.Sprint(c.Get("user")) }, options...)
@@ -40,6 +39,13 @@ func main() {
 	e.Use(middleware.Recover(), middleware.Gzip())
 	e.POST("/purchases", purchase, s.logIn, guarded(join))
 	e.POST("/purchases/short-lease", purchase, s.logIn, guarded(join, short))
+	e.POST("/purchases/unguarded", func(c echo.Context) error {
+		tx, err := db.BeginTx(c.Request().Context(), nil)
+		if err != nil {
+			return err
+		}
+		return purchaseIn(c, tx)
+	}, s.logIn)
 	e.POST("/enveloped", purchase, s.logIn, guarded(shop.Enveloped(join)...))
 	e.POST("/held", s.purchaseHeld, s.logIn, guarded(short))
 	e.POST("/webhooks", s.deliver)
@@ -86,13 +92,22 @@ func (s server) logIn(next echo.HandlerFunc) echo.HandlerFunc {
 	}
 }
 
-func purchase(c echo.Context) error {
+// transaction is a *guard.SQLTx or a *sql.Tx.
+type transaction interface {
+	guard.SQLTransaction
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
+	Rollback() error
+}
+
+func purchase(c echo.Context) error { return purchaseIn(c, guard.Of(c.Request()).SQL) }
+
+func purchaseIn(c echo.Context, tx transaction) error {
+	defer func() { _ = tx.Rollback() }()
 	var order shop.Order
 	if err := c.Bind(&order); err != nil {
 		return err
 	}
-	ctx, tx := c.Request().Context(), guard.Of(c.Request()).SQL
-	defer func() { _ = tx.Rollback() }()
+	ctx := c.Request().Context()
 	var id int64
 	if err := tx.QueryRowContext(ctx, "INSERT INTO purchases (user_id, order_id) VALUES ($1, $2) RETURNING id", c.Get("user"), order.ID).Scan(&id); err != nil {
 		return err

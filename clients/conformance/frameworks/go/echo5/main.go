@@ -2,14 +2,10 @@
 package main
 
 import (
-	"context"
 	"fmt"
-	"log"
 	"net/http"
-	"os"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/labstack/echo/v5"
 	"github.com/labstack/echo/v5/middleware"
 
@@ -21,10 +17,7 @@ import (
 type server struct{ shop.Store }
 
 func main() {
-	pool, err := pgxpool.New(context.Background(), os.Getenv("DATABASE_URL"))
-	if err != nil {
-		log.Fatal(err)
-	}
+	pool := shop.NewPool()
 	s, join, short := server{shop.Store{Pool: pool, Guard: shop.NewGuard()}}, guard.JoinPool(pool), guard.Lease(time.Second)
 	guarded := func(options ...guard.Option) echo.MiddlewareFunc {
 		return guardecho5.Middleware(s.Guard, func(c *echo.Context) string { return fmt.Sprint(c.Get("user")) }, options...)
@@ -34,6 +27,7 @@ func main() {
 	e.Use(middleware.Recover(), middleware.Gzip())
 	e.POST("/purchases", s.purchase, s.logIn, guarded(join))
 	e.POST("/purchases/short-lease", s.purchase, s.logIn, guarded(join, short))
+	e.POST("/purchases/unguarded", s.purchase, s.logIn)
 	e.POST("/enveloped", s.purchase, s.logIn, guarded(shop.Enveloped(join)...))
 	e.POST("/held", s.purchaseHeld, s.logIn, guarded(short))
 	e.POST("/webhooks", s.deliver)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -42,7 +41,7 @@ type server struct {
 }
 
 func main() {
-	db, err := gorm.Open(postgres.Open(os.Getenv("DATABASE_URL")), &gorm.Config{})
+	db, err := gorm.Open(postgres.Open(shop.ReadDatabaseURL()), &gorm.Config{})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -50,7 +49,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	pool.SetMaxOpenConns(10) // the default has no limit, so a burst of logins would exceed max_connections
+	pool.SetMaxOpenConns(int(shop.ReadPoolSize())) // the default has no limit, so a burst of logins would exceed max_connections
 	s, join, short := server{db, shop.NewGuard()}, guardgorm.Join(db), guard.Lease(time.Second)
 	guarded := func(options ...guard.Option) gin.HandlerFunc {
 		return guardgin.Middleware(s.guard, func(c *gin.Context) string { return fmt.Sprint(c.MustGet("user").(*user).ID) }, options...)
@@ -61,6 +60,7 @@ func main() {
 	authorized := router.Group("/", s.logIn)
 	authorized.POST("/purchases", guarded(join), s.purchase)
 	authorized.POST("/purchases/short-lease", guarded(join, short), s.purchase)
+	authorized.POST("/purchases/unguarded", s.purchase)
 	authorized.POST("/enveloped", guarded(shop.Enveloped(join)...), s.purchase)
 	authorized.POST("/held", guarded(short), s.purchaseHeld)
 	shop.Serve(router)

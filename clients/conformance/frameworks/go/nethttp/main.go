@@ -5,12 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log"
 	"net/http"
-	"os"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/clients/conformance/frameworks/go/shop"
 	"github.com/payonce/payonce/clients/go/guard"
@@ -49,10 +45,7 @@ type userKey struct{}
 type server struct{ shop.Store }
 
 func main() {
-	pool, err := pgxpool.New(context.Background(), os.Getenv("DATABASE_URL"))
-	if err != nil {
-		log.Fatal(err)
-	}
+	pool := shop.NewPool()
 	s, join, short := server{shop.Store{Pool: pool, Guard: shop.NewGuard()}}, guard.JoinPool(pool), guard.Lease(time.Second)
 	protect := func(next handler, options ...guard.Option) http.Handler {
 		userID := func(r *http.Request) string { return fmt.Sprint(r.Context().Value(userKey{})) }
@@ -61,6 +54,7 @@ func main() {
 	mux := http.NewServeMux()
 	mux.Handle("POST /purchases", protect(s.purchase, join))
 	mux.Handle("POST /purchases/short-lease", protect(s.purchase, join, short))
+	mux.Handle("POST /purchases/unguarded", s.logIn(handler(s.purchase)))
 	mux.Handle("POST /enveloped", protect(s.purchase, shop.Enveloped(join)...))
 	mux.Handle("POST /held", protect(s.purchaseHeld, short))
 	mux.Handle("POST /webhooks", handler(s.deliver))

@@ -30,9 +30,14 @@ func (s Store) LogIn(r *http.Request) (user int64, refusal int, err error) {
 	return user, 0, err
 }
 
-// Purchase writes in the route's transaction.
-func (Store) Purchase(ctx context.Context, user int64, order Order) (id int64, err error) {
-	tx := guard.FromContext(ctx).Tx
+// Purchase writes in the route's transaction, or in its own on an unguarded route.
+func (s Store) Purchase(ctx context.Context, user int64, order Order) (id int64, err error) {
+	var tx pgx.Tx
+	if claim := guard.FromContext(ctx); claim != nil {
+		tx = claim.Tx
+	} else if tx, err = s.Pool.Begin(ctx); err != nil {
+		return 0, err
+	}
 	defer func() { _ = tx.Rollback(ctx) }()
 	if err = tx.QueryRow(ctx, "INSERT INTO purchases (user_id, order_id) VALUES ($1, $2) RETURNING id", user, order.ID).Scan(&id); err != nil {
 		return 0, err

@@ -1,0 +1,148 @@
+package guard
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+var (
+	errPoolFull    = errors.New("every connection of the pool is in use")
+	errOtherDriver = errors.New("the connection does not belong to pgx")
+)
+
+// connection is a connection that the guard has borrowed from the application.
+type connection interface {
+	exec(ctx context.Context, text string) error
+	query(ctx context.Context, text string, args ...any) row
+	// withPgx calls use with the driver's own connection, or returns errOtherDriver.
+	withPgx(use func(*pgx.Conn) error) error
+	// lend gives the handler its view of a transaction on this connection.
+	lend(*transaction, *Claim)
+	// release returns the connection to its pool. If it is not idle, the pool discards it.
+	release(isIdle bool)
+}
+
+type connectFunc func(context.Context) (connection, error)
+
+type pgxConnection struct {
+	conn   *pgx.Conn
+	pooled *pgxpool.Conn // nil in a test's transaction
+}
+
+func connectPgx(pool *pgxpool.Pool) connectFunc {
+	if pool == nil {
+		panic("payonce: the transaction's pool is nil")
+	}
+	return func(ctx context.Context) (connection, error) {
+		pooled, err := acquire(ctx, pool)
+		if err != nil {
+			return nil, err
+		}
+		return &pgxConnection{conn: pooled.Conn(), pooled: pooled}, nil
+	}
+}
+
+func acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
+	conn, err := pool.Acquire(ctx)
+	if err == nil || ctx.Err() == nil {
+		return conn, err
+	}
+	if stat := pool.Stat(); stat.IdleConns() == 0 && stat.AcquiredConns() > 0 && stat.TotalConns() >= stat.MaxConns() {
+		err = fmt.Errorf("%w (%d): %w", errPoolFull, stat.MaxConns(), err)
+	}
+	return nil, err
+}
+
+func (c *pgxConnection) exec(ctx context.Context, text string) error {
+	_, err := c.conn.Exec(ctx, text)
+	return err
+}
+
+func (c *pgxConnection) query(ctx context.Context, text string, args ...any) row {
+	return c.conn.QueryRow(ctx, text, args...)
+}
+
+func (c *pgxConnection) withPgx(use func(*pgx.Conn) error) error { return use(c.conn) }
+
+func (c *pgxConnection) lend(tx *transaction, claim *Claim) {
+	claim.Tx = &pgxTx{level: &level{tx: tx, errDone: pgx.ErrTxClosed}, conn: c.conn}
+}
+
+func (c *pgxConnection) release(bool) {
+	if c.pooled != nil {
+		c.pooled.Release() // pgx checks for itself that the connection is idle
+	}
+}
+
+// sqlQuerier is a *sql.Conn or a *sql.Tx.
+type sqlQuerier interface {
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
+	PrepareContext(ctx context.Context, query string) (*sql.Stmt, error)
+}
+
+// sqlConnection lets the guard run BEGIN and COMMIT itself. A *sql.Tx would spend a round trip on each.
+type sqlConnection struct {
+	sqlQuerier
+	// db and pooled are nil in a test's transaction.
+	db     *sql.DB
+	pooled *sql.Conn
+}
+
+func connectSQL(db *sql.DB) connectFunc {
+	if db == nil {
+		panic("payonce: the transaction's database is nil")
+	}
+	return func(ctx context.Context) (connection, error) {
+		pooled, err := db.Conn(ctx)
+		if err != nil {
+			if stats := db.Stats(); ctx.Err() != nil && stats.MaxOpenConnections > 0 && stats.OpenConnections >= stats.MaxOpenConnections {
+				err = fmt.Errorf("%w (%d): %w", errPoolFull, stats.MaxOpenConnections, err)
+			}
+			return nil, err
+		}
+		return &sqlConnection{sqlQuerier: pooled, db: db, pooled: pooled}, nil
+	}
+}
+
+func (c *sqlConnection) exec(ctx context.Context, text string) error {
+	_, err := c.ExecContext(ctx, text)
+	return err
+}
+
+func (c *sqlConnection) query(ctx context.Context, text string, args ...any) row {
+	return c.QueryRowContext(ctx, text, args...)
+}
+
+func (c *sqlConnection) withPgx(use func(*pgx.Conn) error) error {
+	if c.pooled == nil {
+		return errOtherDriver
+	}
+	return c.pooled.Raw(func(raw any) error {
+		if owner, ok := raw.(interface{ Conn() *pgx.Conn }); ok {
+			return use(owner.Conn())
+		}
+		return errOtherDriver
+	})
+}
+
+func (c *sqlConnection) lend(tx *transaction, claim *Claim) {
+	claim.SQL = &SQLTx{level: &level{tx: tx, errDone: sql.ErrTxDone}, conn: c}
+}
+
+func (c *sqlConnection) release(isIdle bool) {
+	switch {
+	case c.pooled == nil:
+	case isIdle:
+		_ = c.pooled.Close()
+	default: // Discarding a connection waits for its open results.
+		go func() { _ = c.pooled.Raw(func(any) error { return driver.ErrBadConn }) }()
+	}
+}

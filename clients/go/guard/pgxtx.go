@@ -1,0 +1,120 @@
+package guard
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// pgxTx is the pgx.Tx of a handler. Its Commit is deferred to the guard's.
+type pgxTx struct {
+	level *level
+	conn  *pgx.Conn
+}
+
+// pgxRunner is what a *pgx.Conn and a pgx.Tx have in common.
+type pgxRunner interface {
+	CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource) (int64, error)
+	SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
+	Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error)
+	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
+	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+}
+
+// newClosedTx returns a transaction whose methods all fail with pgx.ErrTxClosed.
+func newClosedTx() pgx.Tx {
+	var batch pgx.Batch
+	batch.BeginTx(pgx.TxOptions{})
+	return pgx.FailedBatchResults(&batch, pgx.ErrTxClosed).Tx()
+}
+
+func (t *pgxTx) use() pgxRunner {
+	if t.level.use(func() error { return nil }) == nil {
+		return t.conn
+	}
+	return newClosedTx()
+}
+
+// Conn returns nil after the request, when the connection may belong to another one.
+func (t *pgxTx) Conn() *pgx.Conn {
+	tx := t.level.tx
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	if tx.detached {
+		return nil
+	}
+	tx.used = true
+	return t.conn
+}
+
+func (t *pgxTx) Begin(ctx context.Context) (pgx.Tx, error) {
+	inner, err := t.level.nest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &pgxTx{level: inner, conn: t.conn}, nil
+}
+
+func (t *pgxTx) Commit(ctx context.Context) error {
+	if t.level.nested {
+		return t.level.end(ctx, t.level.keepWrites)
+	}
+	t.level.tx.mu.Lock()
+	defer t.level.tx.mu.Unlock()
+	switch {
+	case t.level.tx.isOver() || t.conn.PgConn().TxStatus() == 'I':
+		return pgx.ErrTxClosed
+	case t.conn.PgConn().TxStatus() == 'E':
+		return pgx.ErrTxCommitRollback
+	}
+	t.level.ended = true
+	return nil
+}
+
+func (t *pgxTx) Rollback(ctx context.Context) error { return t.level.end(ctx, t.level.undoWrites) }
+
+// LargeObjects needs a transaction that pgx has made, so it gets one that begins and ends with an empty statement.
+func (t *pgxTx) LargeObjects() pgx.LargeObjects {
+	owner := newClosedTx()
+	_ = t.level.use(func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), finishTimeout)
+		defer cancel()
+		inner, err := t.conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: ";", CommitQuery: ";"})
+		if err == nil {
+			owner = inner
+			t.level.tx.closers = append(t.level.tx.closers, func() error {
+				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
+				defer cancel()
+				return inner.Commit(ctx)
+			})
+		}
+		return err
+	})
+	return owner.LargeObjects()
+}
+
+func (t *pgxTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource) (int64, error) {
+	return t.use().CopyFrom(ctx, table, columns, source)
+}
+
+func (t *pgxTx) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
+	return t.use().SendBatch(ctx, batch)
+}
+
+func (t *pgxTx) Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error) {
+	return t.use().Prepare(ctx, name, sql)
+}
+
+func (t *pgxTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
+	return t.use().Exec(ctx, t.level.keepLocks(sql), args...)
+}
+
+func (t *pgxTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	return t.use().Query(ctx, sql, args...)
+}
+
+func (t *pgxTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	return t.use().QueryRow(ctx, sql, args...)
+}
