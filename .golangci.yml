@@ -27,7 +27,7 @@ linters:
             - "**/internal/**/*.go"
             - "**/migrations/*.go"
             - "**/cmd/payonce/*.go"
-            - "!**/internal/{demo,pspsim,suites,testkit}/**/*.go"
+            - "!**/internal/{demo,pspsim,suites,testkit}/**"
             - "!**/cmd/payonce/dev*.go"
             - "!**/cmd/payonce/demo.go"
             - "!**/cmd/payonce/unguarded.go"
@@ -170,3 +170,7 @@ linters:
       - linters: [gosec]
         path: internal/(testkit/pgtest|database/localpg)/
         text: G(204|304)
+      # Released sources and binaries are kept in the cache folder that the contributor names.
+      - linters: [gosec]
+        path: internal/(suites/upgrade|testkit/clientapps)/
+        text: G703
