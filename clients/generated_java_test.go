@@ -81,7 +81,7 @@ func joinJavaSources(t *testing.T) string {
 	var (
 		header   = regexp.MustCompile(`(?m)^(package|import) .*\n`)
 		public   = regexp.MustCompile(`(?m)^public ((final )?class )`)
-		internal = regexp.MustCompile(`(?m)^(final class|record) `)
+		internal = regexp.MustCompile(`(?m)^(abstract class|final class|record) `)
 		line     = regexp.MustCompile(`(?m)^.`)
 		imports  []string
 		filter   string

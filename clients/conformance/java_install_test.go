@@ -1,4 +1,4 @@
-//go:build slow && unix
+//go:build slow && nightly && unix
 
 package conformance_test
 
@@ -52,6 +52,7 @@ func TestJavaReadme(t *testing.T) {
 	p.write("src/main/java/shop/Orders.java", p.readBlock(page, "class Orders"))
 	boot := p.run(`grep -o 'spring-boot/[^/]*' "` + cache + `/boot4-jpa.classpath" | cut -d / -f 2`)
 	p.write("pom.xml", fmt.Sprintf(springProject, boot, p.readBlock(page, "<dependency>")))
+	p.run(p.readBlock(page, "CREATE TABLE charges"))
 	p.run(`psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"
 		mvn --quiet -Dmdep.outputFile=classpath org.apache.maven.plugins:maven-compiler-plugin:3.13.0:compile \
 			org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath`)
@@ -68,6 +69,7 @@ func TestJavaReadme(t *testing.T) {
 	first := s.expect(t, r, "201")
 	require.Contains(t, p.run(strings.Replace(p.readBlock(page, "curl"), "http://127.0.0.1:8080", "--retry 9 http://"+app.Address, 1)), first.body)
 	s.expect(t, r.with("X-User", "bob"), "201")
+	require.Equal(t, "2", p.run(`psql -XAtc 'SELECT count(*) FROM public.charges' "$DATABASE_URL"`))
 	s.expect(t, r.withPath("/orders").with("Idempotency-Key").withBody(`{"requestNo": "2"}`), "200", "200 replay")
 	s.expect(t, newRequest("/events/3"), "200", "200")
 	require.Equal(t, "2", p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`))

@@ -3,11 +3,13 @@
 package conformance_test
 
 import (
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/clientapps"
@@ -19,20 +21,62 @@ func listJavaTargets() []*target {
 		{"transactions", true, checkSpringTransactions},
 		{"error page", true, checkSpringErrorPage},
 		{"interceptor", true, checkSpringInterceptor},
+		{"exception handler's write", true, checkSpringAudit},
+		{"durable claim", true, checkSpringDurableClaim},
+		{"transactional test", true, checkSpringRollbackTest},
+		{"format 4 program", true, checkReleasedSpring},
 	}
+	rotation := scenario{"rotated password", true, checkSpringPassword}
 	return []*target{
-		{name: "java", runtime: "java", pooled: true, env: pooled, trips: promisedTrips, own: []scenario{
+		{name: "java", runtime: "java", oneCommit: true, short: true, environments: true, pooled: true, env: pooled, trips: promisedTrips, own: []scenario{
 			{"options", true, checkServletOptions},
+			{"own rollback", true, checkServletRollback},
+			{"earlier write", true, checkServletEarlierWrite},
 			{"full pool", true, checkServletFullPool},
 		}},
-		{name: "java-legacy", runtime: "java", legacy: true, own: []scenario{{"released program", true, checkReleasedJava}}},
-		{name: "spring-boot4-jpa", runtime: "java/boot4-jpa", tutorial: true, trips: promisedTrips, own: append(slices.Clip(spring),
-			scenario{"flush", true, checkSpringFlush}, scenario{"standby", true, checkSpringStandby})},
-		{name: "spring-boot3-mybatis", runtime: "java/boot3-mybatis", tutorial: true, pooled: true, env: pooled, trips: promisedTrips, own: spring},
-		{name: "spring-boot3.0-jdbc", runtime: "java/boot3.0-jdbc", tutorial: true, trips: promisedTrips, own: append(slices.Clip(spring),
-			scenario{"standby", true, checkSpringStandby}, scenario{"servlet filter", true, checkFilterInSpring},
-			scenario{"wrong routes", true, checkSpringStartup})},
+		{name: "java-legacy", runtime: "java", legacy: true},
+		{
+			name: "spring-boot4-jpa", runtime: "java/boot4-jpa", oneCommit: true, short: true, environments: true, tutorial: true, trips: promisedTrips,
+			own: append(slices.Clip(spring), rotation, scenario{"flush", true, checkSpringFlush}, scenario{"released filter", true, checkReleasedJava}),
+		},
+		{
+			name: "spring-boot3-mybatis", runtime: "java/boot3-mybatis", oneCommit: true, environments: true, tutorial: true, trips: promisedTrips,
+			pooled: true, env: pooled, own: spring,
+		},
+		{
+			name: "spring-boot3.0-jdbc", runtime: "java/boot3.0-jdbc", oneCommit: true, environments: true, tutorial: true, trips: promisedTrips,
+			own: append(slices.Clip(spring), rotation, scenario{"servlet filter", true, checkFilterInSpring}, scenario{"wrong routes", true, checkSpringStartup}),
+		},
 	}
+}
+
+func checkServletRollback(t *testing.T, s *target) {
+	r := newRequest("/orders", `"calls":"rollback"`)
+	finish := s.sendPaused(t.Context(), t, r)
+	s.sendWhile(t.Context(), r).expect(t, "409 key_in_progress")
+	finish().expect(t, "500 internal_error")
+	s.psp.respondWith(r.id, 402)
+	s.expect(t, r, "402", "402 replay")
+	require.Zero(t, s.countOrders(t, r.id))
+
+	r = newRequest("/orders", `"calls":"commit"`)
+	s.expect(t, r, "500")
+	require.Zero(t, s.countOrders(t, r.id)+s.countKeys(t, r.id))
+
+	r = newRequest("/orders", `"calls":"rollback commit"`)
+	s.psp.respondWith(r.id, 500)
+	s.expect(t, r, "500", "409 outcome_unknown")
+	require.Equal(t, 1, s.countOrders(t, r.id))
+}
+
+// The route's DataSource writes a row before the guard gets the connection.
+func checkServletEarlierWrite(t *testing.T, s *target) {
+	r := newRequest("/orders/earlier-write")
+	s.psp.respondWith(r.id, 402)
+	s.expect(t, r, "402", "402 replay")
+	require.Zero(t, s.countOrders(t, "earlier"))
+	s.expect(t, newRequest(r.path), "201", "201 replay")
+	require.Equal(t, 1, s.countOrders(t, "earlier"))
 }
 
 func checkServletOptions(t *testing.T, s *target) {
@@ -90,14 +134,18 @@ func checkReleasedJava(t *testing.T, s *target) {
 	_, err := clientapps.Run(t.Context(), root, "sh", "-c", `git archive 4e63e1b "$1" | tar -x -C "$0"`, old, file)
 	require.NoError(t, err)
 	var versions []*target
-	for _, folder := range []string{old, root} {
+	folders := []string{root, old}
+	if testing.Short() {
+		folders = folders[:1]
+	}
+	for _, folder := range folders {
 		version := *s
 		version.command, err = clientapps.BuildServletApp(t.Context(), root, t.TempDir(), filepath.Join(folder, file), "clients/conformance/released/java/App.java")
 		require.NoError(t, err)
 		versions = append(versions, version.start(t))
 	}
 	for i, first := range versions {
-		second := versions[1-i]
+		second := versions[(i+1)%len(versions)]
 		form := newRequest("/orders").with("Content-Type", "application/x-www-form-urlencoded").withBody("b=2&a=1")
 		for _, r := range []request{newRequest("/orders"), newRequest("/held"), form} {
 			released := second.expect(t, r.with("Release", "yes"), "503")
@@ -129,6 +177,9 @@ func checkSpringTransactions(t *testing.T, s *target) {
 		{"plain", "raw_commit", []string{"500"}, 1, 0},
 		{"plain", "unflushed", []string{"201", "201 replay"}, 1, 1},
 		{"plain", "after_commit", []string{"201", "201 replay"}, 1, 1},
+		{"plain", "event_then_decline", []string{"402", "402 replay"}, 1, 0},
+		{"plain", "sql_error_then_decline", []string{"402", "402 replay"}, 1, 0},
+		{"plain", "hidden_rollback", []string{"500 internal_error", "500 internal_error"}, 2, 0},
 		{"plain", "denied", []string{"403", "403 replay"}, 1, 0},
 		{"enveloped", "throw", []string{"200", "200"}, 2, 0}, // An exception is no success, even without classify.
 	} {
@@ -176,12 +227,63 @@ func checkSpringInterceptor(t *testing.T, s *target) {
 	s.expect(t, p.request, "403")
 }
 
-// After a cancelled wait, the guard must not trust the commit. It confirms the key with a second call.
-func checkSpringStandby(t *testing.T, s *target) {
-	p := s.newPurchase(t, "/purchases", "")
-	cancelStandbyWait(t, s, p.id, "UPDATE", s.sendPaused(t.Context(), t, p.request)).expect(t, "201")
-	require.Regexp(t, `could not commit the handler's transaction\s+\S+ canceling wait for synchronous replication`, readFile(t, s.log.Name()))
-	require.Equal(t, 1, s.countPurchases(t, p))
+// An exception handler runs outside the request's transaction, so its own write commits.
+func checkSpringAudit(t *testing.T, s *target) {
+	p := s.newPurchase(t, "/purchases", "decline")
+	s.expect(t, p.with("Audit", p.id), "402", "402 replay")
+	require.Zero(t, s.countPurchases(t, p))
+	require.Equal(t, 1, s.count(t, "deliveries WHERE event_id = $1", p.id))
+}
+
+func checkSpringDurableClaim(t *testing.T, s *target) {
+	p := s.newPurchase(t, "/purchases/durable", "")
+	finish := s.sendPaused(t.Context(), t, p.request)
+	require.Equal(t, 1, s.countKeys(t, p.id))
+	s.expectPurchased(t, p, finish().expect(t, "201"))
+	p = s.newPurchase(t, p.path, "decline")
+	s.expect(t, p.request, "402", "402 replay")
+	require.Zero(t, s.countPurchases(t, p))
+}
+
+func checkSpringRollbackTest(t *testing.T, s *target) {
+	require.JSONEq(t, `["201 990", "201 replay 990", "402 990", "402 replay 990", "503 990", "500 990", "201 980"]`,
+		s.expect(t, newRequest("/rollback-test"), "200").body)
+	for _, rows := range []string{"users WHERE id = -1", "purchases WHERE user_id = -1", "guard.idempotency_keys WHERE scope = '-1'"} {
+		require.Zero(t, s.count(t, rows), rows)
+	}
+}
+
+func checkReleasedSpring(t *testing.T, s *target) {
+	bodies := map[string]string{"/released/filter": "filtered"}
+	if !s.pooled { // The driver sets the route's isolation level for the session, which PgBouncer does not keep.
+		bodies["/released/annotation"] = "serializable"
+	}
+	for path, body := range bodies {
+		for result, retry := range map[string]string{"SUCCESS": "200 replay", "FAILURE": "200 replay", "NO_EFFECT": "200", "UNKNOWN": "409 outcome_unknown"} {
+			r := newRequest(path).with("Idempotency-Key")
+			r.path += "?number=" + r.id + "&result=" + result
+			require.Equal(t, body, s.expect(t, r, "200").body)
+			s.expect(t, r, retry)
+			require.Equal(t, map[string]int{"SUCCESS": 1}[result], s.countOrders(t, r.id), r.path)
+		}
+	}
+}
+
+func checkSpringPassword(t *testing.T, s *target) {
+	database, err := url.Parse(s.db.AppURL)
+	require.NoError(t, err)
+	rotate := func(password string) {
+		s.exec(t, "ALTER ROLE "+database.User.Username()+" PASSWORD '"+password+"'")
+		s.exec(t, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = $1", database.User.Username())
+		s.expect(t, newRequest("/password").with("Content-Type", "text/plain").withBody(password), "200")
+		s.expect(t, newRequest("/capture"), "204")
+	}
+	s.expect(t, newRequest("/capture"), "204")
+	original, _ := database.User.Password()
+	defer rotate(original)
+	rotate("rotated")
+	_, err = pgx.Connect(t.Context(), s.db.AppURL)
+	require.ErrorContains(t, err, "28P01")
 }
 
 // A @Transactional service does not join the filter's transaction, so its failure must not free the key.

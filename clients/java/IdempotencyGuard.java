@@ -22,7 +22,11 @@ import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -67,6 +71,7 @@ import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.InflaterInputStream;
 import javax.sql.DataSource;
@@ -83,7 +88,9 @@ public class IdempotencyGuard implements Filter {
     public boolean recovers;
     /** If set, Claim.tx() comes from this pool and commits together with the response. After a failure the servlet runs again. */
     public DataSource transaction;
-    /** How long a claim outlives its process. */
+    /** With transaction, the claim commits before the servlet runs, so a retry after a crash waits for the lease and sees Claim.recovered. */
+    public boolean durableClaim;
+    /** How long a stalled or crashed attempt may keep its key. */
     public Duration lease = Duration.ofMinutes(1);
     /** How long a response is replayed. */
     public Duration ttl = Duration.ofDays(1);
@@ -138,7 +145,7 @@ public class IdempotencyGuard implements Filter {
             chain.doFilter(in, out);
             return;
         }
-        Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy);
+        Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy, durableClaim);
         Exchange exchange = new Exchange(new Guard(pool, schema), route, request, (HttpServletResponse) out);
         try {
             if (exchange.readBody() && open(exchange, owner)) {
@@ -170,28 +177,15 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** One attempt at a request in the database: its claim, its lease and its transaction. A null key runs without a claim. */
-    private static final class Attempt {
-        private static final long CANCEL_TIMEOUT_MS = 60_000;
-        /** Ten leases: a hung handler must not keep its key forever. */
-        private static final int MAX_EXTENSIONS = 30;
-        private static final SecureRandom RANDOM = new SecureRandom();
-        private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
-
-        static {
-            TIMERS.setRemoveOnCancelPolicy(true);
-            // The executor wakes a thread whenever a new task is the next one due. This task is due before the usual extension.
-            TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
-        }
-
-        private final Guard guard;
-        private final Route route;
-        private final Transaction transaction;
-        private final Identity id;
-        private final Lock extending = new ReentrantLock();
-        private Future<?> extensions;
-        private int extensionsLeft = MAX_EXTENSIONS;
-        private Claim claim;
+    /** One attempt at a request in the database. This class runs its transaction, and a subclass claims its key. */
+    private static abstract class Attempt {
+        final Guard guard;
+        final Route route;
+        final Transaction transaction;
+        final Identity id;
+        Claim claim;
+        /** The transaction's connection, or null while none is open. */
+        volatile Connection connection;
         private boolean unused;
 
         record Identity(String scope, String key, String target, byte[] hash) { }
@@ -200,6 +194,10 @@ public class IdempotencyGuard implements Filter {
         record Ending(int status, String headers, byte[] body, Result result) {
             boolean mayCommit() {
                 return result == null ? status < 400 && status != 307 && status != 308 : result == Result.SUCCESS;
+            }
+
+            String formatResult() {
+                return result == null ? "by_status" : result.name().toLowerCase(Locale.ROOT);
             }
         }
 
@@ -210,53 +208,30 @@ public class IdempotencyGuard implements Filter {
             this.id = id;
         }
 
-        Claim claim() {
-            return claim;
-        }
-
         /** Claims the key and begins the transaction. The handler may run if the outcome is claimed. */
-        Row open() {
-            Row row = id.key() == null ? Row.withOutcome("claimed") : claimKey();
-            if (!row.outcome().equals("claimed")) {
-                return row;
-            }
-            claim = new Claim(guard, id.scope(), id.key(), row);
-            if (transaction != null) {
-                // The lease is not extended, because above READ COMMITTED that would fail the commit.
-                try {
-                    beginTransaction();
-                } catch (SQLException e) {
-                    close(new Ending(503, "{}", new byte[0], Result.NO_EFFECT));
-                    return Guard.reportFailure(e);
-                }
-            } else if (id.key() != null) {
-                long period = route.lease().toNanos() / 3;
-                extensions = TIMERS.scheduleWithFixedDelay(this::extendLease, period, period, TimeUnit.NANOSECONDS);
-            }
-            return row;
+        abstract Row open();
+
+        /** Rolls the transaction back, if it is still open. The key stays claimed. */
+        abstract void rollBack();
+
+        /** Blocks takeovers until the given transaction ends. Returns false if another attempt has the key. */
+        abstract boolean hold(Connection own) throws SQLException;
+
+        /** Commits the fact that the request has effects. Returns false if another attempt has the key. */
+        abstract boolean recordEffects() throws SQLException;
+
+        /** Ends the transaction and records the response. PostgreSQL decides what it means for the key. */
+        abstract Row store(Ending ending) throws SQLException;
+
+        /** Returns the connection as the handler sees it, or null. */
+        Connection lendConnection() {
+            return connection;
         }
 
-        /** Rolls the transaction back, if it is still open. */
-        void rollBack() {
-            if (claim.joined != null) {
-                unused = !transaction.isUsed();
-                endTransaction();
-            }
-        }
-
-        /** Records the response. PostgreSQL decides what it means for the key. */
-        Row close(Ending ending) {
-            stopExtending();
-            if (claim.joined != null && ending.mayCommit() && commit(ending)) {
-                return Row.withOutcome("completed");
-            }
-            rollBack();
-            if (id.key() == null) {
-                return Row.withOutcome(transaction != null && ending.mayCommit() ? "failed" : "released");
-            }
+        /** Ends the attempt, and returns what to send. */
+        final Row close(Ending ending) {
             try {
-                String state = claim.lost || transaction != null && !unused ? "ended" : "none";
-                Row row = guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.CLOSE, listArguments(ending, state));
+                Row row = store(ending);
                 if (unused && row.outcome().equals("abandoned")) {
                     Guard.LOG.warning("a handler failed and never used the guard's transaction; it may have written elsewhere, so its key is in doubt");
                 }
@@ -267,45 +242,20 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        private Row claimKey() {
-            byte[] token = new byte[16];
-            RANDOM.nextBytes(token);
-            AtomicInteger sent = new AtomicInteger();
-            Row row;
-            int responses;
-            try {
-                row = guard.call(Guard.OPEN_TIMEOUT_MS, sent, Contract.OPEN, id.scope(), id.key(), id.target(), id.hash(), null, token,
-                    route.recovers(), transaction != null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl()));
-                responses = 1;
-            } catch (SQLException e) {
-                row = Guard.reportFailure(e);
-                responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
-            }
-            if (!row.outcome().equals("claimed") && sent.get() > responses) {
-                for (int delay : List.of(500, 5000)) { // Twice, because the lost claim may still be running.
-                    CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS, Pools.WORKERS)
-                        .execute(() -> guard.tryCall(CANCEL_TIMEOUT_MS, Contract.CANCEL, id.scope(), id.key(), token));
-                }
-            }
-            return row;
-        }
-
-        private void beginTransaction() throws SQLException {
+        /** Begins the transaction with its first statement. If it throws, no transaction is open. */
+        final Row beginTransaction(Guard.Call first) throws SQLException {
             // After a database restart, a pool may hand out each of its dead connections once.
-            long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(Guard.OPEN_TIMEOUT_MS);
-            while (claim.joined == null) {
+            for (Backoff backoff = new Backoff();;) {
                 try {
-                    claim.joined = transaction.begin(claim);
+                    connection = transaction.begin(claim);
                 } catch (SQLException e) {
                     throw Pools.isExhausted(e) ? new Guard.PoolFullException(e) : e;
                 }
                 try {
-                    guard.query(claim.joined, Contract.SEAL);
+                    return first.run();
                 } catch (SQLException e) {
                     endTransaction();
-                    if (!String.valueOf(e.getSQLState()).matches("08...|57P0.") || System.nanoTime() - deadline > 0) {
-                        throw e;
-                    }
+                    backoff.pauseOrThrow(e, Guard.OPEN_TIMEOUT_MS);
                 } catch (RuntimeException e) {
                     endTransaction(); // A transaction that stays bound to this thread would swallow a later request's writes.
                     throw new SQLException(e.toString(), "XX000", e);
@@ -313,13 +263,11 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        private boolean commit(Ending ending) {
-            Connection tx = claim.joined;
+        /** Commits and ends the transaction if the outcome of its last statement is completed. */
+        final boolean commitTransaction(Guard.Call last) {
             try {
                 transaction.flush();
-                if (id.key() == null) {
-                    guard.query(tx, Contract.UNSEAL);
-                } else if (!guard.query(tx, Contract.UNSEAL + "; " + Contract.CLOSE, listArguments(ending, "open")).outcome().equals("completed")) {
+                if (!last.run().outcome().equals("completed")) {
                     return false;
                 }
                 transaction.commit();
@@ -331,8 +279,16 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        private void endTransaction() {
-            claim.joined = null;
+        /** Remembers whether the handler has used the transaction, which a rollback would hide. */
+        final void noteUse() {
+            unused = !transaction.isUsed();
+        }
+
+        final void endTransaction() {
+            if (connection == null) {
+                return;
+            }
+            connection = null;
             try {
                 transaction.close();
             } catch (SQLException e) {
@@ -340,32 +296,25 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        private Object[] listArguments(Ending ending, String state) {
-            String result = ending.result() == null ? "by_status" : ending.result().name().toLowerCase(Locale.ROOT);
-            return new Object[] {id.scope(), id.key(), claim.fence, claim.tookOver, id.target(), id.hash(), ending.status(), ending.headers(),
-                ending.body(), result, state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl())};
+        /** Returns the argument p_transaction for a response that is stored without the handler's rows. */
+        final String describeRollback() {
+            return claim.lost || transaction != null && !unused ? "ended" : "none";
         }
+    }
 
-        private void extendLease() {
-            extending.lock();
-            try {
-                if (extensionsLeft > 0) {
-                    extensionsLeft--;
-                    guard.tryCall(Guard.OPEN_TIMEOUT_MS, Contract.EXTEND_REQUEST, id.scope(), id.key(), claim.fence, Guard.toSeconds(route.lease()));
-                }
-            } finally {
-                extending.unlock();
-            }
-        }
+    /** The growing pauses between the tries of one database call. */
+    private static final class Backoff {
+        private final long start = System.nanoTime();
+        private long pauseMs = 2;
 
-        /** Waits for an extension in progress, which would otherwise revive the lease of an abandoned key. */
-        private void stopExtending() {
-            if (extensions != null) {
-                extensions.cancel(false);
-                extending.lock();
-                extensionsLeft = 0;
-                extending.unlock();
+        /** Waits for the next try. It throws the error if a retry cannot help, or would begin after the timeout. */
+        void pauseOrThrow(SQLException error, long timeoutMs) throws SQLException {
+            if (!Guard.isRetryable(error) || Thread.currentThread().isInterrupted()
+                    || TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start) + pauseMs >= timeoutMs) {
+                throw error;
             }
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(pauseMs));
+            pauseMs = Math.min(2 * pauseMs, 250);
         }
     }
 
@@ -619,22 +568,17 @@ public class IdempotencyGuard implements Filter {
         /** An earlier attempt may have done the work: check before repeating it. */
         public final boolean recovered;
         final String scope;
-        final String fence;
-        final boolean tookOver;
         volatile Result declared;
         volatile boolean lost;
-        volatile Connection joined;
-        private final Guard guard;
+        private final Attempt attempt;
         private volatile boolean gaveConnection;
 
-        Claim(Guard guard, String scope, String key, Row row) {
-            this.guard = guard;
-            this.scope = scope;
-            this.key = key;
-            fence = row.text("fence");
-            tookOver = row.is("recovered");
-            recovered = row.is("check_first");
-            downstreamKey = key == null ? UUID.randomUUID().toString() : row.text("downstream_key");
+        Claim(Attempt attempt, String downstreamKey, boolean recovered) {
+            this.attempt = attempt;
+            this.recovered = recovered;
+            scope = attempt.id.scope();
+            key = attempt.id.key();
+            this.downstreamKey = key == null ? UUID.randomUUID().toString() : downstreamKey;
         }
 
         /** Returns the claim of a guarded request. */
@@ -660,13 +604,13 @@ public class IdempotencyGuard implements Filter {
         /** Returns the connection of the request's transaction. The guard commits and closes it. */
         public Connection tx() {
             gaveConnection = true;
-            return Objects.requireNonNull(joined, "tx() needs the option transaction, and ends with the handler");
+            return Objects.requireNonNull(attempt.lendConnection(), "tx() needs the option transaction, and ends with the handler");
         }
 
         /** Fences a transaction of your own: throws, or blocks takeovers until it ends. */
         public void hold(Connection own) throws SQLException {
             if (key != null) {
-                requireHeld(guard.check(own, Contract.HOLD_REQUEST, scope, key, fence));
+                requireHeld(attempt.hold(own));
             }
         }
 
@@ -676,7 +620,7 @@ public class IdempotencyGuard implements Filter {
          */
         public void recordEffects() throws SQLException {
             if (key != null) {
-                requireHeld(guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.RECORD_COMMIT, scope, key, fence).is("ok"));
+                requireHeld(attempt.recordEffects());
             }
         }
 
@@ -684,7 +628,7 @@ public class IdempotencyGuard implements Filter {
             return gaveConnection;
         }
 
-        private void requireHeld(boolean held) throws SQLException {
+        void requireHeld(boolean held) throws SQLException {
             if (lost || !held) {
                 lost = true;
                 throw new SQLException("another attempt has taken over this idempotency key");
@@ -740,6 +684,144 @@ public class IdempotencyGuard implements Filter {
         }
 
         record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
+    }
+
+    /** An attempt whose claim commits on the guard's pool before the handler runs. A null key runs without a claim. */
+    private static final class DurableAttempt extends Attempt {
+        private static final long CANCEL_TIMEOUT_MS = 60_000;
+        /** Ten leases: a hung handler must not keep its key forever. */
+        private static final int MAX_EXTENSIONS = 30;
+        private static final SecureRandom RANDOM = new SecureRandom();
+        private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
+
+        static {
+            TIMERS.setRemoveOnCancelPolicy(true);
+            // The executor wakes a thread whenever a new task is the next one due. This task is due before the usual extension.
+            TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
+        }
+
+        private final Lock extending = new ReentrantLock();
+        private Future<?> extensions;
+        private int extensionsLeft = MAX_EXTENSIONS;
+        private String fence;
+        private boolean tookOver;
+
+        DurableAttempt(Guard guard, Route route, Transaction transaction, Identity id) {
+            super(guard, route, transaction, id);
+        }
+
+        @Override
+        Row open() {
+            Row row = id.key() == null ? Row.withOutcome("claimed") : claimKey();
+            if (!row.outcome().equals("claimed")) {
+                return row;
+            }
+            fence = row.text("fence");
+            tookOver = row.is("recovered");
+            claim = new Claim(this, row.text("downstream_key"), row.is("check_first"));
+            if (transaction != null) {
+                // The lease is not extended, because above READ COMMITTED that would fail the commit.
+                try {
+                    beginTransaction(() -> guard.query(connection, Contract.SEAL));
+                } catch (SQLException e) {
+                    close(new Ending(503, "{}", new byte[0], Result.NO_EFFECT));
+                    return Guard.reportFailure(e);
+                }
+            } else if (id.key() != null) {
+                long period = route.lease().toNanos() / 3;
+                extensions = TIMERS.scheduleWithFixedDelay(this::extendLease, period, period, TimeUnit.NANOSECONDS);
+            }
+            return row;
+        }
+
+        @Override
+        void rollBack() {
+            if (connection != null) {
+                noteUse();
+                endTransaction();
+            }
+        }
+
+        @Override
+        boolean hold(Connection own) throws SQLException {
+            return guard.check(own, Contract.HOLD_REQUEST, id.scope(), id.key(), fence);
+        }
+
+        @Override
+        boolean recordEffects() throws SQLException {
+            return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.RECORD_COMMIT, id.scope(), id.key(), fence).is("ok");
+        }
+
+        @Override
+        Row store(Ending ending) throws SQLException {
+            stopExtending();
+            if (connection != null && ending.mayCommit() && commitTransaction(() -> storeSuccess(ending))) {
+                return Row.withOutcome("completed");
+            }
+            rollBack();
+            if (id.key() == null) {
+                return Row.withOutcome(transaction != null && ending.mayCommit() ? "failed" : "released");
+            }
+            return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.CLOSE, listArguments(ending, describeRollback()));
+        }
+
+        private Row claimKey() {
+            byte[] token = new byte[16];
+            RANDOM.nextBytes(token);
+            AtomicInteger sent = new AtomicInteger();
+            Row row;
+            int responses;
+            try {
+                row = guard.call(Guard.OPEN_TIMEOUT_MS, sent, Contract.OPEN, id.scope(), id.key(), id.target(), id.hash(), null, token,
+                    route.recovers(), transaction != null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl()));
+                responses = 1;
+            } catch (SQLException e) {
+                row = Guard.reportFailure(e);
+                responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
+            }
+            if (!row.outcome().equals("claimed") && sent.get() > responses) {
+                for (int delay : List.of(500, 5000)) { // Twice, because the lost claim may still be running.
+                    CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS, Pools.WORKERS)
+                        .execute(() -> guard.tryCall(CANCEL_TIMEOUT_MS, Contract.CANCEL, id.scope(), id.key(), token));
+                }
+            }
+            return row;
+        }
+
+        private Row storeSuccess(Ending ending) throws SQLException {
+            if (id.key() == null) {
+                guard.query(connection, Contract.UNSEAL);
+                return Row.withOutcome("completed");
+            }
+            return guard.query(connection, Contract.UNSEAL + "; " + Contract.CLOSE, listArguments(ending, "open"));
+        }
+
+        private Object[] listArguments(Ending ending, String state) {
+            return new Object[] {id.scope(), id.key(), fence, tookOver, id.target(), id.hash(), ending.status(), ending.headers(),
+                ending.body(), ending.formatResult(), state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl())};
+        }
+
+        private void extendLease() {
+            extending.lock();
+            try {
+                if (extensionsLeft > 0) {
+                    extensionsLeft--;
+                    guard.tryCall(Guard.OPEN_TIMEOUT_MS, Contract.EXTEND_REQUEST, id.scope(), id.key(), fence, Guard.toSeconds(route.lease()));
+                }
+            } finally {
+                extending.unlock();
+            }
+        }
+
+        /** Waits for an extension in progress, which would otherwise revive the lease of an abandoned key. */
+        private void stopExtending() {
+            if (extensions != null) {
+                extensions.cancel(false);
+                extending.lock();
+                extensionsLeft = 0;
+                extending.unlock();
+            }
+        }
     }
 
     /**
@@ -818,7 +900,7 @@ public class IdempotencyGuard implements Filter {
             }
             String query = request.getQueryString();
             String target = request.getMethod() + " " + request.getRequestURI() + (query == null || query.isEmpty() ? "" : "?" + query);
-            Attempt attempt = new Attempt(guard, route, transaction, new Attempt.Identity(scope, key, target, content.hash()));
+            Attempt attempt = newAttempt(transaction, new Attempt.Identity(scope, key, target, content.hash()));
             Row row = attempt.open();
             if (!row.outcome().equals("claimed")) {
                 substitute = row;
@@ -826,7 +908,7 @@ public class IdempotencyGuard implements Filter {
             }
             running = attempt;
             response.getHeaderNames().forEach(name -> outerHeaders.put(name, List.copyOf(response.getHeaders(name))));
-            request.setAttribute(Claim.class.getName(), attempt.claim());
+            request.setAttribute(Claim.class.getName(), attempt.claim);
             return true;
         }
 
@@ -860,11 +942,10 @@ public class IdempotencyGuard implements Filter {
         /** Ends the attempt without sending anything, because code outside the guard responds to this error. */
         public void abort(Throwable error) {
             if (running != null) {
-                fail();
                 Attempt attempt = running;
                 running = null;
                 attempt.close(new Attempt.Ending(predictStatus(error), Responses.encodeHeaders(Map.of(Responses.ERROR_PAGE, "true")),
-                    new byte[0], attempt.claim().declared));
+                    new byte[0], attempt.claim.declared));
             }
         }
 
@@ -879,10 +960,15 @@ public class IdempotencyGuard implements Filter {
             return buffered.isComplete();
         }
 
+        private Attempt newAttempt(Transaction transaction, Attempt.Identity id) {
+            return transaction == null || id.key() == null || route.needsDurableClaim()
+                ? new DurableAttempt(guard, route, transaction, id) : new TransactionalAttempt(guard, route, transaction, id);
+        }
+
         private Row close() {
             byte[] body = buffered.body();
             int status = buffered.getStatus();
-            Result result = running.claim().declared == null ? classify(status, body) : running.claim().declared;
+            Result result = running.claim.declared == null ? classify(status, body) : running.claim.declared;
             String headers = Responses.encodeHeaders(buffered.listStoredHeaders(route.store()));
             Attempt.Ending ending = new Attempt.Ending(status, headers, body.length > route.limit() ? null : body, result);
             if (threw && ending.mayCommit()) {
@@ -968,24 +1054,25 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
+        /** Throws if the transaction has failed or ended. The driver would report its commit as a success. */
+        public static void requireCommittable(Connection tx) throws SQLException {
+            if (!PgDriver.readTransactionState(tx).equals("OPEN")) {
+                throw new SQLException("the transaction failed or ended before its commit", "25P02");
+            }
+        }
+
         Row call(long timeoutMs, String sql, Object... arguments) throws SQLException {
             return call(timeoutMs, new AtomicInteger(), sql, arguments);
         }
 
         /** Runs and commits one statement, retrying transient errors. It counts in sent how often the server may have got it. */
         Row call(long timeoutMs, AtomicInteger sent, String sql, Object... arguments) throws SQLException {
-            long start = System.nanoTime();
-            for (long pause = 2;; pause = Math.min(2 * pause, 250)) {
+            for (Backoff backoff = new Backoff();;) {
                 try (Connection db = borrow(timeoutMs)) {
                     sent.incrementAndGet();
-                    return commit(db, (int) timeoutMs, sql, arguments);
+                    return commit(db, timeoutMs, sql, arguments);
                 } catch (SQLException e) {
-                    long limit = e instanceof PoolFullException ? Math.max(timeoutMs, BUSY_TIMEOUT_MS) : timeoutMs;
-                    if (!isTransient(e) || isKeyLocked(e) || e instanceof SQLWarning || Thread.currentThread().isInterrupted()
-                            || TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start) + pause >= limit) {
-                        throw e;
-                    }
-                    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(pause));
+                    backoff.pauseOrThrow(e, e instanceof PoolFullException ? Math.max(timeoutMs, BUSY_TIMEOUT_MS) : timeoutMs);
                 }
             }
         }
@@ -1045,6 +1132,22 @@ public class IdempotencyGuard implements Filter {
             return Row.withOutcome(isTransient(e) ? "unavailable" : "failed");
         }
 
+        static Row runWithTimeout(Connection db, long timeoutMs, Call call) throws SQLException {
+            int previous = db.getNetworkTimeout();
+            db.setNetworkTimeout(Pools.WORKERS, (int) timeoutMs);
+            try {
+                return call.run();
+            } finally {
+                if (!db.isClosed()) {
+                    db.setNetworkTimeout(Pools.WORKERS, previous);
+                }
+            }
+        }
+
+        static boolean isRetryable(SQLException e) {
+            return isTransient(e) && !isKeyLocked(e) && !(e instanceof SQLWarning);
+        }
+
         static double toSeconds(Duration time) {
             return time.toMillis() / 1000.0;
         }
@@ -1058,18 +1161,13 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        private Row commit(Connection db, int timeoutMs, String sql, Object... arguments) throws SQLException {
-            int previous = db.getNetworkTimeout();
+        private Row commit(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
             db.setAutoCommit(true);
-            db.setNetworkTimeout(Pools.WORKERS, timeoutMs);
             RUNNING.incrementAndGet();
             try {
-                return query(db, sql, arguments);
+                return runWithTimeout(db, timeoutMs, () -> query(db, sql, arguments));
             } finally {
                 RUNNING.decrementAndGet();
-                if (!db.isClosed()) {
-                    db.setNetworkTimeout(Pools.WORKERS, previous);
-                }
             }
         }
 
@@ -1085,6 +1183,10 @@ public class IdempotencyGuard implements Filter {
             return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
         }
 
+        interface Call {
+            Row run() throws SQLException;
+        }
+
         static final class PoolFullException extends SQLTransientConnectionException {
             private static final long serialVersionUID = 1;
 
@@ -1094,11 +1196,47 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
+    /** The connection that a handler gets. It tells the attempt before the handler ends the transaction, and with it the key's lock. */
+    private static record HandlerConnection(Connection target, TransactionalAttempt attempt) implements InvocationHandler {
+        /** A handler may cast the connection to an interface of its driver. */
+        private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
+            @Override
+            protected Class<?>[] computeValue(Class<?> type) {
+                return Stream.concat(Stream.of(Connection.class), Stream.of(type.getInterfaces()))
+                    .filter(each -> Modifier.isPublic(each.getModifiers())).distinct().toArray(Class<?>[]::new);
+            }
+        };
+
+        static Connection wrap(Connection target, TransactionalAttempt attempt) {
+            Class<?> type = target.getClass();
+            return (Connection) Proxy.newProxyInstance(type.getClassLoader(), INTERFACES.get(type), new HandlerConnection(target, attempt));
+        }
+
+        @Override
+        public Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
+            String name = method.getName();
+            if (name.equals("equals")) {
+                return proxy == arguments[0];
+            }
+            if (name.equals("commit")) {
+                attempt.prepareOwnCommit(target);
+            } else if (name.equals("close") || name.equals("rollback") && arguments == null) {
+                attempt.replaceLockWithRow();
+            }
+            try {
+                return method.invoke(target, arguments);
+            } catch (InvocationTargetException e) {
+                throw e.getCause();
+            }
+        }
+    }
+
     /** A transaction on a connection of its own, which the handler reaches only through its claim. */
     private static final class JdbcTransaction implements Transaction {
         private final DataSource pool;
         private Connection connection;
         private Claim owner;
+        private boolean hadAutoCommit;
 
         JdbcTransaction(DataSource pool) {
             this.pool = pool;
@@ -1109,12 +1247,24 @@ public class IdempotencyGuard implements Filter {
             owner = claim;
             connection = pool.getConnection();
             try {
+                hadAutoCommit = connection.getAutoCommit();
                 connection.setAutoCommit(false);
             } catch (SQLException e) {
                 connection.close();
                 throw e;
             }
             return connection;
+        }
+
+        @Override
+        public void attach(Claim claim) {
+            owner = claim;
+        }
+
+        /** A connection without auto-commit may belong to a test, whose DataSource intercepts the method commit. */
+        @Override
+        public boolean allowsCommitStatement() {
+            return hadAutoCommit;
         }
 
         @Override
@@ -1129,9 +1279,7 @@ public class IdempotencyGuard implements Filter {
 
         @Override
         public void commit() throws SQLException {
-            connection.clearWarnings();
-            connection.commit();
-            Guard.requireConfirmed(connection.getWarnings());
+            commitConnection(connection);
         }
 
         @Override
@@ -1146,6 +1294,7 @@ public class IdempotencyGuard implements Filter {
     private static final class PgDriver {
         private static final Map<Object, Boolean> DIRECT = Collections.synchronizedMap(new WeakHashMap<>());
         private static final Method GET_PID = findMethod("org.postgresql.PGConnection", "getBackendPID");
+        private static final Method GET_STATE = findMethod("org.postgresql.core.BaseConnection", "getTransactionState");
         private static final Method SET_THRESHOLD = findMethod("org.postgresql.PGStatement", "setPrepareThreshold", int.class);
 
         private PgDriver() {
@@ -1153,10 +1302,14 @@ public class IdempotencyGuard implements Filter {
 
         /** Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. */
         static void prepareIfDirect(Connection db, Statement statement) throws SQLException {
-            if (GET_PID == null || SET_THRESHOLD == null) {
-                throw new SQLException("the PostgreSQL JDBC driver is not on the class path", "0A000");
-            }
+            requireDriver();
             invoke(SET_THRESHOLD, statement.unwrap(SET_THRESHOLD.getDeclaringClass()), isDirect(db) ? 1 : 0);
+        }
+
+        /** Returns IDLE, OPEN or FAILED, without a round trip. */
+        static String readTransactionState(Connection db) throws SQLException {
+            requireDriver();
+            return invoke(GET_STATE, db.unwrap(GET_STATE.getDeclaringClass())).toString();
         }
 
         /** Returns a field of the server's error or warning, such as Routine, or "" if there is none. */
@@ -1166,6 +1319,12 @@ public class IdempotencyGuard implements Filter {
                 return message == null ? "" : String.valueOf(message.getClass().getMethod("get" + field).invoke(message));
             } catch (ReflectiveOperationException e) {
                 return "";
+            }
+        }
+
+        private static void requireDriver() throws SQLException {
+            if (GET_PID == null || GET_STATE == null || SET_THRESHOLD == null) {
+                throw new SQLException("the PostgreSQL JDBC driver is not on the class path", "0A000");
             }
         }
 
@@ -1445,7 +1604,16 @@ public class IdempotencyGuard implements Filter {
 
     /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
     public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
-            Classifier classify, boolean store408) {
+            Classifier classify, boolean store408, boolean durableClaim) {
+        /** Makes a route with a durable claim, which needs none of the default methods of {@link Transaction}. */
+        public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
+            this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
+        }
+
+        /** Returns whether the claim commits before the handler runs, even if there is a transaction to hold it. */
+        public boolean needsDurableClaim() {
+            return recovers || durableClaim;
+        }
     }
 
     /** The result of one of the guard's SQL functions, by column name. */
@@ -1469,7 +1637,10 @@ public class IdempotencyGuard implements Filter {
 
     /** The application's transaction, in which the guard stores the response. Adapters implement it for one request. */
     public interface Transaction {
-        /** Begins the transaction and returns its connection. If it throws, nothing is left to roll back. */
+        /**
+         * Begins the transaction and returns its connection. If it throws, nothing is left to roll back. It may be called again
+         * after {@link #close}. The claim is null if it will be made in this transaction, and then arrives through {@link #attach}.
+         */
         Connection begin(Claim claim) throws SQLException;
 
         /** Returns whether the handler has used the transaction. It is called before a rollback. */
@@ -1483,5 +1654,198 @@ public class IdempotencyGuard implements Filter {
 
         /** Rolls back whatever has not committed, and frees the connection. */
         void close() throws SQLException;
+
+        /** Receives a claim that was made in this transaction, before the handler runs. */
+        default void attach(Claim claim) {
+        }
+
+        /** Returns whether {@link #commitConnection} would also commit statements that ran before {@link #begin} returned. */
+        default boolean hasEarlierWork(Connection connection) throws SQLException {
+            return !PgDriver.readTransactionState(connection).equals("IDLE");
+        }
+
+        /** Returns whether the guard may send COMMIT with its last statement, because {@link #commit} has nothing to do first. */
+        default boolean allowsCommitStatement() {
+            return false;
+        }
+
+        /** Commits without telling the application's data layer, which sees a rollback at {@link #close}. */
+        default void commitConnection(Connection connection) throws SQLException {
+            connection.clearWarnings();
+            connection.commit();
+            Guard.requireConfirmed(connection.getWarnings());
+        }
+    }
+
+    /** An attempt whose claim is a lock in the application's transaction, so that a success needs no other commit or connection. */
+    private static final class TransactionalAttempt extends Attempt {
+        private static final String ENTER = Contract.ENTER + "; SAVEPOINT payonce_handler; " + Contract.SEAL;
+        /** Removes the handler's rows and the seal. The key stays locked. */
+        private static final String UNDO = "ROLLBACK TO SAVEPOINT payonce_handler; ";
+        private static final String STORE_SUCCESS = Contract.UNSEAL + "; " + Contract.STORE;
+
+        private String ticket;
+        /** Statements ran before the guard's. They may commit only with a success, so other results go to the guard's pool. */
+        private boolean hasEarlierWork;
+        /** The transaction that locked the key has ended before the response was known. */
+        private boolean unlocked;
+        private Connection lent;
+
+        TransactionalAttempt(Guard guard, Route route, Transaction transaction, Identity id) {
+            super(guard, route, transaction, id);
+        }
+
+        @Override
+        Row open() {
+            try {
+                Row row = beginTransaction(() -> {
+                    hasEarlierWork = transaction.hasEarlierWork(connection);
+                    return query(ENTER, listEnterArguments());
+                });
+                if (row.outcome().equals("claimed")) {
+                    ticket = row.text("ticket");
+                    claim = new Claim(this, row.text("downstream_key"), row.is("recovered"));
+                    transaction.attach(claim);
+                } else if (row.is("confirm")) {
+                    row = commitWithoutHandler(UNDO, Contract.ENTER, listEnterArguments());
+                    return row.outcome().equals("claimed") ? Row.withOutcome("conflict") : row;
+                }
+                return row;
+            } catch (SQLException e) {
+                return Guard.reportFailure(e);
+            } finally {
+                if (claim == null) {
+                    endTransaction();
+                }
+            }
+        }
+
+        @Override
+        void rollBack() {
+            if (connection != null) {
+                noteUse();
+                replaceLockWithRow();
+                endTransaction();
+            }
+        }
+
+        @Override
+        boolean hold(Connection own) throws SQLException {
+            return guard.check(own, Contract.RECORD_CLAIM, listRecordArguments(false));
+        }
+
+        @Override
+        boolean recordEffects() throws SQLException {
+            return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.RECORD_CLAIM, listRecordArguments(true)).is("ok");
+        }
+
+        @Override
+        Row store(Ending ending) throws SQLException {
+            try {
+                if (connection != null && ending.mayCommit() && !claim.lost) {
+                    if (commitTransaction(() -> storeSuccess(ending))) {
+                        return Row.withOutcome("completed");
+                    }
+                    noteUse();
+                } else if (hasEarlierWork) {
+                    rollBack();
+                } else {
+                    return storeFailure(ending);
+                }
+            } catch (SQLException | RuntimeException e) {
+                Guard.LOG.warning("could not record a response on the application's connection; trying the guard's pool: " + e);
+            } finally {
+                endTransaction();
+            }
+            return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.STORE, listStoreArguments(ending, describeRollback()));
+        }
+
+        @Override
+        Connection lendConnection() {
+            if (connection == null) {
+                return null;
+            }
+            if (lent == null) {
+                lent = HandlerConnection.wrap(connection, this);
+            }
+            return lent;
+        }
+
+        /**
+         * Undoes the handler's rows and commits the claim, which then keeps duplicates out until the response is known.
+         * The application's error handling is free to use transactions of its own in the meantime.
+         */
+        void replaceLockWithRow() {
+            if (unlocked || connection == null) {
+                return;
+            }
+            unlocked = true;
+            try {
+                // An attempt that has outlived its lease must not take the key from a retry that is running.
+                if (query(UNDO + Contract.ENTER, listEnterArguments()).outcome().equals("claimed")) {
+                    commitWithoutHandler("", Contract.RECORD_CLAIM, listRecordArguments(false));
+                }
+            } catch (SQLException | RuntimeException e) {
+                Guard.LOG.log(Level.WARNING, "could not keep a key claimed across a rollback; durableClaim does not depend on the transaction", e);
+            }
+        }
+
+        /** Refuses the handler's commit, as the seal would. After a rollback there is no seal, so the commit is recorded. */
+        void prepareOwnCommit(Connection db) throws SQLException {
+            if (!unlocked) {
+                replaceLockWithRow();
+                db.rollback();
+                throw new SQLException("only payonce may commit this transaction", "2D000");
+            }
+            claim.requireHeld(guard.check(db, Contract.RECORD_CLAIM, listRecordArguments(true)));
+        }
+
+        private Row storeSuccess(Ending ending) throws SQLException {
+            return transaction.allowsCommitStatement()
+                ? guard.query(connection, STORE_SUCCESS + "; COMMIT", listStoreArguments(ending, "committing"))
+                : guard.query(connection, STORE_SUCCESS, listStoreArguments(ending, "open"));
+        }
+
+        private Row storeFailure(Ending ending) throws SQLException {
+            if (!unlocked) {
+                noteUse();
+                return commitWithoutHandler(UNDO, Contract.STORE, listStoreArguments(ending, describeRollback()));
+            }
+            rollBack();
+            return beginTransaction(() -> {
+                hasEarlierWork = transaction.hasEarlierWork(connection);
+                return commitWithoutHandler("", Contract.STORE, listStoreArguments(ending, describeRollback()));
+            });
+        }
+
+        /** Commits one of the guard's statements and nothing of the application's. undo is empty if there is nothing to undo. */
+        private Row commitWithoutHandler(String undo, String sql, Object... arguments) throws SQLException {
+            if (hasEarlierWork) {
+                return guard.call(Guard.CLOSE_TIMEOUT_MS, sql, arguments);
+            }
+            return Guard.runWithTimeout(connection, Guard.CLOSE_TIMEOUT_MS, () -> {
+                Row row = guard.query(connection, undo + sql, arguments);
+                transaction.commitConnection(connection);
+                return row;
+            });
+        }
+
+        private Row query(String sql, Object... arguments) throws SQLException {
+            return Guard.runWithTimeout(connection, Guard.CLOSE_TIMEOUT_MS, () -> guard.query(connection, sql, arguments));
+        }
+
+        private Object[] listEnterArguments() {
+            return new Object[] {id.scope(), id.key(), id.target(), id.hash(), null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
+        }
+
+        private Object[] listRecordArguments(boolean hasEffects) {
+            return new Object[] {id.scope(), id.key(), ticket, id.target(), id.hash(), hasEffects, null,
+                Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
+        }
+
+        private Object[] listStoreArguments(Ending ending, String state) {
+            return new Object[] {id.scope(), id.key(), ticket, id.target(), id.hash(), ending.status(), ending.headers(), ending.body(),
+                ending.formatResult(), state, route.store408(), null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
+        }
     }
 }

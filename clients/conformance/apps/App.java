@@ -8,6 +8,7 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.lang.reflect.Proxy;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.sql.Connection;
@@ -29,7 +30,7 @@ import org.apache.tomcat.util.descriptor.web.FilterMap;
 public class App {
     static final boolean LEGACY = System.getenv("LEGACY") != null;
     static final DataSource CLAIMS = newPool(10, 2000, true);
-    static final DataSource ORDERS = newPool(10, 30_000, false);
+    static final DataSource ORDERS = newPool(Integer.parseInt(System.getenv().getOrDefault("POOL_SIZE", "10")), 30_000, false);
     static Context context;
 
     interface Handler {
@@ -60,7 +61,7 @@ public class App {
         post("/held", (request, response) -> {
             String order = field(request.getReader().readLine(), "order_id");
             callProvider("POST", order);
-            try (Connection tx = ORDERS.getConnection()) {
+            try (Connection tx = begin()) {
                 IdempotencyGuard.Claim.of(request).hold(tx);
                 insert(tx, order);
                 tx.commit();
@@ -69,7 +70,7 @@ public class App {
         }).recovers = true;
         serve("/messages", (request, response) -> {
             String order = field(request.getReader().readLine(), "order_id");
-            try (Connection tx = ORDERS.getConnection()) {
+            try (Connection tx = begin()) {
                 if (guard.once(tx, "queue", order, Duration.ofDays(1))) {
                     insert(tx, order);
                     callProvider("POST", order);
@@ -98,6 +99,18 @@ public class App {
     }
 
     static void addOptionRoutes() {
+        IdempotencyGuard durable = post("/orders/durable", App::charge);
+        durable.transaction = ORDERS;
+        durable.durableClaim = true;
+        IdempotencyGuard shortLease = post("/orders/short-lease", App::charge);
+        shortLease.transaction = ORDERS;
+        shortLease.lease = Duration.ofSeconds(1);
+        post("/orders/earlier-write", App::charge).transaction = (DataSource) Proxy.newProxyInstance(
+            App.class.getClassLoader(), new Class<?>[] {DataSource.class}, (source, method, arguments) -> {
+                Connection tx = begin();
+                insert(tx, "earlier");
+                return tx;
+            });
         post("/one-connection", App::charge).transaction = newPool(1, 2000, false);
         post("/unlimited", (request, response) -> request.getInputStream().transferTo(response.getOutputStream())).limit = Integer.MAX_VALUE;
         post("/one-claim", newPool(1, 2000, true), App::charge);
@@ -131,7 +144,7 @@ public class App {
             response.setStatus(204);
         });
         serve("/own-transaction", (request, response) -> {
-            try (Connection tx = ORDERS.getConnection()) {
+            try (Connection tx = begin()) {
                 insert(tx, request.getHeader("Idempotency-Key"));
                 tx.commit();
             }
@@ -147,11 +160,12 @@ public class App {
         String body = request.getReader().readLine();
         String order = field(body, "order_id");
         IdempotencyGuard.Claim claim = IdempotencyGuard.Claim.of(request);
-        if (request.getRequestURI().equals("/orders")) {
+        if (request.getRequestURI().startsWith("/orders")) {
             insert(claim.tx(), order);
             if (!field(body, "sql").isEmpty()) {
                 claim.tx().createStatement().execute(field(body, "sql"));
             }
+            endTransaction(claim.tx(), field(body, "calls"), order);
         }
         int status = claim.recovered && callProvider("GET", order) == 200 ? 201 : callProvider("POST", order + "?" + claim.downstreamKey);
         if (status == 503) {
@@ -172,6 +186,22 @@ public class App {
         if (!field(body, "then").isEmpty()) {
             throw new IllegalStateException("after the response");
         }
+    }
+
+    static void endTransaction(Connection tx, String calls, String order) throws Exception {
+        if (calls.contains("rollback")) {
+            tx.rollback();
+            insert(tx, order);
+        }
+        if (calls.contains("commit")) {
+            tx.commit();
+        }
+    }
+
+    static Connection begin() throws Exception {
+        Connection tx = ORDERS.getConnection();
+        tx.setAutoCommit(false);
+        return tx;
     }
 
     static int callProvider(String method, String path) throws Exception {
@@ -240,12 +270,12 @@ public class App {
     }
 
     /** The legacy target uses DBCP without a timeout, so the guard has to enforce its own. */
-    static DataSource newPool(int size, long timeoutMs, boolean autoCommit) {
+    static DataSource newPool(int size, long timeoutMs, boolean forGuard) {
         URI database = URI.create(System.getenv("DATABASE_URL"));
         String[] account = database.getUserInfo().split(":");
         String url = "jdbc:postgresql://" + database.getHost() + ":" + database.getPort() + database.getPath()
             + "?user=" + account[0] + "&password=" + account[1];
-        if (System.getenv("POOLED") != null && !autoCommit) {
+        if (System.getenv("POOLED") != null && !forGuard) {
             url += "&prepareThreshold=0"; // Only the application's own statements need this.
         }
         if (LEGACY) {
@@ -259,7 +289,6 @@ public class App {
         pool.setJdbcUrl(url);
         pool.setMaximumPoolSize(size);
         pool.setConnectionTimeout(timeoutMs);
-        pool.setAutoCommit(autoCommit);
         return pool;
     }
 }

@@ -59,6 +59,10 @@
           <artifactId>spring-boot-starter-security</artifactId>
         </dependency>
         <dependency>
+          <groupId>org.springframework</groupId>
+          <artifactId>spring-test</artifactId>
+        </dependency>
+        <dependency>
           <groupId>org.postgresql</groupId>
           <artifactId>postgresql</artifactId>
         </dependency>

@@ -27,7 +27,7 @@ func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error)
 	}
 	const app = "clients/conformance/frameworks/spring/"
 	_, layer, _ := strings.Cut(stack, "-")
-	path, err := compileJava(ctx, root, dir, stack, app+"shop/*.java", app+layer+"/*.java")
+	path, err := compileJava(ctx, root, dir, stack, app+"shop/*.java", app+layer+"/*.java", "clients/conformance/released/java/format4/*.java")
 	path += ":" + root + "/clients/java/spring-boot-starter/src/main/resources:" + root + "/" + app + "resources"
 	return formatJavaCommand(dir, path, "shop.ShopApplication"), err
 }

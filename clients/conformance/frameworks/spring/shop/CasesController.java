@@ -1,5 +1,6 @@
 package shop;
 
+import com.zaxxer.hikari.HikariDataSource;
 import io.github.payonce.guard.IdempotencyGuard;
 import io.github.payonce.spring.Idempotent;
 import jakarta.servlet.Filter;
@@ -10,6 +11,7 @@ import org.springframework.boot.web.servlet.FilterRegistrationBean;
 import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.dao.DataAccessException;
 import org.springframework.http.HttpStatus;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.security.access.prepost.PreAuthorize;
@@ -17,6 +19,8 @@ import org.springframework.stereotype.Service;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.event.TransactionalEventListener;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.ResponseStatus;
@@ -77,10 +81,39 @@ class CasesController {
         switch (order.then()) {
             case "raw_commit" -> jdbc.execute("COMMIT");
             case "after_commit" -> events.publishEvent(order);
+            case "event_then_decline" -> {
+                events.publishEvent(order);
+                throw new DeclinedException();
+            }
+            case "hidden_rollback" -> TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                @Override
+                public void beforeCommit(boolean readOnly) {
+                    catchSqlError();
+                }
+            });
+            case "sql_error_then_decline" -> {
+                catchSqlError();
+                throw new DeclinedException();
+            }
             case "error_page" -> throw new ResponseStatusException(HttpStatus.GONE, "sold out");
             case "denied" -> extras.refuse();
             default -> throw new IllegalArgumentException(order.then());
         }
+    }
+
+    private void catchSqlError() {
+        try {
+            jdbc.execute("SELECT 1 / 0");
+        } catch (DataAccessException e) {
+            System.err.println(e);
+        }
+    }
+
+    @PostMapping("/password")
+    public void rotatePassword(@RequestBody String password) {
+        HikariDataSource pool = (HikariDataSource) jdbc.getDataSource();
+        pool.getHikariConfigMXBean().setPassword(password);
+        pool.getHikariPoolMXBean().softEvictConnections();
     }
 
     @PostMapping("/filtered")

@@ -48,6 +48,18 @@ class ShopController {
         return buy(order, user, claim);
     }
 
+    @PostMapping("/purchases/durable")
+    @Idempotent(transaction = true, durableClaim = true)
+    public ResponseEntity<Object> buyDurably(@RequestBody Order order, Principal user, Claim claim) throws DeclinedException {
+        return buy(order, user, claim);
+    }
+
+    @PostMapping("/purchases/unguarded")
+    @PreAuthorize("hasAuthority('BUY')")
+    public ResponseEntity<Object> buyUnguarded(@RequestBody Order order, Principal user) throws DeclinedException {
+        return buy(order, user, null);
+    }
+
     @PostMapping("/enveloped")
     @Idempotent(transaction = true, key = "#order.requestNo", optional = true, classify = Envelope.class)
     public Map<String, Object> buyEnveloped(@RequestBody Order order, Principal user) throws DeclinedException {

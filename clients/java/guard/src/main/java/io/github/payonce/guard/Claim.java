@@ -15,22 +15,17 @@ public class Claim {
     /** An earlier attempt may have done the work: check before repeating it. */
     public final boolean recovered;
     final String scope;
-    final String fence;
-    final boolean tookOver;
     volatile Result declared;
     volatile boolean lost;
-    volatile Connection joined;
-    private final Guard guard;
+    private final Attempt attempt;
     private volatile boolean gaveConnection;
 
-    Claim(Guard guard, String scope, String key, Row row) {
-        this.guard = guard;
-        this.scope = scope;
-        this.key = key;
-        fence = row.text("fence");
-        tookOver = row.is("recovered");
-        recovered = row.is("check_first");
-        downstreamKey = key == null ? UUID.randomUUID().toString() : row.text("downstream_key");
+    Claim(Attempt attempt, String downstreamKey, boolean recovered) {
+        this.attempt = attempt;
+        this.recovered = recovered;
+        scope = attempt.id.scope();
+        key = attempt.id.key();
+        this.downstreamKey = key == null ? UUID.randomUUID().toString() : downstreamKey;
     }
 
     /** Returns the claim of a guarded request. */
@@ -56,13 +51,13 @@ public class Claim {
     /** Returns the connection of the request's transaction. The guard commits and closes it. */
     public Connection tx() {
         gaveConnection = true;
-        return Objects.requireNonNull(joined, "tx() needs the option transaction, and ends with the handler");
+        return Objects.requireNonNull(attempt.lendConnection(), "tx() needs the option transaction, and ends with the handler");
     }
 
     /** Fences a transaction of your own: throws, or blocks takeovers until it ends. */
     public void hold(Connection own) throws SQLException {
         if (key != null) {
-            requireHeld(guard.check(own, Contract.HOLD_REQUEST, scope, key, fence));
+            requireHeld(attempt.hold(own));
         }
     }
 
@@ -72,7 +67,7 @@ public class Claim {
      */
     public void recordEffects() throws SQLException {
         if (key != null) {
-            requireHeld(guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.RECORD_COMMIT, scope, key, fence).is("ok"));
+            requireHeld(attempt.recordEffects());
         }
     }
 
@@ -80,7 +75,7 @@ public class Claim {
         return gaveConnection;
     }
 
-    private void requireHeld(boolean held) throws SQLException {
+    void requireHeld(boolean held) throws SQLException {
         if (lost || !held) {
             lost = true;
             throw new SQLException("another attempt has taken over this idempotency key");

@@ -90,7 +90,7 @@ public final class Exchange {
         }
         String query = request.getQueryString();
         String target = request.getMethod() + " " + request.getRequestURI() + (query == null || query.isEmpty() ? "" : "?" + query);
-        Attempt attempt = new Attempt(guard, route, transaction, new Attempt.Identity(scope, key, target, content.hash()));
+        Attempt attempt = newAttempt(transaction, new Attempt.Identity(scope, key, target, content.hash()));
         Row row = attempt.open();
         if (!row.outcome().equals("claimed")) {
             substitute = row;
@@ -98,7 +98,7 @@ public final class Exchange {
         }
         running = attempt;
         response.getHeaderNames().forEach(name -> outerHeaders.put(name, List.copyOf(response.getHeaders(name))));
-        request.setAttribute(Claim.class.getName(), attempt.claim());
+        request.setAttribute(Claim.class.getName(), attempt.claim);
         return true;
     }
 
@@ -132,11 +132,10 @@ public final class Exchange {
     /** Ends the attempt without sending anything, because code outside the guard responds to this error. */
     public void abort(Throwable error) {
         if (running != null) {
-            fail();
             Attempt attempt = running;
             running = null;
             attempt.close(new Attempt.Ending(predictStatus(error), Responses.encodeHeaders(Map.of(Responses.ERROR_PAGE, "true")),
-                new byte[0], attempt.claim().declared));
+                new byte[0], attempt.claim.declared));
         }
     }
 
@@ -151,10 +150,15 @@ public final class Exchange {
         return buffered.isComplete();
     }
 
+    private Attempt newAttempt(Transaction transaction, Attempt.Identity id) {
+        return transaction == null || id.key() == null || route.needsDurableClaim()
+            ? new DurableAttempt(guard, route, transaction, id) : new TransactionalAttempt(guard, route, transaction, id);
+    }
+
     private Row close() {
         byte[] body = buffered.body();
         int status = buffered.getStatus();
-        Result result = running.claim().declared == null ? classify(status, body) : running.claim().declared;
+        Result result = running.claim.declared == null ? classify(status, body) : running.claim.declared;
         String headers = Responses.encodeHeaders(buffered.listStoredHeaders(route.store()));
         Attempt.Ending ending = new Attempt.Ending(status, headers, body.length > route.limit() ? null : body, result);
         if (threw && ending.mayCommit()) {

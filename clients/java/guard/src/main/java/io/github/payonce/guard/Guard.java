@@ -10,9 +10,7 @@ import java.sql.SQLWarning;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
 
@@ -48,24 +46,25 @@ public final class Guard {
         }
     }
 
+    /** Throws if the transaction has failed or ended. The driver would report its commit as a success. */
+    public static void requireCommittable(Connection tx) throws SQLException {
+        if (!PgDriver.readTransactionState(tx).equals("OPEN")) {
+            throw new SQLException("the transaction failed or ended before its commit", "25P02");
+        }
+    }
+
     Row call(long timeoutMs, String sql, Object... arguments) throws SQLException {
         return call(timeoutMs, new AtomicInteger(), sql, arguments);
     }
 
     /** Runs and commits one statement, retrying transient errors. It counts in sent how often the server may have got it. */
     Row call(long timeoutMs, AtomicInteger sent, String sql, Object... arguments) throws SQLException {
-        long start = System.nanoTime();
-        for (long pause = 2;; pause = Math.min(2 * pause, 250)) {
+        for (Backoff backoff = new Backoff();;) {
             try (Connection db = borrow(timeoutMs)) {
                 sent.incrementAndGet();
-                return commit(db, (int) timeoutMs, sql, arguments);
+                return commit(db, timeoutMs, sql, arguments);
             } catch (SQLException e) {
-                long limit = e instanceof PoolFullException ? Math.max(timeoutMs, BUSY_TIMEOUT_MS) : timeoutMs;
-                if (!isTransient(e) || isKeyLocked(e) || e instanceof SQLWarning || Thread.currentThread().isInterrupted()
-                        || TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start) + pause >= limit) {
-                    throw e;
-                }
-                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(pause));
+                backoff.pauseOrThrow(e, e instanceof PoolFullException ? Math.max(timeoutMs, BUSY_TIMEOUT_MS) : timeoutMs);
             }
         }
     }
@@ -125,6 +124,22 @@ public final class Guard {
         return Row.withOutcome(isTransient(e) ? "unavailable" : "failed");
     }
 
+    static Row runWithTimeout(Connection db, long timeoutMs, Call call) throws SQLException {
+        int previous = db.getNetworkTimeout();
+        db.setNetworkTimeout(Pools.WORKERS, (int) timeoutMs);
+        try {
+            return call.run();
+        } finally {
+            if (!db.isClosed()) {
+                db.setNetworkTimeout(Pools.WORKERS, previous);
+            }
+        }
+    }
+
+    static boolean isRetryable(SQLException e) {
+        return isTransient(e) && !isKeyLocked(e) && !(e instanceof SQLWarning);
+    }
+
     static double toSeconds(Duration time) {
         return time.toMillis() / 1000.0;
     }
@@ -138,18 +153,13 @@ public final class Guard {
         }
     }
 
-    private Row commit(Connection db, int timeoutMs, String sql, Object... arguments) throws SQLException {
-        int previous = db.getNetworkTimeout();
+    private Row commit(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
         db.setAutoCommit(true);
-        db.setNetworkTimeout(Pools.WORKERS, timeoutMs);
         RUNNING.incrementAndGet();
         try {
-            return query(db, sql, arguments);
+            return runWithTimeout(db, timeoutMs, () -> query(db, sql, arguments));
         } finally {
             RUNNING.decrementAndGet();
-            if (!db.isClosed()) {
-                db.setNetworkTimeout(Pools.WORKERS, previous);
-            }
         }
     }
 
@@ -163,6 +173,10 @@ public final class Guard {
     /** Distinguishes a lock timeout on a row, whose context has a tuple ID, from one on the table. */
     private static boolean isKeyLocked(SQLException e) {
         return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
+    }
+
+    interface Call {
+        Row run() throws SQLException;
     }
 
     static final class PoolFullException extends SQLTransientConnectionException {

@@ -30,7 +30,9 @@ public class IdempotencyGuard implements Filter {
     public boolean recovers;
     /** If set, Claim.tx() comes from this pool and commits together with the response. After a failure the servlet runs again. */
     public DataSource transaction;
-    /** How long a claim outlives its process. */
+    /** With transaction, the claim commits before the servlet runs, so a retry after a crash waits for the lease and sees Claim.recovered. */
+    public boolean durableClaim;
+    /** How long a stalled or crashed attempt may keep its key. */
     public Duration lease = Duration.ofMinutes(1);
     /** How long a response is replayed. */
     public Duration ttl = Duration.ofDays(1);
@@ -85,7 +87,7 @@ public class IdempotencyGuard implements Filter {
             chain.doFilter(in, out);
             return;
         }
-        Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy);
+        Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy, durableClaim);
         Exchange exchange = new Exchange(new Guard(pool, schema), route, request, (HttpServletResponse) out);
         try {
             if (exchange.readBody() && open(exchange, owner)) {

@@ -9,6 +9,7 @@ final class JdbcTransaction implements Transaction {
     private final DataSource pool;
     private Connection connection;
     private Claim owner;
+    private boolean hadAutoCommit;
 
     JdbcTransaction(DataSource pool) {
         this.pool = pool;
@@ -19,12 +20,24 @@ final class JdbcTransaction implements Transaction {
         owner = claim;
         connection = pool.getConnection();
         try {
+            hadAutoCommit = connection.getAutoCommit();
             connection.setAutoCommit(false);
         } catch (SQLException e) {
             connection.close();
             throw e;
         }
         return connection;
+    }
+
+    @Override
+    public void attach(Claim claim) {
+        owner = claim;
+    }
+
+    /** A connection without auto-commit may belong to a test, whose DataSource intercepts the method commit. */
+    @Override
+    public boolean allowsCommitStatement() {
+        return hadAutoCommit;
     }
 
     @Override
@@ -39,9 +52,7 @@ final class JdbcTransaction implements Transaction {
 
     @Override
     public void commit() throws SQLException {
-        connection.clearWarnings();
-        connection.commit();
-        Guard.requireConfirmed(connection.getWarnings());
+        commitConnection(connection);
     }
 
     @Override

@@ -13,6 +13,7 @@ import java.util.WeakHashMap;
 final class PgDriver {
     private static final Map<Object, Boolean> DIRECT = Collections.synchronizedMap(new WeakHashMap<>());
     private static final Method GET_PID = findMethod("org.postgresql.PGConnection", "getBackendPID");
+    private static final Method GET_STATE = findMethod("org.postgresql.core.BaseConnection", "getTransactionState");
     private static final Method SET_THRESHOLD = findMethod("org.postgresql.PGStatement", "setPrepareThreshold", int.class);
 
     private PgDriver() {
@@ -20,10 +21,14 @@ final class PgDriver {
 
     /** Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. */
     static void prepareIfDirect(Connection db, Statement statement) throws SQLException {
-        if (GET_PID == null || SET_THRESHOLD == null) {
-            throw new SQLException("the PostgreSQL JDBC driver is not on the class path", "0A000");
-        }
+        requireDriver();
         invoke(SET_THRESHOLD, statement.unwrap(SET_THRESHOLD.getDeclaringClass()), isDirect(db) ? 1 : 0);
+    }
+
+    /** Returns IDLE, OPEN or FAILED, without a round trip. */
+    static String readTransactionState(Connection db) throws SQLException {
+        requireDriver();
+        return invoke(GET_STATE, db.unwrap(GET_STATE.getDeclaringClass())).toString();
     }
 
     /** Returns a field of the server's error or warning, such as Routine, or "" if there is none. */
@@ -33,6 +38,12 @@ final class PgDriver {
             return message == null ? "" : String.valueOf(message.getClass().getMethod("get" + field).invoke(message));
         } catch (ReflectiveOperationException e) {
             return "";
+        }
+    }
+
+    private static void requireDriver() throws SQLException {
+        if (GET_PID == null || GET_STATE == null || SET_THRESHOLD == null) {
+            throw new SQLException("the PostgreSQL JDBC driver is not on the class path", "0A000");
         }
     }
 

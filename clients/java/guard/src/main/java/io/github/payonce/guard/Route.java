@@ -5,5 +5,14 @@ import java.util.List;
 
 /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
 public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
-        Classifier classify, boolean store408) {
+        Classifier classify, boolean store408, boolean durableClaim) {
+    /** Makes a route with a durable claim, which needs none of the default methods of {@link Transaction}. */
+    public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
+        this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
+    }
+
+    /** Returns whether the claim commits before the handler runs, even if there is a transaction to hold it. */
+    public boolean needsDurableClaim() {
+        return recovers || durableClaim;
+    }
 }

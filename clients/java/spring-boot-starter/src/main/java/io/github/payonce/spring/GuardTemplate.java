@@ -3,12 +3,9 @@ package io.github.payonce.spring;
 import com.zaxxer.hikari.HikariDataSource;
 import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.Guard;
-import java.sql.SQLException;
 import java.time.Duration;
 import javax.sql.DataSource;
-import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.DisposableBean;
-import org.springframework.boot.jdbc.DataSourceUnwrapper;
 import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.IllegalTransactionStateException;
@@ -22,7 +19,7 @@ public class GuardTemplate implements DisposableBean {
     private final DataSource dataSource;
     private final PayonceProperties properties;
     private final JdbcTemplate jdbc;
-    /** Not a bean, because a second DataSource bean turns off Spring Boot's own. It starts only if a route is guarded. */
+    /** Not a bean, because a second DataSource bean turns off Spring Boot's own. It starts at its first use. */
     private final HikariDataSource claims = new HikariDataSource();
     private final Guard guard;
 
@@ -64,32 +61,27 @@ public class GuardTemplate implements DisposableBean {
         return dataSource;
     }
 
-    /** Claims need their own pool: with open-in-view, a request may already hold one of the application's connections. */
-    void startClaimPool() {
+    /** Durable claims need their own pool: with open-in-view, a request may already hold one of the application's connections. */
+    void configureClaimPool() {
         if (properties.url() != null) {
             claims.setJdbcUrl(properties.url());
             claims.setUsername(properties.username());
             claims.setPassword(properties.password());
         } else {
-            HikariDataSource original = DataSourceUnwrapper.unwrap(dataSource, HikariDataSource.class);
-            if (original == null) {
-                throw new IllegalStateException("the DataSource is not HikariCP: set payonce.url, payonce.username and payonce.password");
-            }
-            original.copyStateTo(claims);
+            UnpooledDataSource source = new UnpooledDataSource(dataSource);
+            source.findPool().copyStateTo(claims);
+            claims.setDataSource(source);
+            claims.setDataSourceClassName(null);
+            claims.setUsername(null); // Otherwise HikariCP would pass the copied account to the source.
             claims.setMetricsTrackerFactory(null);
         }
         claims.setPoolName("payonce");
         claims.setMaximumPoolSize(properties.poolSize());
-        claims.setMinimumIdle(properties.poolSize());
+        claims.setMinimumIdle(1);
         claims.setConnectionTimeout(CONNECTION_TIMEOUT_MS);
         claims.setValidationTimeout(CONNECTION_TIMEOUT_MS / 2);
         claims.setInitializationFailTimeout(-1);
         claims.setAutoCommit(true);
-        try {
-            claims.getConnection().close();
-        } catch (SQLException e) {
-            LogFactory.getLog(GuardTemplate.class).warn("the guard's pool has no connection yet", e);
-        }
     }
 
     private boolean runInTransaction(ConnectionCallback<Boolean> call) {

@@ -50,7 +50,7 @@ final class GuardedRoute {
         scope = parseExpression(annotation.scope());
         key = annotation.key().isEmpty() ? null : parseExpression(annotation.key());
         options = new Route(annotation.recovers(), annotation.optional(), parseDuration(annotation.lease()), parseDuration(annotation.ttl()),
-            annotation.limit(), List.of(annotation.store()), findClassifier(annotation.classify()), false);
+            annotation.limit(), List.of(annotation.store()), findClassifier(annotation.classify()), false, annotation.durableClaim());
         Assert.state(options.lease().compareTo(options.ttl()) <= 0, "the lease is longer than the ttl");
         Assert.state(annotation.transaction() || annotation.isolation() == Isolation.DEFAULT, "isolation needs transaction = true");
         manager = annotation.transaction() ? findManager() : null;
@@ -65,7 +65,11 @@ final class GuardedRoute {
     }
 
     SpringTransaction newTransaction() {
-        return manager == null ? null : new SpringTransaction(manager, definition, dataSource);
+        if (manager == null) {
+            return null;
+        }
+        return !options.needsDurableClaim() && NestedTestTransaction.isInTest(dataSource)
+            ? new NestedTestTransaction(manager, dataSource) : new SpringTransaction(manager, definition, dataSource);
     }
 
     String findScope(HttpServletRequest request, Object[] arguments) {

@@ -33,13 +33,16 @@ public @interface Idempotent {
     /** The isolation level of that transaction. A service that joins it cannot choose another. */
     Isolation isolation() default Isolation.DEFAULT;
 
+    /** With transaction, the claim commits before the method runs, so a retry after a crash waits for the lease and sees Claim.recovered. */
+    boolean durableClaim() default false;
+
     /** The method checks Claim.recovered, so it may run again for a key in doubt. */
     boolean recovers() default false;
 
     /** Decides what a response means for its key. The bean of this type is used, or else a new instance. */
     Class<? extends Classifier> classify() default Classifier.class;
 
-    /** How long a claim outlives its process. Property placeholders are resolved. */
+    /** How long a stalled or crashed attempt may keep its key. Property placeholders are resolved. */
     String lease() default "60s";
 
     /** How long a response is replayed. Property placeholders are resolved. */

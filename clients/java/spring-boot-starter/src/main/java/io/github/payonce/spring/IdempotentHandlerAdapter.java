@@ -46,7 +46,7 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, Ordered, SmartIn
             }
         }
         if (!routes.isEmpty()) {
-            template.startClaimPool();
+            template.configureClaimPool();
             delegate = context.getBeanProvider(RequestMappingHandlerAdapter.class).orderedStream().findFirst().orElseThrow();
             resolvers = context.getBeanProvider(HandlerExceptionResolver.class).orderedStream().toList();
         }

@@ -18,10 +18,11 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** The outermost Spring transaction of a request. Transactional services, JdbcTemplate, MyBatis and JPA join it. */
-final class SpringTransaction implements Transaction {
-    /** A transaction keeps a lock on every table that it has read or written. Objects below 16384 are PostgreSQL's own. */
-    private static final String HAS_USED_TABLES = "SELECT EXISTS (SELECT FROM pg_catalog.pg_locks"
-        + " WHERE pid = pg_catalog.pg_backend_pid() AND relation >= 16384)";
+class SpringTransaction implements Transaction {
+    /** A transaction keeps a lock on every table that it has read or written. The catalog and the guard's lookup of the key do not count. */
+    private static final String HAS_USED_TABLES = "SELECT EXISTS (SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_class AS c ON c.oid = relation"
+        + " WHERE pid = pg_catalog.pg_backend_pid() AND relation >= 16384 AND relnamespace <> 'pg_catalog'::regnamespace"
+        + " AND relkind NOT IN ('i', 'I', 'c') AND NOT (relname ~ '^idempotency_keys' AND mode = 'AccessShareLock'))";
 
     private final PlatformTransactionManager manager;
     private final TransactionDefinition definition;
@@ -30,6 +31,7 @@ final class SpringTransaction implements Transaction {
     private TransactionStatus status;
     private Connection connection;
     private boolean ending;
+    private boolean committing;
     private boolean hasEffects;
     private SQLException unconfirmed;
 
@@ -43,18 +45,26 @@ final class SpringTransaction implements Transaction {
     public Connection begin(Claim owner) throws SQLException {
         claim = owner;
         status = null;
+        ending = false;
         try {
             status = manager.getTransaction(definition);
             if (!TransactionSynchronizationManager.hasResource(dataSource)) {
                 throw new IllegalStateException("the transaction manager does not expose its JDBC connection");
             }
             connection = DataSourceUtils.getConnection(dataSource);
-            TransactionSynchronizationManager.registerSynchronization(new Listener());
+            if (status.isNewTransaction()) {
+                TransactionSynchronizationManager.registerSynchronization(new Listener());
+            }
             return connection;
         } catch (RuntimeException e) {
             close();
             throw toSqlException(e);
         }
+    }
+
+    @Override
+    public void attach(Claim owner) {
+        claim = owner;
     }
 
     @Override
@@ -70,8 +80,12 @@ final class SpringTransaction implements Transaction {
         }
     }
 
+    boolean isRollbackOnly() {
+        return status.isRollbackOnly();
+    }
+
     void flushEntities() {
-        if (!status.isRollbackOnly()) {
+        if (!isRollbackOnly()) {
             status.flush();
         }
     }
@@ -79,7 +93,7 @@ final class SpringTransaction implements Transaction {
     @Override
     public void flush() throws SQLException {
         try {
-            if (status.isRollbackOnly()) {
+            if (isRollbackOnly()) {
                 throw new SQLException("the handler reported a success, but its transaction is marked as rollback-only", "40000");
             }
             status.flush();
@@ -91,6 +105,7 @@ final class SpringTransaction implements Transaction {
     @Override
     public void commit() throws SQLException {
         ending = true;
+        committing = true;
         connection.clearWarnings();
         try {
             manager.commit(status);
@@ -146,6 +161,18 @@ final class SpringTransaction implements Transaction {
                     throw new CannotCreateTransactionException("could not record that this request commits separately", e);
                 }
                 hasEffects = true;
+            }
+        }
+
+        /** A BEFORE_COMMIT listener may have caught an SQL error, which turns the commit into a silent rollback. */
+        @Override
+        public void beforeCompletion() {
+            try {
+                if (committing) {
+                    Guard.requireCommittable(connection);
+                }
+            } catch (SQLException e) {
+                unconfirmed = e;
             }
         }
 

@@ -1,0 +1,89 @@
+package io.github.payonce.spring;
+
+import io.github.payonce.guard.Claim;
+import java.lang.reflect.Method;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Savepoint;
+import javax.sql.DataSource;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+
+/** A request inside a transactional test: a savepoint, so that it sees the test's rows and rolls back with them. JPA has no NESTED propagation. */
+final class NestedTestTransaction extends SpringTransaction {
+    private static final String TEST_TRANSACTION = "org.springframework.test.context.transaction.TestTransaction";
+    private static final Method IS_ACTIVE = ClassUtils.isPresent(TEST_TRANSACTION, null)
+        ? ClassUtils.getMethod(ClassUtils.resolveClassName(TEST_TRANSACTION, null), "isActive") : null;
+
+    private Connection connection;
+    private Savepoint savepoint;
+    private boolean committed;
+    /** An earlier request of the test has failed, and JPA cannot take that mark back. */
+    private boolean wasRollbackOnly;
+
+    NestedTestTransaction(PlatformTransactionManager manager, DataSource dataSource) {
+        super(manager, TransactionDefinition.withDefaults(), dataSource);
+    }
+
+    /** Returns whether Spring's test framework has begun a transaction on this thread. No other outer transaction is joined. */
+    static boolean isInTest(DataSource dataSource) {
+        return IS_ACTIVE != null && TransactionSynchronizationManager.isActualTransactionActive()
+            && TransactionSynchronizationManager.hasResource(dataSource) && Boolean.TRUE.equals(ReflectionUtils.invokeMethod(IS_ACTIVE, null));
+    }
+
+    @Override
+    public Connection begin(Claim claim) throws SQLException {
+        connection = super.begin(claim);
+        wasRollbackOnly = super.isRollbackOnly();
+        flush(); // The test's pending rows must survive a rollback to the savepoint.
+        savepoint = connection.setSavepoint();
+        return connection;
+    }
+
+    @Override
+    boolean isRollbackOnly() {
+        return !wasRollbackOnly && super.isRollbackOnly();
+    }
+
+    @Override
+    public boolean hasEarlierWork(Connection db) {
+        return false;
+    }
+
+    @Override
+    public void commitConnection(Connection db) throws SQLException {
+        db.releaseSavepoint(savepoint);
+        savepoint = null;
+    }
+
+    @Override
+    public void commit() throws SQLException {
+        commitConnection(connection);
+        committed = true;
+    }
+
+    @Override
+    public void close() throws SQLException {
+        if (savepoint != null) {
+            connection.rollback(savepoint);
+            commitConnection(connection);
+        }
+        if (!committed) {
+            for (Object holder : TransactionSynchronizationManager.getResourceMap().values()) {
+                clearSession(holder, "getEntityManager", "clear");
+                clearSession(holder, "getSqlSession", "clearCache");
+            }
+        }
+    }
+
+    /** Reflection keeps JPA and MyBatis off the class path. */
+    private static void clearSession(Object holder, String getterName, String clearName) {
+        Method getter = ReflectionUtils.findMethod(holder.getClass(), getterName);
+        if (getter != null) {
+            ReflectionUtils.invokeMethod(ClassUtils.getMethod(getter.getReturnType(), clearName), ReflectionUtils.invokeMethod(getter, holder));
+        }
+    }
+}

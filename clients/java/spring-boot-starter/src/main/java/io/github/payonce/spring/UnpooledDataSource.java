@@ -1,0 +1,59 @@
+package io.github.payonce.spring;
+
+import com.zaxxer.hikari.HikariDataSource;
+import com.zaxxer.hikari.util.DriverDataSource;
+import com.zaxxer.hikari.util.PropertyElf;
+import java.sql.Connection;
+import java.sql.SQLException;
+import javax.sql.DataSource;
+import org.springframework.beans.BeanUtils;
+import org.springframework.boot.jdbc.DataSourceUnwrapper;
+import org.springframework.jdbc.datasource.AbstractDataSource;
+import org.springframework.jdbc.datasource.lookup.JndiDataSourceLookup;
+import org.springframework.util.Assert;
+import org.springframework.util.ClassUtils;
+
+/** Opens each connection with the settings that the application's HikariCP pool has at that moment, such as a rotated password. */
+final class UnpooledDataSource extends AbstractDataSource {
+    private final DataSource application;
+
+    UnpooledDataSource(DataSource application) {
+        this.application = application;
+    }
+
+    HikariDataSource findPool() {
+        HikariDataSource pool = DataSourceUnwrapper.unwrap(application, HikariDataSource.class);
+        Assert.state(pool != null, "the DataSource is not HikariCP: set payonce.url, payonce.username and payonce.password");
+        return pool;
+    }
+
+    @Override
+    public Connection getConnection() throws SQLException {
+        HikariDataSource pool = findPool();
+        return getConnection(pool.getUsername(), pool.getPassword());
+    }
+
+    @Override
+    public Connection getConnection(String username, String password) throws SQLException {
+        DataSource source = findSource(findPool(), username, password);
+        return username == null ? source.getConnection() : source.getConnection(username, password);
+    }
+
+    @Override
+    public void setLoginTimeout(int seconds) {
+        // The application's pool has set it, and for a JDBC URL it applies to the whole process.
+    }
+
+    private static DataSource findSource(HikariDataSource pool, String username, String password) {
+        if (pool.getDataSource() != null) {
+            return pool.getDataSource();
+        }
+        if (pool.getDataSourceClassName() != null) {
+            DataSource source = BeanUtils.instantiateClass(ClassUtils.resolveClassName(pool.getDataSourceClassName(), null), DataSource.class);
+            PropertyElf.setTargetFromProperties(source, pool.getDataSourceProperties());
+            return source;
+        }
+        return pool.getJdbcUrl() == null ? new JndiDataSourceLookup().getDataSource(pool.getDataSourceJNDI())
+            : new DriverDataSource(pool.getJdbcUrl(), pool.getDriverClassName(), pool.getDataSourceProperties(), username, password);
+    }
+}
