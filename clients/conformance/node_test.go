@@ -16,7 +16,7 @@ import (
 
 func listNodeTargets() []*target {
 	targets := []*target{
-		{name: "express5", runtime: "node", trips: promisedTrips},
+		{name: "express5", runtime: "node", short: true, environments: true, trips: promisedTrips},
 		{name: "express4", runtime: "node", pooled: true, trips: promisedTrips, env: []string{"EXPRESS=express4"}},
 		{name: "express5-legacy", runtime: "node", legacy: true},
 	}
@@ -24,12 +24,16 @@ func listNodeTargets() []*target {
 		s.masksErrors, s.own = true, []scenario{{"Express", true, checkExpress}}
 	}
 	const express = "node/express"
-	return append(targets,
+	targets = append(targets,
 		&target{name: "express-oldest-pg", runtime: express, tutorial: true, env: []string{"EXPRESS=express4.18", "LAYER=pg"}},
-		&target{name: "express-knex", runtime: express, tutorial: true, pooled: true, env: []string{"LAYER=knex"}},
-		&target{name: "express-drizzle", runtime: express, tutorial: true, env: []string{"LAYER=drizzle"}},
-		&target{name: "nestjs-prisma", runtime: "node/nestjs", tutorial: true, own: []scenario{{"package tests", true, checkNodeTests}}},
+		&target{name: "express-knex", runtime: express, tutorial: true, environments: true, pooled: true, env: []string{"LAYER=knex"}},
+		&target{name: "express-drizzle", runtime: express, tutorial: true, environments: true, env: []string{"LAYER=drizzle"}},
+		&target{name: "nestjs-prisma", runtime: "node/nestjs", tutorial: true, short: true, environments: true, own: []scenario{{"package tests", true, checkNodeTests}}},
 	)
+	for _, s := range targets {
+		s.oneCommit = true
+	}
+	return targets
 }
 
 func checkExpress(t *testing.T, s *target) {
@@ -47,14 +51,19 @@ func checkExpress(t *testing.T, s *target) {
 
 // checkNodeTests runs clients/node/test in the NestJS app's build, which has a generated Prisma client.
 func checkNodeTests(t *testing.T, s *target) {
+	s.configure(t, "synchronous_commit", "local")
+	s.nameStandby(t, "absent")
 	last := len(s.command) - 1
 	tests, err := filepath.Glob(filepath.Dir(s.command[last]) + "/node_modules/payonce/test/*.test.js")
 	require.NoError(t, err)
 	require.NotEmpty(t, tests)
-	for _, file := range tests {
-		command := slices.Concat([]string{"env", "DATABASE_URL=" + s.db.URL}, s.command[:last], []string{file})
-		_, err = clientapps.Run(t.Context(), t.TempDir(), command...)
-		require.NoError(t, err, file)
+	// This released program needs the generated Prisma client too.
+	for _, file := range append(tests, findRoot(t)+"/clients/conformance/released/node/format4-nestjs.js") {
+		command := slices.Concat([]string{"env", "DATABASE_URL=" + s.db.URL}, s.command[:last], []string{file, filepath.Dir(s.command[last])})
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			_, err := clientapps.Run(t.Context(), t.TempDir(), command...)
+			require.NoError(t, err)
+		})
 	}
 }
 
@@ -66,57 +75,29 @@ func newNodeProject(t *testing.T) *project {
 	return p
 }
 
-// checkNestQuickStart compiles the README's app against the installed archive, with type checks.
-func checkNestQuickStart(t *testing.T, p *project) {
-	source := p.readBlock("clients/node/README.md", "NestFactory")
-	require.LessOrEqual(t, strings.Count(source, " added\n"), 5)
-	p.write("nest/app/main.ts", source)
-	p.run(`ln -s "$MODULES" nest/node_modules; mkdir nest/app/node_modules; cp -R node_modules/payonce nest/app/node_modules
-		cd nest/app; cp "$ROOT/clients/conformance/frameworks/nestjs/tsconfig.json" .; "$MODULES/.bin/tsc"`)
-	app, err := clientapps.Start(t.Context(), p.shell("exec node nest/app/main.js"), createLog(t))
-	require.NoError(t, err)
-	defer app.Kill()
-	s, r := &target{App: app}, newRequest("/charges").with("X-User", "alice")
-	s.expect(t, r, "201", "201 replay")
-	s.expect(t, r.with("X-User", "bob"), "201")
-}
-
-func TestInstallNode(t *testing.T) {
-	t.Parallel()
-	p := newNodeProject(t)
-	p.run(`echo {} >package.json; npm install express@5.3.0`)
-	p.followReadme("node", "main.mjs", p.readBlock("clients/node/README.md", "transaction: pool"), "exec node main.mjs")
-	p.run(`cmp node_modules/payonce/LICENSE "$ROOT/LICENSE"`)
-	checkNestQuickStart(t, p)
-	p.write("once.mjs", p.readBlock("clients/node/README.md", "await once(")+`
-		for (const id of ['1', '1']) await handle({ id, order: 'once' })
-		console.log((await knex('orders').where({ id: 'once' })).length)
-		await knex.destroy()`)
-	require.Equal(t, "1", p.run(`ln -s "$MODULES/knex" node_modules/knex; node once.mjs`))
-	p.write("pnpm/package.json", "{}")
-	p.run(`cd pnpm; "$MODULES/.bin/pnpm" add "git+file://$ORIGIN#path:clients/node"`)
-	p.checkScript("pnpm/node_modules/.bin/payonce-guard")
-	p.write("migrations/1.js", p.readBlock("docs/sql.md", "// Knex"))
-	p.checkRecipe(`NODE_PATH=$MODULES node -e '
-		const knex = require("knex")({ client: "pg", connection: process.env.DATABASE_URL })
-		knex.migrate.latest().finally(() => knex.destroy())'`)
-}
-
-// TestReleasedNode runs one program on the released package and on today's, both on today's SQL.
+// TestReleasedNode runs each release's program on its own package and on today's, both on today's SQL.
 func TestReleasedNode(t *testing.T) {
 	t.Parallel()
-	p := newNodeProject(t)
-	p.run(`mkdir released today; ln -s "$ROOT/clients/node" today/payonce
-		git -C "$ROOT" archive --prefix=payonce/ 4e63e1b:clients/node | tar -x -C released
-		NODE_PATH=$MODULES node today/payonce/lib/cli.js install
-		psql -c 'CREATE TABLE public.orders (order_id text)' "$DATABASE_URL"`)
-	run := func(version, event string) string {
-		return p.run(`NODE_PATH=$PWD/` + version + `:$MODULES node "$ROOT/clients/conformance/released/node/program.js" ` + event)
+	for _, c := range []struct{ program, commit, key, orders string }{
+		{"program.js", "4e63e1b", "/transaction-undefined", "3"},
+		{"format4.js", "f9bf0018", "/drizzle-0", "12"},
+	} {
+		t.Run(c.program, func(t *testing.T) {
+			t.Parallel()
+			p := newNodeProject(t)
+			p.run(`mkdir released today; ln -s "$ROOT/clients/node" today/payonce
+				git -C "$ROOT" archive --prefix=payonce/ ` + c.commit + `:clients/node | tar -x -C released
+				NODE_PATH=$MODULES node today/payonce/lib/cli.js install
+				psql -c 'CREATE TABLE public.orders (order_id text)' "$DATABASE_URL"`)
+			run := func(version, event string) string {
+				return p.run(`NODE_PATH=$PWD/` + version + `:$MODULES node "$ROOT/clients/conformance/released/node/` + c.program + `" ` + event)
+			}
+			first := run("released", "1")
+			require.Contains(t, first, c.key+" retry 201 true")
+			require.True(t, strings.HasSuffix(first, "\n"+c.orders+" orders"), first)
+			require.Contains(t, run("today", "2"), c.key+" first 201 true", "the released package's keys replay")
+			p.run(`psql -c 'TRUNCATE public.orders, guard.idempotency_keys' "$DATABASE_URL"`)
+			require.Equal(t, first, run("today", "1"))
+		})
 	}
-	first := run("released", "1")
-	require.Contains(t, first, "/transaction-undefined retry 201 true")
-	require.True(t, strings.HasSuffix(first, "\n3 orders"), first)
-	require.Contains(t, run("today", "2"), "/options-undefined first 201 true", "the released package's keys replay")
-	p.run(`psql -c 'TRUNCATE public.orders, guard.idempotency_keys' "$DATABASE_URL"`)
-	require.Equal(t, first, run("today", "1"))
 }

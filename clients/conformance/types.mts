@@ -13,9 +13,10 @@ express().post('/orders/:id', guard.express({ scope: (req) => req.get('X-User'),
 
 const [pool, db, builder] = [new pg.Pool(), drizzle(''), knex({})]
 for (const transaction of [pool, db, builder]) {
-  guard.express({
+  new Guard({ settingsFrom: transaction }).express({
     scope: 'shop',
     transaction,
+    durableClaim: true,
     key: (req) => req.body.request_no,
     optional: true,
     classify: ({ body }) => JSON.parse(body.toString()).code === 500 ? 'unknown' : undefined

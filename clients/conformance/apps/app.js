@@ -2,15 +2,15 @@
 // The conformance app in Express. ../README.md describes its routes.
 
 const { gzipSync } = require('node:zlib')
-const { DATABASE_URL: connectionString, SCHEMA: schema, EXPRESS = 'express', LEGACY, PROVIDER, PORT } = process.env
+const { DATABASE_URL: connectionString, SCHEMA: schema, EXPRESS = 'express', LEGACY, POOL_SIZE = 10, PROVIDER, PORT } = process.env
 const express = require(EXPRESS)
 const { Guard } = require('payonce')
 const { Pool } = require('pg')
 const idempotencyGuard = require('../../../examples/middleware/express/idempotency-guard')
 
-const guard = new Guard({ connectionString, schema })
 const pool = new Pool({ connectionString, max: 1 })
-const shop = new Pool({ connectionString }).on('error', () => {}) // the application's own pool
+const shop = new Pool({ connectionString, max: Number(POOL_SIZE) }).on('error', () => {}) // the application's own pool
+const guard = new Guard({ settingsFrom: shop, schema })
 const knex = require('knex')({ client: 'pg', connection: connectionString })
 const app = express().use(require('cors')(), require('compression')())
 const lookUp = (req, res, next) => setImmediate(next)
@@ -54,14 +54,18 @@ async function charge (req, res, next) {
 const insert = (tx, req) => tx.query('INSERT INTO orders VALUES ($1)', [req.body.order_id])
 const capture = (req, res) => res.sendStatus(204)
 
-post('/charges', charge)
-post('/short-lease', charge, { lease: 1 })
-post('/recovering', charge, { recovers: true })
-post('/orders', async (req, res) => {
+async function createOrder (req, res) {
   await insert(req.claim.tx, req)
   if (req.body.sql) await req.claim.tx.query(req.body.sql)
   await charge(req, res)
-}, { transaction: true })
+}
+
+post('/charges', charge)
+post('/short-lease', charge, { lease: 1 })
+post('/recovering', charge, { recovers: true })
+post('/orders', createOrder, { transaction: shop })
+post('/orders/short-lease', createOrder, { transaction: true, lease: 1 })
+post('/orders/durable', createOrder, { transaction: true, durableClaim: true })
 post('/held', async (req, res) => {
   await callProvider('POST', req.body.order_id)
   await knex.transaction((tx) => req.claim.hold(tx).then(() => tx('orders').insert({ order_id: req.body.order_id })))

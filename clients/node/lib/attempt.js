@@ -1,22 +1,40 @@
 'use strict'
 // One attempt at a request, from its claim to its stored response. PostgreSQL makes the decisions.
+/** @import { Step } from './batch' */
 /** @import { Captured } from './capture' */
 /** @import { Database, Row } from './database' */
-/** @import { Begin, Transaction } from './transaction' */
+/** @import { Layer, Session, Transaction } from './transaction' */
 /** @import { Claim, Classify, Result } from './types' */
 /**
- * @typedef {{ database: Database, begin?: Begin, legacy: boolean, recovers: boolean, classify?: Classify,
+ * @typedef {{ database: Database, layer?: Layer, durable: boolean, legacy: boolean, recovers: boolean, classify?: Classify,
  *   lease: number, ttl: number, limit: number, store: string[] }} Settings
  * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, rawHash: Buffer }} Identity
  * @typedef {{ status: number, headers: Record<string, string>, body: Buffer, result: Result | 'by_status' }} Ending
+ * @typedef {[status: number, headers: string, body: Buffer | null, result: Ending['result']]} Stored An ending as SQL arguments.
+ */
+/**
+ * A way to hold a key; see claims/. commit and rollBack end the session. If they return null or throw, store must follow.
+ * @typedef {object} KeyClaim
+ * @property {Session | undefined} session
+ * @property {string} downstreamKey
+ * @property {boolean} recovered
+ * @property {(lifetime: number) => Promise<Row | null>} take Claims the key and begins the session, or returns a refusal.
+ * @property {(response: Stored) => Promise<Row | null>} commit
+ * @property {(response: Stored, state: string) => Promise<Row | null>} rollBack
+ * @property {(response: Stored, state: string, succeeded: boolean) => Promise<Row>} store Uses a transaction of its own.
+ * @property {() => Required<Step>} [bindHold]
+ * @property {() => Promise<void>} [extend]
+ * @property {() => Promise<void>} [cancel]
  */
 
-const { randomUUID } = require('node:crypto')
-const { CLAIM_TIMEOUT, FINISH_TIMEOUT, PoolFullError, isKeyLocked, isTransient } = require('./connection')
+const { DurableClaim } = require('./claims/durable')
+const { KeylessClaim } = require('./claims/keyless')
+const { TransactionalClaim } = require('./claims/transactional')
+const { FINISH_TIMEOUT, PoolFullError, isKeyLocked, isTransient } = require('./connection')
 const contract = require('./contract.json')
+const { describeOutcome } = require('./database')
 const { checkInTransaction } = require('./layers')
 
-const CANCEL_TIMEOUT = 60000
 const LEASES = 10 // how long a handler may run
 const RESULTS = ['success', 'failure', 'no_effect', 'unknown']
 const NO_TRANSACTION = { query () { throw new Error('claim.tx needs the route option transaction') } }
@@ -36,12 +54,18 @@ function explainRefusal (error) {
   return problem
 }
 
+/** @param {unknown} error */
+function reportFailure (error) {
+  console.error("payonce: the handler's transaction failed:", String(error))
+  return null
+}
+
 class Attempt {
   /** @type {Transaction | undefined} */
   transaction
   #settings
-  #identity
-  /** @type {Row | undefined} */
+  #key
+  /** @type {KeyClaim} */
   #claim
   /** @type {Result | undefined} */
   #declared
@@ -54,11 +78,9 @@ class Attempt {
   /** @param {Settings} settings @param {Identity | null} identity Null if the key is optional and absent. */
   constructor (settings, identity) {
     this.#settings = settings
-    this.#identity = identity
-  }
-
-  get #holder () {
-    return [this.#identity?.scope, this.#identity?.key, this.#claim?.fence]
+    this.#key = identity?.key ?? ''
+    if (identity) this.#claim = settings.durable ? new DurableClaim(settings, identity) : new TransactionalClaim(settings, identity)
+    else this.#claim = new KeylessClaim(settings)
   }
 
   /**
@@ -66,36 +88,15 @@ class Attempt {
    * @returns {Promise<Row | string | null>}
    */
   async begin () {
-    const { begin, lease } = this.#settings
+    const { layer, lease } = this.#settings
+    const lifetime = (LEASES + 1) * lease * 1000 + 3 * FINISH_TIMEOUT
     try {
-      const row = this.#identity ? await this.#claimKey(this.#identity) : undefined
-      if (row && row.outcome !== 'claimed') return row
-      this.#claim = row
-      if (begin) this.transaction = await begin(FINISH_TIMEOUT, (LEASES + 1) * lease * 1000 + 3 * FINISH_TIMEOUT)
-      return null
+      const refusal = await this.#claim.take(lifetime)
+      if (this.#claim.session) this.transaction = await layer?.join(this.#claim.session, lifetime)
+      return refusal
     } catch (error) {
       await this.cancel()
       return explainRefusal(error)
-    }
-  }
-
-  /** @param {Identity} identity */
-  async #claimKey ({ scope, key, target, hash, rawHash }) {
-    const { database, begin, recovers, lease, ttl } = this.#settings
-    const token = Buffer.from(randomUUID().replaceAll('-', ''), 'hex')
-    let unanswered = 0
-    try {
-      const values = [scope, key, target, hash, rawHash, token, recovers, Boolean(begin), lease, ttl]
-      const row = await database.call('open', values, CLAIM_TIMEOUT, () => { unanswered++ })
-      unanswered = row.outcome === 'conflict' ? unanswered - 1 : 0
-      return row
-    } catch (error) {
-      if (isKeyLocked(error) || !isTransient(error)) unanswered--
-      throw error
-    } finally {
-      for (const delay of unanswered > 0 ? [500, 5000] : []) { // twice, because the claim may still be running
-        setTimeout(() => database.tryCall('cancel', [scope, key, token], CANCEL_TIMEOUT), delay)
-      }
     }
   }
 
@@ -105,25 +106,26 @@ class Attempt {
    * @returns {Claim<any>}
    */
   start (onHung) {
-    const { database, lease } = this.#settings
+    const { lease } = this.#settings
     let left = 3 * LEASES
     this.#timer = setInterval(() => {
       if (left-- === 0) {
         clearInterval(this.#timer)
         onHung()
-      } else if (this.#claim && !this.transaction) { // above READ COMMITTED an extension would make the commit fail
-        this.#extending ??= database.tryCall('extend_request', [...this.#holder, lease], CLAIM_TIMEOUT).then(() => { this.#extending = undefined })
+      } else {
+        this.#extending ??= this.#claim.extend?.().then(() => { this.#extending = undefined })
       }
     }, lease * 1000 / 3).unref()
     return {
-      key: this.#identity?.key ?? '',
-      downstreamKey: this.#claim?.downstream_key ?? randomUUID(),
-      recovered: this.#claim?.check_first ?? false,
+      key: this.#key,
+      downstreamKey: this.#claim.downstreamKey,
+      recovered: this.#claim.recovered,
       tx: this.transaction?.tx ?? NO_TRANSACTION,
       release: () => { this.#declared ??= 'no_effect' },
       abandon: () => { this.#declared = 'unknown' },
       hold: async (tx) => {
-        if (this.#claim) this.#lost ||= !await checkInTransaction(tx, database.statements.hold_request.text, this.#holder)
+        const call = this.#claim.bindHold?.()
+        if (call) this.#lost ||= !await checkInTransaction(tx, call.text, call.values)
         if (this.#lost) throw new LeaseLostError('another attempt has taken over this idempotency key')
       }
     }
@@ -131,8 +133,9 @@ class Attempt {
 
   /** Gives back a key whose handler never ran. */
   async cancel () {
-    await this.transaction?.rollBack()
-    if (this.#claim) await this.#close({ status: 500, headers: {}, body: Buffer.alloc(0), result: 'no_effect' }, this.#settings.begin ? 'ended' : 'none')
+    if (this.transaction) this.transaction.ended = true
+    await this.#claim.session?.end(null).catch(reportFailure)
+    await this.#claim.cancel?.()
   }
 
   /**
@@ -145,7 +148,13 @@ class Attempt {
     if (this.#extending) await this.#extending
     const ending = await this.#judge(response, raised)
     const { transaction } = this
-    const row = transaction ? await this.#endTransaction(transaction, ending) : await this.#close(ending, this.#lost ? 'ended' : 'none')
+    const succeeded = ending.result === 'by_status' ? isSuccessStatus(ending.status) : ending.result === 'success'
+    const stored = this.#describe(ending)
+    // After a failed commit, store finds out whether it took place after all, and waits for the standby if it did.
+    const row = (transaction && await this.#endTransaction(transaction, stored, succeeded)) ?? await this.#store(stored, succeeded)
+    if (transaction && !transaction.used && row.outcome === 'abandoned') {
+      console.warn("payonce: a handler failed without using the guard's transaction. It may have written elsewhere, so its key is in doubt")
+    }
     transaction?.settle(row.outcome === 'completed')
     return ['completed', 'released', 'abandoned'].includes(row.outcome) ? null : row
   }
@@ -174,51 +183,38 @@ class Attempt {
     return { status, headers, body, result: result ?? 'by_status' }
   }
 
-  /** @param {Transaction} transaction @param {Ending} ending */
-  async #endTransaction (transaction, ending) {
-    const succeeded = ending.result === 'by_status' ? isSuccessStatus(ending.status) : ending.result === 'success'
-    if (!succeeded) {
-      await transaction.rollBack()
-      const row = await this.#close(ending, transaction.used || this.#lost ? 'ended' : 'none')
-      if (!transaction.used && row.outcome === 'abandoned') {
-        console.warn("payonce: a handler failed without using the guard's transaction. It may have written elsewhere, so its key is in doubt")
-      }
-      return row
-    }
-    const committed = await transaction.commitIf(async (call) => {
-      return !this.#claim || (await call(this.#settings.database.statements.close, this.#describe(ending, 'open'))).outcome === 'completed'
-    }).catch((error) => console.error("payonce: could not commit the handler's transaction:", String(error)))
-    if (!this.#claim) return describeOutcome(committed ? 'completed' : 'failed')
-    if (committed && transaction.session.seesWarnings) return describeOutcome('completed')
-    // This call finds out whether a failed commit took place after all, and waits for the standby if it did.
-    return this.#close(ending, transaction.used ? 'ended' : 'none')
+  /** Tells the database whether the handler's work was rolled back, or may have been done elsewhere. */
+  get #state () {
+    return this.transaction?.used || this.#lost ? 'ended' : 'none'
   }
 
-  /** @param {Ending} ending @param {string} transaction */
-  async #close (ending, transaction) {
-    if (!this.#claim) return describeOutcome('released')
+  /** @param {Transaction} transaction @param {Stored} response @param {boolean} succeeded */
+  async #endTransaction (transaction, response, succeeded) {
+    const mayCommit = succeeded && await transaction.awaitHandler().then(() => true, reportFailure)
+    transaction.ended = true
+    return (mayCommit ? this.#claim.commit(response) : this.#claim.rollBack(response, this.#state)).catch(reportFailure)
+  }
+
+  /** @param {Stored} response @param {boolean} succeeded */
+  async #store (response, succeeded) {
     try {
-      return await this.#settings.database.call('close', this.#describe(ending, transaction), FINISH_TIMEOUT)
+      return await this.#claim.store(response, this.#state, succeeded)
     } catch (error) {
       console.error('payonce: could not record a response; its idempotency key may be in doubt:', String(error))
       return describeOutcome('unconfirmed')
     }
   }
 
-  /** @param {Ending} ending @param {string} transaction */
-  #describe ({ status, headers, body, result }, transaction) {
-    const { store, limit, recovers, legacy, ttl } = this.#settings
+  /** @param {Ending} ending @returns {Stored} */
+  #describe ({ status, headers, body, result }) {
+    const { store, limit } = this.#settings
     /** @type {Record<string, string>} */
     const stored = {}
     for (const name of [...contract.stored_headers, ...store]) {
       if (name.toLowerCase() in headers) stored[name] = headers[name.toLowerCase()]
     }
-    return [...this.#holder, this.#claim?.recovered, this.#identity?.target, this.#identity?.hash,
-      status, JSON.stringify(stored), body.length <= limit ? body : null, result, transaction, recovers, legacy, ttl]
+    return [status, JSON.stringify(stored), body.length <= limit ? body : null, result]
   }
 }
-
-/** @type {(outcome: string) => Row} */
-const describeOutcome = (outcome) => /** @type {Row} */ ({ outcome })
 
 module.exports = { Attempt, LeaseLostError }

@@ -1,7 +1,7 @@
 'use strict'
 // A pg connection on loan from a pool: deadlines, retries, prepared statements and standby confirmation.
 /** @import { Pool, PoolClient } from 'pg' */
-/** @typedef {{ name: string, text: string }} Statement */
+/** @import { Step } from './batch' */
 /**
  * A pool of pg connections.
  * @typedef {object} Source
@@ -12,12 +12,14 @@
  */
 
 const { setTimeout: sleep } = require('node:timers/promises')
+const { sendBatch } = require('./batch')
 const contract = require('./contract.json')
 
 const CLAIM_TIMEOUT = 2000
 const FINISH_TIMEOUT = 10000
 const TRANSIENT = new RegExp(contract.transient_sqlstates)
 const UNKNOWN_STATEMENT = '26000' // after the application's DISCARD ALL
+const ACTIVE_TRANSACTION = '25001'
 
 /** The wait for a synchronous standby was cancelled, so a failover may lose the commit. */
 class UnconfirmedError extends Error {}
@@ -47,13 +49,19 @@ const describeTimeout = () => new Error('the database did not respond in time')
 const direct = new WeakMap()
 
 class Connection {
+  /** Its state is not known, so its pool must close it. */
+  broken = false
+  /** A BEGIN found a transaction in progress. */
+  hasBegunTwice = false
   #source
   #unconfirmed = false
-  #broken = false
   #released = false
-  #onError = () => { this.#broken = true }
-  /** @param {{ routine?: string }} notice */
-  #onNotice = (notice) => { this.#unconfirmed ||= contract.standby_warnings.includes(notice.routine ?? '') }
+  #onError = () => { this.broken = true }
+  /** @param {{ routine?: string, code?: string }} notice */
+  #onNotice = (notice) => {
+    this.#unconfirmed ||= contract.standby_warnings.includes(notice.routine ?? '')
+    this.hasBegunTwice ||= notice.code === ACTIVE_TRANSACTION
+  }
 
   /** @param {Source} source @param {PoolClient} client */
   constructor (source, client) {
@@ -66,31 +74,35 @@ class Connection {
    * @param {number} deadline
    */
   async detectPooler (deadline) {
-    const { rows } = await this.run('SELECT pg_catalog.pg_backend_pid() AS pid', [], deadline)
-    direct.set(this.client, Number(rows[0].pid) === Reflect.get(this.client, 'processID'))
+    const { pid } = await this.run([{ name: '', text: 'SELECT pg_catalog.pg_backend_pid() AS pid' }], deadline)
+    direct.set(this.client, Number(pid) === Reflect.get(this.client, 'processID'))
   }
 
-  /** @param {string | Statement} statement @param {unknown[]} values */
-  async run (statement, values = [], deadline = performance.now() + FINISH_TIMEOUT) {
-    const query = typeof statement === 'string'
-      ? { text: statement, values }
-      : { text: statement.text, values, name: direct.get(this.client) ? statement.name : undefined }
+  /**
+   * Sends the steps in one round trip, and returns the first row.
+   * @param {Step[]} steps
+   */
+  async run (steps, deadline = performance.now() + FINISH_TIMEOUT) {
+    const { client } = this
+    const prepare = direct.get(client) ?? false
+    const [{ name, text, values }] = steps
     let result
+    this.#unconfirmed = false
     try {
-      result = await withDeadline(this.client.query(query), deadline)
+      const sent = steps.length > 1 ? sendBatch(client, steps, prepare) : client.query({ text, values, name: prepare && values ? name : undefined })
+      result = await withDeadline(sent, deadline)
     } catch (/** @type {any} */ error) {
-      this.#broken ||= error.severity !== 'ERROR' || error.code === UNKNOWN_STATEMENT
+      this.broken ||= error.severity !== 'ERROR' || error.code === UNKNOWN_STATEMENT
       throw error
     }
     if (this.#unconfirmed) throw new UnconfirmedError('the wait for a synchronous standby was cancelled')
-    return result
+    return result.rows[0]
   }
 
-  /** Returns the connection to its pool, which closes it if its state is not known. */
-  release (broken = false) {
+  release () {
     if (this.#released) return
     this.#released = true
-    this.#source.release(this.client, broken || this.#broken)
+    this.#source.release(this.client, this.broken)
     this.client.off('notice', this.#onNotice).off('error', this.#onError)
   }
 }
@@ -100,19 +112,23 @@ class Connection {
  * @template T
  * @param {Source} source @param {number} timeout
  * @param {(connection: Connection, deadline: number) => Promise<T>} use
+ * @param {number} patience A longer limit that applies until the pool has a free connection.
  */
-async function withConnection (source, timeout, use) {
-  const deadline = performance.now() + timeout
+async function withConnection (source, timeout, use, patience = timeout) {
+  let deadline = performance.now() + patience
+  const startTimeout = () => { deadline = Math.min(deadline, performance.now() + timeout) }
   for (let pause = 2; ; pause = Math.min(pause * 2, 250)) {
     const connecting = source.acquire().then((client) => new Connection(source, client))
     let connection
     try {
       connection = await withDeadline(connecting, deadline, () => source.isFull() ? new PoolFullError() : describeTimeout())
+      startTimeout()
       if (!direct.has(connection.client)) await connection.detectPooler(deadline)
       return await use(connection, deadline)
     } catch (error) {
       connecting.then((late) => late.release(), () => {})
       if (!isTransient(error) || isKeyLocked(error) || error instanceof UnconfirmedError || source.isClosed()) throw error
+      if (!source.isFull()) startTimeout()
       // The pool's own timeout may come just before the deadline.
       if (performance.now() + pause >= deadline) throw !connection && source.isFull() ? new PoolFullError() : error
       await sleep(pause)
@@ -120,12 +136,26 @@ async function withConnection (source, timeout, use) {
   }
 }
 
+/**
+ * Runs and commits one statement.
+ * @type {(source: Source, call: Step, timeout: number, onSend?: () => void) => Promise<any>}
+ */
+const commitCall = (source, call, timeout, onSend) => withConnection(source, timeout, async (connection, deadline) => {
+  onSend?.()
+  const row = await connection.run([call], deadline)
+  connection.release()
+  return row
+})
+
+/** @type {(pool: Pool) => boolean} */
+const isPoolFull = (pool) => pool.totalCount - pool.idleCount >= pool.options.max
+
 /** @type {(pool: Pool, acquire: Source['acquire']) => Source} */
 const describePool = (pool, acquire) => ({
   acquire,
   release: (client, broken) => client.release(broken),
-  isFull: () => pool.totalCount - pool.idleCount >= pool.options.max,
+  isFull: () => isPoolFull(pool),
   isClosed: () => pool.ending
 })
 
-module.exports = { CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, describePool, isKeyLocked, isTransient, withConnection, withDeadline }
+module.exports = { CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, commitCall, describePool, isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline }

@@ -1,24 +1,21 @@
 'use strict'
-// The guard's statements on its own connections.
+// The guard's statements and its own connections.
 /** @import { Pool } from 'pg' */
-/** @import { Statement } from './connection' */
+/** @import { Statement } from './batch' */
 /** @typedef {keyof typeof contract.statements} Name */
 /**
  * @typedef {{ outcome: string, status: number, headers: string, body: Buffer,
- *   fence: string, recovered: boolean, downstream_key: string, check_first: boolean }} Row
+ *   fence: string, ticket: string, confirm: boolean, recovered: boolean, downstream_key: string, check_first: boolean }} Row
  */
 
-const { createHash } = require('node:crypto')
-const { describePool, withConnection } = require('./connection')
+const { nameStatement } = require('./batch')
+const { commitCall, describePool } = require('./connection')
 const contract = require('./contract.json')
 const { renameSchema } = require('./sql')
 const { outsideTransaction } = require('./transaction')
 
-/**
- * The name follows the text, because guards with different schemas may share a pool.
- * @type {(text: string) => Statement}
- */
-const nameStatement = (text) => ({ text, name: `payonce_${createHash('sha256').update(text).digest('hex').slice(0, 16)}` })
+/** @type {(outcome: string) => Row} */
+const describeOutcome = (outcome) => /** @type {Row} */ ({ outcome })
 
 class Database {
   /** @param {Pool} pool @param {string} [schema] */
@@ -34,18 +31,19 @@ class Database {
     if (!pool.listenerCount('error')) pool.on('error', (error) => console.warn('payonce: lost an idle connection:', error.message))
   }
 
+  /** @param {Name} name @param {unknown[]} values */
+  bind (name, values) {
+    const statement = this.statements[name]
+    return { name: statement.name, text: statement.text, values }
+  }
+
   /**
    * Runs and commits one statement.
    * @param {Name} name @param {unknown[]} values @param {number} timeout
    * @returns {Promise<Row>}
    */
   call (name, values, timeout, onSend = () => {}) {
-    return withConnection(this.source, timeout, async (connection, deadline) => {
-      onSend()
-      const { rows } = await connection.run(this.statements[name], values, deadline)
-      connection.release()
-      return rows[0]
-    })
+    return commitCall(this.source, this.bind(name, values), timeout, onSend)
   }
 
   /** @param {Name} name @param {unknown[]} values @param {number} timeout */
@@ -54,4 +52,4 @@ class Database {
   }
 }
 
-module.exports = { Database }
+module.exports = { Database, describeOutcome }

@@ -2,19 +2,15 @@
 // The public API; types.d.ts documents it.
 /** @import * as api from './types' */
 
-const { Pool } = require('pg')
 const { LeaseLostError } = require('./attempt')
-const { FINISH_TIMEOUT } = require('./connection')
 const { Database } = require('./database')
 const { createMiddleware } = require('./express')
-const { joinClient } = require('./layers')
-const { beginOn } = require('./layers/pg')
+const { followSettings, joinClient } = require('./layers')
+const { createLayer } = require('./layers/pg')
+const { createPool } = require('./pool')
 const { Route } = require('./route')
 const { once, sql } = require('./sql')
 const { outsideTransaction } = require('./transaction')
-
-// pg would close a connection after 10 idle seconds, and a new session has to compile the functions again.
-const POOL_DEFAULTS = { connectionTimeoutMillis: FINISH_TIMEOUT, idleTimeoutMillis: 0, keepAlive: true, keepAliveInitialDelayMillis: 60000, allowExitOnIdle: true }
 
 /** @implements {api.Guard} */
 class Guard {
@@ -25,10 +21,13 @@ class Guard {
 
   /** @param {api.GuardOptions} options */
   constructor (options) {
-    const { pool, schema, ...config } = options ?? {}
-    if (!pool && !config.connectionString && !config.host && !config.database) throw new TypeError('Guard needs { connectionString } or { pool }')
-    const open = () => new Database(pool ?? new Pool({ ...POOL_DEFAULTS, ...config }), schema)
-    // Two pools, so that long transactions cannot starve claims and replays.
+    const { pool, schema, settingsFrom, ...config } = options ?? {}
+    if (!pool && !settingsFrom && !config.connectionString && !config.host && !config.database) {
+      throw new TypeError('Guard needs { connectionString }, { settingsFrom } or { pool }')
+    }
+    if (pool && settingsFrom) throw new TypeError('Guard takes pool or settingsFrom, not both')
+    const open = () => new Database(pool ?? createPool(config, settingsFrom && followSettings(settingsFrom)), schema)
+    // Two pools, so that long transactions cannot starve durable claims.
     this.#database = open()
     this.#transactions = open()
     this.#schema = schema
@@ -46,23 +45,26 @@ class Guard {
    */
   static createRoute (guard, options) {
     const client = options?.transaction
-    const begin = !client ? undefined : typeof client === 'object' || typeof client === 'function' ? joinClient(client) : beginOn(guard.#transactions.source, null)
-    return new Route({ database: guard.#database, begin, legacy: false }, options)
+    const layer = !client ? undefined : typeof client === 'object' || typeof client === 'function' ? joinClient(client) : createLayer(guard.#transactions.source, null)
+    return new Route({ database: guard.#database, layer, legacy: false }, options)
   }
 
   /** @type {api.Guard['once']} */
   async once (options, work) {
-    const transaction = await beginOn(this.#transactions.source, null)(FINISH_TIMEOUT, Infinity)
+    const layer = createLayer(this.#transactions.source, null)
+    const transaction = await layer.join(await layer.begin(Infinity), Infinity)
     const tx = /** @type {api.Client} */ (transaction.tx)
     let first
     try {
       first = await once(tx, { ...options, schema: this.#schema })
       if (first) await work(tx)
+      await transaction.awaitHandler()
     } catch (error) {
-      await transaction.rollBack()
+      transaction.ended = true
+      await transaction.session.end(null)
       throw error
     }
-    await transaction.commitIf(async () => true) // a duplicate commits too, to wait for the standby
+    await transaction.session.end(async () => true) // a duplicate commits too, to wait for the standby
     return first
   }
 

@@ -33,10 +33,14 @@ class Route {
   #optional
   #warned = false
 
-  /** @param {Pick<Settings, 'database' | 'begin' | 'legacy'>} base @param {Omit<LegacyOptions, 'pool'>} options */
+  /** @param {Pick<Settings, 'database' | 'layer' | 'legacy'>} base @param {Omit<LegacyOptions, 'pool'>} options */
   constructor (base, options) {
-    const { scope, key, optional, classify, recovers = false, lease = 60, ttl = 86400, limit = 1 << 20, store = [] } = options ?? {}
-    this.#settings = { ...base, recovers: Boolean(recovers), classify, lease, ttl, limit, store }
+    const { scope, key, optional, classify, durableClaim, recovers = false, lease = 60, ttl = 86400, limit = 1 << 20, store = [] } = options ?? {}
+    const durable = Boolean(durableClaim || recovers || !base.layer?.source)
+    if (durable && base.layer && !durableClaim && !recovers) {
+      console.warn('payonce: this Prisma client does not use @prisma/adapter-pg directly, so each claim costs a commit; set durableClaim to accept that')
+    }
+    this.#settings = { ...base, durable, recovers: Boolean(recovers), classify, lease, ttl, limit, store }
     if (typeof scope !== 'function' && !this.#accepts(scope)) throw new TypeError("scope is required: it keeps one caller's responses from another")
     if (!(lease > 0 && lease <= 86400 && ttl - lease >= 0 && ttl <= 3650 * 86400 && limit >= 0)) {
       throw new RangeError('lease must be above 0 and at most 86400 seconds, ttl at least the lease and at most 3650 days, limit a number of bytes')

@@ -1,6 +1,7 @@
 'use strict'
 // The transaction in which a handler's rows commit with its response. The files in layers/ connect it to each data layer.
-/** @import { Statement } from './connection' */
+/** @import { Step } from './batch' */
+/** @import { Source } from './connection' */
 /**
  * An open database transaction.
  * @typedef {object} Session
@@ -8,14 +9,21 @@
  * @property {(savepoint: string | null) => Promise<unknown>} rollBackTo Without a savepoint, rolls back and begins again.
  * @property {(decide: Decide | null) => Promise<boolean>} end Commits if decide returns true, and frees the connection.
  * @property {boolean} seesWarnings Whether a cancelled wait for a standby makes the commit throw.
+ * @property {() => Promise<unknown>} [seal] Makes the handler's own commit fail, if the session did not begin that way.
  */
-/** @typedef {(call: (statement: Statement, values: unknown[]) => Promise<any>) => Promise<boolean>} Decide */
+/** @typedef {(call: (step: Step) => Promise<any>) => Promise<boolean>} Decide */
 /**
  * A transaction of the handler. It is mixed once a statement from outside it has run after its start.
  * @typedef {{ savepoint: string | null, parent: Nested | null, mixed: boolean }} Nested
  */
 /** @typedef {{ transaction: Transaction, nested: Nested | null }} Context */
-/** @typedef {(timeout: number, lifetime: number) => Promise<Transaction>} Begin Both arguments are in milliseconds. */
+/**
+ * A data layer. lifetime is the longest that a transaction may last, in milliseconds.
+ * @typedef {object} Layer
+ * @property {Source} [source] Its pool, if the guard can reach it. Only then does begin take an entry.
+ * @property {(lifetime: number, entry?: Step) => Promise<Session>} begin
+ * @property {(session: Session, lifetime: number) => Promise<Transaction>} join Makes the session available to a handler.
+ */
 
 const { AsyncLocalStorage } = require('node:async_hooks')
 const { FINISH_TIMEOUT, withDeadline } = require('./connection')
@@ -160,8 +168,8 @@ class Transaction {
     if (!this.#open.length && !this.#running.size) this.#onIdle()
   }
 
-  /** A handler may respond from inside its transaction, half of which must not commit. */
-  async #awaitHandler () {
+  /** Throws unless the handler's rows may commit. It may have responded from inside its transaction, half of which must not commit. */
+  async awaitHandler () {
     if (this.borrowed) await new Promise(setImmediate)
     const deadline = performance.now() + FINISH_TIMEOUT
     while (this.#open.length || this.#running.size) {
@@ -170,26 +178,6 @@ class Transaction {
     }
     this.ended = true
     if (this.#spoiled) throw this.#spoiled
-  }
-
-  /**
-   * Commits if decide returns true, and otherwise rolls back.
-   * @param {Decide} decide
-   */
-  async commitIf (decide) {
-    try {
-      await this.#awaitHandler()
-    } catch (error) {
-      await this.rollBack()
-      throw error
-    }
-    return this.session.end(decide)
-  }
-
-  /** A failed rollback closes the connection, which has the same effect. */
-  async rollBack () {
-    this.ended = true
-    await this.session.end(null).catch((error) => console.warn('payonce: a rollback failed:', String(error)))
   }
 }
 

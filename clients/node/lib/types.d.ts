@@ -71,7 +71,12 @@ export interface RouteOptions {
   classify?: Classify
   /** The handler checks `req.claim.recovered`, so it may run again for a key in doubt. */
   recovers?: boolean
-  /** Seconds that a claim outlives its process. Default 60. */
+  /**
+   * Commits the claim before the handler runs, on a connection of the guard, so that a retry knows about a crash.
+   * A route with `recovers` or without `transaction` always does. Other routes only lock the key in their transaction.
+   */
+  durableClaim?: boolean
+  /** Seconds that a durable claim outlives its process. A lock blocks for one to two leases at most. Default 60. */
   lease?: number
   /** Seconds that a response is replayed. Default 86400. */
   ttl?: number
@@ -82,7 +87,12 @@ export interface RouteOptions {
 }
 
 /** Settings for the guard's own pools (`max` defaults to 10 each), or a pool reserved for the guard. */
-export interface GuardOptions extends PoolConfig { pool?: Pool, schema?: string }
+export interface GuardOptions extends PoolConfig {
+  /** The application's client, whose current connection settings the guard reads for each new connection. */
+  settingsFrom?: DataLayer
+  pool?: Pool
+  schema?: string
+}
 /** ttl is in seconds. Default 30 days. */
 export interface OnceOptions { scope: string, key: string, ttl?: number, schema?: string }
 export interface LegacyOptions extends Omit<RouteOptions, 'scope' | 'transaction'> {

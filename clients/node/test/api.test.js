@@ -18,6 +18,8 @@ test('invalid options fail at startup', () => {
   assert.throws(() => new Guard({ pool }).express({ scope: 'shop', limit: '1mb' }), RangeError)
   assert.throws(() => new Guard({ pool }).express({ scope: 'shop', key: 'request_no' }), /must be functions/)
   assert.throws(() => new Guard({ pool }).express({ scope: 'shop', transaction: new Client() }), /transaction must be/)
+  assert.throws(() => new Guard({ settingsFrom: new Client() }), /settingsFrom must be/)
+  assert.throws(() => new Guard({ pool, settingsFrom: pool }), /not both/)
   assert.throws(() => sql('a; b'), /invalid schema/)
 })
 

@@ -3,71 +3,20 @@
 
 const assert = require('node:assert/strict')
 const { after, describe, mock, test } = require('node:test')
-const { PrismaPg } = require('@prisma/adapter-pg')
-const { sql } = require('drizzle-orm')
 const { drizzle } = require('drizzle-orm/node-postgres')
-const { PrismaClient } = require('generated/client')
-const { Pool } = require('pg')
 const { once, outsideTransaction } = require('..')
-const { Database } = require('../lib/database')
-const { admin, connectionString, countRows, createGate, createKey, guard, serve, waitUntil } = require('./support')
+const { Connection } = require('../lib/connection')
+const { layers, openPrisma, subclassedPrisma } = require('./layers')
+const { admin, countRows, createGate, createKey, guard, serve, waitUntil } = require('./support')
 
-const calls = mock.method(Database.prototype, 'call') // observes the statements on the guard's own connections
-const INSERT = 'INSERT INTO purchases (order_id) VALUES'
-const openPrisma = (max) => new PrismaClient({ adapter: new PrismaPg({ connectionString, max }), transactionOptions: { maxWait: 120000, timeout: 120000 } })
-const prisma = {
-  open: openPrisma,
-  close: (db) => db.$disconnect(),
-  insert: async (db, orderId) => { await db.purchase.create({ data: { orderId } }) },
-  raw: async (db, text) => { await db.$executeRawUnsafe(text) },
-  transact: (db, work, serializable) => db.$transaction(work, serializable && { isolationLevel: 'Serializable' })
-}
-const layers = {
-  pg: {
-    open: (max) => new Pool({ connectionString, max }),
-    close: (db) => db.end(),
-    insert: async (db, order) => db.query(`${INSERT} ($1)`, [order]),
-    raw: async (db, text) => db.query(text),
-    async transact (db, work, serializable) {
-      const client = db instanceof Pool ? await db.connect() : db
-      try {
-        await client.query(serializable ? 'BEGIN ISOLATION LEVEL SERIALIZABLE' : 'BEGIN')
-        const result = await work(client)
-        await client.query('COMMIT')
-        return result
-      } catch (error) {
-        await client.query('ROLLBACK')
-        throw error
-      } finally {
-        client.release?.()
-      }
-    }
-  },
-  knex: {
-    open: (max) => require('knex')({ client: 'pg', connection: connectionString, pool: { min: 0, max } }),
-    close: (db) => db.destroy(),
-    insert: async (db, order) => { await db('purchases').insert({ order_id: order }) },
-    raw: async (db, text) => { await db.raw(text) },
-    transact: (db, work, serializable) => db.transaction(work, serializable && { isolationLevel: 'serializable' })
-  },
-  drizzle: {
-    open: (max) => drizzle({ connection: { connectionString, max } }),
-    close: (db) => db.$client.end(),
-    insert: async (db, order) => { await db.execute(sql`${sql.raw(INSERT)} (${order})`) },
-    raw: async (db, text) => { await db.execute(sql.raw(text)) },
-    transact: (db, work, serializable) => db.transaction(work, serializable && { isolationLevel: 'serializable' })
-  },
-  prisma,
-  'extended prisma': { ...prisma, open: (max) => openPrisma(max).$extends({ query: { $allOperations: ({ args, query }) => query(args) } }) }
-}
-
+const calls = mock.method(Connection.prototype, 'run') // observes the guard's statements
 const fail = () => { throw new Error('expected by the test') }
 const ignore = () => {}
 
-function testLayer ({ open, close, insert, raw, transact }) {
+function testLayer ({ open, close, insert, raw, transact, durableClaim }) {
   const db = open(10)
   after(() => close(db))
-  const route = (t, handler, transaction = db) => serve(t, guard.express({ scope: 'shop', transaction }), async (req, res) => handler(req.claim, res))
+  const route = (t, handler, transaction = db) => serve(t, guard.express({ scope: 'shop', transaction, durableClaim }), async (req, res) => handler(req.claim, res))
   /** Sends one request, and checks its response and its rows. */
   const check = (name, summary, rows, handler) => test(name, async (t) => {
     const key = createKey()
@@ -216,12 +165,13 @@ function testLayer ({ open, close, insert, raw, transact }) {
     const cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND application_name = $1"
     await waitUntil(async () => (await admin.query(cancel, [key])).rowCount > 0)
     assert.deepEqual([await response, await countRows(key)], ['201', 1])
-    assert.ok(calls.mock.calls.some(({ arguments: [name, values] }) => name === 'close' && values[1] === key))
+    assert.ok(calls.mock.calls.some(({ arguments: [[{ values }]] }) => values?.[1] === key && values.includes('ended')))
   })
 }
 
 describe('data layers', { concurrency: true }, () => {
-  for (const [name, layer] of Object.entries(layers)) describe(name, { concurrency: 1 }, () => testLayer(layer))
+  const durablePrisma = { ...layers.prisma, durableClaim: true }
+  for (const [name, layer] of Object.entries({ ...layers, durablePrisma, subclassedPrisma })) describe(name, { concurrency: 1 }, () => testLayer(layer))
 })
 
 test("Prisma's batch transactions join too", async (t) => {

@@ -1,14 +1,14 @@
 'use strict'
 // The tutorial app in Express. LAYER selects pg, knex or drizzle.
 
-const { EXPRESS = 'express', LAYER, DATABASE_URL, SCHEMA, PROVIDER, PORT } = process.env
+const { EXPRESS = 'express', LAYER, SCHEMA, PROVIDER, PORT } = process.env
 const express = require(EXPRESS)
 const { Guard, once } = require('payonce')
 const store = require(`./${LAYER}`)
 
 class DeclinedError extends Error {}
 
-const guard = new Guard({ connectionString: DATABASE_URL, schema: SCHEMA })
+const guard = new Guard({ settingsFrom: store.client, schema: SCHEMA })
 const app = express().use(express.json())
 const forwardErrors = (handler) => (req, res, next) => handler(req, res, next).catch(next) // Express 4 does not
 const callProvider = (order) => fetch(`http://${PROVIDER}/step?order_id=${order}`, { method: 'POST' })
@@ -41,6 +41,7 @@ const createPurchase = forwardErrors(async (req, res) => {
 })
 
 app.post('/purchases', logIn, guard.express({ scope, transaction: store.client }), createPurchase)
+app.post('/purchases/unguarded', logIn, createPurchase)
 app.post('/purchases/short-lease', logIn, guard.express({ scope, transaction: store.client, lease: 1 }), createPurchase)
 app.post('/enveloped', logIn, guard.express({
   scope,

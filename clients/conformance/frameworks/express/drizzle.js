@@ -8,7 +8,7 @@ const mode = { mode: 'number' }
 const users = pgTable('users', { id: bigint(mode).primaryKey(), token: text(), active: boolean(), balance: bigint(mode) })
 const purchases = pgTable('purchases', { id: bigserial(mode).primaryKey(), userId: bigint('user_id', mode), orderId: text('order_id') })
 const deliveries = pgTable('deliveries', { id: bigserial(mode).primaryKey(), eventId: text('event_id') })
-const db = drizzle(process.env.DATABASE_URL, { schema: { users } })
+const db = drizzle({ connection: { connectionString: process.env.DATABASE_URL, max: Number(process.env.POOL_SIZE ?? 10) }, schema: { users } })
 
 module.exports = {
   client: db,

@@ -1,6 +1,6 @@
 'use strict'
 
-const knex = require('knex')({ client: 'pg', connection: process.env.DATABASE_URL })
+const knex = require('knex')({ client: 'pg', connection: process.env.DATABASE_URL, pool: { min: 0, max: Number(process.env.POOL_SIZE ?? 10) } })
 
 module.exports = {
   client: knex,

@@ -13,7 +13,7 @@ import { PurchasesService } from './purchases.service'
     PrismaService,
     PurchasesService,
     { provide: APP_FILTER, useClass: ErrorsFilter },
-    { provide: Guard, useValue: new Guard({ connectionString: process.env.DATABASE_URL, schema: process.env.SCHEMA }) }
+    { provide: Guard, inject: [PrismaService], useFactory: (prisma: PrismaService) => new Guard({ settingsFrom: prisma, schema: process.env.SCHEMA }) }
   ]
 })
 class AppModule {}

@@ -5,7 +5,8 @@ import { PrismaClient } from './generated/client'
 @Injectable()
 export class PrismaService extends PrismaClient {
   constructor () {
+    const adapter = new PrismaPg({ connectionString: process.env.DATABASE_URL, max: Number(process.env.POOL_SIZE ?? 10) })
     // Prisma waits two seconds for a connection and ends a transaction after five, which a loaded test machine exceeds.
-    super({ adapter: new PrismaPg({ connectionString: process.env.DATABASE_URL }), transactionOptions: { maxWait: 120000, timeout: 120000 } })
+    super({ adapter, transactionOptions: { maxWait: 120000, timeout: 120000 } })
   }
 }

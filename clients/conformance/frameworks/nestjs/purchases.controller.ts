@@ -26,6 +26,11 @@ export class PurchasesController {
     return { id: await this.purchases.purchase(request.user.id, order, claim) }
   }
 
+  @Post('purchases/unguarded')
+  async createUnguarded (@Req() request: Request, @Body() order: Order) {
+    return { id: await this.purchases.purchase(request.user.id, order) }
+  }
+
   @Post('enveloped')
   @HttpCode(200)
   @Idempotent({

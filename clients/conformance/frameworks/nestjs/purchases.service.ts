@@ -12,7 +12,7 @@ const callProvider = (order: Order) => fetch(`http://${process.env.PROVIDER}/ste
 export class PurchasesService {
   constructor (private readonly prisma: PrismaService) {}
 
-  async purchase (userId: bigint, order: Order, claim: Claim): Promise<number> {
+  async purchase (userId: bigint, order: Order, claim?: Claim): Promise<number> {
     const { id } = await this.prisma.$transaction(async (tx) => {
       const purchase = await tx.purchase.create({ data: { userId, orderId: order.order_id } })
       await tx.user.update({ where: { id: userId }, data: { balance: { decrement: 10 } } })
@@ -25,10 +25,10 @@ export class PurchasesService {
       case 'commit_throw':
         throw new Error('after the commit')
       case 'unknown':
-        claim.abandon()
+        claim?.abandon()
         throw new BadGatewayException()
       case 'release':
-        claim.release()
+        claim?.release()
         throw new ServiceUnavailableException()
     }
     return Number(id)

@@ -71,9 +71,16 @@ class JoinedClient {
     if (begin) return this.#forOrm || this.#stack.length ? Promise.resolve().then(describeCommand('BEGIN')) : this.#begin(begin[1].trim())
     const end = END.exec(text)
     if (!end) return undefined
-    if (!this.#forOrm) return this.#hasBegun ? this.#end(Boolean(end[1])) : undefined
-    // claim.tx.commit() leaves the commit to the guard. claim.tx.rollback() is real, so no success can follow it.
-    return end[1] ? Promise.resolve().then(describeCommand('COMMIT')) : undefined
+    if (!this.#forOrm) return this.#hasBegun ? this.#end(Boolean(end[1])) : this.#forfeit(Boolean(end[1]))
+    // claim.tx.commit() leaves the commit to the guard. claim.tx.rollback() undoes everything, so no success can follow it.
+    return end[1] ? Promise.resolve().then(describeCommand('COMMIT')) : this.#forfeit(false)
+  }
+
+  /** @param {boolean} commit */
+  async #forfeit (commit) {
+    await this.#transaction.submit(null, () => this.#session.forfeit())
+    if (commit) throw new Error('only payonce may commit this transaction')
+    return describeCommand('ROLLBACK')()
   }
 
   /** @param {string} modes */

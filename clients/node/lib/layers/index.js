@@ -1,6 +1,7 @@
 'use strict'
 // Recognizes the data layers by their shape, so that none of them is a dependency.
-/** @import { Begin } from '../transaction' */
+/** @import { ReadSettings } from '../pool' */
+/** @import { Layer } from '../transaction' */
 
 const { joinKnex } = require('./knex')
 const { joinDrizzle, joinPool } = require('./pg')
@@ -9,7 +10,7 @@ const { joinPrisma } = require('./prisma')
 /** @type {(value: any) => boolean} */
 const isPool = (value) => typeof value?.totalCount === 'number' && typeof value.connect === 'function'
 
-/** @type {(value: any) => ((client: any) => Begin) | undefined} */
+/** @type {(value: any) => ((client: any) => Layer) | undefined} */
 function findLayer (value) {
   if (typeof value?.$queryRawUnsafe === 'function') return joinPrisma
   if (value?.client?.driverName === 'pg' && !value.isTransaction) return joinKnex
@@ -18,13 +19,29 @@ function findLayer (value) {
 }
 
 /**
- * Returns a function that begins the guard's transaction on the application's client.
+ * Prepares the application's client for the guard's transactions.
  * @param {unknown} client
  */
 function joinClient (client) {
   const join = findLayer(client)
   if (!join) throw new TypeError('transaction must be true, a pg.Pool, a Prisma client, or Knex or Drizzle on a pool of pg')
   return join(client)
+}
+
+/**
+ * Returns a function that reads the client's current connection settings.
+ * @type {(client: any) => ReadSettings}
+ */
+function followSettings (client) {
+  const join = findLayer(client)
+  if (join === joinPool || join === joinDrizzle) return () => (client.$client ?? client).options
+  if (join === joinPrisma && client._engineConfig?.adapter?.config) return () => client._engineConfig.adapter.config
+  if (join === joinKnex) {
+    const dialect = client.client
+    const shared = dialect.config.connectionPool
+    return shared ? followSettings(shared) : () => dialect.connectionConfigProvider?.() ?? dialect.connectionSettings
+  }
+  throw new TypeError('settingsFrom must be a pg.Pool, or Prisma, Knex or Drizzle on a pool of pg')
 }
 
 /**
@@ -46,4 +63,4 @@ async function checkInTransaction (tx, statement, values) {
   return (await run(statement, values)).rows[0].ok
 }
 
-module.exports = { checkInTransaction, findLayer, joinClient }
+module.exports = { checkInTransaction, findLayer, followSettings, joinClient }

@@ -1,11 +1,11 @@
 'use strict'
 // Joins a Knex instance that uses pg.
 /** @import { Source } from '../connection' */
-/** @import { Begin } from '../transaction' */
+/** @import { Layer } from '../transaction' */
 
-const { Transaction, findContext, outsideTransaction } = require('../transaction')
+const { findContext, outsideTransaction } = require('../transaction')
 const { lendClient } = require('./client')
-const { PgSession } = require('./session')
+const { createLayer } = require('./pg')
 
 /** @type {WeakMap<object, Source>} */
 const sources = new WeakMap()
@@ -44,17 +44,7 @@ function interceptPool (dialect) {
   return source
 }
 
-/** @type {(knex: any) => Begin} */
-function joinKnex (knex) {
-  const source = interceptPool(knex.client)
-  return async (timeout) => {
-    const transaction = new Transaction(await PgSession.begin(source, timeout), knex.client)
-    transaction.tx = await knex.transaction({ connection: lendClient(transaction, true) }).catch(async (/** @type {unknown} */ error) => {
-      await transaction.rollBack()
-      throw error
-    })
-    return transaction
-  }
-}
+/** @type {(knex: any) => Layer} */
+const joinKnex = (knex) => createLayer(interceptPool(knex.client), knex.client, (transaction) => knex.transaction({ connection: lendClient(transaction, true) }))
 
 module.exports = { joinKnex }

@@ -2,7 +2,7 @@
 // Joins a pg.Pool, and Drizzle on top of one.
 /** @import { Pool, PoolClient } from 'pg' */
 /** @import { Source } from '../connection' */
-/** @import { Begin } from '../transaction' */
+/** @import { Layer } from '../transaction' */
 
 const { describePool } = require('../connection')
 const { Transaction, findContext, outsideTransaction } = require('../transaction')
@@ -34,30 +34,24 @@ function interceptPool (pool) {
   return source
 }
 
-/** @type {(source: Source, pool: Pool | null) => Begin} */
-const beginOn = (source, pool) => async (timeout) => {
-  const transaction = new Transaction(await PgSession.begin(source, timeout), pool)
-  transaction.tx = createClient(transaction)
-  return transaction
-}
-
-/** @type {(pool: Pool) => Begin} */
-const joinPool = (pool) => beginOn(interceptPool(pool), pool)
-
-/** @type {(db: { $client: Pool, transaction: (work: (tx: unknown) => Promise<void>) => Promise<void> }) => Begin} */
-function joinDrizzle (db) {
-  const source = interceptPool(db.$client)
-  return async (timeout) => {
-    const transaction = new Transaction(await PgSession.begin(source, timeout), db.$client)
-    // The guard ends the transaction, so Drizzle's callback never returns.
-    transaction.tx = await new Promise((resolve, reject) => {
-      transaction.enter(() => db.transaction((tx) => new Promise(() => resolve(tx)))).catch(reject)
-    }).catch(async (error) => {
-      await transaction.rollBack()
-      throw error
-    })
+/** @type {(source: Source, client: object | null, createTx?: (transaction: Transaction) => unknown) => Layer} */
+const createLayer = (source, client, createTx = createClient) => ({
+  source,
+  begin: (_, entry) => PgSession.begin(source, entry),
+  async join (session) {
+    const transaction = new Transaction(session, client)
+    transaction.tx = await createTx(transaction)
     return transaction
   }
-}
+})
 
-module.exports = { beginOn, joinDrizzle, joinPool }
+/** @type {(pool: Pool) => Layer} */
+const joinPool = (pool) => createLayer(interceptPool(pool), pool)
+
+/** @type {(db: { $client: Pool, transaction: (work: (tx: unknown) => Promise<void>) => Promise<void> }) => Layer} */
+const joinDrizzle = (db) => createLayer(interceptPool(db.$client), db.$client, (transaction) => new Promise((resolve, reject) => {
+  // The guard ends the transaction, so Drizzle's callback never returns.
+  transaction.enter(() => db.transaction((tx) => new Promise(() => resolve(tx)))).catch(reject)
+}))
+
+module.exports = { createLayer, joinDrizzle, joinPool }

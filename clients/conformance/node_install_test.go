@@ -1,0 +1,53 @@
+//go:build slow && nightly && unix
+
+package conformance_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/clientapps"
+)
+
+// checkNestQuickStart compiles the README's app against the installed archive, with type checks.
+func checkNestQuickStart(t *testing.T, p *project) {
+	source := p.readBlock("clients/node/README.md", "NestFactory")
+	require.LessOrEqual(t, strings.Count(source, " added\n"), 5)
+	p.write("nest/app/main.ts", source)
+	p.run(`ln -s "$MODULES" nest/node_modules; mkdir nest/app/node_modules; cp -R node_modules/payonce nest/app/node_modules
+		cd nest/app; cp "$ROOT/clients/conformance/frameworks/nestjs/tsconfig.json" .; "$MODULES/.bin/tsc"`)
+	app, err := clientapps.Start(t.Context(), p.shell("exec node nest/app/main.js"), createLog(t))
+	require.NoError(t, err)
+	defer app.Kill()
+	s, r := &target{App: app}, newRequest("/charges").with("X-User", "alice")
+	s.expect(t, r, "201", "201 replay")
+	s.expect(t, r.with("X-User", "bob"), "201")
+}
+
+func TestInstallNode(t *testing.T) {
+	t.Parallel()
+	p := newNodeProject(t)
+	p.run(`echo {} >package.json; npm install express@5.3.0 pg`)
+	p.run(p.readBlock("clients/node/README.md", "CREATE TABLE"))
+	p.followReadme("node", "main.mjs", "", "exec node main.mjs")
+	const countCharges = `psql -XAtc 'SELECT count(*) FROM public.charges' "$DATABASE_URL"`
+	require.Equal(t, "2", p.run(countCharges))
+	p.run(`cmp node_modules/payonce/LICENSE "$ROOT/LICENSE"`)
+	checkNestQuickStart(t, p)
+	require.Equal(t, "4", p.run(countCharges))
+	p.run(`psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"`)
+	p.write("once.mjs", p.readBlock("clients/node/README.md", "await once(")+`
+		for (const id of ['1', '1']) await handle({ id, order: 'once' })
+		console.log((await knex('orders').where({ id: 'once' })).length)
+		await knex.destroy()`)
+	require.Equal(t, "1", p.run(`ln -s "$MODULES/knex" node_modules/knex; node once.mjs`))
+	p.write("pnpm/package.json", "{}")
+	p.run(`cd pnpm; "$MODULES/.bin/pnpm" add "git+file://$ORIGIN#path:clients/node"`)
+	p.checkScript("pnpm/node_modules/.bin/payonce-guard")
+	p.write("migrations/1.js", p.readBlock("docs/sql.md", "// Knex"))
+	p.checkRecipe(`NODE_PATH=$MODULES node -e '
+		const knex = require("knex")({ client: "pg", connection: process.env.DATABASE_URL })
+		knex.migrate.latest().finally(() => knex.destroy())'`)
+}

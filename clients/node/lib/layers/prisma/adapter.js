@@ -1,0 +1,134 @@
+'use strict'
+// Prisma with @prisma/adapter-pg. The guard begins its transaction on the adapter's pool and lends the connection to Prisma.
+// Its own statements thus bypass Prisma's query compiler, travel with BEGIN and COMMIT, and see the server's warnings.
+/** @import { Pool } from 'pg' */
+/** @import { Source } from '../../connection' */
+/** @import { Layer } from '../../transaction' */
+
+const { AsyncLocalStorage } = require('node:async_hooks')
+const { nameStatement } = require('../../batch')
+const { isPoolFull } = require('../../connection')
+const { Transaction, findContext, outsideTransaction } = require('../../transaction')
+const { PgSession } = require('../session')
+const { UNSUPPORTED, attach, describeIsolation, holdTransaction, intercept } = require('./client')
+
+const NO_ROWS = { rowCount: 0, rows: [], fields: [] }
+
+/** @type {WeakMap<object, Source>} */
+const sources = new WeakMap()
+/** @type {WeakSet<Transaction>} The transactions for which Prisma has yet to ask for a connection. */
+const opening = new WeakSet()
+/** @type {Promise<unknown>} Searches run one at a time, because each replaces a shared method. */
+let searching = Promise.resolve()
+
+/**
+ * Tells whether the client runs its queries in JavaScript, on an adapter for pg that nothing has wrapped or extended.
+ * @param {any} base
+ */
+function usesPg (base) {
+  const factory = base._engineConfig?.adapter
+  return base._engine?.name === 'ClientEngine' && factory?.adapterName === '@prisma/adapter-pg' && 'externalPool' in factory &&
+    !Object.hasOwn(factory, 'connect') && Object.getPrototypeOf(Object.getPrototypeOf(factory)) === Object.prototype
+}
+
+/**
+ * Prisma keeps its adapter private. This starts a transaction, notes which adapter gets the call, and stops before it connects.
+ * @type {(base: any) => Promise<Pool>}
+ */
+async function findPool (base) {
+  const spare = await Object.create(base._engineConfig.adapter, { externalPool: { value: null } }).connect()
+  await spare.dispose()
+  const prototype = Object.getPrototypeOf(spare)
+  const { startTransaction } = prototype
+  const probe = new AsyncLocalStorage()
+  /** @type {Pool | undefined} */
+  let pool
+  prototype.startTransaction = async function (/** @type {unknown[]} */ ...args) {
+    if (!probe.getStore()) return startTransaction.apply(this, args)
+    pool = this.client
+    throw new Error('payonce only looked for the pool')
+  }
+  try {
+    await probe.run(true, () => intercept(base).transact.call(base, async () => {}))
+  } catch (error) {
+    if (!pool) throw error
+  } finally {
+    prototype.startTransaction = startTransaction
+    probe.disable()
+  }
+  if (typeof pool?.totalCount !== 'number') throw new TypeError(UNSUPPORTED)
+  return pool
+}
+
+/**
+ * Returns the connection of Prisma's interactive transaction. Only the guard begins and ends the real one.
+ * @param {Transaction} transaction
+ */
+function lendConnection (transaction) {
+  const session = /** @type {PgSession} */ (transaction.session)
+  const { client } = session
+  return {
+    /** @param {{ text: string }} config @param {unknown[]} [values] */
+    async query (config, values) {
+      if (!transaction.tx) return NO_ROWS
+      if (config.text !== 'COMMIT' && config.text !== 'ROLLBACK') return session.enqueue(() => client.query(config, values))
+      if (!transaction.ended) await session.forfeit() // Prisma is disconnecting
+      return NO_ROWS
+    },
+    on: client.on.bind(client),
+    removeListener: client.removeListener.bind(client),
+    release () {}
+  }
+}
+
+/** @type {(base: object, pool: Pool) => Pool} */
+function interceptPool (base, pool) {
+  const { connect } = pool
+  pool.connect = /** @type {any} */ ((/** @type {unknown[]} */ ...args) => {
+    const transaction = findContext(base)?.transaction
+    return transaction && opening.delete(transaction) ? Promise.resolve(lendConnection(transaction)) : Reflect.apply(connect, pool, args)
+  })
+  return pool
+}
+
+/** @type {(base: object) => Source} */
+function describeAdapter (base) {
+  /** @type {Pool | undefined} After $disconnect, Prisma makes a new pool. */
+  let pool
+  const refresh = async () => pool && !pool.ending ? pool : (pool = interceptPool(base, await findPool(base)))
+  function connect () {
+    if (pool && !pool.ending) return pool.connect()
+    const found = searching.then(refresh)
+    searching = found.catch(() => {})
+    return found.then((current) => current.connect())
+  }
+  return {
+    acquire: () => outsideTransaction(connect),
+    release: (client, broken) => client.release(broken),
+    isFull: () => pool !== undefined && isPoolFull(pool),
+    isClosed: () => pool?.ending ?? false
+  }
+}
+
+/** @type {(prisma: any) => Layer} */
+function joinAdapter (prisma) {
+  const base = prisma._originalClient
+  const source = sources.get(base) ?? describeAdapter(base)
+  sources.set(base, source)
+  const begin = nameStatement(`BEGIN ${describeIsolation(base._engineConfig.transactionOptions)}`)
+  return {
+    source,
+    begin: (_, entry) => PgSession.begin(source, entry, begin),
+    async join (/** @type {any} */ session, lifetime) {
+      const transaction = new Transaction(session, base)
+      opening.add(transaction)
+      const held = await transaction.enter(() => holdTransaction(prisma, lifetime))
+      // Prisma only updates its own state, so the response does not wait for it.
+      session.onEnd = (/** @type {boolean} */ kept) => setImmediate(() => held.finish(kept).catch(() => {}))
+      if (opening.delete(transaction)) throw new TypeError(UNSUPPORTED) // Prisma has taken another connection
+      return attach(transaction, held)
+    }
+  }
+}
+
+module.exports = { joinAdapter, usesPg }

@@ -1,0 +1,112 @@
+'use strict'
+// Moves a Prisma client's calls into an interactive transaction. Prisma batches the calls of different requests
+// before they reach its pool, so they are redirected earlier, in _request, which every call passes.
+/** @import { Transaction } from '../../transaction' */
+/** @typedef {{ tx: unknown, descriptor: object, finish: (commit: boolean) => Promise<void> }} Held An open interactive transaction. */
+
+const { FINISH_TIMEOUT, PoolFullError } = require('../../connection')
+const { findContext, outsideTransaction } = require('../../transaction')
+
+const ENDS_TRANSACTION = /^\s*(?:commit|end|abort|rollback(?!\s+(?:work\s+|transaction\s+)?to\b))\b/i
+const UNSUPPORTED = 'this version of Prisma is not supported'
+const ROLLBACK = new Error('rollback')
+/** @type {Record<string, string>} */
+const ISOLATION_LEVELS = { ReadUncommitted: 'READ UNCOMMITTED', ReadCommitted: 'READ COMMITTED', RepeatableRead: 'REPEATABLE READ', Serializable: 'SERIALIZABLE' }
+
+/** @type {WeakMap<object, { request: Function, transact: Function }>} A client's methods before they were intercepted. */
+const originals = new WeakMap()
+/** @type {WeakMap<object, Transaction>} By the descriptor that Prisma passes with each call on claim.tx. */
+const transactions = new WeakMap()
+/** @type {WeakMap<Transaction, object>} */
+const descriptors = new WeakMap()
+
+/** @type {(options?: { isolationLevel?: string }) => string} */
+const describeIsolation = (options) => options?.isolationLevel ? `ISOLATION LEVEL ${ISOLATION_LEVELS[options.isolationLevel]}` : ''
+
+/** @param {any} base The client without extensions, from which all others inherit. */
+function intercept (base) {
+  const known = originals.get(base)
+  if (known) return known
+  const { _request: request, $transaction: transact } = base
+
+  base._request = async function (/** @type {any} */ params) {
+    const context = findContext(base)
+    const transaction = params.transaction ? transactions.get(params.transaction) : context?.transaction
+    if (!transaction) return request.call(this, params)
+    if (!params.transaction && !transaction.isJoinable()) {
+      await transaction.admitLateCall()
+      return outsideTransaction(() => request.call(this, params))
+    }
+    return transaction.submit(context?.transaction === transaction ? context.nested : null, async () => {
+      if (!params.model) {
+        const [sql] = [params.args].flat()
+        if (ENDS_TRANSACTION.test(sql?.strings?.[0] ?? sql)) throw new Error('use $transaction instead of a raw COMMIT or ROLLBACK')
+        await transaction.session.seal?.()
+      }
+      return request.call(this, { ...params, transaction: descriptors.get(transaction) })
+    })
+  }
+
+  base.$transaction = async function (/** @type {any} */ work, /** @type {{ isolationLevel?: string } | undefined} */ options) {
+    const context = findContext(base)
+    if (!context) return transact.call(this, work, options)
+    const { transaction } = context
+    if (!transaction.isJoinable()) {
+      await transaction.admitLateCall()
+      return outsideTransaction(() => transact.call(this, work, options))
+    }
+    const [nested, begun] = transaction.beginNested(context.nested, describeIsolation(options))
+    await begun
+    try {
+      const result = await transaction.enter(async () => typeof work === 'function' ? await work(this) : runInOrder(work), nested)
+      await transaction.commitNested(nested)
+      return result
+    } catch (error) {
+      await transaction.rollBackNested(nested).catch(() => {}) // a failure prevents the guard's commit
+      throw error
+    }
+  }
+  originals.set(base, { request, transact })
+  return { request, transact }
+}
+
+/** @param {PromiseLike<unknown>[]} calls Prisma starts a call when it is awaited. */
+async function runInOrder (calls) {
+  const results = []
+  for (const call of calls) results.push(await call)
+  return results
+}
+
+/** @type {(prisma: any, lifetime: number) => Promise<Held>} */
+const holdTransaction = (prisma, lifetime) => new Promise((resolve, reject) => {
+  /** @param {any} tx */
+  const hold = async (tx) => {
+    const descriptor = await tx._createPrismaPromise(async (/** @type {unknown} */ found) => found)
+    if (descriptor?.kind !== 'itx') throw new TypeError(UNSUPPORTED)
+    const commit = await new Promise((decide) => resolve({
+      tx,
+      descriptor,
+      finish (outcome) {
+        decide(outcome)
+        return ended
+      }
+    }))
+    if (!commit) throw ROLLBACK
+  }
+  const { transact } = intercept(prisma._originalClient)
+  /** @type {Promise<void>} */
+  const ended = transact.call(prisma, hold, { maxWait: FINISH_TIMEOUT, timeout: lifetime }).catch((/** @type {unknown} */ error) => {
+    if (error !== ROLLBACK) throw error
+  })
+  ended.catch((error) => reject(error.code === 'P2028' ? new PoolFullError() : error))
+})
+
+/** @type {(transaction: Transaction, held: Held) => Transaction} */
+function attach (transaction, { tx, descriptor }) {
+  transactions.set(descriptor, transaction)
+  descriptors.set(transaction, descriptor)
+  transaction.tx = tx
+  return transaction
+}
+
+module.exports = { UNSUPPORTED, attach, describeIsolation, holdTransaction, intercept }

@@ -1,0 +1,63 @@
+'use strict'
+// One interface to every data layer.
+
+const { PrismaPg } = require('@prisma/adapter-pg')
+const { sql } = require('drizzle-orm')
+const { drizzle } = require('drizzle-orm/node-postgres')
+const { PrismaClient } = require('generated/client')
+const { Pool } = require('pg')
+const { connectionString } = require('./support')
+
+const INSERT = 'INSERT INTO purchases (order_id) VALUES'
+const openPrisma = (max, settings = { connectionString }, Adapter = PrismaPg) =>
+  new PrismaClient({ adapter: new Adapter({ ...settings, max }), transactionOptions: { maxWait: 120000, timeout: 120000 } })
+const prisma = {
+  open: openPrisma,
+  close: (db) => db.$disconnect(),
+  insert: async (db, orderId) => { await db.purchase.create({ data: { orderId } }) },
+  raw: async (db, text) => { await db.$executeRawUnsafe(text) },
+  transact: (db, work, serializable) => db.$transaction(work, serializable && { isolationLevel: 'Serializable' })
+}
+const layers = {
+  pg: {
+    open: (max, settings = { connectionString }) => new Pool({ ...settings, max }),
+    close: (db) => db.end(),
+    insert: async (db, order) => db.query(`${INSERT} ($1)`, [order]),
+    raw: async (db, text) => db.query(text),
+    async transact (db, work, serializable) {
+      const client = db instanceof Pool ? await db.connect() : db
+      try {
+        await client.query(serializable ? 'BEGIN ISOLATION LEVEL SERIALIZABLE' : 'BEGIN')
+        const result = await work(client)
+        await client.query('COMMIT')
+        return result
+      } catch (error) {
+        await client.query('ROLLBACK')
+        throw error
+      } finally {
+        client.release?.()
+      }
+    }
+  },
+  knex: {
+    open: (max, settings = { connectionString }) => require('knex')({ client: 'pg', connection: { ...settings }, pool: { min: 0, max } }),
+    close: (db) => db.destroy(),
+    insert: async (db, order) => { await db('purchases').insert({ order_id: order }) },
+    raw: async (db, text) => { await db.raw(text) },
+    transact: (db, work, serializable) => db.transaction(work, serializable && { isolationLevel: 'serializable' })
+  },
+  drizzle: {
+    open: (max, settings = { connectionString }) => drizzle({ connection: { ...settings, max } }),
+    close: (db) => db.$client.end(),
+    insert: async (db, order) => { await db.execute(sql`${sql.raw(INSERT)} (${order})`) },
+    raw: async (db, text) => { await db.execute(sql.raw(text)) },
+    transact: (db, work, serializable) => db.transaction(work, serializable && { isolationLevel: 'serializable' })
+  },
+  prisma,
+  'extended prisma': { ...prisma, open: (max, settings) => openPrisma(max, settings).$extends({ query: { $allOperations: ({ args, query }) => query(args) } }) }
+}
+
+// The guard does not reach into an adapter that it does not know.
+const subclassedPrisma = { ...prisma, open: (max, settings) => openPrisma(max, settings, class extends PrismaPg {}) }
+
+module.exports = { layers, openPrisma, subclassedPrisma }
