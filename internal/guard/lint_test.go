@@ -132,9 +132,9 @@ func TestHotFunctionsKeepTheRules(t *testing.T) {
 		if strings.HasPrefix(function, "guard.open_request(") { // distribute leaves it on the coordinator
 			callable = append(slices.Clone(hot), "is_recovering")
 		}
-		// Advisory locks and subtransactions are each confined to one function.
+		// Advisory locks and subtransactions are confined to these functions.
 		switch name, _, _ := strings.Cut(function, "("); name {
-		case "guard.lock_key":
+		case "guard.lock_key", "guard.enter_request":
 			body = strings.ReplaceAll(body, "advisory", "")
 		case "guard.preview_claim":
 			body = strings.Replace(body, "\nEXCEPTION\n", "\n", 1)

@@ -201,10 +201,8 @@ var transactionalCases = map[string]func(t *testing.T, a, b *entrant){
 		require.Equal(t, "claimed", a.enter())
 		a.exec("ROLLBACK")
 		require.Equal(t, "claimed", b.enter())
-		for _, transaction := range []string{"ended", "none"} {
-			a.exec("BEGIN")
-			require.Equal(t, "conflict", a.finish(402, "by_status", transaction))
-		}
+		require.Equal(t, "conflict", a.finish(402, "by_status", "ended"))
+		require.Equal(t, "conflict", a.finish(402, "by_status", "none"))
 		require.Equal(t, "completed", b.succeed())
 	},
 	"a durable claim is respected until it ends": func(t *testing.T, a, b *entrant) {
@@ -279,4 +277,13 @@ func TestEnterRequestChecksItsArguments(t *testing.T) {
 		const from = "SELECT downstream_key FROM guard.%s('s', left($1, 4), $1, sha256(''))"
 		require.Equal(t, rows(t, conn, fmt.Sprintf(from, "enter_request"), target), rows(t, conn, fmt.Sprintf(from, "open_request"), target))
 	}
+}
+
+func TestEnterRequestsShortcutTakesTheSameLocks(t *testing.T) {
+	t.Parallel()
+	conn := pgtest.New(t).Conn(t)
+	run(t, conn, "BEGIN")
+	ticket := rows(t, conn, "SELECT ticket FROM guard.enter_request('s', 'k', 'POST /', sha256(''))")[0]
+	rows(t, conn, "SELECT guard.lock_key('s', 'k', 'POST /', sha256(''), 60, guard.read_ticket($1), 'take')::text", ticket)
+	require.Len(t, rows(t, conn, "SELECT mode FROM pg_locks WHERE locktype = 'advisory' AND objsubid IN (1, 2) AND pid = pg_backend_pid()"), 3)
 }

@@ -48,6 +48,8 @@ BEGIN
            AND p.proname NOT LIKE 'operator\_%'
            -- This one reads the continuity row, which is on the coordinator too.
            AND p.proname <> 'open_request'
+           -- These need the locks and the standby of the node that runs the application's transaction.
+           AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim', 'pin_claim')
          ORDER BY p.proname <> 'claim', p.proname -- its result type must reach the workers first
     LOOP
         IF v_function.by_key THEN

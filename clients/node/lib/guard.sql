@@ -835,6 +835,8 @@ BEGIN
            AND p.proname NOT LIKE 'operator\_%'
            -- This one reads the continuity row, which is on the coordinator too.
            AND p.proname <> 'open_request'
+           -- These need the locks and the standby of the node that runs the application's transaction.
+           AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim', 'pin_claim')
          ORDER BY p.proname <> 'claim', p.proname -- its result type must reach the workers first
     LOOP
         IF v_function.by_key THEN
@@ -2424,7 +2426,7 @@ $function$;
 COMMENT ON FUNCTION guard.classify_result(text, int, boolean) IS
 'Internal: what a handler''s response means: success, failure, no_effect, unknown or error.';
 
--- Providers remember this value, so the formula must never change. open_request has a copy of it.
+-- Providers remember this value, so the formula must never change. open_request and enter_request have copies of it.
 CREATE OR REPLACE FUNCTION guard.downstream_key(p_scope text, p_key text, p_request_path text, p_request_hash bytea)
 RETURNS text
 LANGUAGE plpgsql
@@ -2566,6 +2568,7 @@ COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, 
 --
 -- Time is divided into periods of one lease. A holder locks the key for the period of p_at and for the next one, so a frozen
 -- holder stops blocking after one to two leases. It also takes a marker lock, whose two numbers name the key and the request.
+-- enter_request has a copy of take.
 CREATE OR REPLACE FUNCTION guard.lock_key(
     p_scope         text,
     p_key           text,
@@ -3024,56 +3027,72 @@ SET enable_seqscan = off
 SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    v_now   timestamptz := clock_timestamp();
-    v_path  text := p_target;
-    v_row   guard.idempotency_keys;
-    v_claim guard.result;
+    v_now    double precision := date_part('epoch', clock_timestamp());
+    v_name   text := ARRAY['guard', p_scope, p_key]::text;
+    v_period bigint := floor(v_now / greatest(p_lease_seconds, 0.001))::bigint;
+    v_path   text;
+    v_row    guard.idempotency_keys;
+    v_claim  guard.result;
 BEGIN
-    IF ('' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
+    -- Shortcuts for a new key and for a replay, with ordinary arguments. They repeat the locks of lock_key and the formula
+    -- of downstream_key, because the two nested calls would make a request's SQL about a third slower.
+    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
         AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
-        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000) IS NOT TRUE
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
+        AND current_setting('transaction_isolation') = 'read committed'
+        AND (CASE WHEN NOT pg_try_advisory_xact_lock(hashtextextended(v_name, v_period)) THEN false
+                  WHEN NOT pg_try_advisory_xact_lock(hashtextextended(v_name, v_period + 1)) THEN false
+                  ELSE pg_try_advisory_xact_lock(hashtext(v_name), hashtext(p_target || encode(p_request_hash, 'hex'))) END)
     THEN
+        -- The lookup follows the lock, so it sees the previous holder's commit. At a higher isolation level
+        -- it could miss that commit, which the insert of preview_claim cannot.
+        SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+        IF NOT FOUND THEN
+            outcome := 'claimed';
+            status := 0;
+            headers := '{}';
+            recovered := false;
+            downstream_key := overlay(overlay(
+                left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
+                PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
+        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > to_timestamp(v_now)
+            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target
+        THEN
+            outcome := 'replay';
+            status := v_row.response_status;
+            headers := coalesce(v_row.response_headers::text, '{}');
+            body := v_row.response_body;
+            recovered := false;
+        END IF;
+    END IF;
+
+    IF outcome IS NULL THEN
         v_path := guard.request_path(p_target);
         PERFORM guard.check_claim(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-            p_lease => make_interval(secs => least(p_lease_seconds, p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
-    END IF;
-
-    IF NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'take') THEN
-        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
-    ELSIF current_setting('transaction_isolation') = 'read committed' THEN
-        -- Shortcuts for a new key and for a replay. The lookup follows the lock, so it sees the previous holder's commit.
-        -- At a higher isolation level it could miss that commit, which the insert of a claim cannot.
-        SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
-        IF NOT FOUND THEN
-            v_claim.outcome := 'claimed';
-        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
-            AND v_row.request_hash = p_request_hash AND v_row.request_path = v_path
-        THEN
-            v_claim.outcome := 'replay';
-            v_claim.response_status := v_row.response_status;
-            v_claim.response_headers := v_row.response_headers;
-            v_claim.response_body := v_row.response_body;
+            p_lease => make_interval(secs => least(coalesce(p_lease_seconds, 0), p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
+        IF guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, to_timestamp(v_now), 'take') THEN
+            v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
+                                           make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds));
+        ELSE
+            v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
         END IF;
-    END IF;
-    IF v_claim.outcome IS NULL THEN
-        v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
-                                       make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds));
+        outcome := v_claim.outcome;
+        status := coalesce(v_claim.response_status, 0);
+        headers := coalesce(v_claim.response_headers::text, '{}');
+        body := v_claim.response_body;
+        recovered := v_claim.recovered;
+        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
     END IF;
 
-    outcome := v_claim.outcome;
-    status := coalesce(v_claim.response_status, 0);
-    headers := coalesce(v_claim.response_headers::text, '{}');
-    body := v_claim.response_body;
-    recovered := v_claim.recovered IS TRUE;
-    confirm := current_setting('synchronous_standby_names') <> '' AND outcome IN ('claimed', 'replay');
+    confirm := current_setting('synchronous_standby_names') <> '';
     IF outcome = 'claimed' THEN
-        ticket := encode(int8send((date_part('epoch', v_now) * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex');
-        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+        ticket := encode(int8send((v_now * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex');
         RETURN;
     END IF;
     ticket := '';
     downstream_key := '';
+    confirm := confirm AND outcome = 'replay';
     IF confirm THEN -- see claim
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;

@@ -3,6 +3,7 @@
 --
 -- Time is divided into periods of one lease. A holder locks the key for the period of p_at and for the next one, so a frozen
 -- holder stops blocking after one to two leases. It also takes a marker lock, whose two numbers name the key and the request.
+-- enter_request has a copy of take.
 CREATE OR REPLACE FUNCTION guard.lock_key(
     p_scope         text,
     p_key           text,
