@@ -1,4 +1,4 @@
-//go:build slow && unix
+//go:build slow && nightly && unix
 
 package conformance_test
 
@@ -14,39 +14,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
 const pythonReadme = "clients/python/README.md"
 
-// newPythonProject has an empty virtual environment that can import the libraries from PyPI.
-func newPythonProject(t *testing.T) *project {
-	venv, err := clientapps.FindPython(t.Context(), findRoot(t))
-	require.NoError(t, err)
-	p := newProject(t)
-	p.env = append(p.env, "VENV="+venv)
-	p.run(`"$CONDA/bin/python" -m venv --without-pip venv
-		echo "$VENV"/lib/*/site-packages >"$(echo venv/lib/*/site-packages)/libraries.pth"
-		printf '#!/bin/sh\nexec python -m pip "$@"\n' >venv/bin/pip; chmod +x venv/bin/pip`)
-	return p
-}
-
-func (p *project) serve(script string) *target {
-	app, err := clientapps.Start(p.t.Context(), p.shell(script), createLog(p.t))
-	require.NoError(p.t, err)
-	p.t.Cleanup(app.Kill)
-	return &target{App: app}
-}
-
-func (p *project) countOrders() string {
-	return p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`)
-}
-
 func TestInstallPython(t *testing.T) {
 	t.Parallel()
 	p := newPythonProject(t)
-	p.followReadme("python", "main.py", p.readBlock(pythonReadme, "def create_order(claim"), "exec python -m uvicorn main:app")
+	p.followReadme("python", "main.py", "", "exec python -m uvicorn main:app")
+	require.Equal(t, "2", p.countOrders(), "one for each user")
 	p.run(`"$VENV/bin/uv" pip install --python venv --target uv --no-cache --no-index --no-deps --no-build-isolation \
 		"payonce @ git+file://$ORIGIN#subdirectory=clients/python"`)
 	p.checkScript("PYTHONPATH=uv /usr/bin/python3 -m payonce")
@@ -83,7 +59,7 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	signature.Write([]byte(event.body))
 	s.expect(t, event.with("X-Signature", "forged"), "401")
 	s.expect(t, event.with("X-Signature", hex.EncodeToString(signature.Sum(nil))), "204", "204")
-	require.Equal(t, "2", p.countOrders(), "one from /orders and one from the webhook")
+	require.Equal(t, "3", p.countOrders(), "two from /charges and one from the webhook")
 }
 
 // checkDjangoExamples runs the README's views in a new project, under Django's test runner.

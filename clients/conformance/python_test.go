@@ -9,30 +9,37 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/clientapps"
-	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
+
+// psycopgTrips allows for the unnamed statements of two pipelines: BEGIN, the claim, a savepoint and the seal;
+// then the seal's removal, the response and COMMIT. They add no round trip.
+var psycopgTrips = &tripBudget{newKey: 2, replay: 1, transaction: 0, transactionParses: 7}
 
 func listPythonTargets() []*target {
 	asyncpg := "DRIVER=asyncpg"
 	targets := []*target{
-		{name: "python-asyncpg", runtime: "python", pooled: true, trips: promisedTrips, env: []string{asyncpg}},
-		{name: "python-psycopg-sqlalchemy", runtime: "python", trips: promisedTrips, env: []string{"SQLALCHEMY=sync"}},
+		{name: "python-asyncpg", runtime: "python", short: true, environments: true, pooled: true, trips: promisedTrips, env: []string{asyncpg}},
+		{name: "python-psycopg-sqlalchemy", runtime: "python", environments: true, trips: psycopgTrips, env: []string{"SQLALCHEMY=sync"}},
 		{name: "python-asyncpg-legacy", runtime: "python", legacy: true, env: []string{asyncpg, "SQLALCHEMY=async"}},
-		{name: "debian-psycopg", runtime: "debian-python", pooled: true, trips: promisedTrips},
+		{name: "debian-psycopg", runtime: "debian-python", pooled: true, trips: psycopgTrips},
 		{name: "debian-asyncpg-sqlalchemy", runtime: "debian-python", trips: promisedTrips, env: []string{asyncpg, "SQLALCHEMY=async"}},
 		{name: "debian-psycopg-legacy", runtime: "debian-python", legacy: true},
 	}
 	for _, s := range targets {
 		s.masksErrors, s.without, s.own = true, []string{"broken response"}, []scenario{{"FastAPI", true, checkFastAPI}}
 	}
-	return append(targets,
-		&target{name: "fastapi-async", runtime: "python/fastapi-async", tutorial: true},
-		&target{name: "fastapi-sync", runtime: "python/fastapi-sync", tutorial: true},
+	targets = append(targets,
+		&target{name: "fastapi-async", runtime: "python/fastapi-async", tutorial: true, environments: true},
+		&target{name: "fastapi-sync", runtime: "python/fastapi-sync", tutorial: true, short: true, environments: true},
 		&target{name: "fastapi0.115-async", runtime: "python/fastapi-async@fastapi-0.115", tutorial: true},
 		&target{name: "fastapi0.92-sync", runtime: "debian-python/fastapi-sync", tutorial: true},
-		&target{name: "django", runtime: "python/django", tutorial: true},
-		&target{name: "drf", runtime: "python/drf", tutorial: true, env: []string{"API=drf"}},
+		&target{name: "django", runtime: "python/django", tutorial: true, environments: true},
+		&target{name: "drf", runtime: "python/drf", tutorial: true, environments: true, env: []string{"API=drf"}},
 	)
+	for _, s := range targets {
+		s.oneCommit = true
+	}
+	return targets
 }
 
 func checkFastAPI(t *testing.T, s *target) {
@@ -45,55 +52,64 @@ func checkFastAPI(t *testing.T, s *target) {
 	s.expect(t, newRequest("/session"), "500", "409 outcome_unknown")
 }
 
-// The conformance targets count round trips with SQLAlchemy and through PgBouncer. These are the remaining cases.
-func TestPythonRoundTrips(t *testing.T) {
-	t.Parallel()
-	server := pgtest.Server(t)
-	asyncpg := []string{"DRIVER=asyncpg"}
-	for _, s := range []*target{
-		{name: "psycopg", runtime: "python", trips: promisedTrips},
-		{name: "asyncpg", runtime: "python", trips: promisedTrips, env: asyncpg},
-		// Before 0.30, asyncpg parses an unnamed statement in a round trip of its own.
-		{name: "debian-asyncpg-pooled", runtime: "debian-python", pooled: true, trips: &tripBudget{newKey: 4, replay: 2, transaction: 3}, env: asyncpg},
-	} {
-		t.Run(s.name, func(t *testing.T) {
-			s.setUp(t, server, func(runtime string) []string {
-				command, err := clientapps.Build(t.Context(), findRoot(t), t.TempDir(), runtime)
-				require.NoError(t, err)
-				return command
-			})
-			checkRoundTrips(t, s)
-			if s.pooled {
-				checkParallel(t, s)
-			}
-		})
-	}
+// newPythonProject has an empty virtual environment that can import the libraries from PyPI.
+func newPythonProject(t *testing.T) *project {
+	venv, err := clientapps.FindPython(t.Context(), findRoot(t))
+	require.NoError(t, err)
+	p := newProject(t)
+	p.env = append(p.env, "VENV="+venv)
+	p.run(`"$CONDA/bin/python" -m venv --without-pip venv
+		echo "$VENV"/lib/*/site-packages >"$(echo venv/lib/*/site-packages)/libraries.pth"
+		printf '#!/bin/sh\nexec python -m pip "$@"\n' >venv/bin/pip; chmod +x venv/bin/pip`)
+	return p
+}
+
+func (p *project) serve(script string) *target {
+	app, err := clientapps.Start(p.t.Context(), p.shell(script), createLog(p.t))
+	require.NoError(p.t, err)
+	p.t.Cleanup(app.Kill)
+	return &target{App: app}
+}
+
+func (p *project) countOrders() string {
+	return p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`)
+}
+
+// runPythonTests runs a command in the folder of the package's own tests.
+func runPythonTests(t *testing.T, command string) {
+	p := newPythonProject(t)
+	p.env = append(p.env, "PYTHONPATH="+findRoot(t)+"/clients/python", "PYTHONDONTWRITEBYTECODE=1")
+	p.run(`python -m payonce install; cd "$ROOT/clients/python/tests"; ` + command)
 }
 
 func TestPythonPackage(t *testing.T) {
 	t.Parallel()
-	p := newPythonProject(t)
-	p.env = append(p.env, "PYTHONPATH="+findRoot(t)+"/clients/python", "PYTHONDONTWRITEBYTECODE=1")
-	p.run(`python -m payonce install; cd "$ROOT/clients/python/tests"
-		python -m unittest test_*.py django_cases.py
-		PYTHONPATH=$PYTHONPATH:$VENV/fastapi-0.115 python -m unittest test_api.py test_sessions.py
-		/usr/bin/python3 -m unittest test_*.py`)
+	runPythonTests(t, "python -m unittest test_*.py django_cases.py")
 }
 
-// A program for the released package runs on that package and then on today's, with today's SQL and the same keys.
+// A program for a released package runs on that package and then on today's, with today's SQL and the same keys.
 func TestReleasedPython(t *testing.T) {
 	t.Parallel()
+	t.Run("first release", func(t *testing.T) {
+		checkReleasedPython(t, "4e63e1b", "main", "/options", "/transaction", "/pool", "/session", "/earlier/hold")
+	})
+	t.Run("format 4", func(t *testing.T) {
+		checkReleasedPython(t, "f9bf0018", "format4", "/begin", "/isolation", "/commit", "/joined", "/django/orders")
+	})
+}
+
+func checkReleasedPython(t *testing.T, commit, module string, paths ...string) {
 	p := newPythonProject(t)
 	p.run(`PYTHONPATH=$ROOT/clients/python python -B -m payonce install
 		psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"
-		git -C "$ROOT" archive --prefix=released/ 4e63e1b:clients/python | tar -x`)
+		git -C "$ROOT" archive --prefix=released/ ` + commit + `:clients/python | tar -x`)
 	var earlier []request
 	for _, source := range []string{"released", "$ROOT/clients/python"} {
-		s := p.serve(`PYTHONPATH=` + source + `:$ROOT/clients/conformance/released/python exec python -B -m uvicorn main:app`)
+		s := p.serve(`PYTHONPATH=` + source + `:$ROOT/clients/conformance/released/python exec python -B -m uvicorn ` + module + ":app")
 		for _, r := range earlier {
 			require.Equal(t, r.id, s.expect(t, r, "201 replay").header.Get("X-Receipt"))
 		}
-		for _, path := range []string{"/options", "/transaction", "/pool", "/session", "/earlier/hold"} {
+		for _, path := range paths {
 			r := newRequest(path)
 			require.Equal(t, s.expect(t, r, "201").body, s.expect(t, r, "201 replay").body)
 			earlier = append(earlier, r)

@@ -9,13 +9,13 @@ import providers
 from fastapi import Body, Depends, FastAPI, HTTPException, Response
 from fastapi.responses import JSONResponse, PlainTextResponse
 from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
-from models import DATABASE_URL, Customer, Mail, Order, Product, get_db
+from models import Customer, Mail, Order, Product, engine, get_db
 from pydantic import BaseModel
 from sqlalchemy import select, update
 from sqlalchemy.orm import Session
 
 app = FastAPI(title="Tea shop")
-guard = payonce.Guard(DATABASE_URL)
+guard = payonce.Guard(engine)
 guard.attach(app)
 Database = Annotated[Session, Depends(get_db)]
 

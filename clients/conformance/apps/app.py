@@ -23,14 +23,15 @@ SCHEMA, DRIVER, LEGACY = os.environ["SCHEMA"], os.environ.get("DRIVER", "psycopg
 PLAIN_URL = os.environ["DATABASE_URL"].split("?")[0]
 URL = f"postgresql+{DRIVER}:" + PLAIN_URL.split(":", 1)[1]
 CLAIM: Any = Depends(Claim.of) if LEGACY else None
+POOL_SIZE = int(os.environ.get("POOL_SIZE", 10))
+IS_DIRECT = SCHEMA == "guard" and not os.environ.get("PGBOUNCER")  # a pooled target has a renamed schema
 app = FastAPI()
-guard = Guard(URL, schema=SCHEMA)
+guard = Guard(URL, schema=SCHEMA, pool_size=POOL_SIZE)
 pools: dict[str, Any] = {}
 
 
 async def open_pool() -> Any:
     """Returns the application's own pool. It prepares statements as the guard does: unless a pooler is in the way."""
-    is_direct = SCHEMA == "guard"  # the harness renames the schema when it adds PgBouncer
     if DRIVER == "asyncpg":
         import asyncpg
 
@@ -38,10 +39,10 @@ async def open_pool() -> Any:
             """Replaces the reset query, which would add a round trip to the baselines."""
 
         options = {"reset": keep_session} if hasattr(asyncpg.Connection, "get_reset_query") else {}
-        return await asyncpg.create_pool(PLAIN_URL, min_size=0, statement_cache_size=100 if is_direct else 0, **options)
+        return await asyncpg.create_pool(PLAIN_URL, min_size=0, statement_cache_size=100 if IS_DIRECT else 0, **options)
     from psycopg_pool import AsyncConnectionPool
 
-    settings = {"autocommit": True, "prepare_threshold": 0 if is_direct else None}
+    settings = {"autocommit": True, "prepare_threshold": 0 if IS_DIRECT else None}
     own = AsyncConnectionPool(PLAIN_URL, open=False, min_size=1, max_size=10, kwargs=settings)
     await own.open()
     return own
@@ -81,7 +82,11 @@ if ORM := os.environ.get("SQLALCHEMY"):
     from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
     from sqlalchemy.orm import sessionmaker
 
-    begin = (sessionmaker(create_engine(URL)) if ORM == "sync" else sessionmaker(create_async_engine(URL), class_=AsyncSession)).begin
+    limits = {"pool_size": POOL_SIZE, "max_overflow": 0}
+    if ORM == "sync":
+        begin = sessionmaker(create_engine(URL, connect_args={} if IS_DIRECT else {"prepare_threshold": None}, **limits)).begin
+    else:
+        begin = sessionmaker(create_async_engine(URL, **limits), class_=AsyncSession).begin
 
 app.add_middleware(GZipMiddleware)
 if not LEGACY:
@@ -163,6 +168,8 @@ def charge(order: Order, response: Response, tasks: BackgroundTasks, claim: Clai
 
 
 @post("/orders", transaction=begin if ORM else True)
+@post("/orders/durable", transaction=begin if ORM else True, durable_claim=True)
+@post("/orders/short-lease", transaction=begin if ORM else True, lease=1)
 async def create_order(order: Order, response: Response, tasks: BackgroundTasks, claim: Claim = CLAIM) -> Any:
     await insert(claim.tx, order.order_id)
     if order.sql:

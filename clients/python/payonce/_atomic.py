@@ -1,14 +1,17 @@
 """Joins Django's transaction.atomic."""
 
-from collections.abc import Callable
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from typing import Any
 
 from django.db import connections, transaction
 
 from ._attempt import Commit, Transaction
+from ._blocking import drive
 from ._claim import Claim
-from ._transaction import Call, fetch_sync, refuse_transaction_end
+from ._lock import KeyLock, commit_result, find_isolation_level
+from ._transaction import Call, Row, fetch_sync, refuse_transaction_end
+from ._wire import Wire, open_wire
 
 
 class AtomicTransaction(Transaction):
@@ -18,27 +21,127 @@ class AtomicTransaction(Transaction):
     not in the blocks, so that block ends the inner level, and this one commits.
     """
 
-    def __init__(self, using: str, is_nested: bool) -> None:
-        """is_nested: the middleware itself runs in an atomic block, as under TestCase, so the final commit is not the guard's."""
-        self._using, self._is_nested, self._connection = using, is_nested, connections[using]
+    def __init__(self, using: str, outer_depth: int | None) -> None:
+        """outer_depth counts the savepoints around the middleware if that runs in an atomic block, as under TestCase."""
+        self._using, self._connection = using, connections[using]
+        self._is_nested, self._outer_depth = outer_depth is not None, outer_depth or 0
         self._block = ExitStack()
-        self._has_left = False
+        self._lock: KeyLock | None = None
+        self._test_savepoint: str | None = None
+        self._test_hooks = 0
+        self._has_left = self._is_used = self._is_undone = False
+
+    def was_used(self) -> bool:
+        return self._is_used
 
     async def start(self, claim: Claim) -> None:
-        self._block.enter_context(transaction.atomic(self._using, savepoint=self._is_nested))
+        self._open_block(claim, has_savepoint=self._is_nested)
+
+    def _open_block(self, claim: Claim, has_savepoint: bool) -> None:
+        self._block.enter_context(transaction.atomic(self._using, savepoint=has_savepoint))
         self._connection.execute_wrappers.insert(0, self._note_statement)  # Django removes its wrappers from the end
         self._block.callback(self._connection.execute_wrappers.remove, self._note_statement)
         claim.tx = self._connection
 
+    def _can_lock(self) -> bool:
+        """If other code than a test has the final commit, its rollback would also erase a key that must stay in doubt."""
+        connection: Any = self._connection
+        if connection.vendor != "postgresql":
+            return False
+        if self._is_nested:
+            return any(block._from_testcase for block in connection.atomic_blocks)
+        return bool(connection.commit_on_exit if connection.in_atomic_block else connection.get_autocommit())
+
+    async def enter(self, claim: Claim, lock: KeyLock) -> Row | None:
+        if not self._can_lock():
+            return None
+        connection: Any = self._connection
+        # Blocks around the view end before this one. Releasing their savepoints would release the guard's too.
+        savepoints = connection.savepoint_ids[self._outer_depth :]
+        connection.savepoint_ids[self._outer_depth :] = [None] * len(savepoints)
+        if self._is_nested:
+            self._test_savepoint = next(filter(None, savepoints), None) or connection.savepoint()
+            self._test_hooks = len(connection.run_on_commit)
+        self._open_block(claim, has_savepoint=False)
+        with self._use_wire() as wire:
+            row = await lock.take(wire, self._is_nested)
+        if row[0] == "claimed":
+            self._lock = lock
+        else:
+            self._discard_work()
+            self._close_block()
+        return row
+
+    @contextmanager
+    def _use_wire(self) -> Iterator[Wire]:
+        """After an error, the block and its lock have ended."""
+        try:
+            if self._connection.closed_in_transaction:
+                raise ConnectionError("the application's connection was closed")
+            yield open_wire(self._connection.connection)
+        except BaseException:
+            self._lock = None
+            with self._block:
+                self._discard_work()
+                self._connection.needs_rollback = not self._is_nested
+            raise
+
+    def _discard_work(self) -> None:
+        """Shows Django the rollback of the request's work. Inside a test's transaction, it also makes that rollback."""
+        connection = self._connection
+        connection.needs_rollback = False
+        del connection.run_on_commit[self._test_hooks :]
+        if self._test_savepoint:
+            connection.savepoint_rollback(self._test_savepoint)
+
+    def _close_block(self) -> None:
+        self._lock = None
+        self._block.close()
+
     def _note_statement(self, execute: Callable[..., Any], statement: str, *args: Any) -> Any:
-        self.used |= not self._has_left
+        self._is_used |= not self._has_left
         refuse_transaction_end(statement)
+        if self._lock and not self._is_nested:
+            if level := find_isolation_level(statement):
+                drive(self._lock.set_isolation(open_wire(self._connection.connection), level))
+            self._lock.is_alone = False
         return execute(statement, *args)
+
+    async def undo(self) -> None:
+        """The block stays open, so what error handlers write afterwards commits with their response."""
+        if not self._lock or (self._is_undone and not self._connection.needs_rollback):
+            return
+        with self._use_wire() as wire:
+            if not self._is_nested:
+                await self._lock.restart(wire)
+            self._discard_work()
+        self._is_undone = True
+
+    async def end(self, store: Call) -> Row | None:
+        await self.undo()
+        if not self._lock:
+            return None
+        with self._use_wire() as wire:
+            row = await commit_result(wire, store, self._is_nested)
+        self._close_block()
+        return row
+
+    async def _commit_locked(self, store: Call) -> Commit:
+        if self._connection.needs_rollback:
+            return Commit.FAILED
+        with self._use_wire() as wire:
+            if self._is_nested:
+                await wire.send([store])
+            is_confirmed = self._is_nested or await wire.commit([store])
+        self._close_block()  # Django finds nothing left to commit, and runs the on_commit hooks
+        return Commit.CONFIRMED if is_confirmed else Commit.REPORTED
 
     def leave(self, raised: bool) -> None:
         self._has_left = True
 
     async def commit(self, close: Call | None) -> Commit:
+        if self._lock and close:
+            return await self._commit_locked(close)
         with self._block:
             if transaction.get_rollback(self._using) or (close and fetch_sync(self._connection, *close)[0] != "completed"):
                 transaction.set_rollback(True, self._using)

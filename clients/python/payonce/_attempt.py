@@ -16,6 +16,7 @@ from ._contract import CONTRACT
 from ._database import CANCEL_TIMEOUT, CLAIM_TIMEOUT, FINISH_TIMEOUT, Database, spawn
 from ._errors import BusyError, is_key_locked, is_transient, log, report_failure
 from ._http import Request, Response, Result, build_problem, build_response
+from ._lock import KeyLock
 from ._transaction import Call, Row
 
 _ERROR = Response(500, {}, b"")
@@ -34,6 +35,7 @@ class Options:
     optional: bool = False
     classify: Callable[[Response], Result | None] | None = None
     store_408: bool = False
+    durable_claim: bool = False
 
     def __post_init__(self) -> None:
         if not (0 < self.lease <= 86400 and self.lease <= self.ttl <= 3650 * 86400):
@@ -58,10 +60,27 @@ class Commit(Enum):
 
 
 class Transaction(ABC):
-    """The transaction that the handler writes in. There is one subclass for each kind of data layer."""
+    """The transaction that the handler writes in. There is one subclass for each kind of data layer.
 
-    used = False
-    """The handler worked in it. Otherwise its work went elsewhere, and a rollback proves nothing."""
+    With a durable claim or without a key, it runs from start to commit or rollback. Otherwise it has the key's lock,
+    and runs from enter to a successful commit or to end.
+    """
+
+    @abstractmethod
+    def was_used(self) -> bool:
+        """Reports whether the handler worked in it. Otherwise its work went elsewhere, and a rollback proves nothing."""
+
+    @abstractmethod
+    async def enter(self, claim: Claim, lock: KeyLock) -> Row | None:
+        """Like start, and takes the lock. Returns the row of enter_request, or None if this data layer needs a durable claim."""
+
+    @abstractmethod
+    async def undo(self) -> None:
+        """Rolls the handler's work back, and keeps the lock. It may be called again."""
+
+    @abstractmethod
+    async def end(self, store: Call) -> Row | None:
+        """Commits store without the handler's work, and gives the connection back. None means that store must be repeated."""
 
     @abstractmethod
     async def start(self, claim: Claim) -> None:
@@ -72,7 +91,7 @@ class Transaction(ABC):
 
     @abstractmethod
     async def commit(self, close: Call | None) -> Commit:
-        """Runs close, and commits if it returns completed. The transaction has ended afterwards, also on an exception."""
+        """Runs close, and commits if it returns completed. After start, this always ends the transaction."""
 
     @abstractmethod
     async def rollback(self) -> None: ...
@@ -86,7 +105,8 @@ class Attempt:
         self.transaction = transaction
         self.raised = False
         self._options, self._database = options, options.database
-        self._is_open = False
+        self._is_open = self._must_confirm = False
+        self._lock: KeyLock | None = None
         self._holder: Row = ()
         self._identity: Row = ()
         self._accept_encoding = ""
@@ -99,14 +119,20 @@ class Attempt:
         self._accept_encoding = request.accept_encoding
         hashes = request.hash_body()
         try:
-            row = await self._database.run(self._claim_key(scope, key, request.target, hashes))
+            row = await self._lock_key(scope, key, request.target, hashes)
+            row = row or await self._database.run(self._claim_key(scope, key, request.target, hashes))
         except Exception as error:
             return build_problem(report_failure(error))
         if row[0] != "claimed":
             return build_response(row, self._accept_encoding)
+        claim.key = key
+        if self._lock:
+            claim.recovered, claim.downstream_key = row[5:7]
+            claim._hold, claim._record_commit = self._lock.build_record(False), self._lock.build_record(True)
+            self._is_open = True
+            return None
         fence, took_over, claim.downstream_key, claim.recovered = row[4:]
         self._holder, self._identity = (scope, key, fence), (took_over, request.target, hashes[0])
-        claim.key = key
         claim._hold, claim._record_commit = (statements["hold_request"], self._holder), (statements["record_commit"], self._holder)
         return await self._start_transaction()
 
@@ -124,6 +150,16 @@ class Attempt:
             return (await self._record(problem, "no_effect", "ended") if self._holder else None) or problem
         self._is_open = True
         return None
+
+    async def _lock_key(self, scope: str, key: str, target: str, hashes: tuple[bytes, bytes]) -> Row | None:
+        """Claims the key inside the handler's transaction. Returns None if the claim must be durable instead."""
+        options = self._options
+        if not self.transaction or options.recovers or options.durable_claim:
+            return None
+        lock = KeyLock(self._database.statements, scope, key, target, hashes, options.lease, options.ttl)
+        if row := await self.transaction.enter(self.claim, lock):
+            self._lock = lock
+        return row
 
     async def _claim_key(self, scope: str, key: str, target: str, hashes: tuple[bytes, bytes]) -> Row:
         options, token = self._options, os.urandom(16)
@@ -170,10 +206,10 @@ class Attempt:
         await self._roll_back()
 
     async def _roll_back(self) -> None:
-        if self.transaction and self._is_open:
+        if self.transaction and (self._is_open or self._lock):
             self._is_open = False
             try:
-                await self.transaction.rollback()
+                await (self.transaction.undo() if self._lock else self.transaction.rollback())
             except Exception as error:
                 log.warning("could not roll back the handler's transaction: %s", error)
 
@@ -186,10 +222,11 @@ class Attempt:
         is_success = result == "success" or (result == "by_status" and response.status < 400 and response.status not in (307, 308))
         if self.transaction and self._is_open and is_success and not self.claim._lost:
             return await self._commit(self.transaction, response, result)
-        await self._roll_back()
-        if not self._holder:
+        if not self._lock:
+            await self._roll_back()
+        if not self.claim.key:
             return None
-        is_used = self.transaction and self.transaction.used
+        is_used = self.transaction and self.transaction.was_used()
         if self.transaction and not is_used and result == "by_status" and response.status >= 500:
             log.warning("a handler failed without using the guard's transaction, so its idempotency key stays in doubt")
         return await self._record(response, result, "ended" if is_used or self.claim._lost else "none")
@@ -214,27 +251,29 @@ class Attempt:
 
     async def _commit(self, transaction: Transaction, response: Response, result: str) -> Response | None:
         self._is_open = False
-        close = (self._database.statements["close"], self._describe(response, result, "open")) if self._holder else None
+        close = self._build_call(response, result, "committing" if self._lock else "open") if self.claim.key else None
         try:
             commit = await transaction.commit(close)
         except Exception as error:
             # SQLAlchemy's errors quote the parameters, and so the response.
             log.error("could not commit the handler's transaction: %r", getattr(error, "orig", None) or error)
             commit = Commit.FAILED
-        if commit is Commit.CONFIRMED or not self._holder:
+        if commit is Commit.CONFIRMED or not close:
             return build_problem("failed") if commit is Commit.FAILED else None
         if commit is Commit.NEEDLESS:
             return await self._record(response, result, "none")
+        self._must_confirm = commit is Commit.REPORTED
         # Both calls return completed if the commit went through. Only a used transaction frees the key if it did not.
-        if transaction.used:
+        if transaction.was_used():
             return await self._record(response, result, "ended")
         return await self._record(_ERROR, "unknown", "none", ("completed",))
 
     async def _record(
         self, response: Response, result: str, transaction: str, accepted: Sequence[str] = ("completed", "released", "abandoned"),
     ) -> Response | None:
+        call = self._build_call(response, result, transaction)
         try:
-            row = await self._database.run(self._close_key(self._describe(response, result, transaction)))
+            row = await self._end_transaction(call) or await self._database.run(self._close_key(call[1]))
         except Exception:
             log.exception("could not record a response; its idempotency key may be in doubt")
             return build_problem("unconfirmed")
@@ -244,19 +283,31 @@ class Attempt:
             return build_response(row, self._accept_encoding)
         log.error(
             "the handler's transaction did not commit. A function given as transaction= must commit on exit, and above"
-            " READ COMMITTED a joined transaction must not have read anything before the claim"
+            " READ COMMITTED a joined transaction must not have read anything before a durable claim"
         )
         return build_problem("failed")
+
+    async def _end_transaction(self, store: Call) -> Row | None:
+        """Tries the application's connection first. Confirming is left to the guard's, which limits the wait for a standby."""
+        if self.transaction and self._lock and not self._must_confirm:
+            try:
+                return await self.transaction.end(store)
+            except Exception as error:
+                log.warning("could not record a response on the application's connection, so the guard uses its own: %r", error)
+        return None
 
     async def _close_key(self, args: Row) -> Row:
         if self._timer:
             self._timer.cancel()
         if self._extending:
             await self._extending
-        return await self._database.call("close", args, FINISH_TIMEOUT)
+        return await self._database.call("store" if self._lock else "close", args, FINISH_TIMEOUT)
 
-    def _describe(self, response: Response, result: str, transaction: str) -> Row:
+    def _build_call(self, response: Response, result: str, transaction: str) -> Call:
         options, names = self._options, self._options.stored_names
         headers = json.dumps({names[name]: value.replace("\0", "") for name, value in response.headers.items() if name in names})
-        stored = (response.status, headers, response.body if len(response.body) <= options.limit else None)
-        return (*self._holder, *self._identity, *stored, result, transaction, options.recovers, options.store_408, options.ttl)
+        stored = (int(response.status), headers, response.body if len(response.body) <= options.limit else None, result, transaction)
+        statements = self._database.statements
+        if self._lock:
+            return statements["store"], self._lock.build_store_args((*stored, options.store_408))
+        return statements["close"], (*self._holder, *self._identity, *stored, options.recovers, options.store_408, options.ttl)

@@ -4,14 +4,16 @@ import asyncio
 import inspect
 from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
 from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from functools import partial
 from time import monotonic
 from typing import Any
 
 from ._contract import CONTRACT, get_statements
-from ._drivers import Connection, choose_driver
+from ._drivers import Connect, choose_driver
 from ._errors import UnconfirmedError, is_key_locked, is_transient, log
 from ._pool import POOL_TIMEOUT, Pool
-from ._transaction import Row, T, fetch
+from ._transaction import Row, T, fetch, run_in_loop
 
 CLAIM_TIMEOUT = 2.0
 FINISH_TIMEOUT = 10.0
@@ -126,6 +128,13 @@ async def _commit(pool: Pool, statement: str, args: Sequence[object], may_send: 
     return row, connection.unconfirmed
 
 
+@dataclass(frozen=True)
+class Connector:
+    """A source of connections that reads the application's settings each time."""
+
+    connect: Connect
+
+
 class Database:
     """Connections that open on first use, in the event loop that serves requests."""
 
@@ -138,21 +147,23 @@ class Database:
         self._pools: dict[asyncio.AbstractEventLoop, Pool] = {}
         if hasattr(source, "render_as_string"):  # SQLAlchemy's URL
             source = source.render_as_string(hide_password=False)
-        if isinstance(source, str) and source:
-            server = choose_driver(source)
-            self.find_server: Callable[[], tuple[type[Connection], str]] = lambda: server
+        if isinstance(source, Connector):
+            self._connect = source.connect
+        elif isinstance(source, str) and source:
+            driver, url = choose_driver(source)
+            self._connect = partial(driver.connect, url)
         else:
             self.supplied = SuppliedPool(source)
 
     async def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """Runs work in the event loop that has the connections. For ASGI that is the caller's."""
-        return await work
+        """Runs work in the event loop that has the connections. For ASGI that is the server's."""
+        return await run_in_loop(work)
 
     def get_pool(self) -> Pool:
         loop = asyncio.get_running_loop()
         if loop not in self._pools:  # test clients start a loop for each request
             self._pools = {other: pool for other, pool in self._pools.items() if not other.is_closed()}
-            self._pools[loop] = Pool(*self.find_server(), self._size)
+            self._pools[loop] = Pool(self._connect, self._size)
         return self._pools[loop]
 
     async def close(self) -> None:

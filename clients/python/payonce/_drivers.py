@@ -2,14 +2,15 @@
 
 import re
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from importlib import import_module
 from importlib.util import find_spec
 from typing import Any
-from urllib.parse import unquote
+from urllib.parse import quote, unquote, urlencode
 
 from ._contract import CONTRACT, sql
 from ._transaction import Row, to_placeholders
+from ._wire import AsyncpgWire, PsycopgWire, Wire
 
 # SQLAlchemy passes these to the driver as arguments. In a URL, PostgreSQL would reject them as unknown settings.
 _CLIENT_OPTIONS = (
@@ -53,7 +54,13 @@ class Connection(ABC):
         """Reports whether the connection is open and outside a transaction."""
 
     @abstractmethod
+    def open_wire(self) -> Wire: ...
+
+    @abstractmethod
     def close(self) -> None: ...
+
+
+Connect = Callable[[], Awaitable[Connection]]
 
 
 def _build_probe(announced_pid: int) -> str:
@@ -89,6 +96,9 @@ class Psycopg(Connection):
     def is_idle(self) -> bool:
         return not self.raw.closed and not self.raw.pgconn.transaction_status
 
+    def open_wire(self) -> Wire:
+        return PsycopgWire(self.raw)
+
     def close(self) -> None:
         self.raw.pgconn.finish()
 
@@ -101,17 +111,23 @@ class Asyncpg(Connection):
     @classmethod
     async def connect(cls, url: str) -> Connection:
         asyncpg = import_module("asyncpg")
-        self = cls(await asyncpg.connect(url))
+        self = await cls.adopt(await asyncpg.connect(url))
+        if self._direct:
+            return self
+        self.close()  # the cache cannot be turned off on an open connection
+        return await cls.adopt(await asyncpg.connect(url, statement_cache_size=0))
+
+    @classmethod
+    async def adopt(cls, raw: Any) -> "Asyncpg":
+        self = cls(raw)
         try:
             self._direct = await self.raw.execute(_build_probe(self.raw.get_server_pid())) == "SELECT 1"
         except BaseException:
             self.close()
             raise
-        if not self._direct:  # the cache cannot be turned off on an open connection
-            self.close()
-            self.raw = await asyncpg.connect(url, statement_cache_size=0)
+        if not self._direct:
             # Since then, an unnamed statement sends its text with every execution, so any server connection can run it.
-            self._can_reparse = tuple(map(int, asyncpg.__version__.split(".")[:2])) >= (0, 30)
+            self._can_reparse = tuple(map(int, import_module("asyncpg").__version__.split(".")[:2])) >= (0, 30)
         self.raw.add_log_listener(lambda _, message: self._note_warning(message.server_source_function))
         return self
 
@@ -133,8 +149,34 @@ class Asyncpg(Connection):
     def is_idle(self) -> bool:
         return not self.raw.is_closed() and not self.raw.is_in_transaction()
 
+    def open_wire(self) -> Wire:
+        return _OwnAsyncpgWire(self)
+
     def close(self) -> None:
         self.raw.terminate()
+
+
+class _OwnAsyncpgWire(AsyncpgWire):
+    def __init__(self, connection: Asyncpg) -> None:
+        super().__init__(connection.raw)
+        self._connection = connection
+
+    async def _begin(self) -> None:
+        if self.is_idle():
+            await self._connection.begin("BEGIN")
+
+    async def _end(self, script: str) -> None:
+        await self._connection.end(script)
+
+    async def _fetch(self, statement: str, args: Row) -> Row:
+        return await self._connection.fetch(statement, args)
+
+
+async def connect_with(parameters: dict[str, Any]) -> Connection:
+    """Takes libpq's parameters. It prefers psycopg, which knows all of them."""
+    url = "postgresql://?" + urlencode({name: value for name, value in parameters.items() if value not in (None, "")}, quote_via=quote)
+    driver, url = (Psycopg, url) if find_spec("psycopg") else choose_driver(url)
+    return await driver.connect(url)
 
 
 def choose_driver(url: str) -> tuple[type[Connection], str]:

@@ -2,6 +2,8 @@
 
 import logging
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from ._contract import CONTRACT
@@ -22,17 +24,32 @@ def is_named(error: BaseException, *names: str) -> bool:
     return any(kind.__name__ in names for kind in type(error).__mro__)
 
 
+def _get_sqlstate(error: BaseException) -> str | None:
+    return getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
+
+
+@contextmanager
+def report_full_pool() -> Iterator[None]:
+    """Goes around taking a connection from the application's pool."""
+    try:
+        yield
+    except Exception as error:
+        if is_named(error, "TimeoutError", "PoolTimeout"):
+            raise BusyError("no connection for the handler's transaction became free in time") from error
+        raise
+
+
 def is_transient(error: BaseException) -> bool:
     if getattr(error, "connection_invalidated", False):  # SQLAlchemy
         return True
-    if state := getattr(error, "sqlstate", None):
+    if state := _get_sqlstate(error):
         return bool(re.match(CONTRACT["transient_sqlstates"], state))
     return is_named(error, "OSError", "TimeoutError", "OperationalError", "InterfaceError", "InternalClientError", "UnconfirmedError")
 
 
 def is_key_locked(error: Any) -> bool:
     """Tells a lock timeout on a row, whose context has a tuple ID, from one on the table."""
-    if getattr(error, "sqlstate", None) != "55P03":
+    if _get_sqlstate(error) != "55P03":
         return False
     return bool(re.search(r"\(\d+, ?\d+\)", getattr(error, "diag", error).context or ""))
 

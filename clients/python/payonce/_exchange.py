@@ -7,7 +7,6 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 from urllib.parse import quote
 
-import anyio
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
@@ -15,6 +14,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from . import _http
 from ._attempt import Attempt, Options, Transaction
 from ._http import BODY_ERRORS, RefusedError, check_key, check_scope, join_headers, parse_key_header
+from ._transaction import run_in_loop, shield
 
 
 class Exchange:
@@ -27,7 +27,7 @@ class Exchange:
         """The response must be stored before dependencies with yield close, because one of them has the transaction."""
         self._scope, self._receive, self._send, self._limit = scope, receive, send, limit
         self._body = bytearray()
-        self._has_body = self._disconnected = False
+        self._has_body = self._disconnected = self._has_given_up = False
         self._unread: deque[Message] = deque()
         self._held: list[Message] = []
 
@@ -55,12 +55,16 @@ class Exchange:
                 start = attempt.begin(scope, key, compared)
         except RefusedError as error:
             return _to_starlette(error.to_response())
-        with anyio.CancelScope(shield=True):
+        with shield():
             if refusal := await start:
                 return _to_starlette(refusal)
         request.scope["idempotency_claim"] = attempt.claim
         if key is not None or transaction:
             self.attempt = attempt
+            if self._has_given_up:  # the request was cancelled while a worker thread claimed its key
+                attempt.claim.release()
+                await self.give_up()
+                raise RuntimeError("the request was cancelled before its handler ran")
             # Extensions such as pathsend would bypass the stored body.
             extensions = request.scope.get("extensions") or {}
             request.scope["extensions"] = {name: value for name, value in extensions.items() if not name.startswith("http.response.")}
@@ -81,7 +85,7 @@ class Exchange:
     async def receive_body(self, limit: int) -> None:
         """Waits for the body, or for more than limit bytes of it. The app can still read it."""
         while not (self._has_body or self._disconnected) and len(self._body) <= limit:
-            self._unread.append(await self._record())
+            self._unread.append(await run_in_loop(self._record()))
 
     async def run(self, app: ASGIApp, can_respond_early: Callable[[], bool] = lambda: False) -> None:
         """Runs the app. The response normally leaves when it returns, after its sessions have committed."""
@@ -120,7 +124,7 @@ class Exchange:
     async def abort(self) -> None:
         if self.attempt:
             self._held = []
-            with anyio.CancelScope(shield=True):
+            with shield():
                 await self.attempt.abort()
 
     async def hold(self, message: Message, send: Send, respond_at_once: bool) -> None:
@@ -133,6 +137,7 @@ class Exchange:
 
     async def give_up(self) -> None:
         """Ends an attempt that made no complete response."""
+        self._has_given_up = True
         if self.attempt:
             self.attempt.leave_handler(raised=True)
             await self._finish(None)
@@ -159,7 +164,7 @@ class Exchange:
     async def _finish(self, response: _http.Response | None) -> _http.Response | None:
         attempt, self.attempt, self._held = self.attempt, None, []
         if attempt:
-            with anyio.CancelScope(shield=True):
+            with shield():
                 return await attempt.finish(response)
         return None
 
@@ -177,8 +182,12 @@ class Exchange:
 
 async def call_with_request(function: Any, request: Request) -> Any:
     """Resolves a constant, or a synchronous or asynchronous function of the request."""
-    value = function(request) if callable(function) else function
-    return await value if inspect.isawaitable(value) else value
+
+    async def call() -> Any:
+        value = function(request)
+        return await value if inspect.isawaitable(value) else value
+
+    return await run_in_loop(call()) if callable(function) else function
 
 
 async def _call_key_function(function: Any, request: Request) -> object:

@@ -6,10 +6,10 @@ import re
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
+from importlib import import_module
 from importlib.util import find_spec
 from typing import Any
 
-import anyio.from_thread
 from starlette.applications import Starlette
 from starlette.background import BackgroundTasks
 from starlette.concurrency import run_in_threadpool
@@ -20,15 +20,17 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from . import _http
 from ._attempt import Options, Transaction
+from ._blocking import drive
 from ._claim import Claim
-from ._database import Database
+from ._database import Connector, Database
 from ._decorators import Handler, check_handler, require_scope
 from ._error_watch import watch_errors
 from ._exchange import Exchange, call_with_request
 from ._http import SAFE_METHODS, Result
-from ._opened import ManagedTransaction, PooledTransaction
+from ._opened import ManagedTransaction, Manager, PooledTransaction
 from ._routes import list_routes, match_path_end, spare_threads
 from ._transaction import run_in_thread, to_seconds
+from ._wire import DRIVERS
 
 
 @dataclass(frozen=True)
@@ -52,11 +54,15 @@ def _is_joined(transaction: object) -> bool:
 class Guard:
     """Runs a route once per Idempotency-Key, after its dependencies.
 
-    database is a PostgreSQL URL, or an async psycopg or asyncpg pool reserved for the guard.
-    pool_size limits the connections for claims and, separately, those for transaction=True.
+    database is a PostgreSQL URL, a SQLAlchemy engine, or an async psycopg or asyncpg pool reserved for the guard.
+    pool_size limits the connections for durable claims and, separately, those for transaction=True.
     """
 
     def __init__(self, database: Any, *, schema: str = "guard", pool_size: int = 10) -> None:
+        if hasattr(database, "pool") and getattr(database, "driver", None) in DRIVERS:
+            from ._engine import connect_like
+
+            database = Connector(functools.partial(connect_like, database))
         self._database = Database(database, schema, pool_size)
         self._transactions = Database(database, schema, pool_size)
         self._limit = self._limit_without_header = 0
@@ -109,7 +115,7 @@ class Guard:
         return await exchange.run(admit)
 
     def route(
-        self, *, scope: Any, transaction: Any = False, recovers: bool = False,
+        self, *, scope: Any, transaction: Any = False, recovers: bool = False, durable_claim: bool = False,
         lease: float | timedelta = 60, ttl: float | timedelta = 86400, limit: int = 1 << 20, store: Sequence[str] = (),
         key: Any = None, optional: bool = False, classify: Callable[[_http.Response], Result | None] | None = None,
     ) -> Callable[[Handler], Handler]:
@@ -118,6 +124,7 @@ class Guard:
         scope identifies the caller: Depends(...), a function of the request, or a constant.
         transaction commits the handler's writes together with the response. Depends(get_db) or payonce.join(...) joins the
         application's SQLAlchemy session. True, or a function whose context manager commits on exit, opens claim.tx.
+        durable_claim commits the claim before that transaction, as recovers does. Otherwise the claim is a lock inside it.
         key replaces the Idempotency-Key header: Depends(...) or a function of the request that returns the key or None.
         optional lets a request without a key run unguarded.
         classify tells what a response means where its status does not.
@@ -125,10 +132,17 @@ class Guard:
         require_scope(scope)
         if not (isinstance(transaction, bool) or callable(transaction) or _is_joined(transaction)):
             raise TypeError("transaction must be Depends(get_db), payonce.join(...), True, or a function such as Session.begin")
-        options = Options(self._database, bool(recovers), to_seconds(lease), to_seconds(ttl), limit, tuple(store), key, optional, classify)
+        options = Options(
+            self._database, bool(recovers), to_seconds(lease), to_seconds(ttl), limit, tuple(store), key, optional, classify,
+            durable_claim=bool(durable_claim),
+        )
         self._limit = max(self._limit, limit)
         if key or _is_joined(transaction):
             self._limit_without_header = max(self._limit_without_header, limit)
+        if _is_joined(transaction):
+            import_module("._sqlalchemy", __package__)  # it adds listeners, which is not safe while other threads use sessions
+        elif callable(transaction):
+            transaction = Manager(transaction)
         return lambda handler: self._wrap(handler, scope, transaction, options)
 
     async def _choose_transaction(self, transaction: Any, request: Request, context: dict[str, Any]) -> Transaction | None:
@@ -140,8 +154,8 @@ class Guard:
             return SessionTransaction(await call_with_request(transaction.get_session, request), is_dependency=False)
         database = self._transactions
         if transaction is True:
-            return ManagedTransaction(database, database.supplied.begin) if database.supplied else PooledTransaction(database)
-        return ManagedTransaction(database, transaction) if transaction else None
+            return ManagedTransaction(Manager(database.supplied.begin)) if database.supplied else PooledTransaction(database)
+        return ManagedTransaction(transaction) if transaction else None
 
     def _wrap(self, handler: Handler, scope: Any, transaction: Any, options: Options) -> Handler:
         check_handler(handler)
@@ -184,7 +198,7 @@ class Guard:
             return result
 
         def guarded_in_thread(*args: Any, **kwargs: Any) -> Any:
-            return anyio.from_thread.run(functools.partial(guarded, *args, **kwargs))
+            return drive(guarded(*args, **kwargs))  # the claim and the handler share this thread
 
         endpoint: Handler = guarded
         if is_joined and not is_async:

@@ -7,7 +7,7 @@ after a restart, and report a full pool and a dead server with the same error.
 import asyncio
 from time import monotonic
 
-from ._drivers import Connection
+from ._drivers import Connect, Connection
 from ._errors import BusyError
 
 POOL_TIMEOUT = 10.0
@@ -17,8 +17,8 @@ MAX_IDLE = 300.0  # firewalls drop idle connections silently
 class Pool:
     """A pool for one event loop. It hands out the connection that was used last, whose caches are warm."""
 
-    def __init__(self, driver: type[Connection], url: str, size: int) -> None:
-        self._driver, self._url, self._size = driver, url, size
+    def __init__(self, connect: Connect, size: int) -> None:
+        self._connect, self._size = connect, size
         self._slots = asyncio.Semaphore(size)
         self._idle: list[Connection] = []
         self._returned_at = float("-inf")
@@ -49,7 +49,7 @@ class Pool:
         try:
             while self._idle and self._idle[0].idle_since < monotonic() - MAX_IDLE:
                 self._idle.pop(0).close()
-            connection = self._idle.pop() if self._idle else await self._driver.connect(self._url)
+            connection = self._idle.pop() if self._idle else await self._connect()
         except BaseException:
             self._slots.release()
             raise

@@ -1,14 +1,16 @@
 """Statements in the application's transaction, whichever library opened it."""
 
+import asyncio
 import inspect
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Sequence
-from contextlib import asynccontextmanager
+from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
 from datetime import timedelta
 from functools import lru_cache
 from typing import Any, TypeVar
 
 import anyio
+import anyio.from_thread
 import anyio.to_thread
 
 from ._contract import get_statements
@@ -125,7 +127,31 @@ def _to_row(row: Any) -> Row:
     return tuple(row.values() if isinstance(row, dict) else row or ())
 
 
+def _is_in_loop() -> bool:
+    """It is false while drive runs a coroutine in a worker thread."""
+    return asyncio._get_running_loop() is not None
+
+
+def shield() -> AbstractContextManager[object]:
+    return anyio.CancelScope(shield=True) if _is_in_loop() else nullcontext()
+
+
+async def run_in_loop(work: Awaitable[T]) -> T:
+    """Awaits work. In a worker thread, it blocks while the event loop does that."""
+    if _is_in_loop():
+        return await work
+
+    async def run() -> T:
+        with shield():
+            result = await work
+        return result
+
+    return anyio.from_thread.run(run)
+
+
 async def run_in_thread(function: Callable[..., T], *args: object) -> T:
+    if not _is_in_loop():
+        return function(*args)
     # Not the shared limiter: threads that wait for a connection must not block the one that returns it.
     return await anyio.to_thread.run_sync(function, *args, limiter=anyio.CapacityLimiter(1))
 

@@ -1,14 +1,14 @@
 """The guard for Django and Django REST framework."""
 
+import asyncio
 import functools
 import inspect
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
-from importlib.util import find_spec
 from typing import Any, TypeVar, cast
-from urllib.parse import quote, urlencode
+from urllib.parse import quote
 
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured, RequestDataTooBig
@@ -20,8 +20,9 @@ from ._atomic import AtomicTransaction
 from ._attempt import Attempt, Options
 from ._blocking import BlockingDatabase, drive
 from ._claim import Claim
+from ._database import Connector
 from ._decorators import Handler, check_handler, require_scope
-from ._drivers import Connection, Psycopg, choose_driver
+from ._drivers import Connection, connect_with
 from ._http import (
     BODY_ERRORS,
     SAFE_METHODS,
@@ -41,8 +42,8 @@ __all__ = ["Guard", "Middleware", "get_claim"]
 
 View = TypeVar("View", bound=Handler)
 _MISSING_MIDDLEWARE = 'add "payonce.django.Middleware" at the end of MIDDLEWARE'
-# The entries of OPTIONS that configure Django or its driver, and are not connection parameters.
-_DJANGO_OPTIONS = ("assume_role", "cursor_factory", "isolation_level", "pool", "prepare_threshold", "server_side_binding")
+# What Django passes to its driver besides libpq's connection parameters.
+_DRIVER_OPTIONS = ("client_encoding", "context", "cursor_factory", "prepare_threshold")
 _body_limits = {"with header": 0, "without header": 0}  # the largest of all routes
 
 
@@ -50,8 +51,8 @@ _body_limits = {"with header": 0, "without header": 0}  # the largest of all rou
 class _Exchange:
     """What the middleware and the guarded view share about one request."""
 
-    outer_blocks: set[str]
-    """The databases that were in an atomic block before the middleware."""
+    outer_blocks: dict[str, int]
+    """The databases that were in an atomic block before the middleware, with the number of their savepoints."""
     claim: Claim | None = None
     attempt: Attempt | None = None
     guard: "Guard | None" = None
@@ -75,7 +76,7 @@ class Middleware:
     def __call__(self, request: HttpRequest) -> HttpResponseBase:
         if request.method in SAFE_METHODS:
             return self._get_response(request)
-        exchange = _Exchange({db.alias for db in connections.all(initialized_only=True) if db.in_atomic_block})
+        exchange = _Exchange({db.alias: len(db.savepoint_ids) for db in connections.all(initialized_only=True) if db.in_atomic_block})
         vars(request)["_payonce"] = exchange
         limit = _body_limits["with header" if "HTTP_IDEMPOTENCY_KEY" in request.META else "without header"]
         if limit and _read_length(request) <= limit:
@@ -107,22 +108,20 @@ class Middleware:
 class Guard:
     """Runs a view once per Idempotency-Key.
 
-    using names the entry of DATABASES that has the guard's schema. The guard opens up to pool_size connections of its own
-    to it, or to url if that is given.
+    using names the entry of DATABASES that has the guard's schema. For durable claims, the guard opens up to pool_size
+    connections of its own to it, or to url if that is given.
     """
 
     def __init__(self, url: str | None = None, *, using: str = DEFAULT_DB_ALIAS, schema: str = "guard", pool_size: int = 10) -> None:
         self._using = using
-        self._database = BlockingDatabase(url or "postgresql://", schema, pool_size)
-        if not url:  # the test runner changes the database's name after the views are imported
-            self._database.find_server = lambda: _find_server(connections.settings[using])
+        self._database = BlockingDatabase(url or Connector(lambda: _connect(using)), schema, pool_size)
 
     def close(self) -> None:
         """Closes the guard's own connections. They open again when needed."""
         drive(self._database.run(self._database.close()))
 
     def route(
-        self, *, scope: Any, transaction: bool = False, recovers: bool = False,
+        self, *, scope: Any, transaction: bool = False, recovers: bool = False, durable_claim: bool = False,
         lease: float | timedelta = 60, ttl: float | timedelta = 86400, limit: int = 1 << 20, store: Sequence[str] = (),
         key: Callable[[Any], object] | None = None, optional: bool = False, classify: Callable[[Response], Result | None] | None = None,
     ) -> Callable[[View], View]:
@@ -130,6 +129,7 @@ class Guard:
 
         scope identifies the caller: a function of the request, or a constant.
         transaction commits the view's writes together with the response.
+        durable_claim commits the claim before that transaction, as recovers does. Otherwise the claim is a lock inside it.
         key replaces the Idempotency-Key header: a function of the request that returns the key or None.
         optional lets a request without a key run unguarded.
         classify tells what a response means where its status does not.
@@ -137,7 +137,10 @@ class Guard:
         require_scope(scope)
         if not isinstance(transaction, bool):
             raise TypeError("transaction must be True or False")
-        options = Options(self._database, bool(recovers), to_seconds(lease), to_seconds(ttl), limit, tuple(store), key, optional, classify)
+        options = Options(
+            self._database, bool(recovers), to_seconds(lease), to_seconds(ttl), limit, tuple(store), key, optional, classify,
+            durable_claim=bool(durable_claim),
+        )
         for kind in _body_limits if key else ["with header"]:
             _body_limits[kind] = max(_body_limits[kind], limit)
 
@@ -159,7 +162,7 @@ class Guard:
                 raise ImproperlyConfigured(_MISSING_MIDDLEWARE)
             if exchange.claim:
                 raise RuntimeError("this request is guarded twice")
-            transaction = AtomicTransaction(self._using, self._using in exchange.outer_blocks) if is_transactional else None
+            transaction = AtomicTransaction(self._using, exchange.outer_blocks.get(self._using)) if is_transactional else None
             attempt, exchange.guard = Attempt(options, transaction), self
             if refusal := _begin(attempt, options, request, scope):
                 return _to_django(refusal)
@@ -262,13 +265,13 @@ def _to_django(response: Response) -> HttpResponse:
     return converted
 
 
-def _find_server(database: dict[str, Any]) -> tuple[type[Connection], str]:
-    options = database.get("OPTIONS", {})
-    parameters = {name: value for name, value in options.items() if name not in _DJANGO_OPTIONS}
-    for name, setting in {"dbname": "NAME", "user": "USER", "password": "PASSWORD", "host": "HOST", "port": "PORT"}.items():
-        if database.get(setting):
-            parameters[name] = database[setting]
-    if role := options.get("assume_role"):
+async def _connect(using: str) -> Connection:
+    """Asks the backend each time: it may fetch a new password, and the test runner changes the database's name."""
+    database = connections.create_connection(using)
+    if database.vendor != "postgresql":
+        raise ImproperlyConfigured(f"the guard needs PostgreSQL, but the database {using!r} is {database.vendor}")
+    given = await asyncio.to_thread(database.get_connection_params)
+    parameters = {name: value for name, value in given.items() if name not in _DRIVER_OPTIONS}
+    if role := database.settings_dict["OPTIONS"].get("assume_role"):
         parameters["options"] = f"{parameters.get('options', '')} -c role={role}"
-    url = "postgresql://?" + urlencode(parameters, quote_via=quote)
-    return (Psycopg, url) if find_spec("psycopg") else choose_driver(url)  # only psycopg knows all of libpq's options
+    return await connect_with(parameters)

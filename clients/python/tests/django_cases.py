@@ -5,6 +5,7 @@ import unittest
 import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
+from unittest.mock import patch
 
 import django
 from django.conf import settings
@@ -12,16 +13,17 @@ from django.contrib.auth.decorators import login_required, permission_required
 from django.core.exceptions import ImproperlyConfigured
 from django.db import connection, transaction
 from django.http import HttpRequest, HttpResponse, StreamingHttpResponse
-from django.test import Client, override_settings
+from django.test import Client, TestCase, TransactionTestCase, override_settings
 from django.urls import clear_url_caches, path
 from payonce.django import Guard, get_claim
 from psycopg.conninfo import conninfo_to_dict
-from support import RETRYABLE, URL, admin, count_writes, summarize
+from support import RETRYABLE, URL, admin, count_connections, count_keys, count_writes, create_role, is_free, summarize
 
 options = conninfo_to_dict(URL) | {"application_name": "django_cases"}
 settings.configure(
     DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}},
-    INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes"], ALLOWED_HOSTS=["testserver"], SECRET_KEY="only for tests",
+    INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes"], ALLOWED_HOSTS=["testserver", "shop.test"],
+    SECRET_KEY="only for tests",
     MIDDLEWARE=["django.middleware.csrf.CsrfViewMiddleware", "payonce.django.Middleware"], ROOT_URLCONF=__name__,
 )
 django.setup()
@@ -34,8 +36,8 @@ guard = Guard()
 urlpatterns: list[Any] = []
 
 
-class ViewTest(unittest.TestCase):
-    atomic_requests = False
+class ViewCase(unittest.TestCase):
+    atomic_requests = durable_claim = False
 
     def setUp(self) -> None:
         self.key = str(uuid.uuid4())
@@ -45,7 +47,7 @@ class ViewTest(unittest.TestCase):
         """Serves a view that writes a row and then does work."""
 
         @outer
-        @guard.route(**{"scope": "shop", "transaction": True, **options})
+        @guard.route(**{"scope": "shop", "transaction": True, "durable_claim": self.durable_claim, **options})
         def view(request: HttpRequest) -> Any:
             self.write()
             return work(request)
@@ -68,6 +70,38 @@ class ViewTest(unittest.TestCase):
         self.assertEqual([self.post() for _ in summaries], list(summaries))
         self.assertEqual(count_writes(self.key), writes)
         self.assertFalse(connection.in_atomic_block or connection.execute_wrappers)
+
+
+class ViewTest(ViewCase):
+    def test_claim_is_committed_only_if_durable(self) -> None:
+        self.serve(lambda request: HttpResponse(f"{count_keys(self.key)} {is_free(self.key)}"))
+        self.expect("200", writes=1)
+        self.assertEqual(self.body, b"%d False" % self.durable_claim)
+
+    def test_decline_discards_hooks_and_earlier_writes(self) -> None:
+        def write_first(view: Any) -> Any:
+            return transaction.atomic(lambda request: self.write() or view(request))
+
+        seen = []
+        self.serve(lambda request: transaction.on_commit(lambda: seen.append(1)) or HttpResponse(status=402), outer=write_first)
+        self.expect("402", writes=0)
+        self.assertEqual(seen, [])
+
+    def test_error_handler_can_write_after_an_sql_error(self) -> None:
+        def handle(request: HttpRequest) -> HttpResponse:
+            self.write()
+            return HttpResponse(str(is_free(self.key)), status=402)
+
+        self.serve(lambda request: connection.cursor().execute("SELECT 1 / 0"))
+        with patch.dict(globals(), handler500=handle):
+            self.expect("402", "402 replay", writes=1)
+        self.assertEqual(self.body, b"False")
+
+    def test_view_chooses_its_isolation_level(self) -> None:
+        self.write = lambda: connection.cursor().execute("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
+        self.serve(lambda request: HttpResponse(connection.cursor().execute("SHOW transaction_isolation").fetchone()))
+        self.expect("200", "200 replay", writes=0)
+        self.assertEqual(self.body, b"serializable")
 
     def test_on_commit_runs_once_after_the_commit(self) -> None:
         seen = []
@@ -132,7 +166,7 @@ class ViewTest(unittest.TestCase):
         self.serve(lambda request: Response({"id": object()}), outer=api_view(["POST"]))
         self.expect("500", "500", writes=0)
 
-    def test_inside_a_test_case_transaction(self) -> None:
+    def test_inside_an_outer_transaction(self) -> None:
         self.serve(lambda request: HttpResponse(status=int(request.POST["status"])))
         with transaction.atomic():
             self.assertEqual([self.post("declined-" + self.key, status=402), self.post(status=201)], ["402", "201"])
@@ -141,6 +175,51 @@ class ViewTest(unittest.TestCase):
 
 class AtomicRequestsTest(ViewTest):
     atomic_requests = True
+
+
+class DurableTest(ViewTest):
+    durable_claim = True
+
+
+class DurableAtomicRequestsTest(ViewTest):
+    atomic_requests = durable_claim = True
+
+
+class UsersTestCase(ViewCase):
+    """Runs an application's own test twice with the same keys."""
+
+    def place_orders(self) -> None:
+        self.serve(lambda request: HttpResponse(status=int(request.POST["status"])))
+        self.assertEqual([self.post("declined-" + self.key, status=402) for _ in range(2)], ["402", "402 replay"])
+        self.assertEqual([self.post(status=201) for _ in range(2)], ["201", "201 replay"])
+        self.assertEqual(connection.cursor().execute("DELETE FROM writes WHERE key = %s", [self.key]).rowcount, 1)
+
+    def run_twice(self, base: type[unittest.TestCase], **members: Any) -> None:
+        case = type("OrderTest", (base,), {"runTest": lambda _: self.place_orders(), **members})
+        result = unittest.TestSuite([case(), case()]).run(unittest.TestResult())
+        self.assertEqual((result.testsRun, result.errors + result.failures), (2, []))
+
+    def test_keys_roll_back_with_a_test_case(self) -> None:
+        for atomic_requests in (False, True):
+            connection.settings_dict["ATOMIC_REQUESTS"] = atomic_requests
+            self.run_twice(TestCase)
+            self.assertEqual(count_keys(self.key) + count_keys("declined-" + self.key), 0)
+
+    def test_transaction_test_case_deletes_its_keys(self) -> None:
+        delete = "DELETE FROM guard.idempotency_keys"
+        self.run_twice(TransactionTestCase, available_apps=[], setUp=lambda _: connection.cursor().execute(delete))
+
+
+class CredentialsTest(ViewCase):
+    def test_each_new_connection_reads_the_settings(self) -> None:
+        self.write = lambda: None
+        self.serve(lambda request: HttpResponse(), transaction=False)
+        self.addCleanup(guard.close)
+        for _ in range(2):
+            with create_role() as role, patch.dict(connection.settings_dict, USER=role, PASSWORD=role):
+                with patch("payonce._attempt.CLAIM_TIMEOUT", 120):  # the guard keeps its pool for this server name
+                    response = Client(SERVER_NAME="shop.test").post("/", HTTP_IDEMPOTENCY_KEY=role)
+                self.assertEqual((response.status_code, count_connections(role)), (200, 1))
 
 
 class StartupTest(unittest.TestCase):

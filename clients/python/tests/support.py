@@ -5,6 +5,8 @@ import logging
 import os
 import unittest
 import uuid
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import payonce
@@ -25,6 +27,42 @@ def with_driver(driver: str) -> str:
 
 def count_writes(key: str) -> int:
     return admin.execute("SELECT count(*) FROM writes WHERE key = %s", [key]).fetchone()[0]
+
+
+def count_keys(key: str) -> int:
+    return admin.execute("SELECT count(*) FROM guard.idempotency_keys WHERE key = %s", [key]).fetchone()[0]
+
+
+def is_free(key: str) -> bool:
+    """Reports whether another request with this key would run now."""
+    return admin.execute("SELECT outcome FROM guard.enter_request('shop', %s, 'POST /', sha256('{}'))", [key]).fetchone()[0] == "claimed"
+
+
+def take_over(key: str) -> None:
+    """Leaves the row of another attempt, as a retry does after the lease."""
+    admin.execute(
+        """INSERT INTO guard.idempotency_keys AS k
+               (scope, key, request_path, request_hash, fence, created_at, locked_at, lease_until, expires_at)
+           VALUES ('shop', %s, 'POST /', sha256('{}'), 1, now(), now(), now() + '1 hour', now() + '1 day')
+           ON CONFLICT (scope, key) DO UPDATE SET fence = k.fence + 1""",
+        [key],
+    )
+
+
+@contextmanager
+def create_role() -> Iterator[str]:
+    """Yields a login that stops working afterwards, like rotated credentials. Test servers may not check passwords."""
+    role = "rotated_" + uuid.uuid4().hex
+    admin.execute(f"CREATE ROLE {role} LOGIN PASSWORD '{role}' IN ROLE payonce_app")
+    try:
+        yield role
+    finally:
+        admin.execute("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = %s", [role])
+        admin.execute(f"DROP ROLE {role}")
+
+
+def count_connections(role: str) -> int:
+    return admin.execute("SELECT count(*) FROM pg_stat_activity WHERE usename = %s", [role]).fetchone()[0]
 
 
 def summarize(status: int, is_replay: bool, body: bytes) -> str:

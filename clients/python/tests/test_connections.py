@@ -1,15 +1,17 @@
 """The guard's own pools and transactions, with each driver."""
 
 import asyncio
-from contextlib import suppress
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
 from typing import Any
 from unittest.mock import patch
 
 import asyncpg
 import payonce
 import psycopg
-from psycopg_pool import AsyncConnectionPool
-from support import URL, AppTest, admin, count_writes, with_driver
+from fastapi import Response
+from psycopg_pool import AsyncConnectionPool, ConnectionPool
+from support import URL, AppTest, admin, count_keys, count_writes, is_free, with_driver
 
 
 class PsycopgTest(AppTest):
@@ -106,6 +108,16 @@ class PsycopgTest(AppTest):
         self.assertEqual(await first, "201")
         await self.expect("201")
 
+    async def test_any_text_is_stored(self) -> None:
+        text = "';\\ %s $1 --"
+
+        @self.route(scope="商店" + text, transaction=True)
+        async def charge() -> Response:
+            return Response(bytes(range(256)), headers={"ETag": text})
+
+        await self.expect("200", "200 replay", key=self.key + text)
+        self.assertEqual((self.body, count_keys(self.key + text)), (bytes(range(256)), 1))
+
     async def test_sqlalchemy_url_parameters(self) -> None:
         for parameters in ("ssl=prefer", "ssl=false", "prepared_statement_cache_size=0&timeout=60&connect_timeout=60"):
             self.start(with_driver(self.driver) + ("&" if "?" in URL else "?") + parameters)
@@ -144,3 +156,49 @@ class ApplicationPoolTest(AppTest):
 
     async def test_stale_connections_are_replaced(self) -> None:
         await PsycopgTest.test_stale_connections_are_replaced(self, (await self.open_pool()).connection)
+
+    async def test_libpq_without_pipelines(self) -> None:
+        with patch("payonce._wire._load_psycopg", lambda: (psycopg, False)):
+            await PsycopgTest.test_any_text_is_stored(self)
+
+    async def test_rollback_keeps_duplicates_out(self) -> None:
+        pool = ConnectionPool(URL, open=True, min_size=1)
+        self.addCleanup(pool.close)
+
+        @self.route(transaction=pool.connection)
+        def charge(claim: payonce.Claim) -> Response:
+            claim.tx.execute(self.build_insert())
+            claim.tx.rollback()
+            self.assertFalse(is_free(self.key))
+            return Response(status_code=402)
+
+        await self.expect("402", "402 replay", writes=0)
+
+    async def test_functions_of_the_application(self) -> None:
+        pool, asyncpg_pool = await self.open_pool(), await asyncpg.create_pool(URL, min_size=1, max_size=1)
+        self.addAsyncCleanup(asyncpg_pool.close)
+
+        @asynccontextmanager
+        async def connect_without_pool() -> AsyncIterator[Any]:
+            async with await psycopg.AsyncConnection.connect(URL) as connection:
+                yield connection
+
+        @asynccontextmanager
+        async def begin() -> AsyncIterator[Any]:
+            with suppress(ZeroDivisionError):
+                async with connect() as connection, connection.transaction():
+                    yield connection
+                    if status == "202":
+                        raise ZeroDivisionError  # a hidden rollback
+
+        async def charge(claim: payonce.Claim) -> Response:
+            self.assertEqual(count_keys(self.key), int(connect is connect_without_pool))
+            await claim.tx.execute(self.build_insert())
+            return Response(status_code=int(status))
+
+        cases = {"201": ["201", "201 replay"], "402": ["402", "402 replay"], "202": ["500 internal_error"] * 2}
+        for connect in (pool.connection, asyncpg_pool.acquire, connect_without_pool):  # noqa: B007
+            for status, summaries in cases.items():
+                self.start()
+                self.route(transaction=begin)(charge)
+                await self.expect(*summaries, writes=int(status == "201"))

@@ -15,7 +15,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session, create_as
 from sqlalchemy.orm import Session, declarative_base, scoped_session, sessionmaker
 from starlette.applications import Starlette
 from starlette.routing import Route
-from support import AppTest, admin, with_driver
+from support import AppTest, admin, take_over, with_driver
 
 
 class Write(declarative_base()):
@@ -29,6 +29,11 @@ class Receipt(BaseModel):
 
 
 class SessionTest(AppTest):
+    durable_claim = False
+
+    def route(self, **options: Any) -> Any:
+        return super().route(durable_claim=self.durable_claim, **options)
+
     async def asyncSetUp(self) -> None:
         await super().asyncSetUp()
         self.engine, self.async_engine = create_engine(with_driver("psycopg2")), create_async_engine(with_driver("asyncpg"))
@@ -82,7 +87,8 @@ class SessionTest(AppTest):
                 return handle(session)
 
             handler = handle_async if inspect.isasyncgenfunction(dependency.dependency) else handle_sync
-            self.app.post("/", status_code=201, **route)(self.guard.route(scope="shop", transaction=dependency)(handler))
+            guarded = self.guard.route(scope="shop", transaction=dependency, durable_claim=self.durable_claim)(handler)
+            self.app.post("/", status_code=201, **route)(guarded)
             with self.subTest(dependency.dependency.__name__, scope=getattr(dependency, "scope", None)):
                 await self.expect(*summaries, writes=writes)
                 self.assertEqual(self.engine.pool.checkedout() + self.async_engine.pool.checkedout(), 0)
@@ -119,7 +125,7 @@ class SessionTest(AppTest):
 
     async def test_commit_is_fenced(self) -> None:
         def commit_after_takeover(session: Session) -> None:
-            admin.execute("UPDATE guard.idempotency_keys SET fence = fence + 1 WHERE key = %s", [self.key])
+            take_over(self.key)
             with self.assertRaises(payonce.LeaseLostError):
                 session.commit()
             raise HTTPException(504)
@@ -180,8 +186,8 @@ class SessionTest(AppTest):
 
         await self.expect("201", writes=1)
 
-    async def test_unsuitable_sessions_store_no_success(self) -> None:
-        for level in ("AUTOCOMMIT", "REPEATABLE READ"):  # the snapshot is older than the claim
+    async def test_isolation_level_of_the_engine(self) -> None:
+        for level in ("AUTOCOMMIT", "REPEATABLE READ"):
             self.start()
             self.async_sessions.configure(bind=self.async_engine.execution_options(isolation_level=level))
 
@@ -189,7 +195,10 @@ class SessionTest(AppTest):
             async def charge(claim: payonce.Claim) -> None:
                 claim.tx.add(Write(key=self.key))
 
-            await self.expect("500 internal_error", writes=0)
+            if level == "AUTOCOMMIT" or self.durable_claim:  # the login's snapshot is older than a durable claim
+                await self.expect("500 internal_error", writes=0)
+            else:
+                await self.expect("201", "201 replay", writes=1)
 
     async def test_starlette_with_a_session_from_middleware(self) -> None:
         @self.guard.route(scope="shop", transaction=payonce.join(lambda request: request.state.db))
@@ -213,3 +222,7 @@ class SessionTest(AppTest):
         await async_scoped.remove()
         self.assertFalse(payonce.once_sync(scoped, "queue", self.key))
         scoped.remove()
+
+
+class DurableSessionTest(SessionTest):
+    durable_claim = True

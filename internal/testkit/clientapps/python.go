@@ -36,7 +36,8 @@ func buildPython(ctx context.Context, root, _, runtime string) ([]string, error)
 	case "drf":
 		folder = "frameworks/django"
 	case "django":
-		server = []string{"-c", "import main, os, waitress; waitress.serve(main.app, host='127.0.0.1', port=os.environ['PORT'], threads=16)"}
+		server = []string{"-c", "import main, os, waitress; waitress.serve(main.app, host='127.0.0.1', " +
+			"port=os.environ['PORT'], threads=os.environ.get('POOL_SIZE', 16))"}
 	}
 	path := []string{root + "/clients/conformance/" + folder, root + "/clients/python", root + "/examples/middleware/fastapi"}
 	if older != "" {

@@ -1,6 +1,7 @@
 """FastAPI with an asynchronous SQLAlchemy session. The session's dependency commits after its yield."""
 
 import os
+import uuid
 from collections.abc import AsyncIterator
 from datetime import datetime, timezone
 from typing import Annotated
@@ -16,11 +17,14 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
 url = make_url(os.environ["DATABASE_URL"].replace("sslmode=", "ssl=")).set(drivername="postgresql+asyncpg")
-# The pool has its default size. The long timeout is for overloaded test machines.
-SessionLocal = async_sessionmaker(create_async_engine(url, pool_timeout=600), expire_on_commit=False)
+# The long timeout is for overloaded test machines.
+pool = {"pool_size": int(os.environ.get("POOL_SIZE", 15)), "max_overflow": 0, "pool_timeout": 600}
+uncached = {"statement_cache_size": 0, "prepared_statement_cache_size": 0, "prepared_statement_name_func": lambda: uuid.uuid4().hex}
+engine = create_async_engine(url, connect_args=uncached if os.environ.get("PGBOUNCER") else {}, **pool)
+SessionLocal = async_sessionmaker(engine, expire_on_commit=False)
 provider = httpx.AsyncClient(base_url="http://" + os.environ["PROVIDER"], timeout=None)
 app, router = FastAPI(), APIRouter()
-guard = payonce.Guard(url)
+guard = payonce.Guard(engine)
 guard.attach(app)
 
 
@@ -123,6 +127,13 @@ async def create_purchase(order: Order, user: CurrentUser, db: Db, claim: payonc
 @guard.route(scope=Depends(get_user_id), transaction=Depends(get_db), lease=1)
 async def create_purchase_quickly(order: Order, user: CurrentUser, db: Db, claim: payonce.Claim) -> dict[str, int]:
     return {"id": await buy(order, user, db, claim)}
+
+
+@router.post("/purchases/unguarded", status_code=201)
+async def create_unguarded_purchase(order: Order, user: CurrentUser, db: Db) -> dict[str, int]:
+    purchase_id = await buy(order, user, db, payonce.Claim(recovered=False))
+    await db.commit()  # before the response
+    return {"id": purchase_id}
 
 
 async def get_request_no(order: Order) -> str | None:

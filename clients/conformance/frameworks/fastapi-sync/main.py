@@ -1,4 +1,4 @@
-"""FastAPI with a synchronous SQLAlchemy session. Handlers commit, and the session's dependency only closes.
+"""FastAPI with a synchronous SQLAlchemy session. The session's dependency only closes, and /enveloped commits by itself.
 
 It also runs on FastAPI 0.92 with SQLAlchemy 1.4.
 """
@@ -18,12 +18,15 @@ from sqlalchemy import BigInteger, Boolean, Column, String, create_engine
 from sqlalchemy.orm import Session, declarative_base, sessionmaker
 
 url = os.environ["DATABASE_URL"]
-# The pool has its default size. The long timeout is for overloaded test machines.
-SessionLocal = sessionmaker(create_engine("postgresql:" + url.split(":", 1)[1], pool_timeout=600), autoflush=False)
+# The long timeout is for overloaded test machines.
+pool = {"pool_size": int(os.environ.get("POOL_SIZE", 15)), "max_overflow": 0, "pool_timeout": 600}
+unprepared = {"prepare_threshold": None} if os.environ.get("PGBOUNCER") else {}
+engine = create_engine("postgresql:" + url.split(":", 1)[1], connect_args=unprepared, **pool)
+SessionLocal = sessionmaker(engine, autoflush=False)
 Base = declarative_base()
 oauth2_scheme = OAuth2PasswordBearer(tokenUrl="token")
 app = FastAPI()
-guard = payonce.Guard(url)
+guard = payonce.Guard(engine)
 guard.attach(app)
 
 
@@ -116,8 +119,8 @@ def buy(order: Order, claim: payonce.Claim, user: User = Depends(get_active_user
     if order.then == "release":
         claim.release()
         return Response(status_code=503)
-    db.commit()
     if order.then == "commit_throw":
+        db.commit()
         raise RuntimeError("unexpected")
     return purchase
 
@@ -125,6 +128,13 @@ def buy(order: Order, claim: payonce.Claim, user: User = Depends(get_active_user
 for path, lease in (("/purchases", 60), ("/purchases/short-lease", 1)):
     guarded = guard.route(scope=Depends(get_user_id), transaction=Depends(get_db), lease=lease)(buy)
     app.post(path, status_code=201, response_model=Receipt)(guarded)
+
+
+@app.post("/purchases/unguarded", status_code=201)
+def buy_unguarded(order: Order, user: User = Depends(get_active_user), db: Session = Depends(get_db)) -> Receipt:
+    receipt = Receipt(id=buy(order, payonce.Claim(recovered=False), user, db).id)
+    db.commit()
+    return receipt
 
 
 async def read_request_no(request: Request) -> str | None:
@@ -138,7 +148,9 @@ def classify(response: payonce.Response) -> payonce.Result:
 @app.post("/enveloped")
 @guard.route(scope=Depends(get_user_id), transaction=Depends(get_db), key=read_request_no, optional=True, classify=classify)
 def buy_enveloped(order: Order, claim: payonce.Claim, user: User = Depends(get_active_user), db: Session = Depends(get_db)) -> Any:
-    return {"code": 0, "id": buy(order, claim, user, db).id}
+    purchase = buy(order, claim, user, db)
+    db.commit()
+    return {"code": 0, "id": purchase.id}
 
 
 @app.post("/held", status_code=201)

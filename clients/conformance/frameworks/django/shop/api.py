@@ -22,6 +22,10 @@ class PurchaseViewSet(ViewSet):
     def create_quickly(self, request: Request) -> Response:
         return Response({"id": buy(request, request.data)}, 201)
 
+    @action(detail=False, methods=["post"], url_path="unguarded")
+    def create_unguarded(self, request: Request) -> Response:
+        return Response({"id": buy(request, request.data)}, 201)
+
 
 class EnvelopedView(APIView):
     @guard.route(scope=get_user_id, transaction=True, key=lambda request: request.data.get("request_no"), optional=True, classify=classify)

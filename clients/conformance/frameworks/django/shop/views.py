@@ -33,6 +33,12 @@ def create_purchase(request: HttpRequest) -> HttpResponse:
     return JsonResponse({"id": buy(request, json.loads(request.body))}, status=201)
 
 
+@require_POST
+@require_active_user
+def create_unguarded_purchase(request: HttpRequest) -> HttpResponse:
+    return JsonResponse({"id": buy(request, json.loads(request.body))}, status=201)
+
+
 @method_decorator(require_active_user, name="dispatch")
 class ShortLeaseView(View):
     @guard.route(scope=get_user_id, transaction=True, lease=1)
@@ -70,6 +76,7 @@ def handler500(request: HttpRequest) -> HttpResponse:
 urlpatterns = [
     path("purchases", create_purchase),
     path("purchases/short-lease", ShortLeaseView.as_view()),
+    path("purchases/unguarded", create_unguarded_purchase),
     path("enveloped", create_enveloped_purchase),
     path("held", create_held_purchase),
     path("webhooks", receive_webhook),

@@ -1,0 +1,43 @@
+//go:build slow && nightly && unix
+
+package conformance_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/clientapps"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+)
+
+// The conformance targets count round trips with SQLAlchemy and through PgBouncer. These are the remaining cases.
+func TestPythonRoundTrips(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Server(t)
+	asyncpg := []string{"DRIVER=asyncpg"}
+	for _, s := range []*target{
+		{name: "psycopg", runtime: "python", trips: psycopgTrips},
+		{name: "asyncpg", runtime: "python", trips: promisedTrips, env: asyncpg},
+		// Before 0.30, asyncpg parses an unnamed statement in a round trip of its own.
+		{name: "debian-asyncpg-pooled", runtime: "debian-python", pooled: true, trips: &tripBudget{newKey: 4, replay: 2, transaction: 3}, env: asyncpg},
+	} {
+		t.Run(s.name, func(t *testing.T) {
+			s.setUp(t, server, func(runtime string) []string {
+				command, err := clientapps.Build(t.Context(), findRoot(t), t.TempDir(), runtime)
+				require.NoError(t, err)
+				return command
+			})
+			checkRoundTrips(t, s)
+			if s.pooled {
+				checkParallel(t, s)
+			}
+		})
+	}
+}
+
+func TestPythonPackageWithOlderLibraries(t *testing.T) {
+	t.Parallel()
+	runPythonTests(t, `PYTHONPATH=$PYTHONPATH:$VENV/fastapi-0.115 python -m unittest test_api.py test_sessions.py
+		/usr/bin/python3 -m unittest test_*.py`)
+}

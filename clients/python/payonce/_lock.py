@@ -1,0 +1,85 @@
+"""A claim that is a lock in the application's own transaction, and so needs no commit of its own."""
+
+import re
+from collections.abc import Sequence
+
+from ._errors import UnconfirmedError
+from ._transaction import Call, Row
+from ._wire import Wire
+
+ROLL_BACK_HANDLER = "ROLLBACK TO SAVEPOINT payonce_claim"
+# An error aborts only the work after this savepoint, so the lock survives it.
+_SAVEPOINT: Call = ("SAVEPOINT payonce_claim", ())
+_SET_ISOLATION = re.compile(
+    r"\s*(?:SET|BEGIN|START)\b[\w\s,]*?(?<!AS TRANSACTION )(?:ISOLATION\s+LEVEL\s+|\btransaction_isolation\s*(?:=|TO)\s*'?)"
+    r"(SERIALIZABLE|REPEATABLE\s+READ|READ\s+(?:UN)?COMMITTED)",
+    re.IGNORECASE,
+)
+
+
+def find_isolation_level(statement: object) -> str | None:
+    """Returns the level that a statement chooses for the current transaction."""
+    found = _SET_ISOLATION.match(statement) if isinstance(statement, str) else None
+    return " ".join(found[1].lower().split()) if found else None
+
+
+class KeyLock:
+    def __init__(
+        self, statements: dict[str, str], scope: str, key: str, target: str, hashes: tuple[bytes, bytes], lease: float, ttl: float,
+    ) -> None:
+        self.is_alone = False
+        """The application has run no statement in the lock's transaction."""
+        self.has_standby = False
+        self._statements, self._lease, self._ticket = statements, lease, ""
+        self._key, self._request, self._settings = (scope, key), (target, hashes[0]), (hashes[1], lease, ttl)
+
+    async def take(self, wire: Wire, is_nested: bool, following: Sequence[Call] = ()) -> Row:
+        """Returns the row of enter_request. Any outcome but claimed rolls the transaction back.
+
+        is_nested: the transaction belongs to a test. It is never ended, and the caller has a savepoint of its own.
+        """
+        enter = (self._statements["enter"], (*self._key, *self._request, *self._settings))
+        self.is_alone = wire.is_idle()
+        row = await wire.enter(enter, following if is_nested else [_SAVEPOINT, *following])
+        self._ticket, self.has_standby = row[4], row[7]
+        if row[0] == "claimed" or is_nested:
+            return row
+        await wire.rollback()
+        if self.has_standby:  # a replay needs a confirmed commit, which must not include the application's writes
+            row = await wire.fetch(enter)
+            if not await wire.commit():
+                raise UnconfirmedError("the wait for a synchronous standby was cancelled")
+        return ("conflict", *row[1:]) if row[0] == "claimed" else row
+
+    async def restart(self, wire: Wire, first: Sequence[Call] = ()) -> None:
+        """Rolls back the whole transaction, with its snapshot and any writes before the claim, and carries the lock into a new one."""
+        await wire.send([(ROLL_BACK_HANDLER, ()), self._pin(True), ("ROLLBACK AND CHAIN", ()), *first, self._pin(False), _SAVEPOINT])
+        self.is_alone = True
+
+    async def retake(self, wire: Wire) -> None:
+        """Locks the key again after a failed commit. If a duplicate came first, the primary key lets only one of them commit."""
+        await wire.send([self._pin(True), self._pin(False), _SAVEPOINT])
+        self.is_alone = True
+
+    async def set_isolation(self, wire: Wire, level: str) -> None:
+        """PostgreSQL fixes the level at the first query, which was the guard's. level comes from find_isolation_level."""
+        if self.is_alone:
+            await self.restart(wire, [("SET TRANSACTION ISOLATION LEVEL " + level, ())])
+        elif (await wire.fetch(("SHOW transaction_isolation", ())))[0] != level:
+            raise RuntimeError("choose the isolation level in the transaction's first statement, or set durable_claim=True on this route")
+
+    def _pin(self, is_pinned: bool) -> Call:
+        return self._statements["pin_claim"], (*self._key, self._ticket, *self._request, is_pinned, self._lease)
+
+    def build_record(self, has_effects: bool) -> Call:
+        return self._statements["record_claim"], (*self._key, self._ticket, *self._request, has_effects, *self._settings)
+
+    def build_store_args(self, result: Row) -> Row:
+        """result has the arguments of store_request from p_status to p_store_408."""
+        return (*self._key, self._ticket, *self._request, *result, *self._settings)
+
+
+async def commit_result(wire: Wire, store: Call, is_nested: bool = False) -> Row | None:
+    """Stores a result without the handler's rows. Returns None if the commit needs confirming."""
+    row = await wire.fetch(store)
+    return row if is_nested or await wire.commit() else None
