@@ -11,9 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
-// psycopgTrips allows for the unnamed statements of two pipelines: BEGIN, the claim, a savepoint and the seal;
-// then the seal's removal, the response and COMMIT. They add no round trip.
-var psycopgTrips = &tripBudget{newKey: 2, replay: 1, transaction: 0, transactionParses: 7}
+// psycopg sends the claim with BEGIN, and the response with COMMIT.
+var psycopgTrips = &tripBudget{newKey: 2, replay: 1, transaction: 0}
 
 func listPythonTargets() []*target {
 	asyncpg := "DRIVER=asyncpg"

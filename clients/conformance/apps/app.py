@@ -61,6 +61,15 @@ async def begin_with_driver() -> AsyncIterator[Any]:
         yield conn
 
 
+@asynccontextmanager
+async def begin_and_reset() -> AsyncIterator[Any]:
+    """asyncpg's pools and the guard's both reset a connection after use, which the relay counts as a commit. This adds no round trip."""
+    async with await connect() as conn:
+        await conn.execute("BEGIN")
+        yield conn
+        await conn.execute("COMMIT; RESET ALL")
+
+
 async def execute(conn: Any, statement: str, *args: object) -> None:
     """Runs a statement with %s parameters in the usual way of the connection's driver or ORM."""
     if ORM and not hasattr(conn, "transaction"):
@@ -234,7 +243,7 @@ async def capture_with_two_commits(request: Request) -> Response:
 
 @app.post("/own-transaction", dependencies=[Depends(authenticate)])
 async def insert_unguarded(request: Request) -> Response:
-    async with enter(begin()) as tx:
+    async with begin_and_reset() if DRIVER == "asyncpg" and not ORM else enter(begin()) as tx:
         await execute(tx, "INSERT INTO orders (order_id) VALUES (%s)", request.headers["idempotency-key"])
     return Response(status_code=204)
 

@@ -12,8 +12,8 @@ _OPTIONAL = _REQUIRED + " Without it, a retry repeats the operation."
 
 def build_signature(
     signature: Signature, claims: list[str], dependencies: dict[str, Any], header: str | None, is_transactional: bool,
-) -> Signature:
-    """Replaces the handler's Claim parameters with a dependency on what the guard needs.
+) -> tuple[Signature, dict[str, str]]:
+    """Replaces the handler's Claim parameters with what the guard needs. Also returns the parameter's name for each dependency.
 
     header is "required", "optional", or None if the key comes from elsewhere.
     """
@@ -21,30 +21,39 @@ def build_signature(
     async def collect(**values: Any) -> dict[str, Any]:
         return values
 
+    async def collect_and_watch(**values: Any) -> AsyncIterator[dict[str, Any]]:
+        """Rolls back before other dependencies and error handlers see an exception, also one from the response model."""
+        try:
+            yield values
+        except Exception:
+            for exchange in values["request"].scope.get("payonce", {}).values():
+                await exchange.abort()
+            raise
+
     needs = [_declare("request", Request), _declare("tasks", BackgroundTasks)]
-    needs += [_declare(name, Any, dependency) for name, dependency in dependencies.items()]
-    if is_transactional:
-        needs.append(_declare("watch", Any, Depends(_watch_errors)))
     if header:
         description = _REQUIRED if header == "required" else _OPTIONAL
         needs.append(_declare("idempotency_key", str, Header(None, alias="Idempotency-Key", description=description)))
-    vars(collect)["__signature__"] = Signature(needs)
-    kept = [parameter for name, parameter in signature.parameters.items() if name not in claims]
-    return signature.replace(parameters=[*kept, _declare("payonce_context", Parameter.empty, Depends(collect))])
+    collector = collect_and_watch if is_transactional else collect
+    vars(collector)["__signature__"] = Signature(needs)
+    parameters = [parameter for name, parameter in signature.parameters.items() if name not in claims]
+    names = {}
+    for role, dependency in dependencies.items():
+        # FastAPI walks through a dependency's whole tree each time that it is declared, even if its value is cached.
+        declared = next((parameter for parameter in parameters if _declares(parameter, dependency)), None)
+        if not declared:
+            parameters.append(declared := _declare("payonce_" + role, Any, dependency))
+        names[role] = declared.name
+    return signature.replace(parameters=[*parameters, _declare("payonce_context", Parameter.empty, Depends(collector))]), names
 
 
 def _declare(name: str, annotation: Any, default: Any = Parameter.empty) -> Parameter:
     return Parameter(name, Parameter.KEYWORD_ONLY, annotation=annotation, default=default)
 
 
-async def _watch_errors(request: Request) -> AsyncIterator[None]:
-    """Rolls back before other dependencies and error handlers see an exception, also one from the response model."""
-    try:
-        yield
-    except Exception:
-        for exchange in request.scope.get("payonce", {}).values():
-            await exchange.abort()
-        raise
+def _declares(parameter: Parameter, dependency: Any) -> bool:
+    markers = (*getattr(parameter.annotation, "__metadata__", ())[-1:], parameter.default)
+    return bool(dependency.use_cache) and any(type(marker) is type(dependency) and vars(marker) == vars(dependency) for marker in markers)
 
 
 def require_header_in_openapi(app: Any) -> None:

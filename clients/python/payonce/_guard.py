@@ -165,6 +165,7 @@ class Guard:
         self._handlers.append(handler)
         signature = inspect.signature(handler, eval_str=True)
         claims = [name for name, parameter in signature.parameters.items() if parameter.annotation is Claim]
+        injected: dict[str, str] = {}  # the parameter that has the value of each dependency
 
         def call(*args: Any, **kwargs: Any) -> Any:
             if is_async:
@@ -174,6 +175,9 @@ class Guard:
         async def guarded(*args: Any, payonce_context: dict[str, Any] | None = None, **kwargs: Any) -> Any:
             # FastAPI injects the context; Starlette passes only the request.
             context = payonce_context or {"request": args[-1], "tasks": BackgroundTasks()}
+            if payonce_context:
+                context.update({role: kwargs[name] for role, name in injected.items()})
+                kwargs = {name: value for name, value in kwargs.items() if name in signature.parameters or name not in injected.values()}
             request, tasks = context["request"], context["tasks"]
             if request.method in SAFE_METHODS:
                 return await call(*args, **kwargs, **dict.fromkeys(claims))
@@ -213,7 +217,7 @@ class Guard:
             given = {"scope": scope, "key": options.key, "session": transaction}
             dependencies = {name: option for name, option in given.items() if _is_dependency(option)}
             header = None if options.key else "optional" if options.optional else "required"
-            vars(endpoint)["__signature__"] = build_signature(signature, claims, dependencies, header, bool(transaction))
+            vars(endpoint)["__signature__"], injected = build_signature(signature, claims, dependencies, header, bool(transaction))
         return endpoint
 
 

@@ -12,7 +12,7 @@ from ._transaction import Call, Row, to_placeholders
 
 DRIVERS = ("psycopg", "psycopg2", "asyncpg")
 _BOOLEAN, _BYTEA, _INTEGER = 16, 17, 23  # PostgreSQL's type IDs
-_TUPLES_OK, _FATAL_ERROR = 2, 7  # libpq's result statuses
+_COMMAND_OK, _TUPLES_OK, _FATAL_ERROR = 1, 2, 7  # libpq's result statuses
 
 
 class Wire(ABC):
@@ -49,6 +49,8 @@ class Wire(ABC):
 
 
 def _to_literal(value: object) -> str:
+    if isinstance(value, str) and value.isascii() and value:  # the same in every server encoding
+        return r"E'\x" + value.encode().hex(" ").replace(" ", r"\x") + "'"
     if isinstance(value, str):
         return f"pg_catalog.convert_from({_to_literal(value.encode())}, 'UTF8')"
     if isinstance(value, bytes):
@@ -112,7 +114,6 @@ class PsycopgWire(Wire):
 
     async def _run(self, calls: Sequence[Call]) -> list[Any]:
         raw = self._raw
-        results: list[Any]
         try:
             if self.is_async:
                 async with raw.lock:
@@ -127,7 +128,7 @@ class PsycopgWire(Wire):
             if result.status == _FATAL_ERROR:
                 error = self._psycopg.errors.error_from_result(result, encoding=self._encoding)
                 raise error if error.sqlstate else self._psycopg.OperationalError(str(error))
-        return results
+        return list(results)
 
     def _exchange(self, calls: Sequence[Call]) -> Generator[Any, Any, list[Any]]:
         pgconn, generators = self._raw.pgconn, self._psycopg.generators
@@ -137,17 +138,36 @@ class PsycopgWire(Wire):
             pgconn.send_query(_to_script(calls).encode())
             return list((yield from generators.execute(pgconn)))
         pgconn.enter_pipeline_mode()
-        for statement, args in calls:
-            # Text is sent as binary, because libpq would otherwise cut it off at a zero byte.
-            values = [arg if arg is None or isinstance(arg, bytes) else str(arg).encode(self._encoding) for arg in args]
-            pgconn.send_query_params(statement.encode(), values, None, [int(isinstance(arg, (str, bytes))) for arg in args])
+        # It prepares only where psycopg has done so, which shows that no pooler forbids it. A repeated statement would get two names.
+        may_prepare = bool(self._raw._prepared._names) and self._raw.prepare_threshold is not None and len(dict(calls)) == len(calls)
+        commands = [command for call in calls for command in self._queue(*call, may_prepare)]
         pgconn.pipeline_sync()
         yield from generators.send(pgconn)
         results = []
-        for _ in range(len(calls) + 1):
-            results += yield from generators.fetch_many(pgconn)
+        for new_names in (*commands, None):
+            received = yield from generators.fetch_many(pgconn)
+            if new_names and received and received[0].status == _COMMAND_OK:
+                self._raw._prepared._names.update(new_names)
+            results += received
         pgconn.exit_pipeline_mode()
         return results
+
+    def _queue(self, statement: str, args: Row, may_prepare: bool) -> list[dict[object, bytes]]:
+        """Returns, for each command that it adds to the pipeline, what that command prepares. psycopg's cache deallocates it later."""
+        pgconn, prepared, key = self._raw.pgconn, self._raw._prepared, (statement.encode(), "payonce")
+        values = [arg if arg is None or isinstance(arg, bytes) else str(arg).encode(self._encoding) for arg in args]
+        formats = [int(isinstance(arg, (str, bytes))) for arg in args]  # binary, or libpq would cut text off at a zero byte
+        if not may_prepare:
+            pgconn.send_query_params(key[0], values, None, formats)
+            return [{}]
+        if name := prepared._names.get(key):
+            pgconn.send_query_prepared(name, values, formats)
+            return [{}]
+        name = b"payonce_%d" % prepared._prepared_idx
+        prepared._prepared_idx += 1
+        pgconn.send_prepare(name, key[0])
+        pgconn.send_query_prepared(name, values, formats)
+        return [{key: name}, {}]
 
     def _decode(self, type_id: int, value: bytes | None) -> object:
         if value is None:

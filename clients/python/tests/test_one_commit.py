@@ -99,6 +99,16 @@ class Psycopg2Test(AppTest):
             self.serve(self.write, end, Session.rollback, self.check_locked, self.write, login=self.write)
             await self.expect_alone("201", "201 replay", writes=1)
 
+    async def test_statements_outlive_the_drivers_cache(self) -> None:
+        """psycopg prepares a statement after five uses, and deallocates all of them at a rollback."""
+        for _ in range(2):
+            self.serve(*[self.write] * 7)
+            await self.expect_alone("201", "201 replay", "201 replay", writes=7)
+            self.serve(self.fail_flush, decline)
+            await self.expect_alone("402", "402 replay", writes=0)
+            await greenlet_spawn(self.write, self.session)
+            await greenlet_spawn(self.session.rollback)
+
     async def test_handler_begins_and_commits(self) -> None:
         def work(session: Session) -> None:
             with session.begin():
