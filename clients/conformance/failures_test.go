@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"syscall"
 	"testing"
 	"time"
 
@@ -180,10 +179,10 @@ func checkStallAndKill(t *testing.T, s, victim *target) {
 	// stall freezes the victim past its lease while another instance gets the retry.
 	stall := func(r request, retry string) response {
 		finish := victim.sendPaused(t.Context(), t, r)
-		require.NoError(t, victim.Process.Signal(syscall.SIGSTOP))
+		thaw := victim.freeze(t)
 		s.expireLease(t, r.id)
 		s.expect(t, r, retry)
-		require.NoError(t, victim.Process.Signal(syscall.SIGCONT))
+		thaw()
 		return finish()
 	}
 	r := newRequest("/charges")

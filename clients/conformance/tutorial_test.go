@@ -5,6 +5,7 @@ package conformance_test
 import (
 	"encoding/json"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -225,8 +226,14 @@ func checkWebhooks(t *testing.T, s *target) {
 // freeze stops an instance until thaw, or until the test ends.
 func (s *target) freeze(t *testing.T) (thaw func()) {
 	require.NoError(t, s.Process.Signal(syscall.SIGSTOP))
-	thaw = func() { require.NoError(t, s.Process.Signal(syscall.SIGCONT)) }
+	thaw = sync.OnceFunc(func() { require.NoError(t, s.Process.Signal(syscall.SIGCONT)) })
 	t.Cleanup(thaw)
+	// The other threads keep running until one of them has handled the signal.
+	await(t, "the process has stopped", func() bool {
+		pid, err := syscall.Wait4(s.Process.Pid, nil, syscall.WUNTRACED|syscall.WNOHANG, nil)
+		require.NoError(t, err)
+		return pid != 0
+	})
 	return thaw
 }
 
