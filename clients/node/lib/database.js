@@ -9,7 +9,7 @@
  */
 
 const { nameStatement } = require('./batch')
-const { commitCall, describePool } = require('./connection')
+const { describePool, withConnection } = require('./connection')
 const contract = require('./contract.json')
 const { renameSchema } = require('./sql')
 const { outsideTransaction } = require('./transaction')
@@ -43,7 +43,12 @@ class Database {
    * @returns {Promise<Row>}
    */
   call (name, values, timeout, onSend = () => {}) {
-    return commitCall(this.source, this.bind(name, values), timeout, onSend)
+    return withConnection(this.source, timeout, async (connection, deadline) => {
+      onSend()
+      const row = await connection.run([this.bind(name, values)], deadline)
+      connection.release()
+      return row
+    })
   }
 
   /** @param {Name} name @param {unknown[]} values @param {number} timeout */

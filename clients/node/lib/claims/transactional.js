@@ -3,10 +3,9 @@
 /** @import { Identity, KeyClaim, Settings, Stored } from '../attempt' */
 /** @import { Source } from '../connection' */
 /** @import { Row } from '../database' */
-/** @import { PgSession } from '../layers/session' */
 /** @import { Layer, Session } from '../transaction' */
 
-const { FINISH_TIMEOUT, commitCall } = require('../connection')
+const { PgSession } = require('../layers/session')
 
 /** @implements {KeyClaim} */
 class TransactionalClaim {
@@ -69,7 +68,7 @@ class TransactionalClaim {
 
   /** @param {Stored} response @param {string} state */
   store (response, state) {
-    return commitCall(/** @type {Source} */ (this.#layer.source), this.#bindStore(response, state), FINISH_TIMEOUT)
+    return PgSession.commitCall(/** @type {Source} */ (this.#layer.source), this.#bindStore(response, state))
   }
 
   /** @param {Stored} response @param {string} state */
