@@ -76,9 +76,9 @@ func runTargets[Server any](t *testing.T, targets []*target, start func(*testing
 func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 	shared := listPlainScenarios(s, server)
 	if s.tutorial {
-		shared = listTutorialScenarios(s)
+		shared = listTutorialScenarios()
 	}
-	for _, scenario := range slices.Concat([]scenario{{"round trips", s.trips != nil, checkRoundTrips}, {"added cost", s.hasOneCommit(), checkAddedCost}}, s.own, shared) {
+	for _, scenario := range slices.Concat([]scenario{{"round trips", s.trips != nil, checkRoundTrips}, {"added cost", s.hasTransactions(), checkAddedCost}}, s.own, shared) {
 		if scenario.applies && !slices.Contains(s.without, scenario.name) {
 			t.Run(scenario.name, func(t *testing.T) { scenario.run(t, s) })
 		}
@@ -89,7 +89,7 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 // runWithPeer shares one more instance among its scenarios, because apps start slowly. It ends by killing s.
 func runWithPeer(t *testing.T, s *target) {
 	var peer *target
-	if s.hasOneCommit() {
+	if s.hasTransactions() {
 		peer = s.start(t, "POOL_SIZE=1")
 		t.Run("no guard pool", func(t *testing.T) { checkNoGuardPool(t, peer) })
 		runTransactionalScenarios(t, s, peer)
@@ -128,7 +128,7 @@ func listPlainScenarios(s *target, server *pgtest.Instance) []scenario {
 		{"released keys", isPackage, checkReleasedKeys},
 		{"U+0000 in a header", isPackage, checkZeroInHeader},
 		{"transaction", s.hasTransactions(), func(t *testing.T, s *target) { checkTransactionAt(t, s, "/orders") }},
-		{"durable claim", s.hasOneCommit(), checkDurableClaim},
+		{"durable claim", s.hasTransactions(), checkDurableClaim},
 		{"once", isPackage, checkOnce},
 		{"claim in an open transaction", isPackage, checkOpenClaim},
 		{"locked table", true, checkLockedTable},
@@ -139,7 +139,5 @@ func listPlainScenarios(s *target, server *pgtest.Instance) []scenario {
 		{"database restart", true, func(t *testing.T, s *target) { checkRestart(t, s, server) }},
 	}
 }
-
-func (s *target) hasOneCommit() bool { return s.oneCommit && s.hasTransactions() }
 
 func (s *target) hasTransactions() bool { return !s.isProxy() && !s.legacy }

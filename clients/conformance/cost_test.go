@@ -18,7 +18,7 @@ type tripBudget struct {
 }
 
 // promisedTrips is the budget on a direct connection.
-var promisedTrips = &tripBudget{newKey: 2, replay: 1, transaction: 3}
+var promisedTrips = &tripBudget{newKey: 2, replay: 1, transaction: 2}
 
 // measure returns the traffic of a request once five in a row have caused the same, acceptable
 // traffic. New connections, health checks and the first uses of a statement add to some requests.

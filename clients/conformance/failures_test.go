@@ -197,7 +197,7 @@ func checkStallAndKill(t *testing.T, s, victim *target) {
 	plain, recovering := newRequest("/charges"), newRequest("/recovering")
 	victim.sendPaused(t.Context(), t, plain)
 	victim.sendPaused(t.Context(), t, recovering)
-	if s.hasOneCommit() {
+	if s.hasTransactions() {
 		r = newRequest("/orders/durable")
 		stall(r, "201").expect(t, "201 replay")
 		require.Equal(t, 1, s.countOrders(t, r.id))

@@ -15,15 +15,15 @@ import (
 func listGoTargets() []*target {
 	own := []scenario{{"Go", true, checkGo}, {"header bytes", true, checkGoHeaderBytes}}
 	return []*target{
-		{name: "go", runtime: "go", oneCommit: true, short: true, environments: true, trips: promisedTrips, own: append([]scenario{
+		{name: "go", runtime: "go", short: true, environments: true, trips: promisedTrips, own: append([]scenario{
 			{"adapters", true, checkGoAdapters}, {"released program", true, checkReleasedGo},
 		}, own...)},
-		{name: "go-pgbouncer", runtime: "go", oneCommit: true, pooled: true, trips: promisedTrips, env: []string{"PGBOUNCER=1"}, own: own},
+		{name: "go-pgbouncer", runtime: "go", pooled: true, trips: promisedTrips, env: []string{"PGBOUNCER=1"}, own: own},
 		{name: "go-legacy", runtime: "go", legacy: true, own: own},
-		{name: "go-nethttp-pgx", runtime: "go/nethttp", tutorial: true, oneCommit: true, environments: true},
-		{name: "go-gin-gorm", runtime: "go/gin", tutorial: true, short: true, oneCommit: true, environments: true},
-		{name: "go-echo4-sql", runtime: "go/echo4", tutorial: true, oneCommit: true, environments: true, trips: promisedTrips},
-		{name: "go-echo5-pgx", runtime: "go/echo5", tutorial: true, oneCommit: true},
+		{name: "go-nethttp-pgx", runtime: "go/nethttp", tutorial: true, environments: true},
+		{name: "go-gin-gorm", runtime: "go/gin", tutorial: true, short: true, environments: true},
+		{name: "go-echo4-sql", runtime: "go/echo4", tutorial: true, environments: true, trips: promisedTrips},
+		{name: "go-echo5-pgx", runtime: "go/echo5", tutorial: true},
 	}
 }
 

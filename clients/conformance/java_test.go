@@ -28,7 +28,7 @@ func listJavaTargets() []*target {
 	}
 	rotation := scenario{"rotated password", true, checkSpringPassword}
 	return []*target{
-		{name: "java", runtime: "java", oneCommit: true, short: true, environments: true, pooled: true, env: pooled, trips: promisedTrips, own: []scenario{
+		{name: "java", runtime: "java", short: true, environments: true, pooled: true, env: pooled, trips: promisedTrips, own: []scenario{
 			{"options", true, checkServletOptions},
 			{"own rollback", true, checkServletRollback},
 			{"earlier write", true, checkServletEarlierWrite},
@@ -36,15 +36,15 @@ func listJavaTargets() []*target {
 		}},
 		{name: "java-legacy", runtime: "java", legacy: true},
 		{
-			name: "spring-boot4-jpa", runtime: "java/boot4-jpa", oneCommit: true, short: true, environments: true, tutorial: true, trips: promisedTrips,
+			name: "spring-boot4-jpa", runtime: "java/boot4-jpa", short: true, environments: true, tutorial: true, trips: promisedTrips,
 			own: append(slices.Clip(spring), rotation, scenario{"flush", true, checkSpringFlush}, scenario{"released filter", true, checkReleasedJava}),
 		},
 		{
-			name: "spring-boot3-mybatis", runtime: "java/boot3-mybatis", oneCommit: true, environments: true, tutorial: true, trips: promisedTrips,
+			name: "spring-boot3-mybatis", runtime: "java/boot3-mybatis", environments: true, tutorial: true, trips: promisedTrips,
 			pooled: true, env: pooled, own: spring,
 		},
 		{
-			name: "spring-boot3.0-jdbc", runtime: "java/boot3.0-jdbc", oneCommit: true, environments: true, tutorial: true, trips: promisedTrips,
+			name: "spring-boot3.0-jdbc", runtime: "java/boot3.0-jdbc", environments: true, tutorial: true, trips: promisedTrips,
 			own: append(slices.Clip(spring), rotation, scenario{"servlet filter", true, checkFilterInSpring}, scenario{"wrong routes", true, checkSpringStartup}),
 		},
 	}

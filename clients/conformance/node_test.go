@@ -24,16 +24,12 @@ func listNodeTargets() []*target {
 		s.masksErrors, s.own = true, []scenario{{"Express", true, checkExpress}}
 	}
 	const express = "node/express"
-	targets = append(targets,
+	return append(targets,
 		&target{name: "express-oldest-pg", runtime: express, tutorial: true, env: []string{"EXPRESS=express4.18", "LAYER=pg"}},
 		&target{name: "express-knex", runtime: express, tutorial: true, environments: true, pooled: true, env: []string{"LAYER=knex"}},
 		&target{name: "express-drizzle", runtime: express, tutorial: true, environments: true, env: []string{"LAYER=drizzle"}},
 		&target{name: "nestjs-prisma", runtime: "node/nestjs", tutorial: true, short: true, environments: true, own: []scenario{{"package tests", true, checkNodeTests}}},
 	)
-	for _, s := range targets {
-		s.oneCommit = true
-	}
-	return targets
 }
 
 func checkExpress(t *testing.T, s *target) {

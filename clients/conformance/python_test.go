@@ -27,7 +27,7 @@ func listPythonTargets() []*target {
 	for _, s := range targets {
 		s.masksErrors, s.without, s.own = true, []string{"broken response"}, []scenario{{"FastAPI", true, checkFastAPI}}
 	}
-	targets = append(targets,
+	return append(targets,
 		&target{name: "fastapi-async", runtime: "python/fastapi-async", tutorial: true, environments: true},
 		&target{name: "fastapi-sync", runtime: "python/fastapi-sync", tutorial: true, short: true, environments: true},
 		&target{name: "fastapi0.115-async", runtime: "python/fastapi-async@fastapi-0.115", tutorial: true},
@@ -35,10 +35,6 @@ func listPythonTargets() []*target {
 		&target{name: "django", runtime: "python/django", tutorial: true, environments: true},
 		&target{name: "drf", runtime: "python/drf", tutorial: true, environments: true, env: []string{"API=drf"}},
 	)
-	for _, s := range targets {
-		s.oneCommit = true
-	}
-	return targets
 }
 
 func checkFastAPI(t *testing.T, s *target) {

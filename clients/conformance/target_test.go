@@ -43,8 +43,6 @@ type target struct {
 	pooled bool
 	// tutorial marks an app of frameworks/, which has other routes and scenarios than those of apps/.
 	tutorial bool
-	// oneCommit marks a package that claims keys inside the application's transaction.
-	oneCommit bool
 	// short marks the targets that also run with -short.
 	short bool
 	// environments repeats the transactional scenarios in other deployments. One target of each app has it.
@@ -151,7 +149,7 @@ func (s *target) launch(t *testing.T, build func(runtime string) []string) {
 	} else {
 		s.upstream = findUpstream(t, s.db.AppURL, s.pooled)
 	}
-	if s.hasOneCommit() && !s.tutorial {
+	if s.hasTransactions() && !s.tutorial {
 		s.env = append(s.env, "POOL_SIZE=12") // checkStallAndKill keeps many transactions open.
 	}
 	*s = *s.start(t)

@@ -27,7 +27,7 @@ func runTransactionalScenarios(t *testing.T, s, peer *target) {
 		// The released plain apps have no transactional route with a short lease.
 		{"frozen holder", s.tutorial || !peer.released, checkFrozenHolder},
 		{"early commit", true, checkEarlyCommit},
-		{"failed commit", true, checkRejectedCommit},
+		{"failed commit", true, checkFailedCommit},
 		{"lost connection", !s.released, checkLostConnection},
 		{"confirmed commit", !s.released, checkConfirmedCommit},
 		{"unconfirmed commit", !s.released, checkUnconfirmedCommit},
@@ -174,7 +174,7 @@ func checkEarlyCommit(t *testing.T, s, peer *target) {
 	}
 }
 
-func checkRejectedCommit(t *testing.T, s, peer *target) {
+func checkFailedCommit(t *testing.T, s, peer *target) {
 	p := s.newOrder(t, "")
 	s.exec(t, "INSERT INTO failing_commits VALUES ($1)", p.id)
 	got := s.sendPaused(t.Context(), t, p.request)()

@@ -14,15 +14,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func listTutorialScenarios(s *target) []scenario {
+func listTutorialScenarios() []scenario {
 	return []scenario{
 		{"purchase", true, checkPurchase},
 		{"one connection", true, checkOneConnection},
 		{"200 keys", true, checkBurst},
-		{"50 with one key", !s.oneCommit, checkDuplicates},
 		{"errors", true, checkErrors},
-		{"failed commit", !s.oneCommit, checkFailedCommit},
-		{"commit then exception", !s.oneCommit, checkCommitThenException},
 		{"authorization", true, checkAuthorization},
 		{"enveloped", true, checkEnveloped},
 		{"once", true, checkWebhooks},
@@ -116,13 +113,6 @@ func checkBurst(t *testing.T, s *target) {
 	}
 }
 
-func checkDuplicates(t *testing.T, s *target) {
-	p := s.newPurchase(t, "/purchases", "")
-	require.Equal(t, map[string]int{"201": 1, "201 replay": 49}, sendFifty(t, s, p.request))
-	require.Equal(t, 1, s.countPurchases(t, p))
-	require.Len(t, s.psp.charges(p.id), 1)
-}
-
 func checkErrors(t *testing.T, s *target) {
 	for _, c := range []struct {
 		then, first, retry, body string
@@ -144,26 +134,6 @@ func checkErrors(t *testing.T, s *target) {
 			require.Len(t, s.psp.charges(p.id), c.runs)
 		})
 	}
-}
-
-func checkFailedCommit(t *testing.T, s *target) {
-	p := s.newPurchase(t, "/purchases", "")
-	s.exec(t, "INSERT INTO failing_commits VALUES ($1)", p.id)
-	got := s.sendOnce(t.Context(), p.request)
-	require.GreaterOrEqual(t, got.status, 500, got.body)
-	require.Zero(t, s.countPurchases(t, p))
-	s.exec(t, "DELETE FROM failing_commits")
-	s.expectPurchased(t, p, s.expect(t, p.request, "201", "201 replay"))
-}
-
-// A handler's commit is either nested, and rolls back with the request, or real, and is never repeated.
-func checkCommitThenException(t *testing.T, s *target) {
-	p := s.newPurchase(t, "/purchases", "commit_throw")
-	s.expect(t, p.request, "500")
-	committed := s.countPurchases(t, p)
-	retry := map[int]string{0: "500", 1: "409 outcome_unknown"}[committed]
-	s.expect(t, p.request, retry, retry)
-	require.Equal(t, committed, s.countPurchases(t, p))
 }
 
 func checkAuthorization(t *testing.T, s *target) {
@@ -285,10 +255,6 @@ func checkKilledPurchases(t *testing.T, s, victim *target) {
 	victim.Kill()
 	for _, resume := range resumes {
 		resume()
-	}
-	if !s.oneCommit {
-		s.expireLease(t, working.id)
-		ending = nil
 	}
 	s.retryAfterKill(t, working, killed)
 	s.expectPurchased(t, done, s.expect(t, done.request, "201 replay"))
