@@ -15,8 +15,6 @@ import (
 type statement struct {
 	text       string
 	args, into []any
-	// needsLocks keeps a query out of autocommit, where Citus runs it on a worker that does not see the key's locks.
-	needsLocks bool
 }
 
 func (s statement) isQuery() bool { return s.into != nil }

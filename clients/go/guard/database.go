@@ -99,7 +99,7 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 		defer conn.Release()
 		sent++
 		_ = takeWarning(conn.Conn()) // An earlier warning is not about this commit.
-		if err = commitQuery(ctx, conn, query); err == nil {
+		if err = queryPgx(conn)(ctx, query.text, query.args...).Scan(query.into...); err == nil {
 			err = takeWarning(conn.Conn())
 		}
 		// The guard's own pool does not ping. When one connection is lost, the idle ones probably are too.
@@ -109,18 +109,6 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 		return err
 	})
 	return sent, err
-}
-
-func commitQuery(ctx context.Context, conn pgxQuerier, query statement) error {
-	if !query.needsLocks {
-		return queryPgx(conn)(ctx, query.text, query.args...).Scan(query.into...)
-	}
-	own := &pgxConnection{conn: conn.Conn()}
-	err := sendBatch(ctx, own, statement{text: ownTransaction.begin}, query, statement{text: ownTransaction.commit})
-	if err != nil {
-		_ = own.exec(ctx, ownTransaction.rollback) // If this fails too, the pool discards the connection.
-	}
-	return err
 }
 
 func (g *Guard) tryCall(ctx context.Context, timeout time.Duration, name string, args ...any) {

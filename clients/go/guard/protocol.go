@@ -91,7 +91,7 @@ func (a *Attempt) describe(response Response, result Result, state string, got *
 		body = response.Body
 	}
 	if a.ticket != "" {
-		return statement{text: s.guard.statements["store"], needsLocks: true, into: got.targets(), args: []any{
+		return statement{text: s.guard.statements["store"], into: got.targets(), args: []any{
 			a.claim.scope, r.key, a.ticket, r.target, r.hash[:], response.Status, a.encodeHeaders(s.store), body,
 			string(result), state, s.legacy, r.rawHash[:], s.lease.Seconds(), s.ttl.Seconds(),
 		}}

@@ -136,6 +136,17 @@ async function withConnection (source, timeout, use, patience = timeout) {
   }
 }
 
+/**
+ * Runs and commits one statement.
+ * @type {(source: Source, call: Step, timeout: number, onSend?: () => void) => Promise<any>}
+ */
+const commitCall = (source, call, timeout, onSend) => withConnection(source, timeout, async (connection, deadline) => {
+  onSend?.()
+  const row = await connection.run([call], deadline)
+  connection.release()
+  return row
+})
+
 /** @type {(pool: Pool) => boolean} */
 const isPoolFull = (pool) => pool.totalCount - pool.idleCount >= pool.options.max
 
@@ -147,4 +158,4 @@ const describePool = (pool, acquire) => ({
   isClosed: () => pool.ending
 })
 
-module.exports = { CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, describePool, isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline }
+module.exports = { CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, commitCall, describePool, isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline }

@@ -9,7 +9,7 @@
  */
 
 const { nameStatement } = require('./batch')
-const { describePool, withConnection } = require('./connection')
+const { commitCall, describePool } = require('./connection')
 const contract = require('./contract.json')
 const { renameSchema } = require('./sql')
 const { outsideTransaction } = require('./transaction')
@@ -43,12 +43,7 @@ class Database {
    * @returns {Promise<Row>}
    */
   call (name, values, timeout, onSend = () => {}) {
-    return withConnection(this.source, timeout, async (connection, deadline) => {
-      onSend()
-      const row = await connection.run([this.bind(name, values)], deadline)
-      connection.release()
-      return row
-    })
+    return commitCall(this.source, this.bind(name, values), timeout, onSend)
   }
 
   /** @param {Name} name @param {unknown[]} values @param {number} timeout */

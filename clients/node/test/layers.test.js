@@ -165,7 +165,7 @@ function testLayer ({ open, close, insert, raw, transact, durableClaim }) {
     const cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND application_name = $1"
     await waitUntil(async () => (await admin.query(cancel, [key])).rowCount > 0)
     assert.deepEqual([await response, await countRows(key)], ['201', 1])
-    assert.ok(calls.mock.calls.flatMap(({ arguments: [steps] }) => steps).some(({ values }) => values?.[1] === key && values.includes('ended')))
+    assert.ok(calls.mock.calls.some(({ arguments: [[{ values }]] }) => values?.[1] === key && values.includes('ended')))
   })
 }
 

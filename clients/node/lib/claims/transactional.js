@@ -3,9 +3,10 @@
 /** @import { Identity, KeyClaim, Settings, Stored } from '../attempt' */
 /** @import { Source } from '../connection' */
 /** @import { Row } from '../database' */
+/** @import { PgSession } from '../layers/session' */
 /** @import { Layer, Session } from '../transaction' */
 
-const { PgSession } = require('../layers/session')
+const { FINISH_TIMEOUT, commitCall } = require('../connection')
 
 /** @implements {KeyClaim} */
 class TransactionalClaim {
@@ -68,7 +69,7 @@ class TransactionalClaim {
 
   /** @param {Stored} response @param {string} state */
   store (response, state) {
-    return PgSession.commitCall(/** @type {Source} */ (this.#layer.source), this.#bindStore(response, state))
+    return commitCall(/** @type {Source} */ (this.#layer.source), this.#bindStore(response, state), FINISH_TIMEOUT)
   }
 
   /** @param {Stored} response @param {string} state */

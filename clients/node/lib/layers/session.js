@@ -51,20 +51,16 @@ class PgSession {
 
   /** @param {Source} source @param {Step} [entry] A call whose locks outlast a rollback of the handler's rows. */
   static begin (source, entry, begin = BEGIN) {
-    const timeout = entry ? CLAIM_TIMEOUT : FINISH_TIMEOUT
-    return withConnection(source, timeout, (connection, deadline) => new PgSession(connection, begin).#open(entry, deadline), FINISH_TIMEOUT)
-  }
-
-  /**
-   * Commits one call, with retries. Outside a transaction, Citus would run it on a worker, which does not see the locks on keys.
-   * @param {Source} source @param {Step} call
-   */
-  static commitCall (source, call) {
-    return withConnection(source, FINISH_TIMEOUT, async (connection, deadline) => {
-      const session = await new PgSession(connection, BEGIN).#open(call, deadline)
-      await session.end(async () => true)
-      return /** @type {Row} */ (session.entry)
-    })
+    return withConnection(source, entry ? CLAIM_TIMEOUT : FINISH_TIMEOUT, async (connection, deadline) => {
+      const session = new PgSession(connection, begin)
+      try {
+        await session.#open(entry, deadline)
+      } catch (error) {
+        if (!session.#nested) await session.#abort()
+        throw error
+      }
+      return session
+    }, FINISH_TIMEOUT)
   }
 
   /** @param {Step | undefined} entry @param {number} deadline */
@@ -72,19 +68,16 @@ class PgSession {
     const connection = this.#connection
     try {
       this.entry = await connection.run(entry ? [this.#begin, entry, SAVEPOINT, SEAL] : [this.#begin, SEAL], deadline)
-        .finally(() => { this.#nested = connection.hasBegunTwice && isUnderTest() })
-      if (connection.hasBegunTwice && !this.#nested) {
-        // Outside a test, nobody would commit that transaction, and its unfinished work must not commit with this request.
-        console.error('payonce: rolling back a transaction that was left open in the pool; if a test opened it, set NODE_ENV=test')
-        throw new Error('the connection was already in a transaction')
-      }
-      if (this.#nested && !entry) await connection.run([UNSEAL, SAVEPOINT, SEAL], deadline)
-    } catch (error) {
-      if (!this.#nested) await this.#abort()
-      throw error
+    } finally {
+      this.#nested = connection.hasBegunTwice && isUnderTest()
     }
+    if (connection.hasBegunTwice && !this.#nested) {
+      // Outside a test, nobody would commit that transaction, and its unfinished work must not commit with this request.
+      console.error('payonce: rolling back a transaction that was left open in the pool; if a test opened it, set NODE_ENV=test')
+      throw new Error('the connection was already in a transaction')
+    }
+    if (this.#nested && !entry) await connection.run([UNSEAL, SAVEPOINT, SEAL], deadline)
     this.client.connection?.on('readyForQuery', this.#onReady)
-    return this
   }
 
   checkWritable () {
