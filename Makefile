@@ -132,14 +132,14 @@ quickstart: tools ## Run the commands of the README and the tutorials in a clean
 	scripts/quickstart-check.sh
 
 .PHONY: bench
-bench: tools ## Run all benchmarks, in about 40 minutes, and write docs/benchmarks.md
+bench: tools ## Run all benchmarks, in about 45 minutes, and write docs/benchmarks.md
 	go run ./bench run --out bench/results
 	go run ./bench run --only lists --update
 	go run ./bench render
 
 .PHONY: bench-goals
-bench-goals: ## Repeat the benchmarks that have goals, in about 9 minutes, and write docs/benchmarks.md (after `make tools`)
-	go run ./bench run --only latency,peers,fulltable --update
+bench-goals: ## Repeat the benchmarks that have goals, in about 13 minutes, and write docs/benchmarks.md (after `make tools`)
+	go run ./bench run --only frameworks,transactions,latency,peers,fulltable --update
 	go run ./bench render
 
 .PHONY: bench-quick

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -40,15 +41,47 @@ func (p page) AddedCPU(u usage, route string) string {
 	return formatMillis(of.Median(report.Database)-to.Median(report.Database)) + " / " + formatMillis(of.Median(report.Server)-to.Median(report.Server))
 }
 
-// Promise says for which ways the added p50 is under the budget. The whole confidence interval has to be.
-func (p page) Promise(at pace) string {
-	var under, undecided, over []string
+// latencies are added medians, each named after its way or framework.
+type latencies []report.Figure
+
+// Durable lists the p50 that a durable claim adds in each way.
+func (p page) Durable(at pace) latencies { return p.listDurable(at, func(usage) bool { return true }) }
+
+// DurableInPackages is Durable for the packages only.
+func (p page) DurableInPackages(at pace) latencies {
+	return p.listDurable(at, func(u usage) bool { return u.Runtime != "" })
+}
+
+func (p page) listDurable(at pace, includes func(usage) bool) (found latencies) {
 	for _, u := range usages {
-		f, ok := p.findWay(u, routeNewKey, 50, at)
-		if !ok {
-			return "This was not measured."
+		if f, ok := p.findWay(u, routeNewKey, 50, at); ok && includes(u) {
+			f.Name = u.Name
+			found = append(found, f)
 		}
-		entry := fmt.Sprintf("%s (%.2f ms)", u.Name, f.Value)
+	}
+	return found
+}
+
+// Range formats the lowest and the highest value.
+func (l latencies) Range() string {
+	switch len(l) {
+	case 0:
+		return notMeasured
+	case 1:
+		return fmt.Sprintf("%.2f ms", l[0].Value)
+	}
+	byValue := func(a, b report.Figure) int { return cmp.Compare(a.Value, b.Value) }
+	return fmt.Sprintf("%.2f–%.2f ms", slices.MinFunc(l, byValue).Value, slices.MaxFunc(l, byValue).Value)
+}
+
+// Promise says which are under the budget. The whole confidence interval has to be.
+func (l latencies) Promise() string {
+	if len(l) == 0 {
+		return "This was not measured."
+	}
+	var under, undecided, over []string
+	for _, f := range l {
+		entry := fmt.Sprintf("%s (%.2f ms)", f.Name, f.Value)
 		switch {
 		case f.Interval[1] < budget:
 			under = append(under, entry)
@@ -77,7 +110,15 @@ func listWays(opening string, entries []string) []string {
 // goal is one row of the table of goals.
 type goal struct{ Measure, Goal, Measured, Verdict string }
 
-// Goals compares the run with the project's goals.
+// String fits the goal into one cell of a table.
+func (g goal) String() string {
+	if g.Measured == notMeasured {
+		return notMeasured
+	}
+	return g.Measured + ": " + g.Verdict
+}
+
+// Goals compares the run with the goals for durable claims.
 func (p page) Goals() []goal {
 	var goals []goal
 	for _, u := range usages {
@@ -98,7 +139,9 @@ func (p page) judge(measure, relation string, limit float64, experiment, name, c
 	if !ok {
 		return g
 	}
-	meets := func(value float64) bool { return value == limit || (value < limit) == (relation == "≤") }
+	meets := func(value float64) bool {
+		return map[string]bool{"<": value < limit, "≤": value <= limit, "≥": value >= limit}[relation]
+	}
 	g.Measured, g.Verdict = f.String(), "missed"
 	if meets(f.Value) {
 		g.Verdict = "met"

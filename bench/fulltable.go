@@ -180,20 +180,19 @@ func recordWAL(s *suite.Suite, name, column string, kilobytes float64) {
 
 // countWAL runs the preparing statements and a checkpoint, and returns the bytes of WAL that work then writes.
 func (t fullTable) countWAL(ctx context.Context, prepare []string, work func(context.Context) error) (int64, error) {
-	const position = "SELECT (pg_current_wal_insert_lsn() - '0/0')::bigint"
 	for _, sql := range append(prepare, "CHECKPOINT") {
 		if err := t.db.Exec(ctx, sql); err != nil {
 			return 0, err
 		}
 	}
-	before, err := queryNumber(ctx, t.db, position)
+	before, err := queryNumber(ctx, t.db, walPosition)
 	if err != nil {
 		return 0, err
 	}
 	if err := work(ctx); err != nil {
 		return 0, err
 	}
-	after, err := queryNumber(ctx, t.db, position)
+	after, err := queryNumber(ctx, t.db, walPosition)
 	return after - before, err
 }
 

@@ -32,7 +32,9 @@ type experiment struct {
 
 func experiments() []experiment {
 	return []experiment{
-		{"latency", "latency that each way of using the guard adds, beside its floor", measureLatency, false},
+		{"frameworks", "latency that the packages add in an ORM's transaction, beside a release, the floor and peers", measureFrameworks, false},
+		{"transactions", "transactions a second and WAL with a claim in the transaction, in plain SQL", measureTransactions, false},
+		{"latency", "latency that a durable claim adds in each way of using the guard, beside its floor", measureLatency, false},
 		{"http", "latency that the guard and the API add to a charge, by load", measureHTTP, false},
 		{"proxy", "latency that the guard adds in payonce proxy, by load", measureProxy, false},
 		{"batching", "begin + finish per second, against the previous release and unguarded writes", measureBatching, false},
@@ -100,7 +102,7 @@ func newRun() *cobra.Command {
 func (o *runOptions) flags(cmd *cobra.Command) {
 	var list strings.Builder
 	for _, e := range experiments() {
-		_, _ = fmt.Fprintf(&list, "  %-9s %s\n", e.name, e.what)
+		_, _ = fmt.Fprintf(&list, "  %-12s %s\n", e.name, e.what)
 	}
 	cmd.Long = cmd.Short + ".\n\nExperiments:\n" + list.String()
 	cmd.Flags().StringSliceVar(&o.only, "only", nil, "experiments to run (default all)")

@@ -49,6 +49,15 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 		}
 		add("latency", nameOperation(u.Name, perFloor), backToBack.Name, "×", 1.65)
 	}
+	for i, f := range frameworks {
+		for j, at := range paces {
+			add("frameworks", report.AddedName(f.compare(routeGuarded).operation, 50), at.Name, "ms", 1.2+0.1*float64(i)+float64(j))
+		}
+		for route, ratio := range map[string]float64{"release": 0.25, routeFloor: 1.5, routePeer: 1} {
+			add("frameworks", f.nameRatio(route), backToBack.Name, "×", ratio)
+		}
+	}
+	add("transactions", figureWALRatio, "", "×", 0.6)
 	add("peers", againstRedis, "", "×", 1.4)
 	add("fulltable", figureKeys, "", "", 1e7)
 	add("fulltable", figureSlowdown, backToBack.Name, "×", 1.15)
@@ -62,15 +71,22 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 		"| ≤ 1.8 | 1.65 × (1.55 to 1.75) | met |",
 		"| ≥ 1.2 | 1.40 × (1.30 to 1.50) | met |",
 		"with 10,000,000 keys ÷ with none, back to back | ≤ 1.2 | 1.15 × (1.05 to 1.25) | met, within the noise |",
+		"**Back to back:** It holds for FastAPI with SQLAlchemy (1.20 ms),",
+		"| Django | – | 1.40 ms (1.30 to 1.50): met | – | 0.25 × (0.15 to 0.35): met | – | 1.50 × (1.40 to 1.60): missed |",
+		"| Gin with GORM | – | 1.70 ms (1.60 to 1.80): missed |",
+		"| Express with Prisma | back to back | – | 1.00 × (0.90 to 1.10): missed, within the noise |",
+		"| ≤ 0.75 | 0.60 × (0.50 to 0.70) | met |",
 		"| ≤ 8 | – | not measured |",
 	} {
 		require.Contains(t, files[documentFile], want)
 	}
 	for _, readme := range readmeFiles {
 		require.Regexp(t, `docs/sql.md.* \| 0.55 ms / 2.55 ms \|\n`, files[readme])
-		require.Regexp(t, `docs/middleware.md.* \| 0.75–1.75 ms / 2.75–3.75 ms \|\n`, files[readme])
+		require.Regexp(t, `docs/middleware.md.* \| 1.20–1.70 ms / 2.20–2.70 ms \|\n`, files[readme])
+		require.Contains(t, files[readme], "**1.20 ms**")
+		require.Contains(t, files[readme], "0.75–1.75 ms / 2.75–3.75 ms")
 		require.Contains(t, files[readme], "`abc1234`")
 	}
-	_, err = page{Result: r}.quoteInReadme("# A README without the table")
+	_, err = page{Result: r}.quoteInReadme("README.md", "# A README without the table")
 	require.Error(t, err)
 }

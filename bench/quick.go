@@ -8,14 +8,14 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// quickScale makes the whole suite run in about a minute.
+// quickScale makes the whole suite run in a few minutes.
 const quickScale = 0.1
 
 func newQuick() *cobra.Command {
 	o := runOptions{scale: quickScale, keys: 1e6, capacity: 20, quick: true}
 	cmd := &cobra.Command{
 		Use:   "quick",
-		Short: "Run the experiments in about a minute, and fail on a wrong result",
+		Short: "Run the experiments in a few minutes, and fail on a wrong result",
 		Args:  cobra.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return o.check(cmd.Context(), cmd.OutOrStdout()) },
 	}

@@ -35,6 +35,9 @@ func TestTheQuickRunRefusesABrokenGuard(t *testing.T) {
 	t.Run("keys not purged", func(t *testing.T) {
 		require.ErrorContains(t, quickly(t, "fulltable", "idle_purge.sql"), "purge deleted 0 keys")
 	})
+	t.Run("key not stored", func(t *testing.T) {
+		require.ErrorContains(t, quickly(t, "transactions", "lost_key.sql"), "completed keys")
+	})
 	t.Run("no such experiment", func(t *testing.T) {
 		require.ErrorContains(t, quickly(t, "flor", ""), "no experiment flor")
 	})

@@ -1,60 +1,42 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 )
 
-var (
-	readmeFiles = []string{"README.md", "README.zh-CN.md"}
-	// readmeCommit is the first code span after the link to the benchmarks, in the note below the table.
-	readmeCommit = regexp.MustCompile("(\\|\n\n.*\\]\\(docs/benchmarks\\.md\\)[^`\n]*`)[^`]*")
-)
+var readmeFiles = []string{"README.md", "README.zh-CN.md"}
 
-// quoteInReadme replaces the last column of a README's table of ways, and the commit in its note.
-func (p page) quoteInReadme(text string) (string, error) {
-	replace := func(place *regexp.Regexp, value string) error {
-		if found := len(place.FindAllString(text, -1)); found != 1 {
-			return fmt.Errorf("%d places match %s, not one", found, place)
-		}
-		text = place.ReplaceAllString(text, "${1}"+value)
-		return nil
+// quoteInReadme replaces the last column of a README's table of ways, and its passages from readme.md.tmpl.
+func (p page) quoteInReadme(file, text string) (string, error) {
+	// Each pattern's group is the text before the value.
+	values := map[string]string{}
+	only := func(way string) func(pace) latencies {
+		return func(at pace) latencies { return p.listDurable(at, func(u usage) bool { return u.Name == way }) }
 	}
-	for link, includes := range map[string]func(usage) bool{
-		"sql":        func(u usage) bool { return u.Name == waySQL },
-		"middleware": func(u usage) bool { return u.Runtime != "" },
-		"client":     func(u usage) bool { return u.Name == wayAPI },
-		"proxy":      func(u usage) bool { return u.Name == wayProxy },
+	for link, list := range map[string]func(pace) latencies{
+		"middleware": p.InTransaction, "sql": only(waySQL), "client": only(wayAPI), "proxy": only(wayProxy),
 	} {
 		var cell []string
 		for _, at := range paces {
-			cell = append(cell, p.formatRange(includes, at))
+			cell = append(cell, list(at).Range())
 		}
-		row := regexp.MustCompile(`(?m)^(\| \[[^]]+\]\(docs/` + link + `\.md\) \|.*\| )[^|\n]* \|$`)
-		if err := replace(row, strings.Join(cell, " / ")+" |"); err != nil {
+		values[`(?m)^(\| \[[^]]+\]\(docs/`+link+`\.md\) \|.*\| )[^|\n]* \|$`] = strings.Join(cell, " / ") + " |"
+	}
+	for _, name := range []string{"headline", "note"} {
+		var passage strings.Builder
+		if err := pageTemplates.ExecuteTemplate(&passage, file+" "+name, p); err != nil {
 			return "", err
 		}
+		values[`(?s)(<!-- bench: `+name+` -->).*?<!-- /bench -->`] = passage.String() + "<!-- /bench -->"
 	}
-	err := replace(readmeCommit, cmp.Or(p.Parts["latency"].Commit, notMeasured))
-	return text, err
-}
-
-// formatRange formats the lowest and the highest added p50 of some ways.
-func (p page) formatRange(includes func(usage) bool, at pace) string {
-	var values []float64
-	for _, u := range usages {
-		if f, ok := p.findWay(u, routeNewKey, 50, at); ok && includes(u) {
-			values = append(values, f.Value)
+	for pattern, value := range values {
+		place := regexp.MustCompile(pattern)
+		if found := len(place.FindAllString(text, -1)); found != 1 {
+			return "", fmt.Errorf("%d places match %s, not one", found, place)
 		}
+		text = place.ReplaceAllString(text, "${1}"+value)
 	}
-	switch len(values) {
-	case 0:
-		return notMeasured
-	case 1:
-		return fmt.Sprintf("%.2f ms", values[0])
-	}
-	return fmt.Sprintf("%.2f–%.2f ms", slices.Min(values), slices.Max(values))
+	return text, nil
 }

@@ -86,7 +86,7 @@ func renderFiles(result *report.Result, folder string, root fs.FS) (map[string]s
 		for _, path := range readmeFiles {
 			text, err := fs.ReadFile(root, path)
 			if err == nil {
-				files[path], err = p.quoteInReadme(string(text))
+				files[path], err = p.quoteInReadme(path, string(text))
 			}
 			if err != nil {
 				return nil, fmt.Errorf("render %s: %w", path, err)

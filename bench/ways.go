@@ -27,12 +27,10 @@ const (
 
 // The routes of a way, as they appear in the names of its operations.
 const (
-	routeUnguarded      = "unguarded"
-	routeFloor          = "floor"
-	routeNewKey         = "new key"
-	routeReplay         = "replay"
-	routeOwnTransaction = "own transaction"
-	routeOneTransaction = "one transaction"
+	routeUnguarded = "unguarded"
+	routeFloor     = "floor"
+	routeNewKey    = "new key"
+	routeReplay    = "replay"
 )
 
 // usage is one way of using the guard.
@@ -71,8 +69,6 @@ func (u usage) compare(route string) comparison {
 	switch {
 	case route == routeFloor && u.floorOf != "":
 		return usage{Name: u.floorOf}.compare(route)
-	case route == routeOneTransaction:
-		return comparison{nameOperation(u.Name, route), nameOperation(u.Name, routeOwnTransaction)}
 	case u.baselineOf != "":
 		return comparison{nameOperation(u.Name, route), nameOperation(u.baselineOf, routeUnguarded)}
 	}
@@ -82,25 +78,21 @@ func (u usage) compare(route string) comparison {
 // routePaths are the same in the apps of clients/conformance and in addSQLRoutes.
 var routePaths = map[string]string{
 	routeUnguarded: "/unguarded", routeFloor: "/floor", routeNewKey: "/capture",
-	routeOwnTransaction: "/own-transaction", routeOneTransaction: "/one-transaction",
 }
 
 // listOperations returns a way's operations, which it serves through h.
 func (u usage) listOperations(h *harness) []*load.Op {
-	routes := []string{routeUnguarded, routeFloor, routeNewKey}
-	switch {
-	case u.Name == wayAPI:
+	switch u.Name {
+	case wayAPI:
 		return []*load.Op{load.NewOp(nameOperation(u.Name, routeNewKey), h.postNew("/v1/charges", "", body))}
-	case u.Name == wayProxy:
+	case wayProxy:
 		return []*load.Op{
 			load.NewOp(nameOperation(u.Name, routeUnguarded), h.postNewKey("/off")),
 			load.NewOp(nameOperation(u.Name, routeNewKey), h.postNewKey("/capture")),
 		}
-	case u.Runtime != "":
-		routes = append(routes, routeOwnTransaction, routeOneTransaction)
 	}
 	var ops []*load.Op
-	for _, route := range routes {
+	for _, route := range []string{routeUnguarded, routeFloor, routeNewKey} {
 		ops = append(ops, load.NewOp(nameOperation(u.Name, route), h.postNewKey(routePaths[route])))
 	}
 	return ops
@@ -137,7 +129,11 @@ type fleet struct {
 	mu      sync.Mutex
 	clients map[string]*harness
 	stops   []func()
+	// logs has the last logTail bytes of each app's output, after stop.
+	logs string
 }
+
+const logTail = 1500
 
 func (f *fleet) add(way string, h *harness, stop func()) {
 	f.mu.Lock()
@@ -174,24 +170,35 @@ func startFleet(ctx context.Context, s *suite.Suite, db *benchdb.DB) (*fleet, er
 
 // startApp builds and starts a package's app.
 func (f *fleet) startApp(ctx context.Context, s *suite.Suite, u usage, db *benchdb.DB) error {
+	build := func(root, dir string) ([]string, error) { return clientapps.Build(ctx, root, dir, u.Runtime) }
+	return f.buildAndStart(ctx, s, u.Name, build, "DATABASE_URL="+db.AppURL, "SCHEMA=guard", "DRIVER="+u.driver)
+}
+
+// buildAndStart starts the command that build returns. It gives build the repository and an empty folder.
+func (f *fleet) buildAndStart(ctx context.Context, s *suite.Suite, name string, build func(root, dir string) ([]string, error), env ...string) error {
 	root, err := findRoot(ctx)
 	if err != nil {
 		return err
 	}
 	dir, err := os.MkdirTemp(s.Postgres.Dir(), "app-")
 	if err != nil {
-		return fmt.Errorf("create a folder for %s: %w", u.Name, err)
+		return fmt.Errorf("create a folder for %s: %w", name, err)
 	}
-	command, err := clientapps.Build(ctx, root, dir, u.Runtime)
+	command, err := build(root, dir)
 	if err != nil {
-		return fmt.Errorf("build %s: %w", u.Name, err)
+		return fmt.Errorf("build %s: %w", name, err)
 	}
 	var log bytes.Buffer
-	app, err := clientapps.Start(ctx, command, &log, "DATABASE_URL="+db.AppURL, "SCHEMA=guard", "DRIVER="+u.driver)
+	app, err := clientapps.Start(ctx, command, &log, env...)
 	if err != nil {
-		return fmt.Errorf("start %s: %w\n%s", u.Name, err, &log)
+		return fmt.Errorf("start %s: %w\n%s", name, err, &log)
 	}
-	f.add(u.Name, newHarness(app.Address), app.Kill)
+	f.add(name, newHarness(app.Address), func() {
+		app.Kill()
+		if log.Len() > 0 {
+			f.logs += fmt.Sprintf("\n%s logged:\n%s", name, log.Bytes()[max(0, log.Len()-logTail):])
+		}
+	})
 	return nil
 }
 

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-files() { git ls-files --cached --others --exclude-standard "$@" | grep -vE '^(clients|examples/middleware|examples/fastapi-shop)/'; } # those have clients/lint.sh
+files() { git ls-files --cached --others --exclude-standard "$@" | grep -vE '^(bench/apps|clients|examples/middleware|examples/fastapi-shop)/'; } # those have their own lint.sh
 
 echo "shell: shellcheck"
 git grep --untracked -nE '^#!.*sh$' | sed -n 's/:1:.*//p' | xargs shellcheck
@@ -50,3 +50,6 @@ mapfile -t browser < <(files 'internal/console/*.js' 'examples/checkout/*.js' | 
 mapfile -t node < <(files 'examples/*.js' ':!examples/checkout' | sed "s|^|$PWD/|")
 types '"types": [], "lib": ["es2022", "dom", "dom.iterable"]' "$work/page.d.ts" "${browser[@]}"
 types '"types": ["node"], "module": "commonjs"' "${node[@]}"
+
+echo "The benchmark's apps"
+bench/apps/lint.sh

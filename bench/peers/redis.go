@@ -6,17 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
-	"os"
-	"os/exec"
-	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/guardops"
-	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/bench/internal/textbook"
 	"github.com/payonce/payonce/internal/guard"
 )
 
@@ -40,7 +36,7 @@ func openRedisEverySecond(ctx context.Context, l *benchdb.Server) (*peer, error)
 }
 
 func openRedis(ctx context.Context, l *benchdb.Server, fsync string) (*peer, error) {
-	address, stop, err := startRedis(ctx, l, fsync)
+	address, stop, err := l.StartRedis(ctx, fsync)
 	if err != nil {
 		return nil, err
 	}
@@ -60,36 +56,6 @@ func openRedis(ctx context.Context, l *benchdb.Server, fsync string) (*peer, err
 		fresh:  func(ctx context.Context) error { return r.once(ctx, guardops.NewRequest()) },
 		replay: func(ctx context.Context) error { return r.replay(ctx, done) },
 		close:  closeAll,
-	}, nil
-}
-
-// startRedis runs a server of our own beside PostgreSQL's files.
-func startRedis(ctx context.Context, l *benchdb.Server, fsync string) (string, func(), error) {
-	program, err := exec.LookPath("redis-server")
-	if err != nil {
-		return "", nil, errors.New("redis-server is not installed (Debian: `apt-get install redis-server`)")
-	}
-	address, err := freeport.Address(ctx)
-	if err != nil {
-		return "", nil, fmt.Errorf("start Redis: %w", err)
-	}
-	_, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return "", nil, fmt.Errorf("find a free port for Redis: %w", err)
-	}
-	dir, err := os.MkdirTemp(l.Dir(), "redis-")
-	if err != nil {
-		return "", nil, fmt.Errorf("make a folder for Redis: %w", err)
-	}
-	server := exec.Command(program, "--port", port, "--bind", "127.0.0.1", "--dir", dir, "--save", "", //nolint:gosec,noctx // stopped below
-		"--appendonly", "yes", "--appendfsync", fsync)
-	server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := server.Start(); err != nil {
-		return "", nil, fmt.Errorf("start Redis: %w", err)
-	}
-	return address, func() {
-		_ = server.Process.Signal(syscall.SIGTERM)
-		_ = server.Wait()
 	}, nil
 }
 
@@ -133,9 +99,9 @@ func (r redisPeer) take(ctx context.Context, request guard.Request) (*entry, err
 	}
 	switch {
 	case found.Path != request.Path || !bytes.Equal(found.Hash, request.Hash):
-		return nil, errMismatch
+		return nil, textbook.ErrMismatch
 	case found.Response == nil:
-		return nil, errConflict
+		return nil, textbook.ErrConflict
 	}
 	return &found, nil
 }

@@ -1,0 +1,31 @@
+"""What the two FastAPI apps share."""
+
+import os
+
+import payonce
+from fastapi import FastAPI, Header
+from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
+from starlette.types import Receive, Scope, Send
+
+# Each route has its own app, so that a guard's middleware does not slow down the baseline.
+apps = {path: FastAPI() for path in ("/unguarded", "/floor", "/guarded", "/peer")}
+guard = payonce.Guard(os.environ["DATABASE_URL"])
+guard.attach(apps["/guarded"])
+
+
+class Base(DeclarativeBase):
+    pass
+
+
+class Order(Base):
+    __tablename__ = "orders"
+    id: Mapped[int] = mapped_column(primary_key=True)
+    order_id: Mapped[str]
+
+
+def read_user(authorization: str = Header()) -> str:
+    return authorization
+
+
+async def dispatch(scope: Scope, receive: Receive, send: Send) -> None:
+    await apps.get(scope.get("path", ""), apps["/guarded"])(scope, receive, send)
