@@ -16,6 +16,7 @@ from ._contract import CONTRACT
 from ._database import CANCEL_TIMEOUT, CLAIM_TIMEOUT, FINISH_TIMEOUT, Database, spawn
 from ._errors import BusyError, is_key_locked, is_transient, log, report_failure
 from ._http import Request, Response, Result, build_problem, build_response
+from ._internals import has_internals
 from ._lock import KeyLock
 from ._transaction import Call, Row
 
@@ -154,7 +155,7 @@ class Attempt:
     async def _lock_key(self, scope: str, key: str, target: str, hashes: tuple[bytes, bytes]) -> Row | None:
         """Claims the key inside the handler's transaction. Returns None if the claim must be durable instead."""
         options = self._options
-        if not self.transaction or options.recovers or options.durable_claim:
+        if not self.transaction or options.recovers or options.durable_claim or not has_internals():
             return None
         lock = KeyLock(self._database.statements, scope, key, target, hashes, options.lease, options.ttl)
         if row := await self.transaction.enter(self.claim, lock):

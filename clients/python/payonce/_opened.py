@@ -20,6 +20,7 @@ from ._database import CLAIM_TIMEOUT, FINISH_TIMEOUT, Database, SuppliedPool
 from ._drivers import Asyncpg, Connection
 from ._errors import is_key_locked, is_transient, report_full_pool
 from ._holder import SEAL, UNSEAL, Committer, DriverHolder, Holder, RollbackError
+from ._internals import has_internals
 from ._lock import ROLL_BACK_HANDLER, KeyLock
 from ._transaction import Call, Row, T, enter, fetch
 from ._wire import open_wire
@@ -147,10 +148,13 @@ class PooledTransaction(_OpenedTransaction):
             self._pool.put(self._connection, error)
             raise
 
-    async def _enter(self, lock: KeyLock) -> Row:
+    async def _enter(self, lock: KeyLock) -> Row | None:
         await self._pool.reserve()
         with anyio.move_on_after(FINISH_TIMEOUT):  # longer than a claim's, because cancelling costs the connection
             self._connection = await self._pool.take()
+            if not has_internals():  # the first connection has only now imported its driver
+                self._pool.put(self._connection)
+                return None
             self._holder = DriverHolder(self._connection.open_wire(), Committer.GUARD, lock, self._put_back)
             return await self._holder.take()
         raise TimeoutError(f"the database did not respond within {FINISH_TIMEOUT:g} s")

@@ -12,9 +12,11 @@ from sqlalchemy.orm import Session
 from ._attempt import Commit, Transaction
 from ._claim import Claim
 from ._errors import log, report_full_pool
+from ._holder import SEAL
+from ._internals import has_internals
 from ._lock import KeyLock
 from ._transaction import Call, Row, T, fetch_sync, refuse_transaction_end, unwrap_session
-from ._watched import WatchedConnection, can_lock, find_connection, is_nested, protect_outer_transaction, run_sync
+from ._watched import WatchedConnection, can_lock, find_connection, is_nested, protect_outer_transaction, refuse_autocommit, run_sync
 
 _WRITE = re.compile(r"\s*(INSERT|UPDATE|DELETE|MERGE)\b", re.IGNORECASE)
 
@@ -27,7 +29,7 @@ class SessionTransaction(Transaction):
     def __init__(self, session: Any, is_dependency: bool) -> None:
         self._given, self._is_dependency = unwrap_session(session), is_dependency
         self._session = getattr(self._given, "sync_session", self._given)
-        self._postponements = ExitStack()
+        self._listeners, self._postponements = ExitStack(), ExitStack()
         self._watched: dict[Any, WatchedConnection] = {}
         self._entered: WatchedConnection | None = None  # the connection that took the key's lock
         self._pending_before: set[int] = set()
@@ -45,7 +47,7 @@ class SessionTransaction(Transaction):
         if not isinstance(self._session, Session):
             raise TypeError(f"transaction= must provide a SQLAlchemy session, not {type(self._session).__name__}")
         self._claim, claim.tx = claim, self._given
-        self._pending_before, self._is_nested = self._list_pending(), is_nested(self._session)
+        self._pending_before, self._is_nested = self._list_pending(), has_internals() and is_nested(self._session)
 
     async def start(self, claim: Claim) -> None:
         self._join(claim)
@@ -62,9 +64,10 @@ class SessionTransaction(Transaction):
     def _enter(self, lock: KeyLock) -> Row:
         session = self._session
         try:
-            if connection := find_connection(session):
-                self._note_connection(None, connection)
+            connection = find_connection(session)
             self._entered = self._watch(connection) if connection else self._connect()
+            if connection:
+                self._note_connection(None, connection)
             row = self._entered.take(lock)
         except BaseException:
             self._refuse()
@@ -117,17 +120,36 @@ class SessionTransaction(Transaction):
 
     def _list_pending(self) -> set[int]:
         session = self._session
-        return set() if session._is_clean() else {id(item) for group in (session.new, session.dirty, session.deleted) for item in group}
+        return {id(item) for group in (session.new, session.dirty, session.deleted) for item in group}
 
     def _watch(self, connection: Any) -> WatchedConnection:
         if connection not in self._watched:
-            self._watched[connection] = WatchedConnection(connection, self._is_nested, self._note_statement, lambda: self._may_commit)
+            self._watched[connection] = WatchedConnection(connection, self._is_nested, self._note_statement, self._seal_unrecorded_commit)
         return self._watched[connection]
+
+    def _listen(self, connection: Any) -> None:
+        """Without a lock to keep, SQLAlchemy's public events are enough."""
+        refuse_autocommit(connection)
+        for name, listener in (("before_cursor_execute", self._note_cursor_statement), ("commit", self._seal_unrecorded_commit)):
+            if not event.contains(connection, name, listener):  # a savepoint begins on a known connection
+                event.listen(connection, name, listener)
+                self._listeners.callback(event.remove, connection, name, listener)
+
+    def _note_cursor_statement(self, connection: Any, cursor: Any, statement: str, *_: Any) -> None:
+        self._note_statement(statement)
+
+    def _seal_unrecorded_commit(self, connection: Any) -> None:
+        """Makes PostgreSQL refuse a commit that bypasses the session. An exception here would skip the rollback."""
+        if not self._may_commit:
+            connection.exec_driver_sql(SEAL[0])
 
     def _note_connection(self, transaction: Any, connection: Any) -> None:
         if self._is_nested:
             protect_outer_transaction(self._session, connection)
-        self._watch(connection).has_work = True
+        if self._entered:
+            self._watch(connection).has_work = True
+        else:
+            self._listen(connection)
         if self._may_commit and not self._is_connected:  # a later before_commit listener has begun to work
             self._record_claim(connection)
         self._is_connected = True
@@ -246,6 +268,7 @@ class SessionTransaction(Transaction):
 
     def _detach(self) -> None:
         vars(self._session).pop("_payonce", None)
+        self._listeners.close()
         while self._watched:
             self._watched.popitem()[1].detach()
 

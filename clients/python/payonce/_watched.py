@@ -35,6 +35,11 @@ def can_lock(session: Any) -> bool:
     )
 
 
+def refuse_autocommit(connection: Any) -> None:
+    if getattr(connection.connection, "autocommit", False):
+        raise TypeError("transaction= needs a session with transactions, but its isolation level is AUTOCOMMIT")
+
+
 def find_connection(session: Any) -> Any:
     """Returns the connection that a session with one bind is using, if any."""
     root = session.get_transaction()
@@ -85,10 +90,9 @@ class WatchedConnection:
 
     def __init__(
         self, connection: Any, is_nested: bool,
-        note_statement: Callable[[object], None] = lambda _: None, may_commit: Callable[[], bool] = lambda: True,
+        note_statement: Callable[[object], None] = lambda _: None, check_commit: Callable[[Any], None] = lambda _: None,
     ) -> None:
-        if getattr(connection.connection, "autocommit", False):
-            raise TypeError("transaction= needs a session with transactions, but its isolation level is AUTOCOMMIT")
+        refuse_autocommit(connection)
         self.connection, self.is_nested = connection, is_nested
         self.lock: KeyLock | None = None
         self.has_work = True
@@ -98,7 +102,7 @@ class WatchedConnection:
         self.final_calls: Sequence[Call] = ()
         """These are sent with the next commit, whose result becomes final_commit."""
         self.final_commit = Commit.FAILED
-        self._note_statement, self._may_commit, self._plain = note_statement, may_commit, type(connection)
+        self._note_statement, self._check_commit, self._plain = note_statement, check_commit, type(connection)
         vars(connection).update(zip(_OVERRIDDEN, (self._execute, self._commit, self._roll_back, self._close), strict=True))
 
     def detach(self) -> None:
@@ -198,8 +202,7 @@ class WatchedConnection:
             self.connection.dispatch.commit(self.connection)
             self.final_commit = Commit.CONFIRMED if self._call_or_abort(lambda wire: wire.commit(calls)) else Commit.REPORTED
         else:
-            if not self._may_commit():  # PostgreSQL must refuse it, because an exception here would skip the rollback
-                self.connection.exec_driver_sql(SEAL[0])
+            self._check_commit(self.connection)
             try:
                 self._plain._commit_impl(self.connection, **kwargs)
             except Exception:

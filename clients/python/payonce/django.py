@@ -76,7 +76,8 @@ class Middleware:
     def __call__(self, request: HttpRequest) -> HttpResponseBase:
         if request.method in SAFE_METHODS:
             return self._get_response(request)
-        exchange = _Exchange({db.alias: len(db.savepoint_ids) for db in connections.all(initialized_only=True) if db.in_atomic_block})
+        databases = connections.all(initialized_only=True)
+        exchange = _Exchange({db.alias: len(getattr(db, "savepoint_ids", ())) for db in databases if db.in_atomic_block})
         vars(request)["_payonce"] = exchange
         limit = _body_limits["with header" if "HTTP_IDEMPOTENCY_KEY" in request.META else "without header"]
         if limit and _read_length(request) <= limit:

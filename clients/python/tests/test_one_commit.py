@@ -4,10 +4,12 @@ import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import suppress
 from typing import Any
+from unittest.mock import patch
 
 import payonce
 import sqlalchemy
 from fastapi import Depends, HTTPException, Request, Response
+from payonce import _internals
 from sqlalchemy import create_engine, event, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
@@ -179,6 +181,18 @@ class Psycopg2Test(AppTest):
         self.serve(self.write, lambda session: count_keys(self.key))
         await self.expect("201", "201 replay", writes=1)
         self.assertEqual(self.body, b"1")
+
+    async def test_missing_private_member_selects_the_durable_claim(self) -> None:
+        _internals._check_module.cache_clear()
+        self.addCleanup(_internals._check_module.cache_clear)
+        with patch.dict(_internals._MEMBERS["sqlalchemy.engine"], Connection="_removed"), self.assertLogs("payonce", "WARNING") as logs:
+            self.serve(self.write, lambda session: [count_keys(self.key), "_commit_impl" in vars(session.connection())])
+            await self.expect("201", "201 replay", writes=1)
+            self.assertEqual(self.body, b"[1,false]")
+            self.start(self.engine)
+            self.route()(lambda: None)
+            await self.expect("201", "201 replay")
+        self.assertEqual(sum("lacks _removed" in line for line in logs.output), 1)
 
     async def test_fixture_that_rolls_back(self) -> None:
         given = await self.engine.connect() if self.is_async else self.engine.connect()
