@@ -24,7 +24,7 @@ _ERROR = Response(500, {}, b"")
 _MAX_EXTENSIONS = 30  # so that a hung handler cannot keep its key forever
 
 
-@dataclass(frozen=True)
+@dataclass
 class Options:
     database: Database
     recovers: bool
@@ -216,6 +216,9 @@ class Attempt:
 
     async def finish(self, response: Response | None) -> Response | None:
         """Records the response that the framework made, if any. Returns another if that must be sent instead."""
+        if self._lock and self._lock.is_in_the_way:
+            log.error("a handler could not choose its isolation level, so its route now uses a durable claim; set durable_claim=True")
+            self._options.durable_claim = True
         result = self._classify(response)
         response = response or _ERROR
         if self.raised and self._looks_successful(response, result):

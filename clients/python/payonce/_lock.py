@@ -11,7 +11,8 @@ ROLL_BACK_HANDLER = "ROLLBACK TO SAVEPOINT payonce_claim"
 # An error aborts only the work after this savepoint, so the lock survives it.
 _SAVEPOINT: Call = ("SAVEPOINT payonce_claim", ())
 _SET_ISOLATION = re.compile(
-    r"\s*(?:SET|BEGIN|START)\b[\w\s,]*?(?<!AS TRANSACTION )(?:ISOLATION\s+LEVEL\s+|\btransaction_isolation\s*(?:=|TO)\s*'?)"
+    r"(?:\s|/\*(?:[^*]|\*(?!/))*\*/|--.*\n)*"
+    r"(?:SET|BEGIN|START)\b[\w\s,]*?(?<!AS TRANSACTION )(?:ISOLATION\s+LEVEL\s+|\btransaction_isolation\s*(?:=|TO)\s*'?)"
     r"(SERIALIZABLE|REPEATABLE\s+READ|READ\s+(?:UN)?COMMITTED)",
     re.IGNORECASE,
 )
@@ -30,6 +31,8 @@ class KeyLock:
         self.is_alone = False
         """The application has run no statement in the lock's transaction."""
         self.has_standby = False
+        self.is_in_the_way = False
+        """The handler tried something that only a durable claim allows."""
         self._statements, self._lease, self._ticket = statements, lease, ""
         self._key, self._request, self._settings = (scope, key), (target, hashes[0]), (hashes[1], lease, ttl)
 
@@ -66,6 +69,7 @@ class KeyLock:
         if self.is_alone:
             await self.restart(wire, [("SET TRANSACTION ISOLATION LEVEL " + level, ())])
         elif (await wire.fetch(("SHOW transaction_isolation", ())))[0] != level:
+            self.is_in_the_way = True
             raise RuntimeError("choose the isolation level in the transaction's first statement, or set durable_claim=True on this route")
 
     def _pin(self, is_pinned: bool) -> Call:

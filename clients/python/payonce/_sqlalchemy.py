@@ -16,7 +16,16 @@ from ._holder import SEAL
 from ._internals import has_internals
 from ._lock import KeyLock
 from ._transaction import Call, Row, T, fetch_sync, refuse_transaction_end, unwrap_session
-from ._watched import WatchedConnection, can_lock, find_connection, is_nested, protect_outer_transaction, refuse_autocommit, run_sync
+from ._watched import (
+    AutocommitError,
+    WatchedConnection,
+    can_lock,
+    find_connection,
+    is_nested,
+    protect_outer_transaction,
+    refuse_autocommit,
+    run_sync,
+)
 
 _WRITE = re.compile(r"\s*(INSERT|UPDATE|DELETE|MERGE)\b", re.IGNORECASE)
 
@@ -61,7 +70,7 @@ class SessionTransaction(Transaction):
             return None
         return await self._run(lambda: self._enter(lock))
 
-    def _enter(self, lock: KeyLock) -> Row:
+    def _enter(self, lock: KeyLock) -> Row | None:
         session = self._session
         try:
             connection = find_connection(session)
@@ -69,6 +78,8 @@ class SessionTransaction(Transaction):
             if connection:
                 self._note_connection(None, connection)
             row = self._entered.take(lock)
+        except AutocommitError:  # the handler may still choose a level when it connects
+            return None
         except BaseException:
             self._refuse()
             raise
@@ -95,7 +106,7 @@ class SessionTransaction(Transaction):
             connection = bind.connect()
         try:
             watched = self._watch(connection)
-        except TypeError:
+        except AutocommitError:
             connection.close()
             raise
         watched.must_close, watched.has_work = True, False

@@ -35,9 +35,13 @@ def can_lock(session: Any) -> bool:
     )
 
 
+class AutocommitError(TypeError):
+    """The connection has no transactions."""
+
+
 def refuse_autocommit(connection: Any) -> None:
     if getattr(connection.connection, "autocommit", False):
-        raise TypeError("transaction= needs a session with transactions, but its isolation level is AUTOCOMMIT")
+        raise AutocommitError("transaction= needs a session with transactions, but its isolation level is AUTOCOMMIT")
 
 
 def find_connection(session: Any) -> Any:

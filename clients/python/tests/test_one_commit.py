@@ -126,15 +126,23 @@ class Psycopg2Test(AppTest):
 
     async def test_handler_chooses_its_isolation_level(self) -> None:
         def set_level(session: Session) -> None:
-            session.execute(text("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"))
+            session.execute(text("/* traced */ SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"))
 
         for choose in (set_level, lambda session: session.connection(execution_options={"isolation_level": "REPEATABLE READ"})):
             self.serve(choose, self.check_locked, self.write, lambda session: session.scalar(text("SHOW transaction_isolation")))
             await self.expect_alone("201", "201 replay", writes=1)
             self.assertEqual(self.body, b'"repeatable read"')
-        self.serve(lambda session: session.execute(text("SET LOCAL lock_timeout = 0")), set_level)
+        self.serve(lambda session: session.execute(text("SET LOCAL lock_timeout = 0")), set_level, self.write)
         await self.expect_alone("500", writes=0)
         self.assertIn("durable_claim", str(self.error))
+        await self.expect("201", "201 replay", writes=1)
+
+    async def test_handler_turns_autocommit_off(self) -> None:
+        engine = (create_async_engine if self.is_async else create_engine)(self.engine.url, isolation_level="AUTOCOMMIT")
+        self.addAsyncCleanup(greenlet_spawn, getattr(engine, "sync_engine", engine).dispose)
+        self.sessions.configure(bind=engine)
+        self.serve(lambda session: session.connection(execution_options={"isolation_level": "READ COMMITTED"}), self.write)
+        await self.expect("201", "201 replay", writes=1)
 
     async def test_error_handler_writes_in_the_session(self) -> None:
         async def handle_error(request: Request, error: Exception) -> Response:
