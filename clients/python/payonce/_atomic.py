@@ -65,6 +65,10 @@ class AtomicTransaction(Transaction):
         self._open_block(claim, has_savepoint=False)
         with self._use_wire() as wire:
             row = await lock.take(wire, self._is_nested)
+        if row[0] == "written":
+            self._close_block()
+            connection.savepoint_ids[self._outer_depth :] = savepoints
+            return None
         if row[0] == "claimed":
             self._lock = lock
         else:

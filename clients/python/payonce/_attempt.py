@@ -226,10 +226,12 @@ class Attempt:
         is_success = result == "success" or (result == "by_status" and response.status < 400 and response.status not in (307, 308))
         if self.transaction and self._is_open and is_success and not self.claim._lost:
             return await self._commit(self.transaction, response, result)
-        if not self._lock:
-            await self._roll_back()
+        await self._roll_back()
         if not self.claim.key:
             return None
+        if self._lock and self._lock.was_bypassed:
+            log.error("a handler ended its transaction directly on the driver, so an error leaves its idempotency key in doubt")
+            return await self._record(response, result, "none")
         is_used = self.transaction and self.transaction.was_used()
         if self.transaction and not is_used and result == "by_status" and response.status >= 500:
             log.warning("a handler failed without using the guard's transaction, so its idempotency key stays in doubt")

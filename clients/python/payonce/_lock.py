@@ -10,6 +10,11 @@ from ._wire import Wire
 ROLL_BACK_HANDLER = "ROLLBACK TO SAVEPOINT payonce_claim"
 # An error aborts only the work after this savepoint, so the lock survives it.
 _SAVEPOINT: Call = ("SAVEPOINT payonce_claim", ())
+# PostgreSQL evaluates this condition once, before it would call enter_request.
+_UNLESS_WRITTEN = (
+    " WHERE pg_catalog.pg_current_xact_id_if_assigned() IS NULL UNION ALL SELECT 'written', 0, '{}', NULL, '', false, '', false LIMIT 1"
+)
+_NO_SAVEPOINT = "3B001"
 _SET_ISOLATION = re.compile(
     r"(?:\s|/\*(?:[^*]|\*(?!/))*\*/|--.*\n)*"
     r"(?:SET|BEGIN|START)\b[\w\s,]*?(?<!AS TRANSACTION )(?:ISOLATION\s+LEVEL\s+|\btransaction_isolation\s*(?:=|TO)\s*'?)"
@@ -30,22 +35,28 @@ class KeyLock:
     ) -> None:
         self.is_alone = False
         """The application has run no statement in the lock's transaction."""
-        self.has_standby = False
+        self.was_bypassed = False
+        """The application ended the transaction directly on the driver, and may have committed."""
+        self.has_standby = self._is_sealed = False
         self.is_in_the_way = False
         """The handler tried something that only a durable claim allows."""
         self._statements, self._lease, self._ticket = statements, lease, ""
         self._key, self._request, self._settings = (scope, key), (target, hashes[0]), (hashes[1], lease, ttl)
 
     async def take(self, wire: Wire, is_nested: bool, following: Sequence[Call] = ()) -> Row:
-        """Returns the row of enter_request. Any outcome but claimed rolls the transaction back.
+        """Returns the row of enter_request. A refusal or a replay rolls the transaction back.
 
+        If a transaction that the guard has not sealed has already written, the outcome is written and nothing is claimed.
+        The application may commit those writes whatever the response is, so it needs a durable claim.
         is_nested: the transaction belongs to a test. It is never ended, and the caller has a savepoint of its own.
         """
         enter = (self._statements["enter"], (*self._key, *self._request, *self._settings))
         self.is_alone = wire.is_idle()
-        row = await wire.enter(enter, following if is_nested else [_SAVEPOINT, *following])
+        self._is_sealed = bool(following)
+        condition = "" if self.is_alone or is_nested or self._is_sealed else _UNLESS_WRITTEN
+        row = await wire.enter((enter[0] + condition, enter[1]), following if is_nested else [_SAVEPOINT, *following])
         self._ticket, self.has_standby = row[4], row[7]
-        if row[0] == "claimed" or is_nested:
+        if row[0] in ("claimed", "written") or is_nested:
             return row
         await wire.rollback()
         if self.has_standby:  # a replay needs a confirmed commit, which must not include the application's writes
@@ -56,7 +67,11 @@ class KeyLock:
 
     async def restart(self, wire: Wire, first: Sequence[Call] = ()) -> None:
         """Rolls back the whole transaction, with its snapshot and any writes before the claim, and carries the lock into a new one."""
-        await wire.send([(ROLL_BACK_HANDLER, ()), self._pin(True), ("ROLLBACK AND CHAIN", ()), *first, self._pin(False), _SAVEPOINT])
+        try:
+            await wire.send([(ROLL_BACK_HANDLER, ()), self._pin(True), ("ROLLBACK AND CHAIN", ()), *first, self._pin(False), _SAVEPOINT])
+        except Exception as error:
+            self.was_bypassed |= not self._is_sealed and getattr(error, "sqlstate", getattr(error, "pgcode", None)) == _NO_SAVEPOINT
+            raise
         self.is_alone = True
 
     async def retake(self, wire: Wire) -> None:

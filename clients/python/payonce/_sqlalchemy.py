@@ -66,7 +66,7 @@ class SessionTransaction(Transaction):
 
     async def enter(self, claim: Claim, lock: KeyLock) -> Row | None:
         self._join(claim)
-        if not can_lock(self._session) or (self._session.in_nested_transaction() and not self._is_nested):
+        if not can_lock(self._session) or ((self._session.in_nested_transaction() or self._pending_before) and not self._is_nested):
             return None
         return await self._run(lambda: self._enter(lock))
 
@@ -83,6 +83,10 @@ class SessionTransaction(Transaction):
         except BaseException:
             self._refuse()
             raise
+        if row[0] == "written":
+            self._detach()
+            self._entered = None
+            return None
         if row[0] != "claimed":
             self._refuse()
             return row

@@ -87,6 +87,11 @@ class ViewTest(ViewCase):
         self.expect("402", writes=0)
         self.assertEqual(seen, [])
 
+    def test_replay_keeps_earlier_writes(self) -> None:
+        self.serve(lambda request: HttpResponse(), outer=lambda view: transaction.atomic(lambda request: self.write() or view(request)))
+        self.assertEqual([self.post(), self.post()], ["200", "200 replay"])
+        self.assertGreaterEqual(count_writes(self.key), 3)
+
     def test_error_handler_can_write_after_an_sql_error(self) -> None:
         def handle(request: HttpRequest) -> HttpResponse:
             self.write()

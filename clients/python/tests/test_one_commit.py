@@ -36,12 +36,16 @@ class Psycopg2Test(AppTest):
         self.sessions = sessionmaker(self.engine, class_=AsyncSession if self.is_async else Session)
 
     def serve(self, *steps: Callable[[Session], Any], login: Callable[[Session], Any] = lambda session: None, **options: Any) -> None:
+        commits = options.pop("commits", False)
+
         async def get_db() -> AsyncIterator[Any]:
             given = self.sessions()
             session = self.session = getattr(given, "sync_session", given)
             try:
                 await greenlet_spawn(login, session)
                 yield given
+                if commits:
+                    await greenlet_spawn(session.commit)
             finally:
                 await greenlet_spawn(session.close)
 
@@ -85,11 +89,16 @@ class Psycopg2Test(AppTest):
             await self.expect_alone("402", "402 replay", writes=0)
         self.assertEqual(commits, [1, 1])
 
-    async def test_earlier_writes_commit_only_with_a_success(self) -> None:
-        self.serve(decline, login=self.write)
-        await self.expect_alone("402", "402 replay", writes=0)
-        self.serve(self.check_locked, login=self.write)
-        await self.expect_alone("201", "201 replay", writes=1)
+    async def test_earlier_writes_stay_the_applications_to_commit(self) -> None:
+        for login in (self.write, lambda session: session.add(Write(key=self.key))):
+            self.serve(lambda session: self.assertEqual(count_keys(self.key), 1), login=login, commits=True)
+            await self.expect("201", "201 replay")
+            self.assertGreaterEqual(count_writes(self.key), 2)
+
+    async def test_commit_on_the_driver_leaves_an_error_in_doubt(self) -> None:
+        for fail in (lambda session: 1 / 0, lambda session: Response(status_code=500)):
+            self.serve(self.write, lambda session: session.connection().connection.commit(), fail)
+            await self.expect("500", "409 outcome_unknown", writes=1)
 
     async def test_handler_starts_over_with_the_lock(self) -> None:
         def fail_commit(session: Session) -> None:
@@ -98,7 +107,7 @@ class Psycopg2Test(AppTest):
             self.assertRaises(DBAPIError, session.commit)
 
         for end in (Session.rollback, Session.close, self.fail_flush, fail_commit):
-            self.serve(self.write, end, Session.rollback, self.check_locked, self.write, login=self.write)
+            self.serve(self.write, end, Session.rollback, self.check_locked, self.write, login=lambda session: session.scalar(text("SELECT 1")))
             await self.expect_alone("201", "201 replay", writes=1)
 
     async def test_statements_outlive_the_drivers_cache(self) -> None:
