@@ -38,7 +38,8 @@ test: ## Run the fast tests; they need only Go and PostgreSQL
 	@scripts/test.sh fast
 
 .PHONY: test-all
-test-all: test test-slow test-nightly test-pooler simulate test-race ## Run all tests, and install what they need
+test-all: test test-slow test-nightly test-pooler simulate test-race ## Run all tests except on Docker and Citus, and install what they need
+	@scripts/test.sh other-race
 
 .PHONY: test-slow
 test-slow: tools ## Run the slow tests: browsers, other languages, chaos, failover, upgrades

@@ -22,5 +22,6 @@ func TestManualsTransactionStoresItsResponse(t *testing.T) {
 	file, db := filepath.Join(t.TempDir(), "manual.sql"), pgtest.New(t)
 	require.NoError(t, os.WriteFile(file, []byte(script), 0o600))
 	require.Equal(t, "completed\n", psql(t, db, "read committed", file))
+	require.Equal(t, "replay 201\n", psql(t, db, "read committed", file))
 	require.Equal(t, []string{"the response"}, rows(t, db.Conn(t), "SELECT encode(response_body, 'escape') FROM guard.idempotency_keys"))
 }
