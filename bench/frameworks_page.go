@@ -35,6 +35,9 @@ func (p page) JudgeTime(f framework, at pace) goal {
 
 // JudgeRatio compares that p50, divided by what another route adds, with a goal.
 func (p page) JudgeRatio(f framework, route, relation string, limit float64, at pace) goal {
+	if divisor, ok := p.findFramework(f, route, at); ok && len(divisor.Interval) == 2 && divisor.Interval[0] <= 0 {
+		return goal{Measured: "no ratio", Verdict: "the divisor is within the noise"}
+	}
 	return p.judge("", relation, limit, "frameworks", f.nameRatio(route), at.Name)
 }
 
