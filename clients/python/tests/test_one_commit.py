@@ -107,7 +107,7 @@ class Psycopg2Test(AppTest):
             self.assertRaises(DBAPIError, session.commit)
 
         for end in (Session.rollback, Session.close, self.fail_flush, fail_commit):
-            self.serve(self.write, end, Session.rollback, self.check_locked, self.write, login=lambda session: session.scalar(text("SELECT 1")))
+            self.serve(self.write, end, Session.rollback, self.check_locked, self.write, login=lambda db: db.scalar(text("SELECT 1")))
             await self.expect_alone("201", "201 replay", writes=1)
 
     async def test_statements_outlive_the_drivers_cache(self) -> None:
