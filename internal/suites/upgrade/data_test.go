@@ -218,19 +218,25 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 			if err == nil && got.Status != http.StatusCreated {
 				t.Logf("%s: %d %s", key, got.Status, got.Body)
 			}
-			// A dump ages. After a day, the Stripe charge that its server never started has expired, and its client is told to use a new key.
-			if c.Key == "charge-running" && got.Status == http.StatusPaymentRequired && strings.Contains(got.Body, "no payment was started") {
+			// The reconciler may reach the unfinished Stripe charge before this retry. It cancels the intent, or
+			// finds none once the dump is a day old. Either way the client is told to use a new key.
+			isClosed := strings.Contains(got.Body, "cancelled unpaid") || strings.Contains(got.Body, "no payment was started")
+			if c.Key == "charge-running" && got.Status == http.StatusPaymentRequired && isClosed {
 				c.Key = "charge-running-again"
 			}
 			return err == nil && got.Status == http.StatusCreated
 		}, time.Minute, 200*time.Millisecond, key)
 	}
-	charged := 0
+	charged, cards := 0, 0
 	for _, entry := range simulator.Ledger() {
 		if entry.Kind == "charge" && entry.OutTradeNo == "in-doubt" {
 			charged++
 		}
+		if entry.Kind == "charge" && entry.Provider == "stripe" {
+			cards++
+		}
 	}
+	require.Equal(t, 1, cards, "the unfinished charge debited the card once")
 	require.Equal(t, 1, charged, "it was asked about, not charged again")
 	require.Eventually(t, func() bool { return len(mailbox.Mails()) >= len(waiting) }, time.Minute, 50*time.Millisecond, "messages that waited")
 }
