@@ -31,6 +31,8 @@ func formatJavaContract(t *testing.T) string {
 		Warnings   []string `json:"standby_warnings"`
 		Headers    []string `json:"stored_headers"`
 		Base       string   `json:"problem_base"`
+		Version    int      `json:"guard_version"`
+		Messages   map[string]string
 		Problems   map[string]map[string]any
 		Statements map[string]string
 	}
@@ -45,6 +47,10 @@ func formatJavaContract(t *testing.T) string {
 	placeholder := regexp.MustCompile(`\$\d+`)
 	for _, name := range slices.Sorted(maps.Keys(contract.Statements)) {
 		declare("String %s = %q", strings.ToUpper(name), placeholder.ReplaceAllString(contract.Statements[name], "?"))
+	}
+	declare("int GUARD_VERSION = %d", contract.Version)
+	for _, name := range slices.Sorted(maps.Keys(contract.Messages)) {
+		declare("String %s_MESSAGE = %q", strings.ToUpper(name), contract.Messages[name])
 	}
 	declare("Pattern TRANSIENT = Pattern.compile(%q)", contract.Transient)
 	declare(`List<String> STANDBY_WARNINGS = List.of("%s")`, strings.Join(contract.Warnings, `", "`))

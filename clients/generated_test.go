@@ -1,6 +1,7 @@
 package clients_test
 
 import (
+	"encoding/json"
 	"os"
 	"strings"
 	"testing"
@@ -19,6 +20,11 @@ func TestGeneratedPackageFiles(t *testing.T) {
 	generated.File(t, "clients/guard.sql", script.String())
 	contract, err := os.ReadFile("contract.json")
 	require.NoError(t, err)
+	var needs struct {
+		Version int `json:"guard_version"`
+	}
+	require.NoError(t, json.Unmarshal(contract, &needs))
+	require.Equal(t, guardsql.Version, needs.Version, "guard_version in contract.json")
 	for _, folder := range []string{"clients/python/payonce/", "clients/node/lib/", "clients/go/guard/"} {
 		generated.File(t, folder+"guard.sql", script.String())
 		generated.File(t, folder+"contract.json", string(contract))

@@ -4,6 +4,8 @@ DO $do$
 DECLARE
     c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
     c_gone   CONSTANT text := 'Gone since version {{version}}.';
+    -- An owner who may not create roles installs the guard without this one.
+    c_app    CONSTANT pg_catalog.oid := (SELECT r.oid FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app');
     v_schema text;
     v_old    record;
     v_type   pg_catalog.regtype;
@@ -62,8 +64,13 @@ BEGIN
 
         -- A new function starts with EXECUTE for PUBLIC, and a restored dump may have
         -- other rights than these: grants.sql gives the server what it needs.
-        EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM PUBLIC, payonce_app', v_schema);
-        EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM PUBLIC, payonce_app', v_schema);
+        EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM PUBLIC', v_schema);
+        EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM PUBLIC', v_schema);
+        -- The functions run as the owner, who must keep all rights even if it is also the service's role.
+        IF c_app <> (SELECT n.nspowner FROM pg_catalog.pg_namespace AS n WHERE n.nspname = v_schema) THEN
+            EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM payonce_app', v_schema);
+            EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM payonce_app', v_schema);
+        END IF;
         -- Default privileges open what is new to others, too. What they were given of
         -- something older stays theirs.
         FOR v_old IN
@@ -89,6 +96,7 @@ BEGIN
             SELECT p.oid::pg_catalog.regprocedure AS name
               FROM pg_catalog.pg_proc AS p
              WHERE p.pronamespace = v_schema::pg_catalog.regnamespace AND pg_catalog.obj_description(p.oid, 'pg_proc') = c_gone
+               AND c_app IS NOT NULL
         LOOP
             EXECUTE pg_catalog.format('GRANT EXECUTE ON FUNCTION %s TO payonce_app', v_old.name);
         END LOOP;
@@ -98,7 +106,10 @@ BEGIN
             UNION ALL
             SELECT t.oid FROM pg_catalog.pg_type AS t WHERE t.typnamespace = v_schema::pg_catalog.regnamespace AND t.typtype IN ('d', 'e')
         LOOP
-            EXECUTE pg_catalog.format('REVOKE USAGE ON TYPE %1$s FROM PUBLIC; GRANT USAGE ON TYPE %1$s TO payonce_app', v_type);
+            EXECUTE pg_catalog.format('REVOKE USAGE ON TYPE %1$s FROM PUBLIC', v_type);
+            IF c_app IS NOT NULL THEN
+                EXECUTE pg_catalog.format('GRANT USAGE ON TYPE %1$s TO payonce_app', v_type);
+            END IF;
         END LOOP;
     END LOOP;
 END;

@@ -650,17 +650,27 @@ public class IdempotencyGuard implements Filter {
     private static final class Contract {
         static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
         static final String CLOSE = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        static final String CURRENT_SCHEMA = "SELECT coalesce(pg_catalog.current_schema()::text, '') AS name";
         static final String ENTER = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?)";
         static final String EXTEND_REQUEST = "SELECT * FROM guard.extend_request(?, ?, ?, ?)";
         static final String HOLD_REQUEST = "SELECT * FROM guard.hold_request(?, ?, ?)";
         static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
         static final String OPEN = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        static final String OPEN_REQUEST = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String PIN_CLAIM = "SELECT * FROM guard.pin_claim(?, ?, ?, ?, ?, ?, ?)";
         static final String RECORD_CLAIM = "SELECT * FROM guard.record_claim(?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
+        static final String RESET = "DELETE FROM guard.idempotency_keys";
         static final String SEAL = "DECLARE payonce_transaction CURSOR WITH HOLD FOR SELECT current_setting('only payonce may commit this transaction')";
         static final String STORE = "SELECT * FROM guard.store_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String UNSEAL = "CLOSE payonce_transaction";
+        static final String VERSION = "SELECT guard.version() AS version";
+        static final int GUARD_VERSION = 14;
+        static final String NO_SQL_MESSAGE = "the schema {schema} does not have the guard's SQL, and this package needs version {needed}; run the package's install command, or add a migration that runs its SQL";
+        static final String NOT_POSTGRESQL_MESSAGE = "the guard needs PostgreSQL, but the database is {database}; in tests, turn on the stand-in of the package's testing module";
+        static final String OLD_SQL_MESSAGE = "the schema {schema} has version {installed} of the guard's SQL, and this package needs version {needed}; run the package's install command, or add a new migration that runs its SQL";
+        static final String OTHER_SCHEMA_MESSAGE = "a key was refused because it was first used under another database schema (current_schema()); if each tenant has its own schema, add the tenant to the route's scope";
         static final Pattern TRANSIENT = Pattern.compile("^(08|25006|40|53|55|57|IK010)");
         static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");
         static final List<String> STORED_HEADERS = List.of("Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range", "Last-Modified", "Location", "ETag", "Link", "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials", "Access-Control-Expose-Headers");
@@ -675,7 +685,8 @@ public class IdempotencyGuard implements Filter {
             Map.entry("key_invalid", new Problem(400, 0, "idempotency_key_invalid", "changed_request", "The Idempotency-Key is not 1 to 255 printable ASCII characters", "Use a UUID, for example.")),
             Map.entry("key_missing", new Problem(400, 0, "idempotency_key_missing", "changed_request", "The Idempotency-Key header is missing", "Send a random key, such as a UUID, and reuse it for retries.")),
             Map.entry("key_repeated", new Problem(400, 0, "idempotency_key_repeated", "changed_request", "There is more than one Idempotency-Key header", "Send exactly one.")),
-            Map.entry("mismatch", new Problem(422, 0, "key_reused", "new_key", "This key was used with another request", "Use a new key for each new request.")),
+            Map.entry("mismatch", new Problem(422, 0, "key_reused", "new_key", "This key was used with another request", "The first request with this key may have succeeded. To get its response, repeat it unchanged. Use a new key only for a new operation.")),
+            Map.entry("other_schema", new Problem(422, 0, "key_reused", "new_key", "This key was used with another request", "The first request with this key may have succeeded. Use a new key only for a new operation.")),
             Map.entry("scope_missing", new Problem(400, 0, "scope_missing", "changed_request", "The request does not tell whose key it has", "The caller was not identified. Authenticate and retry.")),
             Map.entry("unavailable", new Problem(503, 1, "database_unavailable", "same_key", "The database does not answer", "Retry the same request with the same key.")),
             Map.entry("unconfirmed", new Problem(500, 1, "outcome_unknown", "same_key", "Whether the work was done is not known", "Retry the same request with the same key.")));

@@ -28,7 +28,7 @@ func newKeys() *cobra.Command {
 		Short: "List, inspect and manually resolve idempotency keys",
 		Long:  keysHelp,
 	}
-	cmd.AddCommand(newKeysList(), newKeysShow(), newKeysRelease(), newKeysResolve())
+	cmd.AddCommand(newKeysList(), newKeysShow(), newKeysRelease(), newKeysResolve(), newKeysForget())
 	return cmd
 }
 

@@ -288,6 +288,7 @@ var texts = map[string]i18n.Text{
 	"event.case_unexpected_fee":          {"Case: the provider kept more than was agreed", "事项：渠道手续费高于约定"},
 	"event.operator_ask":                 {"Status query requested by an operator", "人工再次向渠道查询"},
 	"event.operator_refund":              {"Refund requested by an operator", "人工发起退款"},
+	"event.operator_forget":              {"Deleted with its response by an operator", "人工删除幂等键及其响应"},
 	"event.operator_release":             {"Released by an operator", "人工释放"},
 	"event.operator_resolve":             {"Resolved by an operator", "人工处置"},
 	"event.operator_resolve_case":        {"Case resolved by an operator", "人工处理事项"},

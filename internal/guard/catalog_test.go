@@ -141,7 +141,7 @@ var (
 		"payments.open_recovery(timestamp with time zone)", "payments.end_recovery()", "payments.detach_copy()",
 		"guard.mark_loss(timestamp with time zone)",
 		"guard.schedule_purge(text)", "guard.unschedule_purge()", "guard.distribute(text)", "guard.missing_indexes()",
-		"guard.operator_take(text,text,text,text,text,boolean,interval)",
+		"guard.operator_take(text,text,text,text,text,boolean,interval)", "guard.operator_forget(text,text,text,text,boolean)",
 		"guard.operator_list(text,text,text,interval,integer)", "guard.operator_history(text,text)",
 		"payments.operator_take(text,text,text,text,text,boolean,interval)", "payments.order_story(text,text)",
 		"payments.operator_merchants(text)", "payments.operator_key_merchant(text,text)", "payments.operator_events(text,text,integer)",

@@ -41,3 +41,23 @@ func TakeByHand(ctx context.Context, db DB, o Operation) (Outcome, Holder, error
 	}
 	return Outcome(outcome), holder, nil
 }
+
+// Forgotten counts the keys that Forget deleted, and those that it left because they are running or in doubt.
+type Forgotten struct {
+	Forgotten  int64 `json:"forgotten"`
+	Unfinished int64 `json:"unfinished"`
+}
+
+const operatorForgetSQL = `SELECT forgotten, unfinished
+  FROM guard.operator_forget(p_scope => $1::text, p_key => nullif($2::text, ''), p_actor => $3::text, p_reason => $4::text,
+       p_whole_scope => $5::boolean)`
+
+// Forget deletes a completed key with its response, and logs that. With wholeScope and no key, it deletes all of the scope's.
+func Forget(ctx context.Context, db DB, o Operation, wholeScope bool) (Forgotten, error) {
+	var result Forgotten
+	err := db.QueryRow(ctx, operatorForgetSQL, o.Scope, o.Key, o.Actor, o.Reason, wholeScope).Scan(&result.Forgotten, &result.Unfinished)
+	if err != nil {
+		return Forgotten{}, fmt.Errorf("forget the key: %w", err)
+	}
+	return result, nil
+}

@@ -88,6 +88,7 @@ BEGIN
                        completed_at = NULL,
                        claim_token = NULL,
                        has_effects = CASE WHEN k.completed_at IS NULL THEN k.has_effects END,
+                       app_schema = CASE WHEN NOT v_expired THEN k.app_schema END,
                        created_at = CASE WHEN v_expired THEN v_now ELSE k.created_at END,
                        expires_at = v_now + p_ttl
                  WHERE k.scope = p_scope AND k.key = p_key

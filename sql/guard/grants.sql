@@ -1,9 +1,13 @@
 -- The functions that members of payonce_app may call. They have no other rights in this schema.
-GRANT USAGE ON SCHEMA guard TO payonce_app;
+-- The role is missing if the owner may not create roles. Only the owner can then use the guard.
 DO $do$
 DECLARE
     v_function pg_catalog.regprocedure;
 BEGIN
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app') THEN
+        RETURN;
+    END IF;
+    EXECUTE 'GRANT USAGE ON SCHEMA guard TO payonce_app';
     FOR v_function IN
         SELECT p.oid
           FROM pg_catalog.pg_proc AS p

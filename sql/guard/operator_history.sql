@@ -23,4 +23,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.operator_history(text, text) IS
-'Lists which operators took this key over, when and why, oldest first. The entries outlive the key.';
+'Lists which operators took this key over or forgot it, when and why, oldest first. The entries outlive the key.';

@@ -24,12 +24,7 @@ BEGIN
     IF p_action IS NULL OR p_action NOT IN ('release', 'resolve') THEN
         RAISE EXCEPTION 'p_action must be release or resolve' USING ERRCODE = 'IK014';
     END IF;
-    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
-        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
-    END IF;
-    IF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
-        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
-    END IF;
+    PERFORM guard.check_operator(p_actor, p_reason);
     IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
         RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
     END IF;

@@ -10,9 +10,10 @@
 -- Manual:    \x  and then  \df+ guard.*
 --
 -- Run it as the role that shall own schema guard. That role needs CREATE on the
--- database, or an empty schema guard of its own; and CREATEROLE, unless role
--- payonce_app exists already (CREATE ROLE payonce_app NOLOGIN). Where schema guard
--- exists, everything is done as its owner, whoever runs the file.
+-- database, or an empty schema guard of its own. If it may not create the role
+-- payonce_app, only the owner can use the guard until that role exists and this file
+-- has run again. Where schema guard exists, everything is done as its owner, whoever
+-- runs the file.
 --
 -- All of it is one transaction. It may run again, it brings an older guard up
 -- to this version in place while traffic goes on, it keeps every key, and it
@@ -135,7 +136,7 @@ EXCEPTION
     WHEN duplicate_object OR unique_violation THEN
         NULL;
     WHEN insufficient_privilege THEN
-        RAISE EXCEPTION 'role payonce_app does not exist and % may not create it', current_user
+        RAISE NOTICE 'role payonce_app does not exist and % may not create it', current_user
             USING HINT = 'Ask an administrator to run: CREATE ROLE payonce_app NOLOGIN;',
                   ERRCODE = 'insufficient_privilege';
 END;
@@ -329,6 +330,24 @@ $do$;
 COMMENT ON COLUMN guard.continuity.started_at IS 'pg_postmaster_start_time() when the row was written. After a restart, the row is checked again.';
 COMMENT ON COLUMN guard.continuity.lineage IS 'The system identifier and timeline when the row was written.';
 COMMENT ON COLUMN guard.continuity.restart_only IS 'True if a crash that lost nothing would also explain loss_detected_at.';
+
+-- This file runs again with every guard-only install, so it locks a table only if there is something to change.
+-- Citus needs each ALTER TABLE as a statement of its own.
+DO $do$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_attribute AS a
+                    WHERE a.attrelid = 'guard.idempotency_keys'::pg_catalog.regclass AND a.attname = 'app_schema') THEN
+        EXECUTE 'ALTER TABLE guard.idempotency_keys ADD COLUMN app_schema text';
+        EXECUTE 'ALTER TABLE guard.operator_log DROP CONSTRAINT action_is_known';
+        EXECUTE 'ALTER TABLE guard.operator_log ADD CONSTRAINT action_is_known CHECK (action IN (''release'', ''resolve'', ''forget''))';
+    END IF;
+END;
+$do$;
+
+COMMENT ON COLUMN guard.idempotency_keys.app_schema IS
+    'The current_schema() of the application''s connection, if the claim named one. The key is refused under any other schema.';
+COMMENT ON COLUMN guard.operator_log.action IS
+    'release: freed for a new attempt; resolve: ended with a response; forget: deleted together with its response.';
 SET LOCAL check_function_bodies = off;
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.abandon(p_scope text, p_key text, p_fence bigint)
@@ -432,6 +451,26 @@ $function$;
 COMMENT ON FUNCTION guard.check_holder(text, text, bigint) IS
 'Internal: raises IK001, IK002 or IK007 for an invalid scope, key or fencing token.';
 
+CREATE OR REPLACE FUNCTION guard.check_operator(p_actor text, p_reason text)
+RETURNS void
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
+    END IF;
+    IF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
+        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.check_operator(text, text) IS
+'Internal: raises IK014 unless the name and the reason fit the operators'' log.';
+
 -- Locks: the key's row, only if the outcome is claimed. The other outcomes write nothing.
 -- Waits: only for another open transaction that has claimed or changed this key. Bound that with lock_timeout.
 -- Standbys: a commit whose wait for the synchronous standby was cancelled is visible here, but a failover
@@ -522,6 +561,7 @@ BEGIN
                        completed_at = NULL,
                        claim_token = NULL,
                        has_effects = CASE WHEN k.completed_at IS NULL THEN k.has_effects END,
+                       app_schema = CASE WHEN NOT v_expired THEN k.app_schema END,
                        created_at = CASE WHEN v_expired THEN v_now ELSE k.created_at END,
                        expires_at = v_now + p_ttl
                  WHERE k.scope = p_scope AND k.key = p_key
@@ -893,6 +933,7 @@ CREATE OR REPLACE FUNCTION guard.close_request(
     p_recovers     boolean DEFAULT false,
     p_store_408    boolean DEFAULT false,
     p_ttl_seconds  double precision DEFAULT 86400,
+    p_schema       text DEFAULT NULL,
     OUT outcome    text,
     OUT status     int,
     OUT headers    text,
@@ -937,6 +978,7 @@ BEGIN
         p_request_hash => p_request_hash, p_status => p_status, p_headers => v_headers, p_body => p_body,
         p_result => coalesce(p_result, 'by_status'), p_transaction => p_transaction, p_recovers => p_recovers,
         p_store_408 => p_store_408, p_ttl => make_interval(secs => p_ttl_seconds));
+    v_result := guard.check_replay(p_scope, p_key, p_schema, v_result);
     outcome := v_result.outcome;
     IF outcome <> 'replay' THEN
         v_result := NULL;
@@ -947,7 +989,7 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision) IS
+COMMENT ON FUNCTION guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision, text) IS
 'Ends a request that open_request claimed. It is safe to repeat. p_headers is a JSON object, and a null p_body means that
 the response was too large to store. p_result is one of:
   success    Store the response. The handler''s rows commit with it.
@@ -967,6 +1009,7 @@ The outcome is one of:
   completed, released, abandoned  Send the handler''s response.
   replay                          Send the status, headers and body of this result.
   conflict                        Another attempt took the key over. Respond with 409.
+  other_schema                    Another attempt completed the key under another p_schema. Respond with 422.
   failed                          The handler''s transaction did not commit. Respond with 500.
 Raises IK016 for another p_transaction, IK018 for another p_result, and the errors of complete.';
 
@@ -1069,6 +1112,7 @@ CREATE OR REPLACE FUNCTION guard.open_request(
     p_transactional    boolean DEFAULT false,
     p_lease_seconds    double precision DEFAULT 60,
     p_ttl_seconds      double precision DEFAULT 86400,
+    p_schema           text DEFAULT NULL,
     OUT outcome        text,
     OUT status         int,
     OUT headers        text,
@@ -1107,14 +1151,14 @@ BEGIN
         END IF;
         IF NOT FOUND THEN
             INSERT INTO guard.idempotency_keys AS k (
-                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
+                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
             VALUES (
                 p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
-                v_now, v_now + make_interval(secs => p_lease_seconds), v_now, v_now + make_interval(secs => p_ttl_seconds), p_token)
+                v_now, v_now + make_interval(secs => p_lease_seconds), v_now, v_now + make_interval(secs => p_ttl_seconds), p_token, p_schema)
             ON CONFLICT (scope, key) DO NOTHING
             RETURNING k.fence INTO v_fence;
         ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
-            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target
+            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
         THEN
             IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
                 PERFORM pg_logical_emit_message(true, 'payonce', '');
@@ -1149,7 +1193,8 @@ BEGIN
         v_claim := coalesce(v_claim, guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
             p_previous_hash => p_previous_hash, p_token => p_token, p_recovers => p_recovers, p_transactional => p_transactional,
-            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds)));
+            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds), p_schema => p_schema));
+        v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
         outcome := v_claim.outcome;
         recovered := v_claim.recovered;
         fence := coalesce(v_claim.fence, 0)::text;
@@ -1161,7 +1206,12 @@ BEGIN
             check_first := recovered;
             RETURN;
         END IF;
-        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+        IF p_schema IS NOT NULL THEN
+            UPDATE guard.idempotency_keys AS k
+               SET app_schema = p_schema
+             WHERE k.scope = p_scope AND k.key = p_key;
+        END IF;
+        downstream_key := guard.find_downstream_key(p_scope, p_key, v_path, p_request_hash, p_previous_hash, recovered);
     END IF;
 
     check_first := recovered;
@@ -1171,7 +1221,7 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision) IS
+COMMENT ON FUNCTION guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision, text) IS
 'Claims the key of an HTTP request durably, in a commit before the work. End the request with close_request. The outcome is one of:
   claimed   Run the handler. Pass fence and recovered to the later calls.
   replay    Send the stored status, headers (a JSON object) and body.
@@ -1182,6 +1232,8 @@ p_target is the method, path and query, of any length. p_previous_hash also matc
 fingerprint has changed. p_token is 16 random bytes for cancel_request. A key whose earlier attempt did not finish is claimed
 again, with recovered = true, if p_recovers is set, or if p_transactional is set and the key has no recorded effects.
 check_first means that the work may already be done: the key is recovered, or p_recovers is set and is_recovering is true.
+p_schema is the current_schema() of the connection that does the work. A key that was claimed with one is neither replayed nor
+taken over with another. That gives the outcome other_schema: respond with 422, and add the tenant to the scope.
 downstream_key is a UUID that is the same for every attempt at this request.
 Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';
 
@@ -1781,6 +1833,54 @@ COMMENT ON FUNCTION guard.once(text, text, interval) IS
 'True the first time a key is seen, false for a duplicate within p_ttl (1 second to 3650 days). Call it in the transaction
 that does the work: a rollback forgets the key. Raises IK001, IK002, IK006, and IK015 if a request uses the key.';
 
+-- Locks: the rows that it deletes. Waits for a transaction that has changed one of them.
+CREATE OR REPLACE FUNCTION guard.operator_forget(
+    p_scope        text,
+    p_key          text,
+    p_actor        text,
+    p_reason       text,
+    p_whole_scope  boolean DEFAULT false,
+    OUT forgotten  bigint,
+    OUT unfinished bigint
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET plan_cache_mode = force_custom_plan
+AS $function$
+BEGIN
+    -- A null key alone must not mean every key, because a script's unset variable looks the same.
+    IF p_whole_scope AND p_key IS NOT NULL THEN
+        RAISE EXCEPTION 'p_key must be null if p_whole_scope is set' USING ERRCODE = 'IK014';
+    END IF;
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => CASE WHEN p_whole_scope THEN '*' ELSE p_key END, p_fence => 0);
+    PERFORM guard.check_operator(p_actor, p_reason);
+
+    -- The log may have the row's own fencing token already, from the operator who resolved it.
+    WITH deleted AS (
+        DELETE FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL
+        RETURNING k.scope, k.key, k.fence
+    )
+    INSERT INTO guard.operator_log AS l (scope, key, fence, action, actor, reason, forced, at)
+    SELECT d.scope, d.key, d.fence + 1, 'forget', btrim(p_actor), btrim(p_reason), false, statement_timestamp()
+      FROM deleted AS d;
+    GET DIAGNOSTICS forgotten = ROW_COUNT;
+
+    SELECT count(*) INTO unfinished
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_forget(text, text, text, text, boolean) IS
+'Deletes a completed key and its stored response, so that a retry does the work again. With p_whole_scope and a null p_key, it
+deletes every completed key of the scope. Each deleted key is recorded in guard.operator_log with p_actor and p_reason.
+forgotten counts them. unfinished counts the keys that stay because they are running or in doubt; see operator_take.
+Raises IK001, IK002 and IK014 for invalid arguments.';
+
 CREATE OR REPLACE FUNCTION guard.operator_history(p_scope text, p_key text)
 RETURNS TABLE (
     at     timestamptz,
@@ -1806,7 +1906,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.operator_history(text, text) IS
-'Lists which operators took this key over, when and why, oldest first. The entries outlive the key.';
+'Lists which operators took this key over or forgot it, when and why, oldest first. The entries outlive the key.';
 
 -- This relies on the indexes of missing_indexes. See stats for enable_bitmapscan.
 CREATE OR REPLACE FUNCTION guard.operator_list(
@@ -1932,12 +2032,7 @@ BEGIN
     IF p_action IS NULL OR p_action NOT IN ('release', 'resolve') THEN
         RAISE EXCEPTION 'p_action must be release or resolve' USING ERRCODE = 'IK014';
     END IF;
-    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
-        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
-    END IF;
-    IF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
-        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
-    END IF;
+    PERFORM guard.check_operator(p_actor, p_reason);
     IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
         RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
     END IF;
@@ -2262,6 +2357,49 @@ $function$;
 COMMENT ON FUNCTION guard.retry_after_ms(interval) IS
 'Internal: how many milliseconds a client should wait after a conflict, from 1 to 1000.';
 
+-- A safety net for applications with one schema per tenant, whose scope does not name the tenant.
+-- Locks: none.
+CREATE OR REPLACE FUNCTION guard.check_replay(
+    p_scope  text,
+    p_key    text,
+    p_schema text,
+    p_result guard.result
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_row     guard.idempotency_keys;
+    v_refusal guard.result;
+BEGIN
+    IF p_result.outcome <> 'replay' OR p_schema IS NULL THEN
+        RETURN p_result;
+    END IF;
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+    IF v_row.app_schema <> p_schema THEN
+        v_refusal.outcome := 'other_schema';
+    ELSIF (v_row.response_status, v_row.response_headers, v_row.response_body)
+          IS DISTINCT FROM (p_result.response_status, p_result.response_headers, p_result.response_body)
+    THEN
+        -- The row was deleted or replaced since the response was read, so that response's schema is unknown.
+        v_refusal.outcome := 'conflict';
+    ELSE
+        RETURN p_result;
+    END IF;
+    v_refusal.recovered := false;
+    RETURN v_refusal;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.check_replay(text, text, text, guard.result) IS
+'Internal: returns p_result, unless it replays a response that was stored under another schema than p_schema.';
+
 -- Decides whether a request may run. Every function that begins a request calls this.
 -- Locks: as claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
@@ -2274,7 +2412,8 @@ CREATE OR REPLACE FUNCTION guard.claim_request(
     p_recovers      boolean,
     p_transactional boolean,
     p_lease         interval,
-    p_ttl           interval
+    p_ttl           interval,
+    p_schema        text DEFAULT NULL
 )
 RETURNS guard.result
 LANGUAGE plpgsql
@@ -2305,14 +2444,15 @@ BEGIN
         SELECT * INTO v_row
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
-        IF (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
+        IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
             -- Nobody will use the new fencing token, so a holder that only stalled gets its own back.
             -- That is not safe after the TTL, when the row may describe a different request.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
              WHERE k.scope = p_scope AND k.key = p_key;
-            v_claim.outcome := 'in_doubt';
+            v_claim.outcome := CASE WHEN v_row.app_schema <> p_schema THEN 'other_schema' ELSE 'in_doubt' END;
+            v_claim.recovered := v_claim.outcome = 'in_doubt';
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
@@ -2330,10 +2470,10 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval) IS
-'Internal: the rules of open_request.';
+COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval, text) IS
+'Internal: the rules of open_request. It compares p_schema before a takeover, and the caller stores it.';
 
--- Gives an attempt that began with enter_request the row that a durable claim would have. The ticket becomes the row's
+-- Gives an attempt that began with enter_request the row that a durable claim would have. The row gets the ticket's
 -- claim token, by which later calls of the same attempt find it.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.claim_ticket(
@@ -2355,7 +2495,8 @@ SET enable_seqscan = off
 AS $function$
 DECLARE
     v_entered timestamptz := guard.read_ticket(p_ticket);
-    v_token   bytea := decode(p_ticket, 'hex');
+    v_token   bytea := decode(left(p_ticket, 32), 'hex');
+    v_schema  text := CASE WHEN octet_length(p_ticket) > 32 THEN convert_from(decode(substr(p_ticket, 35), 'hex'), 'UTF8') END;
     v_now     timestamptz := clock_timestamp();
     v_path    text := guard.request_path(p_target);
     v_ttl     interval := make_interval(secs => p_ttl_seconds);
@@ -2366,10 +2507,10 @@ BEGIN
                               p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
     -- Unlike a lookup, this waits for a commit in progress, and does not make unrelated keys collide; see holder_row.
     INSERT INTO guard.idempotency_keys AS k (
-        scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
+        scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
     VALUES (
         p_scope, p_key, v_path, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
-        v_now, v_now + v_lease, v_now, v_now + v_ttl, v_token)
+        v_now, v_now + v_lease, v_now, v_now + v_ttl, v_token, v_schema)
     ON CONFLICT (scope, key) DO UPDATE
        SET fence = k.fence
      WHERE k.claim_token = v_token
@@ -2383,15 +2524,16 @@ BEGIN
     IF FOUND THEN
         RETURN v_claim;
     END IF;
-    v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl);
+    v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
     -- Only a claim that succeeds is made for real, because an in_doubt outcome would erase the token of the row's holder.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
             p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => false, p_transactional => true,
-            p_lease => v_lease, p_ttl => v_ttl);
+            p_lease => v_lease, p_ttl => v_ttl, p_schema => v_schema);
         UPDATE guard.idempotency_keys AS k
-           SET claim_token = v_token
+           SET claim_token = v_token,
+               app_schema = v_schema
          WHERE k.scope = p_scope AND k.key = p_key AND k.fence = v_claim.fence;
     END IF;
     RETURN v_claim;
@@ -2563,6 +2705,37 @@ $function$;
 COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, text, text, boolean, boolean, interval) IS
 'Internal: the rules of close_request.';
 
+-- A retry that takes a key over under its previous hash must send the provider the key of the earlier attempt.
+-- Locks: none.
+CREATE OR REPLACE FUNCTION guard.find_downstream_key(
+    p_scope         text,
+    p_key           text,
+    p_request_path  text,
+    p_request_hash  bytea,
+    p_previous_hash bytea,
+    p_recovered     boolean
+)
+RETURNS text
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    IF p_recovered AND p_previous_hash <> p_request_hash THEN
+        PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key AND k.request_hash = p_previous_hash;
+        IF FOUND THEN
+            p_request_hash := p_previous_hash;
+        END IF;
+    END IF;
+    RETURN guard.downstream_key(p_scope, p_key, p_request_path, p_request_hash);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.find_downstream_key(text, text, text, bytea, bytea, boolean) IS
+'Internal: returns the downstream key for the hash under which the key was claimed.';
+
 -- The advisory locks that keep duplicates out while a request runs without a row. They never wait, and safety does not
 -- depend on them: the primary key lets only one attempt commit.
 --
@@ -2635,7 +2808,8 @@ CREATE OR REPLACE FUNCTION guard.preview_claim(
     p_request_hash  bytea,
     p_previous_hash bytea,
     p_lease         interval,
-    p_ttl           interval
+    p_ttl           interval,
+    p_schema        text
 )
 RETURNS guard.result
 LANGUAGE plpgsql
@@ -2650,7 +2824,7 @@ BEGIN
     v_claim := guard.claim_request(
         p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
         p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => false, p_transactional => true,
-        p_lease => p_lease, p_ttl => p_ttl);
+        p_lease => p_lease, p_ttl => p_ttl, p_schema => p_schema);
     RAISE EXCEPTION 'undo the claim' USING ERRCODE = 'IK019';
 EXCEPTION
     WHEN SQLSTATE 'IK019' THEN
@@ -2663,10 +2837,11 @@ EXCEPTION
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval) IS
+COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text) IS
 'Internal: returns what claim_request would decide for a transactional route, and leaves the key unchanged.';
 
--- A ticket is 16 bytes in hexadecimal: the time of enter_request in microseconds since 1970, and 8 random bytes.
+-- A ticket is hexadecimal. Its first 16 bytes are the claim token: the time of enter_request in microseconds since 1970, and 8 random bytes.
+-- A zero byte and the name of the application's schema may follow, so that the name survives a change of connection or search_path.
 CREATE OR REPLACE FUNCTION guard.read_ticket(
     p_ticket text
 )
@@ -2677,7 +2852,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    IF (p_ticket ~ '^00[0-9a-f]{30}$') IS NOT TRUE THEN
+    IF (p_ticket ~ '^00[0-9a-f]{30}(00([0-9a-f]{2})*)?$') IS NOT TRUE THEN
         RAISE EXCEPTION 'p_ticket must be the ticket that enter_request returned' USING ERRCODE = 'IK017';
     END IF;
     RETURN to_timestamp(('x' || left(p_ticket, 16))::bit(64)::bigint / 1000000::double precision);
@@ -3010,6 +3185,8 @@ CREATE OR REPLACE FUNCTION guard.enter_request(
     p_previous_hash    bytea DEFAULT NULL,
     p_lease_seconds    double precision DEFAULT 60,
     p_ttl_seconds      double precision DEFAULT 86400,
+    -- The caller evaluates a default, so this one sees the application's search_path.
+    p_schema           text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
     OUT outcome        text,
     OUT status         int,
     OUT headers        text,
@@ -3056,7 +3233,7 @@ BEGIN
                 left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
                 PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
         ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > to_timestamp(v_now)
-            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target
+            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
         THEN
             outcome := 'replay';
             status := v_row.response_status;
@@ -3073,21 +3250,23 @@ BEGIN
             p_lease => make_interval(secs => least(coalesce(p_lease_seconds, 0), p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
         IF guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, to_timestamp(v_now), 'take') THEN
             v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
-                                           make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds));
+                                           make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds), p_schema);
         ELSE
             v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
         END IF;
+        v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
         outcome := v_claim.outcome;
         status := coalesce(v_claim.response_status, 0);
         headers := coalesce(v_claim.response_headers::text, '{}');
         body := v_claim.response_body;
         recovered := v_claim.recovered;
-        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+        downstream_key := guard.find_downstream_key(p_scope, p_key, v_path, p_request_hash, p_previous_hash, recovered);
     END IF;
 
     confirm := current_setting('synchronous_standby_names') <> '';
     IF outcome = 'claimed' THEN
-        ticket := encode(int8send((v_now * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex');
+        ticket := encode(int8send((v_now * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex')
+            || coalesce('00' || encode(convert_to(p_schema, 'UTF8'), 'hex'), '');
         RETURN;
     END IF;
     ticket := '';
@@ -3099,11 +3278,12 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.enter_request(text, text, text, bytea, bytea, double precision, double precision) IS
+COMMENT ON FUNCTION guard.enter_request(text, text, text, bytea, bytea, double precision, double precision, text) IS
 'Claims the key of an HTTP request inside the transaction that does its work. It stores nothing: the claim is a lock, which
 ends with the transaction or after one to two leases. Use open_request instead if a retry must know about an attempt that crashed.
 The arguments, the outcomes and downstream_key are those of open_request. After claimed, set a savepoint, run the handler and
-pass ticket to store_request. After any other outcome, end the transaction.
+pass ticket to store_request. After any other outcome, end the transaction. p_schema defaults to the caller''s current_schema();
+null turns that check off.
 recovered means that an earlier durable claim did not finish. confirm means that the server has a synchronous standby: send
 the response, also a replay, only after this transaction has committed without a warning about that standby.
 Raises IK001 to IK006 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';
@@ -3204,22 +3384,24 @@ DECLARE
     v_now     timestamptz := clock_timestamp();
     v_headers jsonb := p_headers::jsonb;
     v_state   text := CASE p_transaction WHEN 'committing' THEN 'open' ELSE p_transaction END;
+    v_schema  text := CASE WHEN octet_length(p_ticket) > 32 THEN convert_from(decode(substr(p_ticket, 35), 'hex'), 'UTF8') END;
     v_token   bytea;
     v_claim   guard.result;
 BEGIN
     -- A shortcut for the success of a new key. The primary key is the fence: of two attempts, one inserts.
     IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
-        AND v_state = 'open' AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) = 32
+        AND v_state = 'open' AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) >= 32
         AND '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
         AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
         INSERT INTO guard.idempotency_keys AS k (
             scope, key, request_path, request_hash, fence, response_status, response_headers, response_body,
-            locked_at, lease_until, completed_at, created_at, expires_at, claim_token)
+            locked_at, lease_until, completed_at, created_at, expires_at, claim_token, app_schema)
         VALUES (
             p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint, p_status, v_headers, p_body,
-            v_now, v_now, v_now, v_now, v_now + make_interval(secs => p_ttl_seconds), decode(p_ticket, 'hex'))
+            v_now, v_now, v_now, v_now, v_now + make_interval(secs => p_ttl_seconds), decode(left(p_ticket, 32), 'hex'),
+            v_schema)
         ON CONFLICT (scope, key) DO NOTHING;
         IF FOUND THEN
             outcome := 'completed';
@@ -3233,7 +3415,7 @@ BEGIN
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
         -- A retry is running and may succeed, so this late failure is stored only in a row that it already has.
-        v_token := decode(p_ticket, 'hex');
+        v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key AND k.claim_token = v_token;
@@ -3246,7 +3428,8 @@ BEGIN
       FROM guard.close_request(
                p_scope => p_scope, p_key => p_key, p_fence => coalesce(v_claim.fence, 0)::text, p_recovered => v_claim.recovered IS TRUE,
                p_target => p_target, p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
-               p_result => p_result, p_transaction => v_state, p_store_408 => p_store_408, p_ttl_seconds => p_ttl_seconds) AS c;
+               p_result => p_result, p_transaction => v_state, p_store_408 => p_store_408, p_ttl_seconds => p_ttl_seconds,
+               p_schema => v_schema) AS c;
     IF p_transaction = 'committing' AND outcome <> 'completed' THEN
         RAISE EXCEPTION 'the response was not stored (%), so this transaction must not commit', outcome USING ERRCODE = 'IK019';
     END IF;
@@ -3387,6 +3570,8 @@ DO $do$
 DECLARE
     c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
     c_gone   CONSTANT text := 'Gone since version 14.';
+    -- An owner who may not create roles installs the guard without this one.
+    c_app    CONSTANT pg_catalog.oid := (SELECT r.oid FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app');
     v_schema text;
     v_old    record;
     v_type   pg_catalog.regtype;
@@ -3445,8 +3630,13 @@ BEGIN
 
         -- A new function starts with EXECUTE for PUBLIC, and a restored dump may have
         -- other rights than these: grants.sql gives the server what it needs.
-        EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM PUBLIC, payonce_app', v_schema);
-        EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM PUBLIC, payonce_app', v_schema);
+        EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM PUBLIC', v_schema);
+        EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM PUBLIC', v_schema);
+        -- The functions run as the owner, who must keep all rights even if it is also the service's role.
+        IF c_app <> (SELECT n.nspowner FROM pg_catalog.pg_namespace AS n WHERE n.nspname = v_schema) THEN
+            EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM payonce_app', v_schema);
+            EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM payonce_app', v_schema);
+        END IF;
         -- Default privileges open what is new to others, too. What they were given of
         -- something older stays theirs.
         FOR v_old IN
@@ -3472,6 +3662,7 @@ BEGIN
             SELECT p.oid::pg_catalog.regprocedure AS name
               FROM pg_catalog.pg_proc AS p
              WHERE p.pronamespace = v_schema::pg_catalog.regnamespace AND pg_catalog.obj_description(p.oid, 'pg_proc') = c_gone
+               AND c_app IS NOT NULL
         LOOP
             EXECUTE pg_catalog.format('GRANT EXECUTE ON FUNCTION %s TO payonce_app', v_old.name);
         END LOOP;
@@ -3481,7 +3672,10 @@ BEGIN
             UNION ALL
             SELECT t.oid FROM pg_catalog.pg_type AS t WHERE t.typnamespace = v_schema::pg_catalog.regnamespace AND t.typtype IN ('d', 'e')
         LOOP
-            EXECUTE pg_catalog.format('REVOKE USAGE ON TYPE %1$s FROM PUBLIC; GRANT USAGE ON TYPE %1$s TO payonce_app', v_type);
+            EXECUTE pg_catalog.format('REVOKE USAGE ON TYPE %1$s FROM PUBLIC', v_type);
+            IF c_app IS NOT NULL THEN
+                EXECUTE pg_catalog.format('GRANT USAGE ON TYPE %1$s TO payonce_app', v_type);
+            END IF;
         END LOOP;
     END LOOP;
 END;
@@ -3518,11 +3712,15 @@ END;
 $do$;
 
 -- The functions that members of payonce_app may call. They have no other rights in this schema.
-GRANT USAGE ON SCHEMA guard TO payonce_app;
+-- The role is missing if the owner may not create roles. Only the owner can then use the guard.
 DO $do$
 DECLARE
     v_function pg_catalog.regprocedure;
 BEGIN
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app') THEN
+        RETURN;
+    END IF;
+    EXECUTE 'GRANT USAGE ON SCHEMA guard TO payonce_app';
     FOR v_function IN
         SELECT p.oid
           FROM pg_catalog.pg_proc AS p

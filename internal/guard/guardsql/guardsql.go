@@ -99,7 +99,7 @@ func write(w io.Writer, migrations, functions fs.FS, version int, options Option
 	if options.Role != "" {
 		before += findRole
 	}
-	file := head + fmt.Sprintf(frame, before+begin+tables+install)
+	file := head + fmt.Sprintf(frame, before+begin+makeRoleOptional(tables)+install)
 	file, err = options.rename(strings.ReplaceAll(file, "{{version}}", strconv.Itoa(version)))
 	if err != nil {
 		return err
@@ -149,6 +149,13 @@ func (o Options) rename(file string) (string, error) {
 		})
 	}
 	return file, nil
+}
+
+// makeRoleOptional lets an owner without CREATEROLE install the guard for its own use. The first migration requires
+// the role because the payment server does, and a released migration cannot be edited.
+func makeRoleOptional(tables string) string {
+	const complaint = ` 'role payonce_app does not exist and % may not create it'`
+	return strings.Replace(tables, "RAISE EXCEPTION"+complaint, "RAISE NOTICE"+complaint, 1)
 }
 
 // tables joins the guard's migrations, oldest first.

@@ -10,9 +10,10 @@
 -- Manual:    \x  and then  \df+ guard.*
 --
 -- Run it as the role that shall own schema guard. That role needs CREATE on the
--- database, or an empty schema guard of its own; and CREATEROLE, unless role
--- payonce_app exists already (CREATE ROLE payonce_app NOLOGIN). Where schema guard
--- exists, everything is done as its owner, whoever runs the file.
+-- database, or an empty schema guard of its own. If it may not create the role
+-- payonce_app, only the owner can use the guard until that role exists and this file
+-- has run again. Where schema guard exists, everything is done as its owner, whoever
+-- runs the file.
 --
 -- All of it is one transaction. It may run again, it brings an older guard up
 -- to this version in place while traffic goes on, it keeps every key, and it

@@ -14,6 +14,7 @@ CREATE OR REPLACE FUNCTION guard.close_request(
     p_recovers     boolean DEFAULT false,
     p_store_408    boolean DEFAULT false,
     p_ttl_seconds  double precision DEFAULT 86400,
+    p_schema       text DEFAULT NULL,
     OUT outcome    text,
     OUT status     int,
     OUT headers    text,
@@ -58,6 +59,7 @@ BEGIN
         p_request_hash => p_request_hash, p_status => p_status, p_headers => v_headers, p_body => p_body,
         p_result => coalesce(p_result, 'by_status'), p_transaction => p_transaction, p_recovers => p_recovers,
         p_store_408 => p_store_408, p_ttl => make_interval(secs => p_ttl_seconds));
+    v_result := guard.check_replay(p_scope, p_key, p_schema, v_result);
     outcome := v_result.outcome;
     IF outcome <> 'replay' THEN
         v_result := NULL;
@@ -68,7 +70,7 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision) IS
+COMMENT ON FUNCTION guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision, text) IS
 'Ends a request that open_request claimed. It is safe to repeat. p_headers is a JSON object, and a null p_body means that
 the response was too large to store. p_result is one of:
   success    Store the response. The handler''s rows commit with it.
@@ -88,5 +90,6 @@ The outcome is one of:
   completed, released, abandoned  Send the handler''s response.
   replay                          Send the status, headers and body of this result.
   conflict                        Another attempt took the key over. Respond with 409.
+  other_schema                    Another attempt completed the key under another p_schema. Respond with 422.
   failed                          The handler''s transaction did not commit. Respond with 500.
 Raises IK016 for another p_transaction, IK018 for another p_result, and the errors of complete.';

@@ -11,6 +11,7 @@ CREATE OR REPLACE FUNCTION guard.open_request(
     p_transactional    boolean DEFAULT false,
     p_lease_seconds    double precision DEFAULT 60,
     p_ttl_seconds      double precision DEFAULT 86400,
+    p_schema           text DEFAULT NULL,
     OUT outcome        text,
     OUT status         int,
     OUT headers        text,
@@ -49,14 +50,14 @@ BEGIN
         END IF;
         IF NOT FOUND THEN
             INSERT INTO guard.idempotency_keys AS k (
-                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
+                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
             VALUES (
                 p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
-                v_now, v_now + make_interval(secs => p_lease_seconds), v_now, v_now + make_interval(secs => p_ttl_seconds), p_token)
+                v_now, v_now + make_interval(secs => p_lease_seconds), v_now, v_now + make_interval(secs => p_ttl_seconds), p_token, p_schema)
             ON CONFLICT (scope, key) DO NOTHING
             RETURNING k.fence INTO v_fence;
         ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
-            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target
+            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
         THEN
             IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
                 PERFORM pg_logical_emit_message(true, 'payonce', '');
@@ -91,7 +92,8 @@ BEGIN
         v_claim := coalesce(v_claim, guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
             p_previous_hash => p_previous_hash, p_token => p_token, p_recovers => p_recovers, p_transactional => p_transactional,
-            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds)));
+            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds), p_schema => p_schema));
+        v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
         outcome := v_claim.outcome;
         recovered := v_claim.recovered;
         fence := coalesce(v_claim.fence, 0)::text;
@@ -103,7 +105,12 @@ BEGIN
             check_first := recovered;
             RETURN;
         END IF;
-        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+        IF p_schema IS NOT NULL THEN
+            UPDATE guard.idempotency_keys AS k
+               SET app_schema = p_schema
+             WHERE k.scope = p_scope AND k.key = p_key;
+        END IF;
+        downstream_key := guard.find_downstream_key(p_scope, p_key, v_path, p_request_hash, p_previous_hash, recovered);
     END IF;
 
     check_first := recovered;
@@ -113,7 +120,7 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision) IS
+COMMENT ON FUNCTION guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision, text) IS
 'Claims the key of an HTTP request durably, in a commit before the work. End the request with close_request. The outcome is one of:
   claimed   Run the handler. Pass fence and recovered to the later calls.
   replay    Send the stored status, headers (a JSON object) and body.
@@ -124,5 +131,7 @@ p_target is the method, path and query, of any length. p_previous_hash also matc
 fingerprint has changed. p_token is 16 random bytes for cancel_request. A key whose earlier attempt did not finish is claimed
 again, with recovered = true, if p_recovers is set, or if p_transactional is set and the key has no recorded effects.
 check_first means that the work may already be done: the key is recovered, or p_recovers is set and is_recovering is true.
+p_schema is the current_schema() of the connection that does the work. A key that was claimed with one is neither replayed nor
+taken over with another. That gives the outcome other_schema: respond with 422, and add the tenant to the scope.
 downstream_key is a UUID that is the same for every attempt at this request.
 Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';

@@ -10,7 +10,8 @@ CREATE OR REPLACE FUNCTION guard.claim_request(
     p_recovers      boolean,
     p_transactional boolean,
     p_lease         interval,
-    p_ttl           interval
+    p_ttl           interval,
+    p_schema        text DEFAULT NULL
 )
 RETURNS guard.result
 LANGUAGE plpgsql
@@ -41,14 +42,15 @@ BEGIN
         SELECT * INTO v_row
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
-        IF (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
+        IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
             -- Nobody will use the new fencing token, so a holder that only stalled gets its own back.
             -- That is not safe after the TTL, when the row may describe a different request.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
              WHERE k.scope = p_scope AND k.key = p_key;
-            v_claim.outcome := 'in_doubt';
+            v_claim.outcome := CASE WHEN v_row.app_schema <> p_schema THEN 'other_schema' ELSE 'in_doubt' END;
+            v_claim.recovered := v_claim.outcome = 'in_doubt';
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
@@ -66,5 +68,5 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval) IS
-'Internal: the rules of open_request.';
+COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval, text) IS
+'Internal: the rules of open_request. It compares p_schema before a takeover, and the caller stores it.';

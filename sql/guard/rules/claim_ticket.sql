@@ -1,4 +1,4 @@
--- Gives an attempt that began with enter_request the row that a durable claim would have. The ticket becomes the row's
+-- Gives an attempt that began with enter_request the row that a durable claim would have. The row gets the ticket's
 -- claim token, by which later calls of the same attempt find it.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.claim_ticket(
@@ -20,7 +20,8 @@ SET enable_seqscan = off
 AS $function$
 DECLARE
     v_entered timestamptz := guard.read_ticket(p_ticket);
-    v_token   bytea := decode(p_ticket, 'hex');
+    v_token   bytea := decode(left(p_ticket, 32), 'hex');
+    v_schema  text := CASE WHEN octet_length(p_ticket) > 32 THEN convert_from(decode(substr(p_ticket, 35), 'hex'), 'UTF8') END;
     v_now     timestamptz := clock_timestamp();
     v_path    text := guard.request_path(p_target);
     v_ttl     interval := make_interval(secs => p_ttl_seconds);
@@ -31,10 +32,10 @@ BEGIN
                               p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
     -- Unlike a lookup, this waits for a commit in progress, and does not make unrelated keys collide; see holder_row.
     INSERT INTO guard.idempotency_keys AS k (
-        scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token)
+        scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
     VALUES (
         p_scope, p_key, v_path, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
-        v_now, v_now + v_lease, v_now, v_now + v_ttl, v_token)
+        v_now, v_now + v_lease, v_now, v_now + v_ttl, v_token, v_schema)
     ON CONFLICT (scope, key) DO UPDATE
        SET fence = k.fence
      WHERE k.claim_token = v_token
@@ -48,15 +49,16 @@ BEGIN
     IF FOUND THEN
         RETURN v_claim;
     END IF;
-    v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl);
+    v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
     -- Only a claim that succeeds is made for real, because an in_doubt outcome would erase the token of the row's holder.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
             p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => false, p_transactional => true,
-            p_lease => v_lease, p_ttl => v_ttl);
+            p_lease => v_lease, p_ttl => v_ttl, p_schema => v_schema);
         UPDATE guard.idempotency_keys AS k
-           SET claim_token = v_token
+           SET claim_token = v_token,
+               app_schema = v_schema
          WHERE k.scope = p_scope AND k.key = p_key AND k.fence = v_claim.fence;
     END IF;
     RETURN v_claim;

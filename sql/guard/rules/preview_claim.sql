@@ -7,7 +7,8 @@ CREATE OR REPLACE FUNCTION guard.preview_claim(
     p_request_hash  bytea,
     p_previous_hash bytea,
     p_lease         interval,
-    p_ttl           interval
+    p_ttl           interval,
+    p_schema        text
 )
 RETURNS guard.result
 LANGUAGE plpgsql
@@ -22,7 +23,7 @@ BEGIN
     v_claim := guard.claim_request(
         p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
         p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => false, p_transactional => true,
-        p_lease => p_lease, p_ttl => p_ttl);
+        p_lease => p_lease, p_ttl => p_ttl, p_schema => p_schema);
     RAISE EXCEPTION 'undo the claim' USING ERRCODE = 'IK019';
 EXCEPTION
     WHEN SQLSTATE 'IK019' THEN
@@ -35,5 +36,5 @@ EXCEPTION
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval) IS
+COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text) IS
 'Internal: returns what claim_request would decide for a transactional route, and leaves the key unchanged.';

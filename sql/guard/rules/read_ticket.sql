@@ -1,4 +1,5 @@
--- A ticket is 16 bytes in hexadecimal: the time of enter_request in microseconds since 1970, and 8 random bytes.
+-- A ticket is hexadecimal. Its first 16 bytes are the claim token: the time of enter_request in microseconds since 1970, and 8 random bytes.
+-- A zero byte and the name of the application's schema may follow, so that the name survives a change of connection or search_path.
 CREATE OR REPLACE FUNCTION guard.read_ticket(
     p_ticket text
 )
@@ -9,7 +10,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    IF (p_ticket ~ '^00[0-9a-f]{30}$') IS NOT TRUE THEN
+    IF (p_ticket ~ '^00[0-9a-f]{30}(00([0-9a-f]{2})*)?$') IS NOT TRUE THEN
         RAISE EXCEPTION 'p_ticket must be the ticket that enter_request returned' USING ERRCODE = 'IK017';
     END IF;
     RETURN to_timestamp(('x' || left(p_ticket, 16))::bit(64)::bigint / 1000000::double precision);

@@ -7,6 +7,8 @@ CREATE OR REPLACE FUNCTION guard.enter_request(
     p_previous_hash    bytea DEFAULT NULL,
     p_lease_seconds    double precision DEFAULT 60,
     p_ttl_seconds      double precision DEFAULT 86400,
+    -- The caller evaluates a default, so this one sees the application's search_path.
+    p_schema           text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
     OUT outcome        text,
     OUT status         int,
     OUT headers        text,
@@ -53,7 +55,7 @@ BEGIN
                 left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
                 PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
         ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > to_timestamp(v_now)
-            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target
+            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
         THEN
             outcome := 'replay';
             status := v_row.response_status;
@@ -70,21 +72,23 @@ BEGIN
             p_lease => make_interval(secs => least(coalesce(p_lease_seconds, 0), p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
         IF guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, to_timestamp(v_now), 'take') THEN
             v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
-                                           make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds));
+                                           make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds), p_schema);
         ELSE
             v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
         END IF;
+        v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
         outcome := v_claim.outcome;
         status := coalesce(v_claim.response_status, 0);
         headers := coalesce(v_claim.response_headers::text, '{}');
         body := v_claim.response_body;
         recovered := v_claim.recovered;
-        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+        downstream_key := guard.find_downstream_key(p_scope, p_key, v_path, p_request_hash, p_previous_hash, recovered);
     END IF;
 
     confirm := current_setting('synchronous_standby_names') <> '';
     IF outcome = 'claimed' THEN
-        ticket := encode(int8send((v_now * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex');
+        ticket := encode(int8send((v_now * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex')
+            || coalesce('00' || encode(convert_to(p_schema, 'UTF8'), 'hex'), '');
         RETURN;
     END IF;
     ticket := '';
@@ -96,11 +100,12 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.enter_request(text, text, text, bytea, bytea, double precision, double precision) IS
+COMMENT ON FUNCTION guard.enter_request(text, text, text, bytea, bytea, double precision, double precision, text) IS
 'Claims the key of an HTTP request inside the transaction that does its work. It stores nothing: the claim is a lock, which
 ends with the transaction or after one to two leases. Use open_request instead if a retry must know about an attempt that crashed.
 The arguments, the outcomes and downstream_key are those of open_request. After claimed, set a savepoint, run the handler and
-pass ticket to store_request. After any other outcome, end the transaction.
+pass ticket to store_request. After any other outcome, end the transaction. p_schema defaults to the caller''s current_schema();
+null turns that check off.
 recovered means that an earlier durable claim did not finish. confirm means that the server has a synchronous standby: send
 the response, also a replay, only after this transaction has committed without a warning about that standby.
 Raises IK001 to IK006 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';

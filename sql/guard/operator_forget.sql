@@ -1,0 +1,47 @@
+-- Locks: the rows that it deletes. Waits for a transaction that has changed one of them.
+CREATE OR REPLACE FUNCTION guard.operator_forget(
+    p_scope        text,
+    p_key          text,
+    p_actor        text,
+    p_reason       text,
+    p_whole_scope  boolean DEFAULT false,
+    OUT forgotten  bigint,
+    OUT unfinished bigint
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET plan_cache_mode = force_custom_plan
+AS $function$
+BEGIN
+    -- A null key alone must not mean every key, because a script's unset variable looks the same.
+    IF p_whole_scope AND p_key IS NOT NULL THEN
+        RAISE EXCEPTION 'p_key must be null if p_whole_scope is set' USING ERRCODE = 'IK014';
+    END IF;
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => CASE WHEN p_whole_scope THEN '*' ELSE p_key END, p_fence => 0);
+    PERFORM guard.check_operator(p_actor, p_reason);
+
+    -- The log may have the row's own fencing token already, from the operator who resolved it.
+    WITH deleted AS (
+        DELETE FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL
+        RETURNING k.scope, k.key, k.fence
+    )
+    INSERT INTO guard.operator_log AS l (scope, key, fence, action, actor, reason, forced, at)
+    SELECT d.scope, d.key, d.fence + 1, 'forget', btrim(p_actor), btrim(p_reason), false, statement_timestamp()
+      FROM deleted AS d;
+    GET DIAGNOSTICS forgotten = ROW_COUNT;
+
+    SELECT count(*) INTO unfinished
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_forget(text, text, text, text, boolean) IS
+'Deletes a completed key and its stored response, so that a retry does the work again. With p_whole_scope and a null p_key, it
+deletes every completed key of the scope. Each deleted key is recorded in guard.operator_log with p_actor and p_reason.
+forgotten counts them. unfinished counts the keys that stay because they are running or in doubt; see operator_take.
+Raises IK001, IK002 and IK014 for invalid arguments.';
