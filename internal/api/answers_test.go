@@ -66,7 +66,7 @@ func TestEveryOutcomeHasItsResponse(t *testing.T) {
 
 // apiProblems lists every problem that the payment API answers with.
 func apiProblems() []httpserver.Kind {
-	kinds := append(httpserver.Kinds(), unauthorized, notPermitted, fieldInvalid, declined, refundDeclined, notificationInvalid,
+	kinds := append(httpserver.Kinds(), unauthorized, notPermitted, fieldInvalid, declined, refundDeclined, refundNotPossible, notificationInvalid,
 		notificationFailed)
 	for _, kind := range problemByOutcome {
 		kinds = append(kinds, kind)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -48,9 +49,13 @@ func readObject(w http.ResponseWriter, r *http.Request) ([]byte, *fields, *https
 		refused := httpserver.BodyMalformed.Detail(err.Error())
 		return nil, nil, &refused
 	}
+	maps.DeleteFunc(values, isNull)
 	hash := sha256.Sum256(body)
 	return hash[:], &fields{values: values}, nil
 }
+
+// isNull reports a member that counts as absent. Many serializers write an unset field as null.
+func isNull(_ string, value json.RawMessage) bool { return string(value) == "null" }
 
 type need bool
 
@@ -75,7 +80,7 @@ func (f *fields) take(name string, need need) (json.RawMessage, bool) {
 	value, ok := f.values[name]
 	delete(f.values, name)
 	if !ok && need == required {
-		f.refuse(name, "is missing")
+		f.refuse(name, "is missing or null")
 	}
 	return value, ok
 }
@@ -159,22 +164,41 @@ func upperASCII(r rune) rune {
 
 // futureTime reads an optional time, which must be in the future.
 func (f *fields) futureTime(name string) time.Time {
-	text := f.text(name, optional)
-	if text == "" {
+	value, ok := f.take(name, optional)
+	if !ok || string(value) == `""` {
 		return time.Time{}
 	}
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil || !at.After(clock.Now()) {
-		f.refuse(name, "must be a time in the future, such as 2027-01-02T15:04:05+08:00")
+	at := parseTime(value)
+	if !at.After(clock.Now()) {
+		f.refuse(name, "must be a time in the future, such as 2027-01-02T15:04:05+08:00 or seconds since 1970")
 	}
 	return at
 }
 
-// rest returns the unread members. They are the provider's own fields and must be strings.
+// maxUnixTime is the end of the year 9999. A time in milliseconds exceeds it.
+const maxUnixTime = 253402300799
+
+// parseTime reads RFC 3339, or seconds since 1970 as Jackson 2 writes them. It returns the zero time for anything else.
+func parseTime(value json.RawMessage) time.Time {
+	if text, ok := stringOf(value); ok {
+		at, _ := time.Parse(time.RFC3339, text)
+		return at
+	}
+	var seconds float64
+	if json.Unmarshal(value, &seconds) != nil || seconds < 0 || seconds > maxUnixTime {
+		return time.Time{}
+	}
+	return time.UnixMilli(int64(math.Round(seconds * 1000)))
+}
+
+// rest returns the unread members. They are the provider's own fields and must be strings. An empty one is absent, so
+// that one request class can serve all providers.
 func (f *fields) rest() map[string]string {
 	others := make(map[string]string, len(f.values))
 	for _, name := range slices.Sorted(maps.Keys(f.values)) {
-		others[name] = f.text(name, optional)
+		if text := f.text(name, optional); text != "" {
+			others[name] = text
+		}
 	}
 	return others
 }

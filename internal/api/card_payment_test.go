@@ -63,13 +63,17 @@ func TestConverted2C2PPaymentPaysItsOrder(t *testing.T) {
 	}
 }
 
-func TestCardRejectionIsADeclineWithItsCode(t *testing.T) {
+func TestCardRejectionKeepsItsCode(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, []payMethod{stripeVisa, twoctwopHosted}, func(t *testing.T, p *purchase) {
 		p.simulator.SetCardRules(pspsim.CardRules{NullInvoiceNo: true, UnsignedErrors: true})
 		for _, code := range pspsim.CardRejections(p.provider, "charge") {
 			require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: "charge", Fault: "decline", Code: code}))
-			p.expect(p.tap(code), http.StatusPaymentRequired, "provider_code", code)
+			status := http.StatusPaymentRequired
+			if code == "9010" { // the currency is invalid
+				status = http.StatusBadRequest
+			}
+			p.expect(p.tap(code), status, "provider_code", code)
 		}
 		p.complete()
 	})

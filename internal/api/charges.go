@@ -82,6 +82,7 @@ func (api *API) readCharge(fields *fields, guarded guard.Request) (payments.Char
 		Method:   fields.text("method", optional),
 		Money:    fields.money(),
 		Metadata: fields.metadata(),
+		Replaces: fields.id("replaces_charge_id", optional),
 	}
 	request.Fields = fields.rest()
 	if refused := fields.refused(); refused != nil {
@@ -163,8 +164,8 @@ func writeResult(w http.ResponseWriter, result payments.Result) {
 		return
 	default:
 	}
-	if invalid := result.Invalid; invalid != nil {
-		httpserver.WriteProblem(w, *invalidField(invalid.Field, invalid.Problem))
+	if result.Invalid != nil {
+		httpserver.WriteProblem(w, refusedField(result))
 		return
 	}
 	kind, ok := problemByOutcome[result.Outcome]
@@ -181,6 +182,20 @@ func writeResult(w http.ResponseWriter, result payments.Result) {
 		httpserver.RetryAfter(w, result.RetryAfter)
 	}
 	httpserver.WriteProblem(w, p)
+}
+
+// refusedField is the problem for a field that the provider would not accept.
+func refusedField(result payments.Result) problem {
+	field, m := result.Invalid.Field, result.Movement
+	p := problem{Problem: *invalidField(field, result.Invalid.Problem)}
+	if m.Kind != payments.Charge {
+		return p
+	}
+	p.OrderID, p.ProviderCode, p.ProviderMessage = m.OrderID, m.FailureCode, m.FailureMessage
+	if field == "amount" || field == "currency" {
+		p.Detail += " An order keeps its amount and currency, so use another provider or a new order_id."
+	}
+	return p
 }
 
 // getCharge is GET /v1/charges/{id}. It returns the current state, not the stored response.

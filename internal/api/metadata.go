@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"maps"
 	"unicode/utf8"
 )
 
@@ -15,10 +16,11 @@ const (
 func (f *fields) metadata() map[string]string {
 	value, ok := f.take("metadata", optional)
 	// PHP encodes an empty map as [].
-	if !ok || string(value) == "null" || string(value) == "[]" {
+	if !ok || string(value) == "[]" {
 		return nil
 	}
 	members, err := parseObject(value)
+	maps.DeleteFunc(members, isNull)
 	if err != nil || len(members) > maxMetadataKeys {
 		f.refuse("metadata", fmt.Sprintf("must be an object with at most %d distinct keys", maxMetadataKeys))
 		return nil

@@ -11,6 +11,8 @@ info:
     may do: send the same request with the same key after `Retry-After`, with exponential back-off and full jitter
     (`same_key`); mend the request (`changed_request`); make a new attempt with a new key (`new_key`); give up (`never`).
 
+    In a request, a field that is `null` counts as absent.
+
     Beside what the operations list, an unknown path gets 404 with problem `not_found` and a method that a path
     does not take 405 with `method_not_allowed` and `Allow`.
   license:
@@ -438,7 +440,10 @@ paths:
             Idempotency-Replayed: { $ref: '#/components/headers/IdempotencyReplayed' }
           content:
             application/problem+json:
-              schema: { $ref: '#/components/schemas/refund_declined' }
+              schema:
+                oneOf:
+                  - $ref: '#/components/schemas/refund_declined'
+                  - $ref: '#/components/schemas/refund_not_possible'
         '404':
           description: The order to refund does not exist, or it is not yours.
           headers:
@@ -1229,11 +1234,22 @@ components:
       maxProperties: 50
       propertyNames: { minLength: 1, maxLength: 40 }
       additionalProperties: { type: string, maxLength: 500 }
+    RequestMetadata:
+      description: As Metadata. A key whose value is null is left out, and `[]` is accepted for an empty map.
+      type: [object, 'null']
+      maxProperties: 50
+      propertyNames: { minLength: 1, maxLength: 40 }
+      additionalProperties: { type: [string, 'null'], maxLength: 500 }
     Provider:
       type: string
       enum: [alipay, wechat, stripe, 2c2p]
     Id:
       type: string
+      minLength: 1
+      maxLength: 64
+      pattern: '^[ -~]+$'
+    OptionalId:
+      type: [string, 'null']
       minLength: 1
       maxLength: 64
       pattern: '^[ -~]+$'
@@ -1251,17 +1267,17 @@ components:
       properties:
         order_id:
           description: Made here when it is left out. Unique per listed merchant, and among all unlisted ones; where the provider takes it, also the number there.
-          $ref: '#/components/schemas/Id'
+          $ref: '#/components/schemas/OptionalId'
         amount: { $ref: '#/components/schemas/Amount' }
         currency: { $ref: '#/components/schemas/RequestCurrency' }
-        metadata: { $ref: '#/components/schemas/Metadata' }
+        metadata: { $ref: '#/components/schemas/RequestMetadata' }
         expires_at:
-          description: When the order closes if it is not paid. Left out, it closes some time after its last charge.
-          type: string
+          description: When the order closes if it is not paid. Left out, it closes some time after its last charge. A number of seconds since 1970 is accepted too.
+          type: [string, 'null']
           format: date-time
         items:
           description: What is sold. A charge reserves it all, or is refused. Set the stock first with `PUT /v1/stock/{sku}`.
-          type: array
+          type: [array, 'null']
           maxItems: 100
           items: { $ref: '#/components/schemas/Item' }
     CreatedOrder:
@@ -1308,31 +1324,35 @@ components:
         provider: { $ref: '#/components/schemas/Provider' }
         amount: { $ref: '#/components/schemas/Amount' }
         currency: { $ref: '#/components/schemas/RequestCurrency' }
-        metadata: { $ref: '#/components/schemas/Metadata' }
-        subject: { type: string, maxLength: 1024, description: What the buyer reads. }
-        method: { type: string, maxLength: 1024, description: The provider's way of paying; empty for its default. }
-        return_url: { type: string, maxLength: 1024, description: 'Where the buyer comes back to from a page of Alipay''s, Stripe''s or 2C2P''s.' }
-        quit_url: { type: string, maxLength: 400, description: Alipay wap. Where the buyer lands who gives up. }
-        qr_pay_mode: { type: string, maxLength: 1, description: Alipay page. Shows a code in a frame of the shop's page. }
-        qrcode_width: { type: string, maxLength: 4, description: Alipay page. The width of that code in pixels. }
-        buyer_id: { type: string, maxLength: 28, description: Alipay create. The buyer's number; or buyer_open_id. }
-        buyer_open_id: { type: string, maxLength: 128, description: Alipay create. The buyer in this application. }
-        op_app_id: { type: string, maxLength: 32, description: Alipay create. The mini program. }
-        auth_code: { type: string, maxLength: 64, description: Alipay pay. The code that the buyer shows. }
-        timeout_express: { type: string, maxLength: 6, description: 'Alipay. An end before the order''s, such as 15m.' }
-        appid: { type: string, maxLength: 32, description: WeChat Pay. The application that the buyer uses. }
-        openid: { type: string, maxLength: 128, description: WeChat Pay jsapi. The buyer in that application. }
-        payer_client_ip: { type: string, maxLength: 45, description: WeChat Pay h5. The buyer's own address. }
-        h5_type: { type: string, maxLength: 32, description: 'WeChat Pay h5: iOS, Android or Wap.' }
-        time_expire: { type: string, maxLength: 64, description: 'WeChat Pay. An end before the order''s, RFC 3339.' }
-        cancel_url: { type: string, maxLength: 1024, description: Stripe checkout. Where the buyer comes back to who does not want to pay. }
-        payment_method: { type: string, maxLength: 255, description: 'Stripe card. What Stripe.js made of the card, pm_…; or confirmation_token.' }
-        confirmation_token: { type: string, maxLength: 255, description: 'Stripe card. What Stripe.js made of the form, ctoken_….' }
-        customer: { type: string, maxLength: 255, description: 'Stripe. A customer of the account, cus_….' }
-        receipt_email: { type: string, maxLength: 512, description: Stripe. Where the receipt is mailed to. }
+        metadata: { $ref: '#/components/schemas/RequestMetadata' }
+        subject: { type: [string, 'null'], maxLength: 1024, description: What the buyer reads. }
+        method: { type: [string, 'null'], maxLength: 1024, description: The provider's way of paying; empty for its default. }
+        replaces_charge_id:
+          description: A pending charge of this order whose code or link you do not want again, such as one that another buyer has scanned.
+          $ref: '#/components/schemas/OptionalId'
+        return_url: { type: [string, 'null'], maxLength: 1024, description: 'Where the buyer comes back to from a page of Alipay''s, Stripe''s or 2C2P''s.' }
+        quit_url: { type: [string, 'null'], maxLength: 400, description: Alipay wap. Where the buyer lands who gives up. }
+        qr_pay_mode: { type: [string, 'null'], maxLength: 1, description: Alipay page. Shows a code in a frame of the shop's page. }
+        qrcode_width: { type: [string, 'null'], maxLength: 4, description: Alipay page. The width of that code in pixels. }
+        buyer_id: { type: [string, 'null'], maxLength: 28, description: Alipay create. The buyer's number; or buyer_open_id. }
+        buyer_open_id: { type: [string, 'null'], maxLength: 128, description: Alipay create. The buyer in this application. }
+        op_app_id: { type: [string, 'null'], maxLength: 32, description: Alipay create. The mini program. }
+        op_buyer_open_id: { type: [string, 'null'], maxLength: 128, description: Alipay create. The buyer in the mini program of op_app_id. }
+        auth_code: { type: [string, 'null'], maxLength: 64, description: Alipay pay. The code that the buyer shows. }
+        timeout_express: { type: [string, 'null'], maxLength: 6, description: 'Alipay. An end before the order''s, such as 15m.' }
+        appid: { type: [string, 'null'], maxLength: 32, description: WeChat Pay. The application that the buyer uses. }
+        openid: { type: [string, 'null'], maxLength: 128, description: WeChat Pay jsapi. The buyer in that application. }
+        payer_client_ip: { type: [string, 'null'], maxLength: 45, description: WeChat Pay h5. The buyer's own IP address. }
+        h5_type: { type: [string, 'null'], maxLength: 32, description: 'WeChat Pay h5: iOS, Android or Wap.' }
+        time_expire: { type: [string, 'null'], maxLength: 64, description: 'WeChat Pay. An end before the order''s, RFC 3339.' }
+        cancel_url: { type: [string, 'null'], maxLength: 1024, description: Stripe checkout. Where the buyer comes back to who does not want to pay. }
+        payment_method: { type: [string, 'null'], maxLength: 255, description: 'Stripe card. What Stripe.js made of the card, pm_…; or confirmation_token.' }
+        confirmation_token: { type: [string, 'null'], maxLength: 255, description: 'Stripe card. What Stripe.js made of the form, ctoken_….' }
+        customer: { type: [string, 'null'], maxLength: 255, description: 'Stripe. A customer of the account, cus_….' }
+        receipt_email: { type: [string, 'null'], maxLength: 512, description: Stripe. Where the receipt is mailed to. }
       additionalProperties:
         description: The provider's further fields; docs/psp lists them.
-        type: string
+        type: [string, 'null']
         maxLength: 1024
     Charge:
       type: object
@@ -1372,10 +1392,10 @@ components:
         order_id: { $ref: '#/components/schemas/Id' }
         refund_id:
           description: The refund number. Equal numbers are one refund; made here when it is left out.
-          $ref: '#/components/schemas/Id'
+          $ref: '#/components/schemas/OptionalId'
         amount: { $ref: '#/components/schemas/Amount' }
-        metadata: { $ref: '#/components/schemas/Metadata' }
-        reason: { type: string, maxLength: 1024 }
+        metadata: { $ref: '#/components/schemas/RequestMetadata' }
+        reason: { type: [string, 'null'], maxLength: 1024 }
     Refund:
       type: object
       unevaluatedProperties: false
@@ -1819,6 +1839,17 @@ components:
             status: { const: 402 }
             code: { const: refund_declined }
             retry: { const: new_key }
+    refund_not_possible:
+      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_not_possible' }
+      unevaluatedProperties: false
+      allOf:
+        - $ref: '#/components/schemas/Problem'
+        - properties:
+            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_not_possible' }
+            title: { const: 'The provider can never make this refund' }
+            status: { const: 402 }
+            code: { const: refund_not_possible }
+            retry: { const: never }
     refund_exceeds_capture:
       externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_exceeds_capture' }
       unevaluatedProperties: false

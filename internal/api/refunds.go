@@ -9,6 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 // refundBody is a refund in a response.
@@ -75,7 +77,7 @@ func (api *API) getRefund(w http.ResponseWriter, r *http.Request) {
 func storedRefund(refund payments.Movement) (guard.Response, error) {
 	status, contentType, payload := http.StatusCreated, jsonType, any(refundBodyOf(refund))
 	if refund.Status == payments.Failed {
-		p := problem{Problem: refundDeclined.Problem()}
+		p := problem{Problem: explainRefundFailure(refund)}
 		p.OrderID, p.ChargeID, p.RefundID = refund.OrderID, refund.ChargeID, refund.ID
 		p.ProviderCode, p.ProviderMessage = refund.FailureCode, refund.FailureMessage
 		status, contentType, payload = p.Status, httpserver.ProblemType, p
@@ -85,4 +87,21 @@ func storedRefund(refund payments.Movement) (guard.Response, error) {
 		return guard.Response{}, fmt.Errorf("encode the response for refund %s: %w", refund.ID, err)
 	}
 	return guard.Response{Status: status, Headers: map[string]string{"Content-Type": contentType}, Body: body}, nil
+}
+
+// explainRefundFailure tells a failure that a new attempt may overcome from one that is final.
+func explainRefundFailure(refund payments.Movement) httpserver.Problem {
+	reason, final := providers.Describe(refund.Provider).FinalRefundFailure(refund.FailureCode)
+	if !final {
+		return refundDeclined.Problem()
+	}
+	switch reason {
+	case psp.RefundAlreadyMade, psp.RefundTooLarge, psp.RefundDisputed:
+		return refundNotPossible.Detail("The money may have gone back already, by another refund or a dispute. " +
+			"Check the provider's dashboard, and do not repay the buyer in another way.")
+	case psp.RefundFullOnly:
+		return refundNotPossible.Detail("The provider refunds this payment only in full.")
+	default:
+		return refundNotPossible.Problem()
+	}
 }

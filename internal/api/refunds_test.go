@@ -233,7 +233,7 @@ func TestRefundThatFailsAfterItSucceeded(t *testing.T) {
 			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'refund_failed' AND detail ->> 'refund_id' = 'r1'"))
 			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.journal WHERE event = 'refund_failed'"))
 			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox WHERE withdrawn_at IS NULL AND kind = 'refund_notice'"), "r0's alone")
-			require.Equal(t, "refund_declined", h.post("/v1/refunds", "rk2", refundBody("order-1", "r1", 600)).field(t, "code"),
+			require.Equal(t, "refund_not_possible", h.post("/v1/refunds", "rk2", refundBody("order-1", "r1", 600)).field(t, "code"),
 				"it is asked for again, and the simulator has given everything back")
 
 			returned := returned

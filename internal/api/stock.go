@@ -98,7 +98,7 @@ func (api *API) changeStock(w http.ResponseWriter, r *http.Request, change payme
 	hash, fields, refused := readObject(w, r)
 	if refused == nil {
 		value, _ := fields.take(field, required)
-		if string(value) == "null" || json.Unmarshal(value, &change.Quantity) != nil || change.Quantity < lowest || change.Quantity > maxAmount {
+		if json.Unmarshal(value, &change.Quantity) != nil || change.Quantity < lowest || change.Quantity > maxAmount {
 			fields.refuse(field, fmt.Sprintf("must be an integer from %d to %d", lowest, int64(maxAmount)))
 		}
 		fields.refuseRest()

@@ -91,7 +91,8 @@ var (
 	KeyInProgress = NewKind("key_in_progress", http.StatusConflict, "A request with this key is being worked on", RetrySameKey).
 			Says("Retry with the same key in a moment to get its response.")
 	KeyReused = NewKind("key_reused", http.StatusUnprocessableEntity, "This key was used with another request", RetryNewKey).
-			Says("Use a new key for each new request. A retry must have the same path and body.")
+			Says("The first request with this key may have succeeded, so check its result before you use a new key. " +
+			"A retry must have the same path and body.")
 )
 
 // Kinds lists the problems of this package.

@@ -29,6 +29,8 @@ type ChargeRequest struct {
 	Method   string
 	Fields   map[string]string
 	Metadata map[string]string
+	// Replaces is the ID of a charge whose code or link must not be handed out again.
+	Replaces string
 }
 
 // hashParameters hashes the provider's own fields. A request with the same hash continues the buyer's open charge.
@@ -79,6 +81,7 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, respond
 		Provider: request.Provider, Account: accountName, Method: request.Method, ParameterHash: request.hashParameters(), Direct: provider.DebitsDirectly(toSend),
 		Amount: request.Money.Amount, Currency: request.Money.Currency, Metadata: encodeStrings(request.Metadata),
 		Lease: s.config.Lease, TTL: s.config.TTL, Checkout: s.config.Checkout, Subject: request.Subject, BankDebits: s.accounts.Load().bankDebits,
+		Replaces: request.Replaces,
 	}
 	params.Number, params.Stem = provider.Numbers(request.Method).For(account.NumberPrefix, request.OrderID, params.ChargeID)
 	var checked report
@@ -117,7 +120,7 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, respond
 		result := s.runClaim(ctx, metrics.Charge, row, attempt{
 			movement: charge, respond: respond, claimedAt: claimedAt,
 			send: func(ctx context.Context) psp.Result {
-				return s.logResult(ctx, charge, "charge", s.providerOf(ctx, charge).Charge(ctx, toSend))
+				return releaseIfInvalid(s.logResult(ctx, charge, "charge", s.providerOf(ctx, charge).Charge(ctx, toSend)))
 			},
 		}, request.Guard)
 		if result.Outcome == ChargeInProgress {
@@ -127,4 +130,13 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, respond
 		result.inUse = result.inUse || result.spent && charge.ID != params.ChargeID
 		return result, nil
 	}
+}
+
+// releaseIfInvalid turns a rejection that blames a field into a request that was not applied. No decline is then
+// stored, and the client can correct the field under the same key.
+func releaseIfInvalid(result psp.Result) psp.Result {
+	if result.Verdict == psp.Terminal && result.Invalid != nil {
+		result.Verdict, result.Err = psp.Transient, result.Invalid
+	}
+	return result
 }

@@ -111,7 +111,7 @@ func (r report) errorCode() string {
 	return r.Code
 }
 
-// invalidField returns the field of a refund that the provider can never accept.
+// invalidField returns the field of the request that the provider can never accept.
 func (r report) invalidField() *psp.FieldError {
 	var invalid *psp.FieldError
 	if r.Verdict == psp.Transient && errors.As(r.Err, &invalid) {
@@ -135,7 +135,10 @@ func (r report) evidence(m Movement) *evidence {
 		e.Code, e.Message, e.RequestID = text(r.Code), text(r.Message), text(r.RequestID)
 	}
 	if r.invalidField() != nil {
-		e.Code, e.Spent = "field_invalid", true
+		e.Spent = true
+		if m.Kind == Refund || r.Code == "" { // start_refund lets a refund with this code change its amount
+			e.Code = "field_invalid"
+		}
 	}
 	if r.InUse {
 		e.Code, e.Spent, e.InUse = "number_in_use", true, true
@@ -170,7 +173,7 @@ func (r report) classify(m Movement) (result string, conclusive bool) {
 		return "not_applied", r.Barred
 	case psp.Transient:
 		if r.call == sendCall {
-			return "not_applied", false
+			return "not_applied", r.Ended && r.Invalid != nil
 		}
 	case psp.Terminal:
 		ended := r.Ended || r.call == queryCall || r.call == closeCall

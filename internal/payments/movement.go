@@ -135,7 +135,7 @@ func (m *Movement) anticipate(result psp.Result) {
 		return
 	}
 	m.TradeNo = result.TradeNo
-	if !result.PayableUntil.IsZero() {
-		m.PayableUntil = result.PayableUntil
+	if until := result.PayableUntil; !until.IsZero() && (m.PayableUntil.IsZero() || until.Before(m.PayableUntil)) {
+		m.PayableUntil = until
 	}
 }

@@ -78,6 +78,7 @@ type startChargeParams struct {
 	Checked       string        `sql:"p_checked,text,null"`
 	Subject       string        `sql:"p_subject,text,null"`
 	BankDebits    string        `sql:"p_bank_debits,text"`
+	Replaces      string        `sql:"p_replaces,text,null"`
 }
 
 var startCharge = postgres.Named[startChargeParams](`SELECT ` + resultColumns + ` FROM payments.start_charge(...) AS r`)

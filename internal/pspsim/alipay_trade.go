@@ -40,6 +40,7 @@ type alipayContent struct {
 	BuyerID              string     `json:"buyer_id"`
 	BuyerOpenID          string     `json:"buyer_open_id"`
 	OpAppID              string     `json:"op_app_id"`
+	OpBuyerOpenID        string     `json:"op_buyer_open_id"`
 	RefundAmount         yuanAmount `json:"refund_amount"`
 	RefundReason         string     `json:"refund_reason"`
 	OutRequestNo         string     `json:"out_request_no"`
@@ -129,10 +130,10 @@ func (c alipayContent) ends(otherwise time.Duration) time.Time {
 	return clock.Now().Add(otherwise)
 }
 
-// create makes a trade for a buyer who is known; one of the two fields that name
-// him is needed (opendocs.alipay.com/open/02ekfj).
+// create makes a trade for a buyer who is known; one of the fields that name
+// the buyer is needed (opendocs.alipay.com/open/02ekfj).
 func (g *alipayGateway) create(c alipayContent, form url.Values) alipayNode {
-	if c.BuyerID == "" && c.BuyerOpenID == "" {
+	if c.BuyerID == "" && c.BuyerOpenID == "" && (c.OpBuyerOpenID == "" || c.OpAppID == "") {
 		return alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效：买家不能为空")
 	}
 	// The default product does not cover mini programs (opendocs.alipay.com/open/00f7nr).
@@ -247,14 +248,14 @@ func (g *alipayGateway) offer(c alipayContent, form url.Values) (*trade, alipayN
 	}
 	total, _ := money.ParseDecimal(string(c.TotalAmount), "CNY") // checked
 	key := tradeKey{alipayName, c.OutTradeNo}
-	terms := fingerprint(yuan(total.Amount), c.Subject, c.BuyerID, c.BuyerOpenID)
+	terms := fingerprint(yuan(total.Amount), c.Subject, c.BuyerID, cmp.Or(c.BuyerOpenID, c.OpBuyerOpenID))
 	t, exists := g.byNumber[key]
 	switch {
 	case !exists:
 		return &trade{
 			tradeKey: key, outTradeNo: c.OutTradeNo, tradeNo: g.nextNumber(), amount: total.Amount, currency: "CNY",
 			terms: terms, subject: c.Subject, notifyURL: form.Get("notify_url"), createdAt: clock.Now(),
-			payer: cmp.Or(c.BuyerID, c.BuyerOpenID), attach: c.PassbackParams,
+			payer: cmp.Or(c.BuyerID, c.BuyerOpenID, c.OpBuyerOpenID), attach: c.PassbackParams,
 		}, nil
 	case alipayStatus(t) == alipayClosed:
 		return nil, alipayRefusal("ACQ.TRADE_HAS_CLOSE", "交易已经关闭")

@@ -82,6 +82,9 @@ func (s *Simulator) postBuyer(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// errOtherBuyer is Alipay's ACQ.TRADE_BUYER_NOT_MATCH, which the second buyer sees.
+var errOtherBuyer = errors.New("the trade belongs to the buyer who opened it")
+
 var errNoAction = errors.New("it may be pay or cancel, or what only buyers of the provider can do")
 
 func (s *Simulator) act(request buyerRequest) (status string, err error) {
@@ -97,6 +100,13 @@ func (s *Simulator) act(request buyerRequest) (status string, err error) {
 		return eventPaid, s.buyerPays(t)
 	case "cancel":
 		return eventClosed, s.buyerCancels(t)
+	case "scan":
+		return eventWaiting, s.scan(t)
+	case "other_buyer_pays":
+		if t.provider == alipayName && t.status != unscanned {
+			return "", errOtherBuyer
+		}
+		return eventPaid, s.buyerPays(t)
 	}
 	if own, ok := s.providers[t.provider].(ownActions); ok {
 		if kind, known := own.act(t, request.Action); known {

@@ -3,6 +3,7 @@ package pspsim
 import (
 	"cmp"
 	"encoding/json"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
@@ -110,6 +111,8 @@ func (o wechatOrder) invalid(product wechatProduct) string {
 		return "/attach"
 	case o.TimeExpire != "" && !o.lastMoment().After(clock.Now()):
 		return "/time_expire"
+	case o.SceneInfo.PayerClientIP != "" && net.ParseIP(o.SceneInfo.PayerClientIP) == nil:
+		return "/scene_info/payer_client_ip"
 	case o.Amount.Total < 1:
 		return "/amount/total"
 	case o.Amount.Currency != "" && o.Amount.Currency != "CNY":

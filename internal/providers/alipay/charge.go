@@ -47,7 +47,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (resul
 	if result.Verdict == psp.Pending {
 		result.PayableUntil, result.Debiting = last, p.DebitsDirectly(request)
 	}
-	return result
+	return result.Blame(blamedField(result.Code, request))
 }
 
 // queryAfterRejection queries a trade after a rejection that an earlier payment can cause: the trade is paid,
@@ -86,16 +86,23 @@ func subjectOf(request psp.ChargeRequest) string {
 	return string(subject[:min(len(subject), maxSubject)])
 }
 
+// createParams adds a field that the SDK lacks: the buyer in a mini program that is not the signing application.
+type createParams struct {
+	sdk.TradeCreate
+
+	OpBuyerOpenID string `json:"op_buyer_open_id"`
+}
+
 func (p *Provider) create(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.Result {
-	if request.Fields["op_app_id"] != "" {
+	if request.Fields[fieldApp] != "" {
 		// Alipay's default product does not cover mini programs (opendocs.alipay.com/open/00f7nr).
 		trade.ProductCode = cmp.Or(trade.ProductCode, "JSAPI_PAY")
 	}
-	response, err := send[sdk.TradeCreateRsp](ctx, p, sdk.TradeCreate{
+	response, err := send[sdk.TradeCreateRsp](ctx, p, createParams{OpBuyerOpenID: request.Fields[fieldAppBuyer], TradeCreate: sdk.TradeCreate{
 		Trade: trade, BuyerId: request.Fields[fieldBuyer], BuyerOpenId: request.Fields[fieldBuyerOpen],
-		OpAppId: request.Fields["op_app_id"], OperatorId: request.Fields["operator_id"],
+		OpAppId: request.Fields[fieldApp], OperatorId: request.Fields["operator_id"],
 		TerminalId: request.Fields["terminal_id"],
-	})
+	}})
 	if result, failed := failure(charging, err, response, func() sdk.Error { return response.Error }); failed {
 		return result
 	}

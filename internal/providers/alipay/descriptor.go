@@ -62,14 +62,16 @@ var Descriptor = psp.Descriptor{
 		psp.RefundBuyerAccount: {
 			"ACQ.REFUND_ACCOUNT_NOT_EXIST", "ACQ.BUYER_NOT_EXIST", "ACQ.BUYER_ENABLE_STATUS_FORBID", "ACQ.BUYER_ERROR",
 		},
-		psp.RefundTooLate:  {"ACQ.TRADE_HAS_FINISHED"},
-		psp.RefundTooLarge: {"ACQ.REASON_TRADE_REFUND_FEE_ERR", "ACQ.REFUND_FEE_ERROR"},
-		psp.RefundFullOnly: {"ACQ.NOT_ALLOW_PARTIAL_REFUND", "ACQ.REFUND_AMT_NOT_EQUAL_TOTAL"},
+		psp.RefundAlreadyMade: {"ACQ.TRADE_HAS_CLOSE"},
+		psp.RefundTooLate:     {"ACQ.TRADE_HAS_FINISHED"},
+		psp.RefundTooLarge:    {"ACQ.REASON_TRADE_REFUND_FEE_ERR", "ACQ.REFUND_FEE_ERROR"},
+		psp.RefundFullOnly:    {"ACQ.NOT_ALLOW_PARTIAL_REFUND", "ACQ.REFUND_AMT_NOT_EQUAL_TOTAL"},
 		psp.RefundNotAllowed: {
 			"ACQ.TRADE_NOT_ALLOW_REFUND", "ACQ.TRADE_STATUS_ERROR", "ACQ.REASON_TRADE_STATUS_INVALID",
 			"ACQ.REASON_TRADE_BEEN_FREEZEN", "ACQ.ONLINE_TRADE_VOUCHER_NOT_ALLOW_REFUND",
 		},
 	},
+	FinalRefundCodes: []string{"ACQ.TRADE_NOT_ALLOW_REFUND", "ACQ.ONLINE_TRADE_VOUCHER_NOT_ALLOW_REFUND"},
 	RefundArrival: i18n.Text{ // opendocs.alipay.com/open/6c0cdd7d_alipay.trade.refund
 		"The buyer has it at once in the Alipay balance; back on a bank card it takes the bank some days.",
 		"退回支付宝余额实时到账；退回银行卡以银行处理时间为准，通常需要几天。",

@@ -18,6 +18,7 @@ const (
 	qrCodeTTL = 2 * time.Hour
 	// A time_expire must be between one minute and 15 days in the future.
 	soonest, latest = time.Minute, 15 * 24 * time.Hour
+	shortestLink    = soonest + time.Minute
 	// The sandbox allows at most 15 hours.
 	sandboxLatest, sandboxTimeout = 15 * time.Hour, "15h"
 )
@@ -72,7 +73,7 @@ func payableUntil(request psp.ChargeRequest, now time.Time, longest time.Duratio
 		last = code
 	}
 	// Stay a minute inside Alipay's limits, because the request takes time to arrive.
-	if earliest := now.Add(soonest + time.Minute); last.Before(earliest) {
+	if earliest := now.Add(shortestLink); last.Before(earliest) {
 		return earliest
 	}
 	if farthest := now.Add(longest - time.Minute); last.After(farthest) {
@@ -82,12 +83,12 @@ func payableUntil(request psp.ChargeRequest, now time.Time, longest time.Duratio
 }
 
 // linkExpired reports whether the trade's QR code or link can no longer be opened. ExpiresAt is the time that
-// Charge returned, if its response arrived.
+// Charge returned, if its response arrived, or the order's expiry if that is earlier than Alipay allows.
 func linkExpired(trade psp.Trade) bool {
 	if trade.ExpiresAt.IsZero() {
 		return clock.Now().Sub(trade.StartedAt) >= qrCodeTTL+psp.CloseGrace
 	}
-	return clock.Now().Sub(trade.ExpiresAt) >= psp.CloseGrace
+	return clock.Now().Sub(trade.ExpiresAt) >= psp.CloseGrace && clock.Now().Sub(trade.StartedAt) >= shortestLink+psp.CloseGrace
 }
 
 var timeouts = regexp.MustCompile(`^([1-9][0-9]{0,4})([mhd])$`)

@@ -20,7 +20,7 @@ var (
 	fullWidth = strings.NewReplacer("/", "／", "=", "＝", "&", "＆")
 	// knownFields are the request fields that are passed to Alipay, with their maximum lengths in characters.
 	knownFields = map[string]int{
-		fieldCode: 64, fieldBuyer: 28, fieldBuyerOpen: 128, "op_app_id": 32, "product_code": 64,
+		fieldCode: 64, fieldBuyer: 28, fieldBuyerOpen: 128, fieldApp: 32, fieldAppBuyer: 128, "product_code": 64,
 		"store_id": 32, "operator_id": 28, "terminal_id": 32, fieldTimeout: 6,
 		fieldReturn: 256, fieldQuit: 400, fieldQRMode: 1, fieldQRWidth: 4,
 	}
@@ -31,6 +31,8 @@ const (
 	fieldCode      = "auth_code"
 	fieldBuyer     = "buyer_id"
 	fieldBuyerOpen = "buyer_open_id"
+	fieldApp       = "op_app_id"
+	fieldAppBuyer  = "op_buyer_open_id"
 	fieldTimeout   = "timeout_express"
 	fieldReturn    = "return_url"
 	fieldQuit      = "quit_url"
@@ -66,8 +68,31 @@ func methodOf(request psp.ChargeRequest) string {
 	}
 }
 
-func namesBuyer(request psp.ChargeRequest) bool {
-	return request.Fields[fieldBuyer] != "" || request.Fields[fieldBuyerOpen] != ""
+func namesBuyer(request psp.ChargeRequest) bool { return buyerField(request) != "" }
+
+// buyerField returns the field that names the buyer, or "".
+func buyerField(request psp.ChargeRequest) string {
+	for _, name := range []string{fieldBuyer, fieldBuyerOpen, fieldAppBuyer} {
+		if request.Fields[name] != "" {
+			return name
+		}
+	}
+	return ""
+}
+
+// blamedField returns the request field that a rejection is about, or "".
+func blamedField(code string, request psp.ChargeRequest) string {
+	switch code {
+	case "ACQ.TOTAL_FEE_EXCEED":
+		return "amount"
+	case "ACQ.EXIST_FORBIDDEN_WORD":
+		return "subject"
+	case "ACQ.INVALID_STORE_ID":
+		return "store_id"
+	case "ACQ.BUYER_NOT_EXIST", "ACQ.OPEN_ID_NOT_TINY_APP":
+		return buyerField(request)
+	}
+	return ""
 }
 
 // Numbers implements psp.Provider. Alipay documents an out_trade_no as up to 64 letters, digits and
@@ -104,6 +129,9 @@ func validateMethod(request psp.ChargeRequest) error {
 	code, method := request.Fields[fieldCode], methodOf(request)
 	if code != "" && method != methodPay {
 		return &psp.FieldError{Field: fieldCode, Problem: "is only for method pay"}
+	}
+	if request.Fields[fieldAppBuyer] != "" && request.Fields[fieldApp] == "" {
+		return &psp.FieldError{Field: fieldApp, Problem: "is missing: op_buyer_open_id names the buyer in that mini program"}
 	}
 	switch method {
 	case methodPrecreate, methodPage, methodWap, methodApp:

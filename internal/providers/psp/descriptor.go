@@ -2,6 +2,7 @@ package psp
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/payonce/payonce/internal/i18n"
@@ -30,10 +31,22 @@ type Descriptor struct {
 	// Declines and RefundFailures list the provider's failure codes by their meaning.
 	Declines       map[DeclineReason][]string
 	RefundFailures map[RefundFailure][]string
+	// FinalRefundCodes are failures that no retry overcomes, although their meaning alone does not say so.
+	FinalRefundCodes []string
 	// RefundArrival says when a buyer receives a refund. It is optional.
 	RefundArrival i18n.Text
 	// SilentPortalRefunds means that no webhook reports a refund made in the portal.
 	SilentPortalRefunds bool
 	// HoldsUndeliveredRefunds means that the adapter can report Result.Undelivered.
 	HoldsUndeliveredRefunds bool
+}
+
+// FinalRefundFailure reports whether a refund that failed with this code would fail again, and why.
+func (d Descriptor) FinalRefundFailure(code string) (reason RefundFailure, final bool) {
+	for _, reason := range finalRefundFailures {
+		if slices.Contains(d.RefundFailures[reason], code) {
+			return reason, true
+		}
+	}
+	return RefundNotAllowed, slices.Contains(d.FinalRefundCodes, code)
 }

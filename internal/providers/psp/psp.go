@@ -110,6 +110,8 @@ type Result struct {
 	// or refund itself, not a rejection of one request, so no earlier request can change it.
 	// Terminal from a query or from Close always means that.
 	Ended bool
+	// Invalid qualifies Terminal from Charge: the provider blames this field of the request, and not the buyer.
+	Invalid *FieldError
 	// Spent says that the reference, or the idempotency key derived from it, cannot be used
 	// for another try. Once the failure is proven, a retry is a new attempt.
 	Spent bool
@@ -299,3 +301,11 @@ type FieldError struct {
 }
 
 func (e *FieldError) Error() string { return e.Field + " " + e.Problem }
+
+// Blame names the request field that caused a rejection. Other results, and an empty field, change nothing.
+func (r Result) Blame(field string) Result {
+	if r.Verdict == Terminal && field != "" {
+		r.Invalid = &FieldError{Field: field, Problem: "was refused by the provider"}
+	}
+	return r
+}

@@ -48,3 +48,8 @@ const (
 	RefundNotAllowed
 	RefundRejectedByOperator
 )
+
+// finalRefundFailures are those that neither time nor the merchant can overcome.
+var finalRefundFailures = []RefundFailure{
+	RefundExpiredCard, RefundLostCard, RefundTooLate, RefundAlreadyMade, RefundTooLarge, RefundFullOnly, RefundDisputed,
+}

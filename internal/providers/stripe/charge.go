@@ -31,7 +31,7 @@ func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Res
 		return psp.Result{Verdict: psp.Transient, Err: err}
 	}
 	params.AutomaticPaymentMethods = &sdk.PaymentIntentCreateAutomaticPaymentMethodsParams{Enabled: sdk.Bool(true)}
-	params.Description, params.ReceiptEmail = optional(cut(request.Subject, maxDescription)), optional(request.Fields[fieldReceipt])
+	params.Description, params.ReceiptEmail = optional(cut(request.Subject, maxDescription)), receiptEmail(request.Fields)
 	params.Customer, params.Shipping = optional(request.Fields[fieldCustomer]), shipping(request.Fields)
 	return p.createOrFind(ctx, request, func(key *string) (psp.Result, error) {
 		params.IdempotencyKey = key
@@ -110,6 +110,9 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 	}
 	result := classifyError(charging, err)
 	result.TradeNo = intent.ID
+	if result.Invalid != nil && (result.Invalid.Field == "amount" || result.Invalid.Field == "currency") {
+		result.Invalid = nil // Stripe accepted both when it created the intent, so another card may work
+	}
 	if !result.Replayed && result.Code != codeIdempotency {
 		return result
 	}
@@ -144,7 +147,7 @@ const (
 // before money moves.
 func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRequest) *psp.Result {
 	params := sdk.PaymentIntentUpdateParams{
-		Description: optional(cut(request.Subject, maxDescription)), ReceiptEmail: optional(request.Fields[fieldReceipt]),
+		Description: optional(cut(request.Subject, maxDescription)), ReceiptEmail: receiptEmail(request.Fields),
 		Customer: optional(request.Fields[fieldCustomer]), Shipping: shipping(request.Fields),
 	}
 	mayFail := params.ReceiptEmail == nil && params.Customer == nil && params.Shipping == nil

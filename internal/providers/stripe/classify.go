@@ -119,6 +119,9 @@ func classifyResponse(op operation, problem *sdk.Error) psp.Result {
 	// Stripe may have stored the error. A stored one is the result of every request under its key.
 	result.Spent = byStatus == rejected
 	result.Ended = result.Verdict == psp.Terminal && (problem.Type == sdk.ErrorTypeCard || replayed(problem.LastResponse))
+	if op == charging {
+		return result.Blame(blamedField(problem))
+	}
 	return result
 }
 

@@ -60,6 +60,7 @@ var Descriptor = psp.Descriptor{
 		psp.RefundDisputed:            {"charge_disputed", "refund_disputed_payment"},
 		psp.RefundNotAllowed:          {"charge_not_refundable"},
 	},
+	FinalRefundCodes: []string{"charge_not_refundable"},
 	RefundArrival: i18n.Text{ // support.stripe.com/questions/customer-refund-processing-time
 		"The buyer sees it on the card after 5 to 10 working days, depending on the bank.",
 		"买家通常在 5 至 10 个工作日内收到退款，具体取决于发卡行。",

@@ -1,6 +1,7 @@
 package stripe
 
 import (
+	"net/mail"
 	"net/url"
 	"regexp"
 	"slices"
@@ -95,6 +96,8 @@ func fieldProblem(name, value string) string {
 		return ""
 	case id != nil && !id.MatchString(value):
 		return "must be an id of stripe's, such as " + map[string]string{fieldMethod: "pm_…", fieldToken: "ctoken_…", fieldCustomer: "cus_…"}[name]
+	case name == fieldReceipt && strings.TrimSpace(value) != "" && !isEmailAddress(strings.TrimSpace(value)):
+		return "must be one email address, such as ann@example.com"
 	case name == "shipping_country" && !country.MatchString(value):
 		return "must be a country's two capital letters"
 	case name == fieldReturnURL || name == fieldCancelURL:
@@ -103,6 +106,41 @@ func fieldProblem(name, value string) string {
 		}
 	}
 	return ""
+}
+
+// isEmailAddress accepts a bare address, without a name or angle brackets.
+func isEmailAddress(text string) bool {
+	parsed, err := mail.ParseAddress(text)
+	return err == nil && parsed.Address == text
+}
+
+// receiptEmail removes the spaces that a phone's keyboard or copying adds. It returns nil if there is no address.
+func receiptEmail(fields map[string]string) *string {
+	return optional(strings.TrimSpace(fields[fieldReceipt]))
+}
+
+// paramFields maps the last part of a parameter's name at Stripe to the request field that supplies it.
+var paramFields = map[string]string{
+	"amount": "amount", "unit_amount": "amount", "currency": "currency",
+	fieldMethod: fieldMethod, fieldToken: fieldToken, fieldCustomer: fieldCustomer,
+	fieldReceipt: fieldReceipt, "customer_email": fieldReceipt,
+	fieldReturnURL: fieldReturnURL, "success_url": fieldReturnURL, fieldCancelURL: fieldCancelURL,
+}
+
+// blamedField returns the request field that an error is about, or "" (docs.stripe.com/api/errors).
+func blamedField(problem *sdk.Error) string {
+	last := strings.TrimSuffix(problem.Param[strings.LastIndex(problem.Param, "[")+1:], "]")
+	switch {
+	case problem.Type != sdk.ErrorTypeInvalidRequest:
+		return ""
+	case problem.Code == sdk.ErrorCodeAmountTooSmall, problem.Code == sdk.ErrorCodeAmountTooLarge:
+		return "amount"
+	case problem.Code == sdk.ErrorCodeEmailInvalid:
+		return fieldReceipt
+	case strings.Contains(problem.Param, "shipping") && slices.Contains(everyMethod, "shipping_"+last):
+		return "shipping_" + last
+	}
+	return paramFields[last]
 }
 
 func missingField(method string, fields map[string]string) error {

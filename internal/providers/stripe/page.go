@@ -60,12 +60,12 @@ func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionC
 			ProductData: &sdk.CheckoutSessionCreateLineItemPriceDataProductDataParams{Name: sdk.String(cmp.Or(description, request.Mark.OrderID))},
 		}}},
 		PaymentIntentData: &sdk.CheckoutSessionCreatePaymentIntentDataParams{
-			Metadata: joins, Description: optional(description), ReceiptEmail: optional(request.Fields[fieldReceipt]),
+			Metadata: joins, Description: optional(description), ReceiptEmail: receiptEmail(request.Fields),
 			Shipping: shipping(request.Fields),
 		},
 	}
 	if params.Customer == nil {
-		params.CustomerEmail = optional(request.Fields[fieldReceipt])
+		params.CustomerEmail = receiptEmail(request.Fields)
 	}
 	if left := request.ExpiresAt.Sub(now); left >= minPageLife && left <= maxPageLife {
 		params.ExpiresAt = sdk.Int64(request.ExpiresAt.Unix())

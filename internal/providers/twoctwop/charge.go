@@ -113,22 +113,29 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 		return p.resolveUsedInvoice(ctx, request, reported)
 	}
 	if reported.RespCode != codeSuccess {
-		return classifyCode(charging, reported.RespCode, reported.RespDesc)
+		return classifyCode(charging, reported.RespCode, reported.RespDesc).Blame(blamedFields[reported.RespCode])
 	}
 	if reported.WebPaymentURL == "" {
 		return psp.Result{Code: reported.RespCode, Err: errors.New("2c2p: the response names no payment page")}
 	}
 	return psp.Result{
-		Verdict: psp.Pending, Code: reported.RespCode, PayableUntil: payableUntil(request.ExpiresAt),
+		Verdict: psp.Pending, Code: reported.RespCode, PayableUntil: payableUntil(request.ExpiresAt, asked[claimExpiry] != nil),
 		Next: map[string]string{"payment_url": reported.WebPaymentURL, "payment_token": reported.PaymentToken},
 	}
 }
 
-// tokenTTL is how long a buyer can begin to pay (api-payment-token-response-parameter).
-const tokenTTL = 30 * time.Minute
+const (
+	// tokenTTL is how long a buyer can begin to pay (api-payment-token-response-parameter).
+	tokenTTL = 30 * time.Minute
+	// defaultPageLife applies without a paymentExpiry (api-payment-token-request-parameter).
+	defaultPageLife = 20 * time.Minute
+)
 
-func payableUntil(end time.Time) time.Time {
-	until := clock.Now().Add(tokenTTL)
+func payableUntil(end time.Time, expirySent bool) time.Time {
+	until := clock.Now().Add(defaultPageLife)
+	if expirySent {
+		until = clock.Now().Add(tokenTTL)
+	}
 	if !end.IsZero() && end.Before(until) {
 		return end
 	}

@@ -29,6 +29,8 @@ const (
 	codeChargebackFailed   = "4132"
 	// codeLate is a payment that was made after the page had expired.
 	codeLate = "5017"
+	// codeConverted is payonce's own code for a refund of a payment that 2C2P converted.
+	codeConverted = "payonce_converted_payment"
 
 	// The result codes of payment maintenance have two digits.
 	resultSuccess         = "00"
@@ -44,6 +46,9 @@ var mismatchCodes = []string{"4008", "4010", "4011", "4016", "5015", "5016"}
 
 // pageEnded are the failures after which the page takes no other payment.
 var pageEnded = []string{codeCancelled, codeExpired, "9020"}
+
+// blamedFields maps rejections of a payment token request to the request field that they are about.
+var blamedFields = map[string]string{"9009": "amount", "9010": "currency", "9058": "method"}
 
 // lowBalance lists the codes that reject a refund until the merchant's balance suffices.
 var lowBalance = []string{"46", "48"}

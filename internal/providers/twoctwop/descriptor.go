@@ -51,6 +51,7 @@ var Descriptor = psp.Descriptor{
 		psp.RefundFullOnly:            {"43"},
 		psp.RefundNotAllowed:          {"12", "21", "41", "44"},
 	},
+	FinalRefundCodes:    []string{codeConverted},
 	SilentPortalRefunds: true,
 }
 

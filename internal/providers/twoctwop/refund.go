@@ -67,7 +67,7 @@ func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRe
 		return &failure
 	case payment.CurrencyCode != "" && payment.CurrencyCode != request.Money.Currency:
 		return &psp.Result{
-			Verdict: psp.Terminal, Code: "payonce_converted_payment",
+			Verdict: psp.Terminal, Code: codeConverted,
 			Message: "2C2P converted this payment to " + payment.CurrencyCode + "; refund it in the merchant portal",
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -95,6 +96,11 @@ func validateMethod(request psp.ChargeRequest) error {
 	fields, method := request.Fields, methodOf(request)
 	if _, err := expiry(request); err != nil {
 		return &psp.FieldError{Field: fieldTimeExpire, Problem: "must be a time such as 2026-01-02T15:04:05+08:00"}
+	}
+	if ip := fields[fieldClientIP]; ip != "" {
+		if address, err := netip.ParseAddr(ip); err != nil || address.Zone() != "" {
+			return &psp.FieldError{Field: fieldClientIP, Problem: "must be one IPv4 or IPv6 address, without a port"}
+		}
 	}
 	switch method {
 	case methodNative, methodApp:
@@ -188,7 +194,30 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 		result.Spent = true
 		return p.resolveUsedReference(ctx, request, result)
 	}
-	return result
+	return result.Blame(blamedField(result.Code, err, request))
+}
+
+// pointerFields maps the JSON pointers in the detail of a PARAM_ERROR to the request fields that supply them.
+var pointerFields = map[string]string{
+	"/description": "subject", "/amount/total": "amount", "/payer/openid": fieldOpenID, "/time_expire": fieldTimeExpire,
+	"/attach": "attach", "/goods_tag": "goods_tag", "/scene_info/payer_client_ip": fieldClientIP, "/scene_info/device_id": "device_id",
+}
+
+// blamedField returns the request field that a rejection is about, or "".
+func blamedField(code string, err error, request psp.ChargeRequest) string {
+	var reported *core.APIError
+	if code == "OPENID_MISMATCH" {
+		return fieldOpenID
+	} else if code != "PARAM_ERROR" || !errors.As(err, &reported) {
+		return ""
+	}
+	detail, _ := reported.Detail.(map[string]any)
+	pointer, _ := detail["field"].(string)
+	field := pointerFields[pointer]
+	if _, own := knownFields[field]; own && request.Fields[field] == "" {
+		return "" // payonce supplied the value
+	}
+	return field
 }
 
 // paidAlready queries an order that was rejected as already paid. The caller uses the passback metadata to

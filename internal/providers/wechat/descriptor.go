@@ -41,6 +41,7 @@ var Descriptor = psp.Descriptor{
 		psp.RefundBuyerAccount:        {"USER_ACCOUNT_ABNORMAL"},
 		psp.RefundTooLate:             {"TRADE_OVERDUE"},
 	},
+	FinalRefundCodes: []string{"USER_ACCOUNT_ABNORMAL"}, // the buyer has closed the account
 	RefundArrival: i18n.Text{ // pay.weixin.qq.com/wiki/doc/apiv3/apis/chapter3_3_10.shtml
 		"The buyer has it within minutes in the WeChat balance; on a bank card after 1 to 3 working days.",
 		"退回微信零钱通常几分钟内到账；退回银行卡需要 1 至 3 个工作日。",

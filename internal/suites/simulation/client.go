@@ -52,7 +52,12 @@ func (r response) String() string {
 
 // deniesMovement reports whether docs/problems.md says "no money moved" of the response.
 func (r response) deniesMovement() bool {
-	return r.code == http.StatusPaymentRequired || r.Problem == "provider_unavailable" || r.Problem == "provider_rejected"
+	return r.code == http.StatusPaymentRequired || r.Problem == "provider_unavailable" || r.Problem == "provider_rejected" || r.refusesCurrency()
+}
+
+// refusesCurrency reports the only injected rejection that blames a field of the request.
+func (r response) refusesCurrency() bool {
+	return r.Problem == "field_invalid" && r.ProviderCode == "9010"
 }
 
 func (r response) wantsSameKey() bool { return r.code == 0 || r.Retry == "same_key" }
@@ -85,7 +90,8 @@ func (w *world) call(s *shop, verb, path, key string, body map[string]any) respo
 	}
 	got := response{code: received.Status, retryAfter: received.RetryAfter()}
 	require.NoError(w.t, json.Unmarshal([]byte(received.Body), &got), received)
-	if got.code == http.StatusInternalServerError || got.Retry == "changed_request" || got.Problem == "database_unavailable" && struck == "" {
+	if got.code == http.StatusInternalServerError || got.Retry == "changed_request" && !got.refusesCurrency() ||
+		got.Problem == "database_unavailable" && struck == "" {
 		w.violatef("server_error/"+got.Problem, "%s %s: %s", verb, path, got.Detail)
 	}
 	return got

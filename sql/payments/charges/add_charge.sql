@@ -34,7 +34,7 @@ BEGIN
        AND (m.kind = 'charge' AND m.failure_kind = 'unsent' AND m.number IS NOT NULL AND m.created_at > v_now - interval '12 hours') IS TRUE
        AND NOT m.spent AND m.updated_at > v_now - interval '1 hour'
        AND (m.provider, m.account, m.method, m.parameter_hash) = (p_request.provider, p_request.account, p_request.method, p_request.parameter_hash)
-       AND coalesce(m.payable_until > v_now, true)
+       AND payments.leaves_time_to_pay(p_charge => ROW(m.*), p_order => p_order, p_request => p_request, p_now => v_now)
      ORDER BY m.updated_at DESC
      LIMIT 1;
     IF FOUND THEN

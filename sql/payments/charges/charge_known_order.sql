@@ -7,7 +7,8 @@
 --      also needs a provider that has barred it or has the policy ResendCharge (mayResend in internal/payments/attempt.go).
 --   3. The order is paid: order_paid. It is closed, cancelled or expired: order_closed.
 --   4. The request matches the pending open charge, or a debit is in progress: query_first, unless the caller has just
---      checked or the charge was queried in the last three seconds. A matching request then gets charge_open.
+--      checked or the charge was queried in the last three seconds. A matching request then gets charge_open. It does not match
+--      a charge that it asks to replace, or whose link is about to expire (leaves_time_to_pay).
 --   5. Another charge may be moving money (blocks_order), the open charge's first request is still running (at another
 --      provider: for five seconds at most), or the open charge is pending after the caller's check and is either
 --      direct or not among those that were checked: charge_in_progress.
@@ -26,7 +27,8 @@ CREATE OR REPLACE FUNCTION payments.charge_known_order(
     p_stem        text,
     p_lease       interval,
     p_checked     text[],
-    p_bank_debits text[]
+    p_bank_debits text[],
+    p_replaces    text
 )
 RETURNS payments.movement_result
 LANGUAGE plpgsql
@@ -78,7 +80,8 @@ BEGIN
        AND (m.movement_id IN (v_order.paid_charge_id, v_order.open_charge_id) OR payments.blocks_order(p_charge => ROW(m.*)))
      ORDER BY m.status = 'succeeded' DESC, payments.blocks_order(p_charge => ROW(m.*)) DESC
      LIMIT 1;
-    v_same := v_row.status = 'pending' AND v_row.movement_id = v_order.open_charge_id AND coalesce(v_row.payable_until > v_now, true)
+    v_same := v_row.status = 'pending' AND v_row.movement_id = v_order.open_charge_id AND v_row.movement_id IS DISTINCT FROM p_replaces
+              AND payments.leaves_time_to_pay(p_charge => v_row, p_order => v_order, p_request => p_request, p_now => v_now)
               AND (v_row.provider, v_row.method, v_row.parameter_hash) = (p_request.provider, p_request.method, p_request.parameter_hash);
     IF p_request.direct THEN
         IF (payments.get_recovery()).detected_at IS NOT NULL THEN
@@ -143,5 +146,5 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.charge_known_order(payments.movements, boolean, text, interval, text[], text[]) IS
+COMMENT ON FUNCTION payments.charge_known_order(payments.movements, boolean, text, interval, text[], text[], text) IS
 'Internal: the part of start_charge for an order that exists. p_request is the attempt that is asked for.';

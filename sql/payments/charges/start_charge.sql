@@ -27,7 +27,8 @@ CREATE OR REPLACE FUNCTION payments.start_charge(
     p_again        boolean DEFAULT false,
     p_checked      text DEFAULT NULL,
     p_subject      text DEFAULT NULL,
-    p_bank_debits  text DEFAULT NULL
+    p_bank_debits  text DEFAULT NULL,
+    p_replaces     text DEFAULT NULL
 )
 RETURNS payments.movement_result
 LANGUAGE plpgsql
@@ -104,11 +105,11 @@ BEGIN
            v_request.amount, v_request.currency, v_request.metadata, v_request.subject, v_request.payable_until;
     RETURN payments.charge_known_order(p_request => v_request, p_recovered => v_claim.recovered IS TRUE, p_stem => p_stem,
                                        p_lease => p_lease, p_checked => string_to_array(p_checked, ','),
-                                       p_bank_debits => string_to_array(p_bank_debits, ','));
+                                       p_bank_debits => string_to_array(p_bank_debits, ','), p_replaces => p_replaces);
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.start_charge(text, text, text, bytea, text, text, text, bigint, text, text, text, boolean, text, text, text, jsonb, interval, interval, interval, boolean, text, text, text) IS
+COMMENT ON FUNCTION payments.start_charge(text, text, text, bytea, text, text, text, bigint, text, text, text, boolean, text, text, text, jsonb, interval, interval, interval, boolean, text, text, text, text) IS
 'Claims the key and starts a charge on the order, which is created if it does not exist. Outcomes beside those of guard.claim:
   claimed             call the provider, then finish_attempt. If movement is set, continue with that attempt: when recovered, query
                       the provider first; when its status is not processing, it only needs its response.
@@ -127,4 +128,5 @@ After all but claimed, the key is free again. Raises 55P03 if the order stays lo
 uses p_number: call again without it. p_number: the preferred reference; p_stem: the start of derived ones. p_direct: the request alone
 can move money. p_terms: a hash of the provider''s own fields. p_checkout: the order''s lifetime unless its merchant set one; null: no
 limit. p_again: the response to this same call was lost. p_bank_debits: the providers, separated by commas, on whose pages a buyer can
-start a bank debit. Without it, as for a server of schema 12, charge_open is reported as claimed.';
+start a bank debit. Without it, as for a server of schema 12, charge_open is reported as claimed. p_replaces: a charge whose code or link
+must not be handed out again.';

@@ -65,7 +65,8 @@ BEGIN
         v_trade_no := CASE WHEN attempt.kind = 'charge' THEN evidence.trade_no ELSE evidence.refund_trade_no END;
         attempt.trade_no := CASE WHEN v_moved THEN coalesce(v_trade_no, attempt.trade_no) ELSE coalesce(attempt.trade_no, v_trade_no) END;
         attempt.next_action := coalesce(nullif(attempt.next_action, '{}'), evidence.next_action, '{}');
-        attempt.payable_until := coalesce(evidence.payable_until, attempt.payable_until);
+        -- It starts as the order's expiry, at which the charge is closed whatever its provider would allow.
+        attempt.payable_until := least(evidence.payable_until, attempt.payable_until);
         attempt.debiting := attempt.status = 'pending' AND evidence.debiting IS TRUE;
         attempt.unmarked := attempt.unmarked AND evidence.mark IS NULL AND evidence.source <> 'operator';
     END IF;

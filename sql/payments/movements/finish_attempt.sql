@@ -80,7 +80,7 @@ BEGIN
         v_until := (p_evidence ->> 'payable_until')::timestamptz;
         UPDATE payments.movements AS m
            SET status = 'pending', trade_no = v_trade_no, next_action = coalesce(p_evidence -> 'next_action', '{}'),
-               payable_until = coalesce(v_until, m.payable_until), request_state = 'settled', updated_at = v_now
+               payable_until = least(v_until, m.payable_until), request_state = 'settled', updated_at = v_now
          WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.status = 'processing' AND m.fence = p_fence
            AND m.token IS NULL AND NOT m.direct;
         IF FOUND THEN

@@ -1,0 +1,27 @@
+-- Reports whether a request may be given an existing charge's code or link: a buyer needs about a minute to use one.
+-- Close to the order's expiry, half of the remaining time is enough, because a new link would gain little.
+-- A debit needs no link, so it counts until it expires. This function reads and writes no table.
+CREATE OR REPLACE FUNCTION payments.leaves_time_to_pay(
+    p_charge  payments.movements,
+    p_order   payments.orders,
+    p_request payments.movements,
+    p_now     timestamptz
+)
+RETURNS boolean
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    c_enough CONSTANT interval := interval '1 minute';
+    -- A new charge would extend an order that has no expiry of its own.
+    v_expiry timestamptz := CASE WHEN p_order.explicit_expiry THEN p_order.expires_at ELSE p_request.payable_until END;
+    v_needed interval := CASE WHEN p_charge.direct OR p_charge.debiting THEN interval '0' ELSE least(c_enough, (v_expiry - p_now) / 2) END;
+BEGIN
+    RETURN coalesce(p_charge.payable_until > p_now + v_needed, true);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.leaves_time_to_pay(payments.movements, payments.orders, payments.movements, timestamptz) IS
+'Internal: whether p_charge can be paid for long enough to serve p_request.';
