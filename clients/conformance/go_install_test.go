@@ -6,9 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/clientapps"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 func TestInstallGo(t *testing.T) {
@@ -34,8 +36,37 @@ func TestInstallGo(t *testing.T) {
 	app, err := clientapps.Start(t.Context(), p.shell("exec gin/shop"), createLog(t))
 	require.NoError(t, err)
 	defer app.Kill()
-	s, r := &target{App: app}, newRequest("/orders").with("X-User", "alice")
+	s, r := &target{App: app}, newRequest("/orders").with("X-Tenant", "acme").with("X-User", "alice")
 	s.expect(t, r.withBody(`{"amount": 5}`), "201", "201 replay")
 	s.expect(t, r.with("Idempotency-Key", "2").withBody(`{"amount": 5000}`), "402", "402 replay")
 	require.Equal(t, "1", p.run(`psql -XAtc 'SELECT count(*) FROM orders' "$DATABASE_URL"`))
+}
+
+// TestGoRecipes runs the README's recipes with the real tools, as an owner who cannot create roles.
+func TestGoRecipes(t *testing.T) {
+	t.Parallel()
+	// Only a server without the role payonce_app shows that the install does not need it.
+	db := pgtest.Server(t).Empty(t)
+	admin := db.Conn(t)
+	rows, _ := admin.Query(t.Context(), "SELECT datname FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1', current_database())")
+	others, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	require.NoError(t, err)
+	for _, name := range others {
+		pgtest.RunScript(t, admin, "ALTER DATABASE "+name+" IS_TEMPLATE false")
+		pgtest.RunScript(t, admin, "DROP DATABASE "+name)
+	}
+	pgtest.RunScript(t, admin, "DROP ROLE payonce_app")
+	_, err = clientapps.Run(t.Context(), findRoot(t)+"/clients/conformance/apps/go-recipes",
+		"env", "ADMIN_URL="+db.URL, "go", "test", "-count=1", "-vet=off", "-ldflags=-s -w")
+	require.NoError(t, err)
+}
+
+// The module's own tests use its oldest dependencies. Here they run with those of the tutorial apps.
+func TestGoWithNewestDependencies(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Server(t).New(t)
+	pgtest.RunScript(t, db.Conn(t), readFile(t, "setup.sql"))
+	_, err := clientapps.Run(t.Context(), findRoot(t)+"/clients/conformance/frameworks/go", "env", "DATABASE_URL="+db.AppURL, "ADMIN_URL="+db.URL,
+		"go", "test", "-count=1", "-vet=off", "-ldflags=-s -w", "-skip", "Standby", "github.com/payonce/payonce/clients/go/internal/integration")
+	require.NoError(t, err)
 }

@@ -69,9 +69,16 @@ func checkGoHeaderBytes(t *testing.T, s *target) {
 
 // checkGoAdapters runs the module's own tests, which use the oldest frameworks that it allows.
 func checkGoAdapters(t *testing.T, s *target) {
-	_, err := clientapps.Run(t.Context(), findRoot(t)+"/clients/go",
-		"env", "DATABASE_URL="+s.db.AppURL, "ADMIN_URL="+s.db.URL, "go", "test", "-count=1", "-vet=off", "-ldflags=-s -w", "./internal/integration")
-	require.NoError(t, err)
+	dir := t.TempDir()
+	run := func(script string) {
+		_, err := clientapps.Run(t.Context(), findRoot(t)+"/clients/go", "env", "DATABASE_URL="+s.db.AppURL, "ADMIN_URL="+s.db.URL, "sh", "-euc", script, dir)
+		require.NoError(t, err)
+	}
+	run(`go test -c -vet=off -ldflags='-s -w' -o "$0" ./guard ./internal/integration
+		cd guard; "$0/guard.test"; "$0/integration.test" -test.skip Standby`)
+	s.configure(t, "synchronous_commit", "local")
+	s.nameStandby(t, "absent")
+	run(`"$0/integration.test" -test.run Standby`)
 }
 
 func checkReleasedGo(t *testing.T, s *target) {

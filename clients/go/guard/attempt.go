@@ -28,7 +28,10 @@ type Attempt struct {
 	// A durable claim has a fencing token, and a claim inside the transaction has a ticket.
 	fence, ticket        string
 	tookOver, hasStandby bool
-	held, closed         atomic.Bool
+	// tenant is the result of TenantSchema. schema is what a durable claim remembers, or nil without a transaction.
+	tenant       string
+	schema       any
+	held, closed atomic.Bool
 
 	// failed means that the handler returned an error or panicked; responded, that it had written by then.
 	failed, responded bool
@@ -61,7 +64,11 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 	if a.request.body != nil {
 		r.Body = io.NopCloser(bytes.NewReader(a.request.body))
 	}
-	err = handler(r)
+	if around := a.route.around; around != nil {
+		around(&a.claim, func() { err = handler(r) })
+	} else {
+		err = handler(r)
+	}
 	returned, a.responded = true, a.status != 0
 	a.failed = err != nil && (a.tx != nil || !a.isComplete())
 	if err == nil && errors.Is(work.Err(), context.DeadlineExceeded) { // silence after a timeout is not a success

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
 // ErrLeaseLost means that another attempt has taken the key over. Roll back.
@@ -45,13 +47,17 @@ func FromContext(ctx context.Context) *Claim {
 	return claim
 }
 
-// Of returns the claim of a guarded request. It panics for any other request.
+// Of returns the claim of a guarded request. It panics for any other request, except under guardtest.StandIn.
 func Of(r *http.Request) *Claim {
 	claim := FromContext(r.Context())
-	if claim == nil {
-		panic("payonce: this request is not guarded")
+	switch {
+	case claim != nil:
+		return claim
+	case testmode.IsStandingIn():
+		return &Claim{Key: parseKey(r.Header.Get("Idempotency-Key")), DownstreamKey: formatUUID(newToken())}
 	}
-	return claim
+	panic("payonce: this request has not passed through the guard's middleware, which also skips GET, HEAD, OPTIONS and TRACE; " +
+		"a test that calls the handler directly needs guardtest.StandIn or guardtest.WithClaim")
 }
 
 // Release declares that this attempt had no effect, so a retry runs the handler again.
@@ -69,7 +75,7 @@ func (c *Claim) HoldSQL(ctx context.Context, tx SQLTransaction) error {
 }
 
 func (c *Claim) hold(ctx context.Context, query queryFunc) error {
-	if c.Key == "" {
+	if c.attempt == nil || c.attempt.request.key == "" {
 		return nil
 	}
 	if held, err := c.attempt.hold(ctx, query); err != nil || held {

@@ -36,9 +36,6 @@ type pgxConnection struct {
 }
 
 func connectPgx(pool *pgxpool.Pool) connectFunc {
-	if pool == nil {
-		panic("payonce: the transaction's pool is nil")
-	}
 	return func(ctx context.Context) (connection, error) {
 		pooled, err := acquire(ctx, pool)
 		if err != nil {
@@ -97,9 +94,6 @@ type sqlConnection struct {
 }
 
 func connectSQL(db *sql.DB) connectFunc {
-	if db == nil {
-		panic("payonce: the transaction's database is nil")
-	}
 	return func(ctx context.Context) (connection, error) {
 		pooled, err := db.Conn(ctx)
 		if err != nil {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
 //go:embed guard.sql
@@ -22,6 +24,8 @@ type sharedContract struct {
 	StoredHeaders   []string           `json:"stored_headers"`
 	ProblemBase     string             `json:"problem_base"`
 	Problems        map[string]problem `json:"problems"`
+	GuardVersion    int                `json:"guard_version"`
+	Messages        map[string]string  `json:"messages"`
 	Statements      map[string]string  `json:"statements"`
 }
 
@@ -31,6 +35,10 @@ var contract = func() (parsed sharedContract) {
 	}
 	return parsed
 }()
+
+func init() {
+	testmode.ResetStatement = func(schema string) (string, error) { return renameSchema(contract.Statements["reset"], schema) }
+}
 
 var validSchema = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}$`)
 

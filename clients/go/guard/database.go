@@ -12,14 +12,17 @@ import (
 )
 
 const (
-	claimTimeout  = 2 * time.Second
-	finishTimeout = 10 * time.Second
-	directKey     = "payonce.direct"
+	defaultClaimTimeout = 2 * time.Second
+	finishTimeout       = 10 * time.Second
+	directKey           = "payonce.direct"
 )
 
 var tupleID = regexp.MustCompile(`\(\d+, ?\d+\)`)
 
 func isTransient(err error) bool {
+	if errors.As(err, new(setupError)) {
+		return false
+	}
 	var state interface{ SQLState() string }
 	return !errors.As(err, &state) || contract.Transient.MatchString(state.SQLState())
 }
@@ -88,6 +91,9 @@ func mayPrepare(ctx context.Context, conn *pgx.Conn) bool {
 
 // call runs and commits one statement, and returns how often it was sent.
 func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement) (sent int, err error) {
+	if g.unusable != nil {
+		return 0, g.unusable
+	}
 	err = retry(ctx, timeout, func(ctx context.Context) error {
 		conn, err := acquire(ctx, g.claims)
 		if sent > 0 && errors.Is(err, errPoolFull) {

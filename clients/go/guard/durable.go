@@ -8,26 +8,42 @@ import (
 	"time"
 )
 
+func newToken() []byte {
+	token := make([]byte, 16)
+	_, _ = rand.Read(token) // never fails
+	return token
+}
+
+// formatUUID makes a UUID of version 4 from 16 random bytes.
+func formatUUID(random []byte) string {
+	id := [16]byte(random)
+	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+}
+
 // open claims the key with a commit of its own, or returns what to send instead of running the handler.
 func (a *Attempt) open(ctx context.Context) *outcome {
-	s, claim, token := a.route, &a.claim, make([]byte, 16)
-	_, _ = rand.Read(token) // never fails
+	s, claim, token := a.route, &a.claim, newToken()
 	if claim.Key == "" {
-		token[6], token[8] = token[6]&0x0f|0x40, token[8]&0x3f|0x80 // UUID version 4
-		claim.DownstreamKey = fmt.Sprintf("%x-%x-%x-%x-%x", token[:4], token[4:6], token[6:8], token[8:10], token[10:])
+		claim.DownstreamKey = formatUUID(token)
 		return nil
 	}
+	if s.connect != nil {
+		if err := a.readSchema(ctx); err != nil {
+			return a.reportFailure(ctx, err)
+		}
+	}
 	var got outcome
-	unanswered, err := s.call(ctx, claimTimeout, statement{
-		text: s.guard.statements["open"],
+	unanswered, err := s.call(ctx, s.guard.limitClaim(), statement{
+		text: s.guard.statements["open_request"],
 		args: []any{
 			claim.scope, claim.Key, a.request.target, a.request.hash[:], a.request.rawHash[:], token,
-			s.recovers, s.connect != nil, s.lease.Seconds(), s.ttl.Seconds(),
+			s.recovers, s.connect != nil, s.lease.Seconds(), s.ttl.Seconds(), a.schema,
 		},
 		into: got.targets(&a.fence, &a.tookOver, &claim.DownstreamKey, &claim.Recovered),
 	})
 	if err != nil {
-		got = *reportFailure(ctx, err)
+		got = *a.reportFailure(ctx, err)
 	}
 	if got.name != "unavailable" && got.name != "busy" {
 		unanswered--
@@ -49,12 +65,12 @@ func (a *Attempt) open(ctx context.Context) *outcome {
 // join begins the handler's transaction after open.
 func (a *Attempt) join(ctx context.Context) *outcome {
 	err := retry(ctx, a.route.limitPoolWait(), func(ctx context.Context) (err error) {
-		a.tx, err = a.route.begin(ctx)
+		a.tx, err = a.route.begin(ctx, a.selectTenant()...)
 		return err
 	})
 	if err != nil {
 		a.close(ctx, Response{Status: http.StatusServiceUnavailable}, NoEffect)
-		return reportFailure(ctx, err)
+		return a.reportFailure(ctx, err)
 	}
 	a.tx.attach(&a.claim)
 	return nil
@@ -70,7 +86,7 @@ func (a *Attempt) keepLease(ctx context.Context) {
 		a.extending.Lock()
 		defer a.extending.Unlock()
 		if a.timer != nil && time.Now().Before(until) {
-			a.route.guard.tryCall(ctx, claimTimeout, "extend_request", a.claim.scope, a.request.key, a.fence, lease.Seconds())
+			a.route.guard.tryCall(ctx, a.route.guard.limitClaim(), "extend_request", a.claim.scope, a.request.key, a.fence, lease.Seconds())
 			a.timer.Reset(lease / 3)
 		}
 	})

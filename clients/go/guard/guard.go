@@ -7,22 +7,31 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
 // Guard owns the connections for durable claims. It is safe for concurrent use.
 type Guard struct {
 	// Two pools, so that long transactions cannot starve claims and replays.
 	claims, transactions *pgxpool.Pool
-	statements           map[string]string
+	// unusable is why the guard has no pools, if it has none.
+	unusable     error
+	claimTimeout atomic.Int64
+	schema       string
+	statements   map[string]string
+	// enterInAnySchema does not compare the connection's schema with the key's.
+	enterInAnySchema string
 	// closeInTransaction also returns whether the commit will wait for a synchronous standby.
 	closeInTransaction string
 	// joined is the configuration of an application's pool whose BeforeConnect also applies to the guard.
@@ -34,10 +43,18 @@ const defaultPoolSize = 10
 // New returns a guard for schema "guard" of a database. It connects on first use.
 // Unless the URL sets pool_max_conns, a pool has 10 connections, or one per CPU if that is more.
 func New(ctx context.Context, databaseURL string) (*Guard, error) {
-	if databaseURL == "" {
-		return nil, errors.New("the guard needs a database URL")
+	config, err := parseURL(databaseURL)
+	if other := findOtherURL(databaseURL); other != "" {
+		if err != nil && !testmode.IsStandingIn() {
+			return nil, describeOtherDatabase(other)
+		}
+		// pgx reads some of these URLs as settings for its default server.
+		logSetupError(describeOtherDatabase(other))
+		return newUnusableGuard(describeOtherDatabase(other))
 	}
-	config, err := pgxpool.ParseConfig(databaseURL)
+	if err != nil && testmode.IsStandingIn() {
+		return newUnusableGuard(setupError("the guard was made under guardtest.StandIn without a valid database URL"))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -45,6 +62,21 @@ func New(ctx context.Context, databaseURL string) (*Guard, error) {
 		config.MaxConns = max(config.MaxConns, defaultPoolSize)
 	}
 	return NewWithConfig(ctx, config, "guard")
+}
+
+func parseURL(databaseURL string) (*pgxpool.Config, error) {
+	if databaseURL == "" {
+		return nil, errors.New("the guard needs a database URL; a test without a database needs guardtest.StandIn")
+	}
+	return pgxpool.ParseConfig(databaseURL)
+}
+
+func newUnusableGuard(cause error) (*Guard, error) {
+	g, err := newGuard("guard")
+	if err == nil {
+		g.unusable = cause
+	}
+	return g, err
 }
 
 // Must returns the result of New, and panics if the configuration was invalid.
@@ -67,9 +99,7 @@ func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (
 		config.BeforeConnect = g.applyJoinedSettings
 	}
 	claims := config.Copy()
-	if claims.ShouldPing == nil { // a ping would add a round trip after every idle second
-		claims.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
-	}
+	turnOffPings(claims)
 	if g.claims, err = pgxpool.NewWithConfig(ctx, claims); err != nil {
 		return nil, err
 	}
@@ -77,11 +107,38 @@ func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (
 		g.claims.Close()
 		return nil, err
 	}
+	testmode.Pools.Store(g, func() {
+		g.claims.Reset()
+		g.transactions.Reset()
+	})
 	return g, nil
+}
+
+// turnOffPings saves a round trip after every idle second. It uses reflection because pgx has the setting only since 5.7.6.
+func turnOffPings(config *pgxpool.Config) {
+	if field := reflect.ValueOf(config).Elem().FieldByName("ShouldPing"); field.IsValid() && field.IsNil() {
+		field.Set(reflect.MakeFunc(field.Type(), func([]reflect.Value) []reflect.Value { return []reflect.Value{reflect.ValueOf(false)} }))
+	}
+}
+
+// SetClaimTimeout sets how long a request may take to connect and claim its key before it gets 503.
+// The default is 2 seconds, which is too short for a database that sleeps. A length below a millisecond panics.
+func (g *Guard) SetClaimTimeout(length time.Duration) {
+	if length < time.Millisecond {
+		panic("payonce: the claim timeout must be at least a millisecond")
+	}
+	g.claimTimeout.Store(int64(length))
+}
+
+func (g *Guard) limitClaim() time.Duration {
+	return cmp.Or(time.Duration(g.claimTimeout.Load()), defaultClaimTimeout)
 }
 
 // followPool lets the guard log in as an application's pool does, if both are for the same database and user.
 func (g *Guard) followPool(pool *pgxpool.Pool) {
+	if g.unusable != nil {
+		return
+	}
 	config := pool.Config()
 	own, other := g.claims.Config().ConnConfig, config.ConnConfig
 	if config.BeforeConnect != nil && own.Host == other.Host && own.Port == other.Port && own.Database == other.Database && own.User == other.User {
@@ -98,57 +155,23 @@ func (g *Guard) applyJoinedSettings(ctx context.Context, config *pgx.ConnConfig)
 }
 
 func newGuard(schema string) (g *Guard, err error) {
-	g = &Guard{statements: map[string]string{}}
+	g = &Guard{schema: schema, statements: map[string]string{}}
 	for name, text := range contract.Statements {
 		if g.statements[name], err = renameSchema(text, schema); err != nil {
 			return nil, err
 		}
 	}
+	g.enterInAnySchema = strings.TrimSuffix(g.statements["enter"], ")") + ", p_schema => NULL)"
 	g.closeInTransaction = `SELECT *, current_setting('synchronous_standby_names') <> ''
-		AND current_setting('synchronous_commit') NOT IN ('off', 'local') FROM (` + g.statements["close"] + ") AS closed"
+		AND current_setting('synchronous_commit') NOT IN ('off', 'local') FROM (` + g.statements["close_request"] + ") AS closed"
 	return g, nil
 }
 
-// Close closes the guard's pools.
+// Close closes the guard's pools. Closing it again does nothing.
 func (g *Guard) Close() {
-	g.transactions.Close()
-	g.claims.Close()
-}
-
-// OnceIn reports whether a key is seen for the first time within ttl. Do the work in the same transaction.
-func (g *Guard) OnceIn(ctx context.Context, tx pgx.Tx, scope, key string, ttl time.Duration) (first bool, err error) {
-	err = queryPgx(tx)(ctx, g.statements["once"], scope, key, ttl.Seconds()).Scan(&first)
-	return first, err
-}
-
-// OnceInSQL is OnceIn for database/sql.
-func (g *Guard) OnceInSQL(ctx context.Context, tx SQLTransaction, scope, key string, ttl time.Duration) (first bool, err error) {
-	err = tx.QueryRowContext(ctx, g.statements["once"], scope, key, ttl.Seconds()).Scan(&first)
-	return first, err
-}
-
-// Once runs work in a new transaction unless the key was seen within ttl, and reports
-// whether it ran. If work fails, the key is forgotten.
-func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, work func(pgx.Tx) error) (bool, error) {
-	var tx *transaction
-	err := retry(ctx, finishTimeout, func(ctx context.Context) (err error) {
-		tx, err = g.Route(Transaction()).begin(ctx)
-		return err
-	})
-	if err != nil {
-		return false, fmt.Errorf("begin a transaction: %w", err)
+	if g.unusable == nil {
+		testmode.Pools.Delete(g)
+		g.transactions.Close()
+		g.claims.Close()
 	}
-	defer tx.release(ctx)
-	defer tx.detach() // in case work panics
-	var lent Claim
-	tx.attach(&lent)
-	first, err := g.OnceIn(ctx, lent.Tx, scope, key, ttl)
-	if first {
-		err = work(lent.Tx)
-	}
-	tx.detach()
-	if err == nil {
-		err = tx.commit(ctx, false, unseal) // a duplicate commits too, to wait for the standby
-	}
-	return first && err == nil, err
 }

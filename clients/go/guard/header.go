@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -36,4 +37,19 @@ func decodeHeaderValue(stored string) string {
 		value = append(value, byte(character))
 	}
 	return string(value)
+}
+
+// firstCookie matches a cookie and the name of the next. It skips a quoted value, in which net/http allows ", ".
+var firstCookie = regexp.MustCompile(`(?s)^((?:[^=;]*="[^";]*")?.*?)(?:, [^ ;,=]+=|$)`)
+
+func isCookie(header string) bool { return strings.EqualFold(header, "Set-Cookie") }
+
+// splitCookies separates values of Set-Cookie that were joined with ", ", which also occurs in dates.
+func splitCookies(joined string) (cookies []string) {
+	for joined != "" {
+		cookie := firstCookie.FindStringSubmatch(joined)[1]
+		cookies = append(cookies, cookie)
+		joined = strings.TrimPrefix(joined[len(cookie):], ", ")
+	}
+	return cookies
 }

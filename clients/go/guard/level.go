@@ -6,6 +6,9 @@ import (
 	"regexp"
 )
 
+// checkHealth fails whenever the release of a savepoint would.
+const checkHealth = "SAVEPOINT payonce_check; RELEASE payonce_check"
+
 var rollbackStatement = regexp.MustCompile(`(?i)^\s*(ROLLBACK|ABORT)(\s+(WORK|TRANSACTION))?[\s;]*$`)
 
 // level is the handler's side of a transaction, or of a transaction that is nested in it.
@@ -69,8 +72,8 @@ func (l *level) keepWrites(ctx context.Context) error {
 	switch {
 	case l.savepoint != "":
 		return l.tx.conn.exec(ctx, "RELEASE "+l.savepoint)
-	case l.nested && !l.tx.isHealthy(): // This fails whenever the release of a savepoint of its own would.
-		return l.tx.conn.exec(ctx, "SAVEPOINT payonce_check; RELEASE payonce_check")
+	case l.nested && !l.tx.isHealthy():
+		return l.tx.conn.exec(ctx, checkHealth)
 	}
 	return nil
 }

@@ -1,52 +1,12 @@
 package guard
 
 import (
-	"context"
-	"database/sql"
 	"net/http"
 	"time"
-
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // Option configures a route.
 type Option func(*Route)
-
-// JoinPool runs the handler in a transaction of the application's pool, Claim.Tx, whose writes
-// commit together with the response. The key is claimed in that transaction too, unless the route has
-// Recovers or DurableClaim. After a failure the handler runs again, so other writes repeat, and calls
-// to other services need Claim.DownstreamKey.
-func JoinPool(pool *pgxpool.Pool) Option {
-	return func(r *Route) {
-		r.connect, r.inTest, r.strict = connectPgx(pool), false, true
-		r.guard.followPool(pool)
-	}
-}
-
-// JoinDB is JoinPool for database/sql. The transaction is Claim.SQL.
-func JoinDB(db *sql.DB) Option {
-	return func(r *Route) { r.connect, r.inTest, r.strict = connectSQL(db), false, true }
-}
-
-// Transaction is JoinPool with a pool that the guard opens itself.
-func Transaction() Option {
-	return func(r *Route) { r.connect, r.inTest = connectPgx(r.guard.transactions), false }
-}
-
-// JoinTestTx replaces JoinPool in a test that rolls tx back. The route's writes and keys stay
-// inside tx, and nothing is committed. Send one request at a time.
-func JoinTestTx(tx pgx.Tx) Option { return joinTest(&pgxConnection{conn: tx.Conn()}) }
-
-// JoinTestSQL is JoinTestTx for database/sql.
-func JoinTestSQL(tx *sql.Tx) Option { return joinTest(&sqlConnection{sqlQuerier: tx}) }
-
-func joinTest(conn connection) Option {
-	return func(r *Route) {
-		r.connect = func(context.Context) (connection, error) { return conn, nil }
-		r.inTest, r.strict = true, true
-	}
-}
 
 // DurableClaim commits the claim before the route's transaction begins, as Recovers does. After a
 // crash, the retry then waits for the lease and has Claim.Recovered set. It costs a second commit.
@@ -72,6 +32,18 @@ func Store(headers ...string) Option { return func(r *Route) { r.store = append(
 // the request has none. The function gets the body, and must not change it.
 func Key(find func(r *http.Request, body []byte) string) Option {
 	return func(r *Route) { r.findKey = find }
+}
+
+// FingerprintJSON compares a retry's body by its meaning as JSON (RFC 8785), so the order of names and white
+// space may differ. A body that is not JSON, or that parsers may read differently, is compared byte by byte.
+func FingerprintJSON() Option {
+	return Fingerprint(func(_ *http.Request, body []byte) string { return string(canonicalize(body)) })
+}
+
+// Fingerprint compares a function's result instead of a retry's body. If the result is "", the body is compared.
+// The method, path and query are always compared. The function gets the body, and must not change it.
+func Fingerprint(describe func(r *http.Request, body []byte) string) Option {
+	return func(r *Route) { r.describeBody = describe }
 }
 
 // Optional runs a request without a key unguarded. Its handler still gets a claim and the route's transaction.

@@ -2,6 +2,7 @@ package guard
 
 import (
 	"context"
+	"reflect"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -13,28 +14,11 @@ type pgxTx struct {
 	conn  *pgx.Conn
 }
 
-// pgxRunner is what a *pgx.Conn and a pgx.Tx have in common.
-type pgxRunner interface {
-	CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource) (int64, error)
-	SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
-	Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error)
-	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-}
-
-// newClosedTx returns a transaction whose methods all fail with pgx.ErrTxClosed.
-func newClosedTx() pgx.Tx {
-	var batch pgx.Batch
-	batch.BeginTx(pgx.TxOptions{})
-	return pgx.FailedBatchResults(&batch, pgx.ErrTxClosed).Tx()
-}
-
 func (t *pgxTx) use() pgxRunner {
 	if t.level.use(func() error { return nil }) == nil {
 		return t.conn
 	}
-	return newClosedTx()
+	return closedTx{}
 }
 
 // Conn returns nil after the request, when the connection may belong to another one.
@@ -75,24 +59,11 @@ func (t *pgxTx) Commit(ctx context.Context) error {
 
 func (t *pgxTx) Rollback(ctx context.Context) error { return t.level.end(ctx, t.level.undoWrites) }
 
-// LargeObjects needs a transaction that pgx has made, so it gets one that begins and ends with an empty statement.
-func (t *pgxTx) LargeObjects() pgx.LargeObjects {
-	owner := newClosedTx()
-	_ = t.level.use(func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), finishTimeout)
-		defer cancel()
-		inner, err := t.conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: ";", CommitQuery: ";"})
-		if err == nil {
-			owner = inner
-			t.level.tx.closers = append(t.level.tx.closers, func() error {
-				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
-				defer cancel()
-				return inner.Commit(ctx)
-			})
-		}
-		return err
-	})
-	return owner.LargeObjects()
+// LargeObjects sets a private field, because pgx has no constructor for another package's transaction.
+func (t *pgxTx) LargeObjects() (objects pgx.LargeObjects) {
+	field := reflect.ValueOf(&objects).Elem().FieldByName("tx")
+	reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(t))
+	return objects
 }
 
 func (t *pgxTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource) (int64, error) {

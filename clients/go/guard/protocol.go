@@ -11,6 +11,9 @@ import (
 // start claims the key and begins the route's transaction, or returns what to send instead of running the handler.
 func (a *Attempt) start(ctx context.Context) *outcome {
 	s := a.route
+	if s.unusable != nil {
+		return a.reportFailure(ctx, s.unusable)
+	}
 	if s.connect != nil && !s.recovers && !s.durable && a.request.key != "" {
 		return a.enter(ctx)
 	}
@@ -20,7 +23,8 @@ func (a *Attempt) start(ctx context.Context) *outcome {
 	return a.join(ctx)
 }
 
-func reportFailure(ctx context.Context, err error) *outcome {
+func (a *Attempt) reportFailure(ctx context.Context, err error) *outcome {
+	err = a.route.guard.explainMissingSQL(err, func(query statement) error { return a.route.read(ctx, query) })
 	switch {
 	case isKeyLocked(err):
 		return &outcome{name: "conflict"}
@@ -31,7 +35,7 @@ func reportFailure(ctx context.Context, err error) *outcome {
 		slog.ErrorContext(ctx, "payonce: the database is unavailable, so the handler did not run", "error", err)
 		return &outcome{name: "unavailable"}
 	}
-	slog.ErrorContext(ctx, "payonce: the handler did not run; check the guard's options and that `payonce-guard install` has run", "error", err)
+	slog.ErrorContext(ctx, "payonce: the guard's setup is wrong, so the handler did not run", "error", err)
 	return &outcome{name: "failed"}
 }
 
@@ -96,9 +100,9 @@ func (a *Attempt) describe(response Response, result Result, state string, got *
 			string(result), state, s.legacy, r.rawHash[:], s.lease.Seconds(), s.ttl.Seconds(),
 		}}
 	}
-	return statement{text: s.guard.statements["close"], into: got.targets(), args: []any{
+	return statement{text: s.guard.statements["close_request"], into: got.targets(), args: []any{
 		a.claim.scope, r.key, a.fence, a.tookOver, r.target, r.hash[:], response.Status, a.encodeHeaders(s.store), body,
-		string(result), state, s.recovers, s.legacy, s.ttl.Seconds(),
+		string(result), state, s.recovers, s.legacy, s.ttl.Seconds(), a.schema,
 	}}
 }
 

@@ -27,12 +27,13 @@ var (
 type request struct {
 	key, target string
 	body        []byte
-	// hash leaves out the multipart boundary, which changes on a retry; rawHash does not.
+	// hash leaves out what may change on a retry, such as a multipart boundary. rawHash
+	// matches a key that was stored before the route compared requests in that way.
 	hash, rawHash [sha256.Size]byte
 }
 
 // readRequest returns the request or a problem. A request without a key has no body unless Key needed it.
-func (s *Route) readRequest(w http.ResponseWriter, r *http.Request) (read request, instead *outcome) {
+func (s *Route) readRequest(w http.ResponseWriter, r *http.Request, optional bool) (read request, instead *outcome) {
 	if s.findKey == nil {
 		read.key, instead = readKeyHeader(r)
 	}
@@ -40,12 +41,7 @@ func (s *Route) readRequest(w http.ResponseWriter, r *http.Request) (read reques
 		read.body, instead = readBody(w, r, s.limit)
 	}
 	if instead == nil && s.findKey != nil {
-		lent := r.WithContext(r.Context()) // a copy, so that the function may parse a form
-		lent.Body = io.NopCloser(bytes.NewReader(read.body))
-		read.key = s.findKey(lent, read.body)
-		if lent.MultipartForm != nil && lent.MultipartForm != r.MultipartForm {
-			_ = lent.MultipartForm.RemoveAll()
-		}
+		read.key = callWithBody(s.findKey, r, read.body)
 		if read.key != "" && !validKey.MatchString(read.key) {
 			instead = &outcome{name: "key_invalid"}
 		}
@@ -54,13 +50,25 @@ func (s *Route) readRequest(w http.ResponseWriter, r *http.Request) (read reques
 	case instead != nil:
 		return request{}, instead
 	case read.key != "":
-		return fingerprint(r, read.key, read.body, s.legacy)
+		return s.fingerprint(r, read.key, read.body)
 	case s.findKey != nil && isConsumed(r, read.body):
 		return request{}, reportConsumed(r) // the key may have been in it
-	case s.optional:
+	case optional:
 		return read, nil
 	}
 	return request{}, &outcome{name: "key_missing"}
+}
+
+// callWithBody gives an application's function a copy of the request, so that it may parse a form.
+func callWithBody(call func(*http.Request, []byte) string, r *http.Request, body []byte) string {
+	lent := r.WithContext(r.Context())
+	lent.Body = io.NopCloser(bytes.NewReader(body))
+	defer func() {
+		if lent.MultipartForm != nil && lent.MultipartForm != r.MultipartForm {
+			_ = lent.MultipartForm.RemoveAll()
+		}
+	}()
+	return call(lent, body)
 }
 
 func readKeyHeader(r *http.Request) (string, *outcome) {
@@ -104,7 +112,7 @@ func reportConsumed(r *http.Request) *outcome {
 	return &outcome{name: "failed"}
 }
 
-func fingerprint(r *http.Request, key string, body []byte, legacy bool) (request, *outcome) {
+func (s *Route) fingerprint(r *http.Request, key string, body []byte) (request, *outcome) {
 	target, query, _ := strings.Cut(cmp.Or(r.RequestURI, r.URL.RequestURI()), "?")
 	if query != "" {
 		target += "?" + query
@@ -119,11 +127,16 @@ func fingerprint(r *http.Request, key string, body []byte, legacy bool) (request
 		if read.hash, err = hashForm(r); err != nil {
 			return request{}, &outcome{name: "body_malformed"}
 		}
-		if !legacy && len(body) == 0 { // only Legacy has stored such keys with the hash of nothing
+		if !s.legacy && len(body) == 0 { // only Legacy has stored such keys with the hash of nothing
 			read.rawHash = read.hash
 		}
-	} else if isConsumed(r, body) && !legacy {
+	} else if isConsumed(r, body) && !s.legacy {
 		return request{}, reportConsumed(r)
+	}
+	if s.describeBody != nil {
+		if description := callWithBody(s.describeBody, r, body); description != "" {
+			read.hash, read.rawHash = sha256.Sum256([]byte(description)), read.hash
+		}
 	}
 	return read, nil
 }

@@ -6,6 +6,7 @@ import (
 	"compress/zlib"
 	"encoding/json"
 	"io"
+	"log/slog"
 	"maps"
 	"mime"
 	"net/http"
@@ -71,7 +72,11 @@ func (c *recorder) isComplete() bool {
 func (c *recorder) encodeHeaders(extra []string) string {
 	stored := map[string]string{}
 	for _, name := range slices.Concat(contract.StoredHeaders, extra) {
-		if values := c.header.Values(name); len(values) > 0 {
+		values := c.header.Values(name)
+		if isCookie(name) { // Earlier middleware sets its own cookies again on a replay.
+			values = slices.DeleteFunc(slices.Clone(values), func(cookie string) bool { return slices.Contains(c.w.Header().Values(name), cookie) })
+		}
+		if len(values) > 0 {
 			stored[name] = encodeHeaderValue(strings.Join(values, ", "))
 		}
 	}
@@ -122,6 +127,9 @@ func (o *outcome) targets(more ...any) []any {
 }
 
 func (o *outcome) send(w http.ResponseWriter, r *http.Request) {
+	if message, ok := contract.Messages[o.name]; ok {
+		slog.ErrorContext(r.Context(), "payonce: "+message)
+	}
 	var headers map[string]string
 	if o.name != "replay" || json.Unmarshal(o.headers, &headers) != nil {
 		known, ok := contract.Problems[o.name]
@@ -139,7 +147,11 @@ func (o *outcome) send(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	for name, value := range headers {
-		if !strings.HasPrefix(name, "Access-Control-") || w.Header().Get(name) == "" {
+		if isCookie(name) {
+			for _, cookie := range splitCookies(decodeHeaderValue(value)) {
+				w.Header().Add(name, cookie)
+			}
+		} else if !strings.HasPrefix(name, "Access-Control-") || w.Header().Get(name) == "" {
 			w.Header().Set(name, decodeHeaderValue(value))
 		}
 	}

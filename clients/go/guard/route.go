@@ -7,18 +7,20 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
 // Route holds the options of a guarded route. Only framework adapters use it directly.
 type Route struct {
-	guard    *Guard
-	connect  connectFunc // nil without a transaction
-	findKey  func(*http.Request, []byte) string
-	classify func(Response) Result
+	source
+	guard                 *Guard
+	findKey, describeBody func(*http.Request, []byte) string
+	findSchema            func(*http.Request) string
+	around                func(*Claim, func())
+	classify              func(Response) Result
 
 	recovers, durable, optional, allowEmpty, legacy bool
-	// inTest means that connect returns a connection inside a test's transaction.
-	inTest bool
 	// strict withdraws the implicit 200 of net/http.
 	strict     bool
 	lease, ttl time.Duration
@@ -38,8 +40,17 @@ func (g *Guard) Route(options ...Option) *Route {
 	if s.lease < time.Millisecond || s.lease > day || s.ttl < s.lease || s.ttl > 3650*day {
 		panic("payonce: the lease must be a millisecond to a day; the TTL at least the lease and at most 3650 days")
 	}
+	if s.findSchema != nil && s.connect == nil && s.unusable == nil {
+		panic("payonce: TenantSchema needs a route with a transaction")
+	}
+	if !s.ownsPool {
+		logSetupError(s.unusable)
+	}
 	return s
 }
+
+// Surround lets a data layer's adapter run code around the handler, on the handler's goroutine.
+func (s *Route) Surround(around func(claim *Claim, handler func())) { s.around = around }
 
 // Begin claims the key of a request. The caller must End the attempt. Without an attempt, proceed
 // says whether the handler runs unguarded; otherwise Begin has sent a replay or a problem.
@@ -55,16 +66,17 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 		})
 		return nil, true
 	}
+	standsIn := testmode.IsStandingIn()
 	var read request
 	var instead *outcome
-	if scope != "" || s.optional {
-		read, instead = s.readRequest(w, r)
+	if optional := s.optional || standsIn; scope != "" || optional {
+		read, instead = s.readRequest(w, r, optional)
 	}
-	if scope == "" && (!s.optional || read.key != "") {
-		slog.ErrorContext(ctx, "payonce: the scope is empty; does the guard run after authentication?")
+	if scope == "" && !standsIn && (!s.optional || read.key != "") {
+		slog.ErrorContext(ctx, "payonce: the scope or a part of it is empty; does the guard run after authentication?")
 		instead = &outcome{name: "scope_missing"}
 	}
-	if outer := FromContext(ctx); outer != nil && instead == nil && outer.scope == scope && outer.Key == read.key {
+	if outer := FromContext(ctx); outer != nil && outer.attempt != nil && instead == nil && outer.scope == scope && outer.Key == read.key {
 		outer.Release()
 		panic("payonce: this request is guarded twice")
 	}
@@ -73,7 +85,13 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 		route:    s, request: read, incoming: r, ctx: ctx,
 	}
 	attempt.claim = Claim{Key: read.key, attempt: attempt, scope: scope}
-	if instead == nil {
+	switch {
+	case instead != nil:
+	case !attempt.findTenant(ctx) && !standsIn:
+		instead = &outcome{name: "scope_missing"}
+	case standsIn:
+		instead = attempt.standIn(ctx)
+	default:
 		instead = attempt.start(ctx)
 	}
 	if instead != nil {
@@ -85,16 +103,16 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 
 // limitPoolWait returns how long a request waits for a connection. That wait uses up the lease of a durable claim.
 func (s *Route) limitPoolWait() time.Duration {
-	return min(max(s.lease/2, claimTimeout), finishTimeout)
+	return max(min(s.lease/2, finishTimeout), s.guard.limitClaim())
 }
 
 // begin begins a transaction that locks no key.
-func (s *Route) begin(ctx context.Context) (*transaction, error) {
+func (s *Route) begin(ctx context.Context, setup ...statement) (*transaction, error) {
 	conn, err := s.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return beginTransaction(ctx, conn, s.inTest, nil)
+	return beginTransaction(ctx, conn, s.inTest, setup, nil)
 }
 
 // call is Guard.call, except that it stays inside a test's transaction.
@@ -110,4 +128,33 @@ func (s *Route) call(ctx context.Context, timeout time.Duration, query statement
 	}
 	defer tx.release(ctx)
 	return 1, tx.commit(ctx, false, unseal, query)
+}
+
+// read runs a query that changes nothing, on the application's connection if the route has one.
+func (s *Route) read(ctx context.Context, query statement) error {
+	if s.connect == nil || s.inTest {
+		_, err := s.call(ctx, s.guard.limitClaim(), query)
+		return err
+	}
+	return s.borrow(ctx, func(ctx context.Context, conn connection) error {
+		err := sendBatch(ctx, conn, query)
+		conn.release(err == nil)
+		return err
+	})
+}
+
+// borrow passes a connection to use, which must release or keep it, and retries transient errors.
+func (s *Route) borrow(ctx context.Context, use func(context.Context, connection) error) error {
+	// A full pool is worth a longer wait than a database that fails.
+	waiting, cancel := context.WithTimeout(ctx, s.limitPoolWait())
+	defer cancel()
+	return retry(ctx, s.guard.limitClaim(), func(ctx context.Context) error {
+		conn, err := s.connect(waiting)
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.guard.limitClaim())
+		defer cancel()
+		return use(ctx, conn)
+	})
 }

@@ -56,18 +56,23 @@ func (t *SQLTx) QueryRowContext(ctx context.Context, query string, args ...any) 
 		t.level.tx.closers = append(t.level.tx.closers, func() error { return found.Scan() })
 		return nil
 	})
-	if err != nil { // only database/sql can make a Row, so ask a pool that fails in the same way
-		db := sql.OpenDB(doneConnector{})
-		defer func() { _ = db.Close() }()
-		return db.QueryRowContext(ctx, "")
+	if err != nil {
+		return newFailedRow(ctx, err)
 	}
 	return found
 }
 
-type doneConnector struct{}
+// newFailedRow asks a pool that cannot connect, because only database/sql can make a Row.
+func newFailedRow(ctx context.Context, err error) *sql.Row {
+	db := sql.OpenDB(failingConnector{err})
+	defer func() { _ = db.Close() }()
+	return db.QueryRowContext(ctx, "")
+}
 
-func (doneConnector) Connect(context.Context) (driver.Conn, error) { return nil, sql.ErrTxDone }
-func (doneConnector) Driver() driver.Driver                        { return nil }
+type failingConnector struct{ err error }
+
+func (c failingConnector) Connect(context.Context) (driver.Conn, error) { return nil, c.err }
+func (failingConnector) Driver() driver.Driver                          { return nil }
 
 // PrepareContext prepares a statement, which is closed when the transaction ends.
 func (t *SQLTx) PrepareContext(ctx context.Context, query string) (statement *sql.Stmt, err error) {

@@ -54,7 +54,7 @@ func commitWithNotices(ctx context.Context, conn *pgconn.PgConn) error {
 		}
 	}
 	// As pgx does after a timeout, end the server's wait and drop the connection with its unread messages.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), claimTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), defaultClaimTimeout)
 	defer cancel()
 	_ = conn.CancelRequest(ctx)
 	_ = conn.Close(ctx)

@@ -45,13 +45,13 @@ type transaction struct {
 	closers []func() error
 }
 
-// beginTransaction takes over conn, and releases it on failure. enter, unless it is nil, locks a key for the transaction.
-func beginTransaction(ctx context.Context, conn connection, inTest bool, enter *statement) (*transaction, error) {
+// beginTransaction takes over conn, and releases it on failure. After setup, enter, unless it is nil, locks a key for the transaction.
+func beginTransaction(ctx context.Context, conn connection, inTest bool, setup []statement, enter *statement) (*transaction, error) {
 	t := &transaction{conn: conn, commands: ownTransaction, inTest: inTest}
 	if inTest { // The handler may write through the test's transaction, which the guard cannot observe.
 		t.commands, t.used = inTestTransaction, true
 	}
-	batch := []statement{{text: t.commands.begin}}
+	batch := append([]statement{{text: t.commands.begin}}, setup...)
 	if enter != nil {
 		batch, t.commands.undo = append(batch, *enter, markHandler), undoHandler.text
 	}

@@ -11,40 +11,35 @@ func (a *Attempt) enter(ctx context.Context) *outcome {
 		args: []any{claim.scope, a.request.key, a.request.target, a.request.hash[:], a.request.rawHash[:], s.lease.Seconds(), s.ttl.Seconds()},
 		into: got.targets(&a.ticket, &claim.Recovered, &claim.DownstreamKey, &a.hasStandby),
 	}
-	// A full pool is worth a longer wait than a database that fails.
-	waiting, cancel := context.WithTimeout(ctx, s.limitPoolWait())
-	defer cancel()
-	err := retry(ctx, claimTimeout, func(ctx context.Context) error {
-		conn, err := s.connect(waiting)
-		if err != nil {
-			return err
-		}
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), claimTimeout)
-		defer cancel()
-		a.tx, err = beginTransaction(ctx, conn, s.inTest, &enter)
+	err := s.borrow(ctx, func(ctx context.Context, conn connection) (err error) {
+		a.tx, err = beginTransaction(ctx, conn, s.inTest, a.selectTenant(), &enter)
 		return err
 	})
 	if err != nil {
-		return reportFailure(ctx, err)
+		return a.reportFailure(ctx, err)
 	}
 	if got.name == "claimed" {
 		a.tx.attach(claim)
 		return nil
 	}
-	if !a.leave(ctx) {
-		if _, err := s.call(ctx, claimTimeout, enter); err != nil {
-			return reportFailure(ctx, err)
-		}
-		if got.name == "claimed" { // The key has just expired, and this claim ended with its statement.
-			got.name = "conflict"
-		}
+	if a.leave(ctx) {
+		return &got
+	}
+	// The guard's connection confirms the replay. It has another schema, so the response stays that of the first call.
+	var confirmed outcome
+	enter.text, enter.into = s.guard.enterInAnySchema, confirmed.targets(new(string), new(bool), new(string), new(bool))
+	if _, err := s.call(ctx, s.guard.limitClaim(), enter); err != nil {
+		return a.reportFailure(ctx, err)
+	}
+	if confirmed.name != "replay" { // The key has just expired. Any claim of this call ended with its statement.
+		return &outcome{name: "conflict"}
 	}
 	return &got
 }
 
 // leave ends a transaction that has no claim. It returns false if a standby has yet to confirm the replay.
 func (a *Attempt) leave(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.route.guard.limitClaim())
 	defer cancel()
 	defer a.tx.release(ctx)
 	return !a.hasStandby || a.tx.commit(ctx, true, unseal) == nil

@@ -15,11 +15,28 @@ import (
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
-// Join is guard.JoinDB for GORM: whatever runs on db.WithContext with the request's context is
-// part of the route's transaction, and its own transactions become savepoints. Statements without
-// that context are not. Pass the result of gorm.Open at startup, before deriving sessions from it.
+// Join is guard.JoinDB for GORM: whatever runs on db.WithContext with the request's context is part of
+// the route's transaction, and its own transactions become savepoints. A statement without that context is
+// not, so it cannot see the request's rows. If the handler's goroutine runs one, its caller is logged.
+//
+// Pass the result of gorm.Open at startup, before deriving sessions from it.
 // A test may pass the result of db.Begin instead, which works like guard.JoinTestSQL.
-func Join(db *gorm.DB) guard.Option {
+func Join(db *gorm.DB) guard.Option { return join(db, false) }
+
+// JoinAll is Join for code that does not pass the request's context to every statement. Whatever the
+// handler's goroutine runs on db is part of the route's transaction too. Other goroutines need the context.
+func JoinAll(db *gorm.DB) guard.Option { return join(db, true) }
+
+type outsideKey struct{}
+
+// Outside returns a context whose statements run outside the route's transaction on purpose,
+// such as an audit record that must survive a rollback. A retry repeats them.
+func Outside(ctx context.Context) context.Context { return context.WithValue(ctx, outsideKey{}, true) }
+
+func join(db *gorm.DB, joinsAll bool) guard.Option {
+	if db == nil {
+		return guard.JoinDB(nil)
+	}
 	pool := db.Statement.ConnPool
 	if prepared, ok := pool.(*gorm.PreparedStmtTX); ok {
 		pool = prepared.Tx
@@ -34,7 +51,10 @@ func Join(db *gorm.DB) guard.Option {
 	if err != nil && !errors.Is(err, gorm.ErrRegistered) {
 		panic("payonce: cannot join GORM: " + err.Error())
 	}
-	return guard.JoinDB(base)
+	return func(route *guard.Route) {
+		guard.JoinDB(base)(route)
+		route.Surround(func(claim *guard.Claim, run func()) { watchHandler(&handler{tx: claim.SQL, joinsAll: joinsAll}, run) })
+	}
 }
 
 // Hold is Claim.Hold for a GORM transaction.
@@ -104,9 +124,20 @@ func (r *router) Initialize(db *gorm.DB) error {
 func (r *router) GetDBConn() (*sql.DB, error) { return r.base, nil }
 
 func (r *router) findJoined(ctx context.Context) *guard.SQLTx {
+	if ctx.Value(outsideKey{}) != nil {
+		return nil
+	}
 	if claim := guard.FromContext(ctx); claim != nil && claim.SQL != nil && claim.SQL.DB() == r.base {
 		return claim.SQL
 	}
+	running := findHandler(r.base)
+	switch {
+	case running == nil:
+		return nil
+	case running.joinsAll:
+		return running.tx
+	}
+	reportStatement()
 	return nil
 }
 

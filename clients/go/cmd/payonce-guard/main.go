@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -23,13 +24,17 @@ func main() {
 
 func run(ctx context.Context, args []string) error {
 	schema := flag.String("schema", "guard", "schema of the guard")
+	oneLine := flag.Bool("one-line", false, "print the SQL without inner semicolons, for tools that split at them")
 	databaseURL := flag.String("database-url", "", "default: $DATABASE_URL")
 	if len(args) == 0 || args[0] != "sql" && args[0] != "install" || flag.CommandLine.Parse(args[1:]) != nil || flag.NArg() > 0 {
-		return errors.New("usage: payonce-guard sql|install [--schema NAME] [--database-url URL]")
+		return errors.New("usage: payonce-guard sql [--schema NAME] [--one-line] | install [--schema NAME] [--database-url URL]")
 	}
 	script, err := guard.SQL(*schema)
 	if err != nil {
 		return err
+	}
+	if *oneLine {
+		script = escapeScript(script)
 	}
 	if args[0] == "sql" {
 		_, err = fmt.Print(script)
@@ -45,4 +50,12 @@ func run(ctx context.Context, args []string) error {
 	}
 	_, err = conn.Exec(ctx, script)
 	return errors.Join(err, conn.Close(ctx))
+}
+
+// escapeScript puts the body of the script's DO statement in a string with escapes, and drops the comments before it.
+func escapeScript(script string) string {
+	const quote = "$payonce$"
+	_, body, _ := strings.Cut(script, "\nDO "+quote)
+	body = strings.NewReplacer(`\`, `\\`, "'", "''", ";", `\073`, "\n", `\n`).Replace(body[:strings.LastIndex(body, quote)])
+	return "DO E'" + body + "';\n"
 }

@@ -1,17 +1,20 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"database/sql"
 	"encoding/json"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -32,6 +35,9 @@ type fixture struct {
 	guard     *guard.Guard
 	db, admin *sql.DB
 	key       string
+	// body replaces the request's form, and header is the last response's.
+	body   string
+	header http.Header
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -78,7 +84,7 @@ func (f *fixture) insert(ctx context.Context) {
 func (f *fixture) sendOnce(handler http.Handler, key string) string {
 	server := httptest.NewServer(handler)
 	defer server.Close()
-	request, err := http.NewRequestWithContext(f.t.Context(), http.MethodPost, server.URL, strings.NewReader("request_no="+f.key))
+	request, err := http.NewRequestWithContext(f.t.Context(), http.MethodPost, server.URL, strings.NewReader(cmp.Or(f.body, "request_no="+f.key)))
 	f.check(err)
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	if key != "" {
@@ -91,6 +97,7 @@ func (f *fixture) sendOnce(handler http.Handler, key string) string {
 	defer func() { _ = response.Body.Close() }()
 	body, err := io.ReadAll(response.Body)
 	f.check(err)
+	f.header = response.Header
 	var problem struct{ Code string }
 	_ = json.Unmarshal(body, &problem)
 	summary := strings.TrimSpace(fmt.Sprint(response.StatusCode, " ", problem.Code))
@@ -132,3 +139,33 @@ func (f *fixture) expect(handler http.Handler, orders int, summaries ...string) 
 func run(t *testing.T, name string, test func(*fixture)) {
 	t.Run(name, func(t *testing.T) { test(newFixture(t)) })
 }
+
+// journal collects the log of a test.
+type journal struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (f *fixture) captureLog() *journal {
+	captured, previous := &journal{}, log.Writer()
+	log.SetOutput(captured)
+	f.t.Cleanup(func() { log.SetOutput(previous) })
+	return captured
+}
+
+func (j *journal) Write(line []byte) (int, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.text.Write(line)
+}
+
+func (f *fixture) expectLog(j *journal, count int, text string) {
+	f.t.Helper()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if got := strings.Count(j.text.String(), text); got != count {
+		f.t.Errorf("the log has %q %d times, want %d:\n%s", text, got, count, &j.text)
+	}
+}
+
+func newName() string { return "test_" + strings.ToLower(rand.Text()) }

@@ -8,13 +8,11 @@ import (
 
 	"github.com/gin-gonic/gin"
 	"github.com/labstack/echo/v4"
-	echo5 "github.com/labstack/echo/v5"
 	"gorm.io/driver/postgres"
 	"gorm.io/gorm"
 
 	"github.com/payonce/payonce/clients/go/guard"
 	"github.com/payonce/payonce/clients/go/guardecho"
-	"github.com/payonce/payonce/clients/go/guardecho5"
 	"github.com/payonce/payonce/clients/go/guardgin"
 	"github.com/payonce/payonce/clients/go/guardgorm"
 )
@@ -51,23 +49,6 @@ func TestEcho(t *testing.T) {
 		wrapped := echo.WrapMiddleware(f.guard.Middleware(alice, guard.Transaction()))
 		f.expect(serve(f, wrapped, decline), 0, "500 internal_error", "500 internal_error")
 		f.expect(serve(f, wrapped, func(c echo.Context) error { return c.NoContent(http.StatusCreated) }), 1, "201", "201 replay")
-	})
-}
-
-func TestEcho5(t *testing.T) {
-	serve := func(f *fixture, guarded echo5.MiddlewareFunc) *echo5.Echo {
-		e := echo5.New()
-		e.POST("/", func(c *echo5.Context) error {
-			f.insert(c.Request().Context())
-			return echo5.NewHTTPError(http.StatusPaymentRequired, "declined")
-		}, guarded)
-		return e
-	}
-	run(t, "decline", func(f *fixture) {
-		f.expect(serve(f, guardecho5.Middleware(f.guard, func(*echo5.Context) string { return "alice" }, guard.JoinDB(f.db))), 0, "402", "402 replay")
-	})
-	run(t, "WrapMiddleware", func(f *fixture) {
-		f.expect(serve(f, echo5.WrapMiddleware(f.guard.Middleware(alice, guard.Transaction()))), 0, "500 internal_error", "500 internal_error")
 	})
 }
 

@@ -138,6 +138,14 @@ func TestLateWriteFails(t *testing.T) {
 			if err := claim.SQL.QueryRowContext(f.t.Context(), insertOrder, f.key).Scan(); !errors.Is(err, sql.ErrTxDone) {
 				f.t.Errorf("a late query returned %v", err)
 			}
+			return
+		}
+		rows, _ := claim.Tx.Query(f.t.Context(), "SELECT 1")
+		_, err = pgx.CollectRows(rows, pgx.RowTo[int])
+		for _, err := range []error{err, claim.Tx.QueryRow(f.t.Context(), "SELECT 1").Scan(), claim.Tx.SendBatch(f.t.Context(), &pgx.Batch{}).Close()} {
+			if !errors.Is(err, pgx.ErrTxClosed) {
+				f.t.Errorf("a late query returned %v", err)
+			}
 		}
 	})
 }

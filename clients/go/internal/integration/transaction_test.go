@@ -152,7 +152,11 @@ func TestRollbackPerTest(t *testing.T) {
 		conn := must(pgx.Connect(ctx, os.Getenv("DATABASE_URL")))
 		defer func() { _ = conn.Close(ctx) }()
 		tx := must(conn.Begin(ctx))
-		check(f, guard.JoinTestTx(tx), func(n *int) error { return tx.QueryRow(ctx, countOrders, f.key).Scan(n) }, func() error { return tx.Rollback(ctx) })
+		check(f, guard.Join(tx), func(n *int) error { return tx.QueryRow(ctx, countOrders, f.key).Scan(n) }, func() error { return tx.Rollback(ctx) })
+	})
+	run(t, "sql", func(f *fixture) {
+		tx := must(f.db.BeginTx(f.t.Context(), nil))
+		check(f, guard.Join(tx), func(n *int) error { return tx.QueryRowContext(f.t.Context(), countOrders, f.key).Scan(n) }, tx.Rollback)
 	})
 	for name, prepare := range map[string]bool{"GORM": false, "GORM prepared": true} {
 		run(t, name, func(f *fixture) {

@@ -1,0 +1,93 @@
+package recipes
+
+import (
+	"database/sql"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-migrate/migrate/v4"
+	"github.com/golang-migrate/migrate/v4/database/postgres"
+	_ "github.com/golang-migrate/migrate/v4/source/file"
+	"github.com/pressly/goose/v3"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/clients/go/guard"
+)
+
+func (p *project) digestFunctions() (digest string) {
+	require.NoError(p.t, p.db.QueryRowContext(p.t.Context(), `SELECT md5(string_agg(prosrc || obj_description(oid, 'pg_proc'), '' ORDER BY oid::regprocedure::text))
+		FROM pg_proc WHERE pronamespace = 'guard'::regnamespace`).Scan(&digest))
+	return digest
+}
+
+// migrator applies all migrations of a project, or reverses the last one.
+type migrator func(p *project, up bool) error
+
+func runGoose(p *project, up bool) (err error) {
+	tool := must(goose.NewProvider(goose.DialectPostgres, p.db, os.DirFS(p.dir+"/migrations")))
+	if up {
+		_, err = tool.Up(p.t.Context())
+	} else {
+		_, err = tool.Down(p.t.Context())
+	}
+	return err
+}
+
+func runMigrate(splits bool) migrator {
+	return func(p *project, up bool) error {
+		driver := must(postgres.WithInstance(must(sql.Open("postgres", p.url)), &postgres.Config{MultiStatementEnabled: splits}))
+		tool := must(migrate.NewWithDatabaseInstance("file://"+p.dir+"/migrations", "postgres", driver))
+		defer func() { _, _ = tool.Close() }()
+		if up {
+			return tool.Up()
+		}
+		return tool.Steps(-1)
+	}
+}
+
+func TestMigrations(t *testing.T) {
+	installed := newProject(t)
+	installed.run(command + " install")
+	var hasRole bool
+	require.NoError(t, installed.db.QueryRowContext(t.Context(), "SELECT to_regrole('payonce_app') IS NOT NULL").Scan(&hasRole))
+	require.False(t, hasRole)
+	for name, c := range map[string]struct {
+		recipe string
+		run    migrator
+	}{
+		"goose":                               {readBlock("+goose"), runGoose},
+		"golang-migrate":                      {readBlock(".up.sql"), runMigrate(false)},
+		"golang-migrate with many statements": {readBlock(".up.sql"), runMigrate(true)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newProject(t)
+			g := must(guard.New(t.Context(), p.url))
+			defer g.Close()
+			handler := g.Middleware(func(*http.Request) string { return "alice" }, guard.JoinDB(p.db), guard.AllowEmpty())(
+				http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+			expect := func(replayed string) {
+				require.NoError(t, g.Check(t.Context()))
+				require.Equal(t, installed.digestFunctions(), p.digestFunctions())
+				response := post(t, handler, "1", "")
+				require.Equal(t, http.StatusOK, response.Code)
+				require.Equal(t, replayed, response.Header().Get("Idempotency-Replayed"))
+			}
+			p.run(c.recipe)
+			require.NoError(t, c.run(p, true))
+			expect("")
+
+			// An upgrade is a migration of a later second, without the DROP.
+			time.Sleep(time.Second)
+			p.run(strings.ReplaceAll(c.recipe, "DROP SCHEMA guard CASCADE;", ""))
+			for _, up := range []bool{true, false} {
+				require.NoError(t, c.run(p, up))
+				expect("true")
+			}
+			require.NoError(t, c.run(p, false))
+			require.ErrorContains(t, g.Check(t.Context()), "does not have the guard's SQL")
+		})
+	}
+}

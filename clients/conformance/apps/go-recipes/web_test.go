@@ -1,0 +1,117 @@
+package recipes
+
+import (
+	"encoding/json"
+	"net/http"
+	"os"
+	"testing"
+
+	"github.com/labstack/echo/v5"
+	"github.com/stretchr/testify/require"
+	"github.com/swaggo/swag"
+
+	"github.com/payonce/payonce/clients/go/guard"
+	"github.com/payonce/payonce/clients/go/guardecho5"
+)
+
+func TestSwag(t *testing.T) {
+	dir := t.TempDir()
+	writeFile(t, dir, "go.mod", "module shop\n")
+	writeFile(t, dir, "main.go", "package main\n\n// @title Shop\nfunc main() {}\n\n// @Success 201 {string} string \"Created\"\n"+
+		readBlock("@Param")+"// @Router /orders [post]\nfunc createOrder() {}\n")
+	parser := swag.New(swag.SetStrict(true))
+	require.NoError(t, parser.ParseAPI(dir, "main.go", 1))
+	operation := parser.GetSwagger().Paths.Paths["/orders"].Post
+	require.Len(t, operation.Parameters, 1)
+	key, responses := operation.Parameters[0], operation.Responses.StatusCodeResponses
+	require.Equal(t, []any{"Idempotency-Key", "header", true, int64(255)}, []any{key.Name, key.In, key.Required, *key.MaxLength})
+	require.Contains(t, responses[http.StatusCreated].Headers, "Idempotency-Replayed")
+
+	var contract struct {
+		Problems map[string]struct {
+			Code       string
+			Status     int
+			RetryAfter int `json:"retry_after"`
+		}
+	}
+	require.NoError(t, json.Unmarshal(must(os.ReadFile("../../../contract.json")), &contract))
+	require.Len(t, responses, 4)
+	for _, problem := range contract.Problems {
+		if response, ok := responses[problem.Status]; ok {
+			require.Contains(t, response.Description, problem.Code)
+			require.Contains(t, string(must(json.Marshal(response.Schema))), `"code":{"type":"string"}`)
+			_, hasHeader := response.Headers["Retry-After"]
+			require.Equal(t, problem.RetryAfter > 0, hasHeader, problem.Code)
+		}
+	}
+}
+
+func TestCORS(t *testing.T) {
+	p := newProject(t)
+	p.run(command + " install")
+	writeFile(t, p.dir, "main.go", `package main
+
+import (
+	"context"
+	"fmt"
+	"net/http/httptest"
+	"os"
+	"strings"
+
+	"github.com/gin-contrib/cors"
+	"github.com/gin-gonic/gin"
+	"github.com/payonce/payonce/clients/go/guard"
+	"github.com/payonce/payonce/clients/go/guardgin"
+)
+
+func main() {
+	gin.SetMode(gin.ReleaseMode)
+	config := cors.DefaultConfig()
+	config.AllowOrigins = []string{"https://shop.test"}
+`+readBlock("AddAllowHeaders")+`
+	router := gin.New()
+	router.Use(cors.New(config))
+	send := func(method, key, body, header string) {
+		w, r := httptest.NewRecorder(), httptest.NewRequest(method, "/", strings.NewReader(body))
+		r.Header.Set("Origin", "https://shop.test")
+		r.Header.Set("Idempotency-Key", key)
+		router.ServeHTTP(w, r)
+		fmt.Println(w.Code, w.Header().Get("Access-Control-Allow-Origin"), w.Header().Get("Access-Control-"+header+"-Headers"), w.Header()["Idempotency-Replayed"])
+	}
+	g := guard.Must(guard.New(context.Background(), os.Getenv("DATABASE_URL")))
+	g.SetClaimTimeout(60e9)
+	router.POST("/", guardgin.Middleware(g, func(*gin.Context) string { return "alice" }), func(c *gin.Context) {
+		send("POST", "1", "", "Expose")
+		c.Status(201)
+	})
+	send("OPTIONS", "", "", "Allow")
+	for _, request := range [][2]string{{"1", ""}, {"1", ""}, {"1", "other"}, {"", ""}} {
+		send("POST", request[0], request[1], "Expose")
+	}
+}`)
+	const exposed = " https://shop.test Idempotency-Replayed,Retry-After "
+	require.Equal(t, "204 https://shop.test Origin,Content-Length,Content-Type,Idempotency-Key []\n"+
+		"409"+exposed+"[]\n201"+exposed+"[]\n201"+exposed+"[true]\n422"+exposed+"[]\n400"+exposed+"[]\n", p.run("go run main.go"))
+}
+
+func TestEcho5(t *testing.T) {
+	p := newProject(t)
+	must(p.db.ExecContext(t.Context(), must(guard.SQL("guard"))))
+	g := must(guard.New(t.Context(), p.url))
+	defer g.Close()
+	for status, guarded := range map[int]echo.MiddlewareFunc{
+		http.StatusPaymentRequired:     guardecho5.Middleware(g, func(*echo.Context) string { return "alice" }, guard.JoinDB(p.db)),
+		http.StatusInternalServerError: echo.WrapMiddleware(g.Middleware(func(*http.Request) string { return "bob" }, guard.JoinDB(p.db))),
+	} {
+		must(p.db.ExecContext(t.Context(), "CREATE TABLE IF NOT EXISTS orders ()"))
+		e := echo.New()
+		e.POST("/", func(c *echo.Context) error {
+			must(guard.Of(c.Request()).SQL.ExecContext(c.Request().Context(), "INSERT INTO orders DEFAULT VALUES"))
+			return echo.NewHTTPError(http.StatusPaymentRequired, "declined")
+		}, guarded)
+		first, retry := post(t, e, "1", ""), post(t, e, "1", "")
+		require.Equal(t, []int{status, status}, []int{first.Code, retry.Code})
+		require.Equal(t, status == http.StatusPaymentRequired, retry.Header().Get("Idempotency-Replayed") != "")
+		require.Zero(t, must(must(p.db.ExecContext(t.Context(), "DELETE FROM orders")).RowsAffected()))
+	}
+}

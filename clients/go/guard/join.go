@@ -1,0 +1,96 @@
+package guard
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/clients/go/internal/testmode"
+)
+
+// source is where a route gets its transactions.
+type source struct {
+	connect connectFunc // nil without a transaction
+	db      *sql.DB     // only with JoinDB
+	// inTest means that connect returns a connection inside a test's transaction.
+	inTest, ownsPool bool
+	// unusable is set if the database is not PostgreSQL.
+	unusable error
+}
+
+// Join is JoinPool, JoinDB, JoinTestTx or JoinTestSQL, by the type of db. It suits an application
+// that is built with a pool in production, and with a transaction in tests. Other types panic.
+func Join(db any) Option {
+	switch db := db.(type) {
+	case nil:
+		return joinNothing()
+	case *pgxpool.Pool:
+		return JoinPool(db)
+	case *sql.DB:
+		return JoinDB(db)
+	case pgx.Tx:
+		return JoinTestTx(db)
+	case *sql.Tx:
+		return JoinTestSQL(db)
+	}
+	panic(fmt.Sprintf("payonce: cannot join a %T; pass a *pgxpool.Pool, a *sql.DB, a pgx.Tx or a *sql.Tx, or use guardgorm", db))
+}
+
+// JoinPool runs the handler in a transaction of the application's pool, Claim.Tx, whose writes
+// commit together with the response. The key is claimed in that transaction too, unless the route has
+// Recovers or DurableClaim. After a failure the handler runs again, so other writes repeat, and calls
+// to other services need Claim.DownstreamKey.
+func JoinPool(pool *pgxpool.Pool) Option {
+	if pool == nil {
+		return joinNothing()
+	}
+	return func(r *Route) {
+		r.source, r.strict = source{connect: connectPgx(pool)}, true
+		r.guard.followPool(pool)
+	}
+}
+
+// JoinDB is JoinPool for database/sql. The transaction is Claim.SQL.
+func JoinDB(db *sql.DB) Option {
+	if db == nil {
+		return joinNothing()
+	}
+	from := source{connect: connectSQL(db), db: db}
+	if name := otherDriver.FindString(findDriverPackage(db)); name != "" {
+		from.unusable = describeOtherDatabase(name)
+	}
+	return func(r *Route) { r.source, r.strict = from, true }
+}
+
+// joinNothing serves tests whose handlers have mocks instead of a database.
+func joinNothing() Option {
+	return func(r *Route) {
+		if !testmode.IsStandingIn() {
+			panic("payonce: the transaction's database is nil; a test without a database needs guardtest.StandIn")
+		}
+		r.source, r.strict = source{unusable: setupError("the transaction's database is nil")}, true
+	}
+}
+
+// Transaction is JoinPool with a pool that the guard opens itself.
+func Transaction() Option {
+	return func(r *Route) {
+		r.source = source{connect: connectPgx(r.guard.transactions), ownsPool: true, unusable: r.guard.unusable}
+	}
+}
+
+// JoinTestTx replaces JoinPool in a test that rolls tx back. The route's writes and keys stay
+// inside tx, and nothing is committed. Send one request at a time.
+func JoinTestTx(tx pgx.Tx) Option { return joinTest(&pgxConnection{conn: tx.Conn()}) }
+
+// JoinTestSQL is JoinTestTx for database/sql.
+func JoinTestSQL(tx *sql.Tx) Option { return joinTest(&sqlConnection{sqlQuerier: tx}) }
+
+func joinTest(conn connection) Option {
+	return func(r *Route) {
+		r.source, r.strict = source{connect: func(context.Context) (connection, error) { return conn, nil }, inTest: true}, true
+	}
+}

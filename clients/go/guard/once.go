@@ -1,0 +1,64 @@
+package guard
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/clients/go/internal/testmode"
+)
+
+// OnceIn reports whether a key is seen for the first time within ttl. Do the work in the same transaction.
+func (g *Guard) OnceIn(ctx context.Context, tx pgx.Tx, scope, key string, ttl time.Duration) (first bool, err error) {
+	return g.once(ctx, queryPgx(tx), scope, key, ttl)
+}
+
+// OnceInSQL is OnceIn for database/sql.
+func (g *Guard) OnceInSQL(ctx context.Context, tx SQLTransaction, scope, key string, ttl time.Duration) (first bool, err error) {
+	return g.once(ctx, querySQL(tx), scope, key, ttl)
+}
+
+func (g *Guard) once(ctx context.Context, query queryFunc, scope, key string, ttl time.Duration) (first bool, err error) {
+	if testmode.IsStandingIn() {
+		return true, nil
+	}
+	if err = query(ctx, g.statements["once"], scope, key, ttl.Seconds()).Scan(&first); isMissingSQL(err) {
+		err = fmt.Errorf("the schema %s lacks the guard's SQL; run `payonce-guard install` or its migration: %w", g.schema, err)
+	}
+	return first, err
+}
+
+// Once runs work in a new transaction unless the key was seen within ttl, and reports
+// whether it ran. If work fails, the key is forgotten.
+func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, work func(pgx.Tx) error) (bool, error) {
+	if g.unusable != nil && testmode.IsStandingIn() {
+		err := work(newClosedTx())
+		return err == nil, err
+	}
+	if g.unusable != nil {
+		return false, g.unusable
+	}
+	var tx *transaction
+	err := retry(ctx, max(finishTimeout, g.limitClaim()), func(ctx context.Context) (err error) {
+		tx, err = g.Route(Transaction()).begin(ctx)
+		return err
+	})
+	if err != nil {
+		return false, fmt.Errorf("begin a transaction: %w", err)
+	}
+	defer tx.release(ctx)
+	defer tx.detach() // in case work panics
+	var lent Claim
+	tx.attach(&lent)
+	first, err := g.OnceIn(ctx, lent.Tx, scope, key, ttl)
+	if first {
+		err = work(lent.Tx)
+	}
+	tx.detach()
+	if err == nil {
+		err = tx.commit(ctx, false, unseal) // a duplicate commits too, to wait for the standby
+	}
+	return first && err == nil, err
+}

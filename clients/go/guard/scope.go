@@ -1,0 +1,51 @@
+package guard
+
+import (
+	"fmt"
+	"reflect"
+	"strconv"
+	"strings"
+)
+
+// Scope makes one scope of several parts, such as a tenant and a user. A part is a string, an integer,
+// a fmt.Stringer such as a UUID, or a pointer to one; other types panic. If a part is nil or "", the
+// scope is "" and the request is rejected. One part is its own text, and several are a JSON array.
+func Scope(parts ...any) string {
+	texts := make([]string, len(parts))
+	for i, part := range parts {
+		if texts[i] = formatPart(reflect.ValueOf(part)); texts[i] == "" {
+			return ""
+		}
+	}
+	if len(texts) <= 1 {
+		return strings.Join(texts, "")
+	}
+	scope := []byte{'['}
+	for _, text := range texts {
+		scope = append(appendString(scope, text), ',')
+	}
+	scope[len(scope)-1] = ']'
+	return string(scope)
+}
+
+func hasSeveralParts(scope string) bool { return strings.HasPrefix(scope, `["`) }
+
+// formatPart prefers a value to its String method, which may give several IDs one label.
+func formatPart(part reflect.Value) string {
+	isPointer := part.Kind() == reflect.Pointer
+	if !part.IsValid() || isPointer && part.IsNil() {
+		return ""
+	}
+	switch value := reflect.Indirect(part); {
+	case value.Kind() == reflect.String:
+		return value.String()
+	case value.CanInt():
+		return strconv.FormatInt(value.Int(), 10)
+	case value.CanUint():
+		return strconv.FormatUint(value.Uint(), 10)
+	}
+	if stringer, ok := part.Interface().(fmt.Stringer); ok {
+		return stringer.String()
+	}
+	panic(fmt.Sprintf("payonce: a part of a scope must be a string, an integer or a fmt.Stringer, not %s", part.Type()))
+}

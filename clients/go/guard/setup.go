@@ -1,0 +1,113 @@
+package guard
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/payonce/payonce/clients/go/internal/testmode"
+)
+
+// setupError is a mistake in the application's setup, which no retry repairs.
+type setupError string
+
+func (e setupError) Error() string { return string(e) }
+
+var (
+	urlScheme   = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.-]*)://`)
+	mysqlDSN    = regexp.MustCompile(`^[^= ]*@(tcp|unix)\(`)
+	sqliteDSN   = regexp.MustCompile(`^(file:|sqlite3?:|:memory:|[^= ]+\.(db|sqlite3?)(\?|$))`)
+	otherDriver = regexp.MustCompile(`sqlite|libsql|mysql|mssql|go-ora|godror|clickhouse|duckdb|sqlmock`)
+)
+
+// findOtherURL names the database of a URL that is not for PostgreSQL.
+func findOtherURL(databaseURL string) string {
+	scheme := urlScheme.FindStringSubmatch(databaseURL)
+	switch {
+	case scheme != nil && (scheme[1] == "postgres" || scheme[1] == "postgresql"):
+		return ""
+	case scheme != nil:
+		return scheme[1]
+	case mysqlDSN.MatchString(databaseURL):
+		return "mysql"
+	case sqliteDSN.MatchString(databaseURL):
+		return "sqlite"
+	}
+	return ""
+}
+
+func findDriverPackage(db *sql.DB) string {
+	kind := reflect.TypeOf(db.Driver())
+	if kind == nil {
+		return ""
+	}
+	if kind.Kind() == reflect.Pointer {
+		kind = kind.Elem()
+	}
+	return kind.PkgPath()
+}
+
+func describeOtherDatabase(name string) error {
+	return setupError(strings.ReplaceAll(contract.Messages["not_postgresql"], "{database}", name) + " (guardtest.StandIn)")
+}
+
+// logSetupError lets the application start, because its other routes work.
+func logSetupError(err error) {
+	if err != nil && !testmode.IsStandingIn() {
+		slog.Error("payonce: guarded routes cannot work", "error", err)
+	}
+}
+
+// Check returns an error unless the database responds and has the guard's SQL, in the version that this
+// package needs or a newer one. Call it at startup, after your migrations. It leaves no connection open.
+func (g *Guard) Check(ctx context.Context) error {
+	if testmode.IsStandingIn() {
+		return nil
+	}
+	if g.unusable != nil {
+		return g.unusable
+	}
+	conn, err := g.claims.Acquire(ctx)
+	if err != nil {
+		return fmt.Errorf("connect to the guard's database: %w", err)
+	}
+	defer func() { _ = conn.Hijack().Close(ctx) }()
+	return g.checkVersion(func(query statement) error { return queryPgx(conn)(ctx, query.text).Scan(query.into...) })
+}
+
+func (g *Guard) checkVersion(run func(statement) error) error {
+	var installed int
+	message := "old_sql"
+	switch err := run(statement{text: g.statements["version"], into: []any{&installed}}); {
+	case isMissingSQL(err):
+		message = "no_sql"
+	case err != nil:
+		return fmt.Errorf("read the version of the guard's SQL: %w", err)
+	case installed >= contract.GuardVersion:
+		return nil
+	}
+	return setupError(strings.NewReplacer("{schema}", g.schema, "{installed}", strconv.Itoa(installed),
+		"{needed}", strconv.Itoa(contract.GuardVersion)).Replace(contract.Messages[message]))
+}
+
+// explainMissingSQL replaces the error about a missing function or schema with one that names the versions.
+func (g *Guard) explainMissingSQL(err error, run func(statement) error) error {
+	if isMissingSQL(err) {
+		if cause := g.checkVersion(run); errors.As(cause, new(setupError)) {
+			return cause
+		}
+	}
+	return err
+}
+
+func isMissingSQL(err error) bool {
+	const undefinedFunction, invalidSchema = "42883", "3F000"
+	var state interface{ SQLState() string }
+	return errors.As(err, &state) && (state.SQLState() == undefinedFunction || state.SQLState() == invalidSchema)
+}

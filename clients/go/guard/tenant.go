@@ -1,0 +1,56 @@
+package guard
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+)
+
+// prependSchema fails for a schema that does not exist, which search_path would skip.
+const prependSchema = `SELECT pg_catalog.set_config('search_path',
+	pg_catalog.quote_ident($1::text)::regnamespace::text || ', ' || pg_catalog.current_setting('search_path'), true)`
+
+// TenantSchema puts the schema that a function returns first in the search_path of the route's transaction,
+// before the key is claimed. A response is then never replayed under another tenant's schema, whatever the scope.
+// A request whose schema is "" is rejected. The route needs a transaction.
+func TenantSchema(find func(*http.Request) string) Option {
+	return func(r *Route) { r.findSchema = find }
+}
+
+// findTenant reports whether the request has a tenant or needs none.
+func (a *Attempt) findTenant(ctx context.Context) bool {
+	s := a.route
+	if s.findSchema == nil {
+		return true
+	}
+	if a.tenant = s.findSchema(a.incoming); a.tenant == "" {
+		slog.ErrorContext(ctx, "payonce: the tenant's schema is empty; does the guard run after the tenant is known?")
+		return false
+	}
+	if a.claim.Key != "" && !hasSeveralParts(a.claim.scope) {
+		s.warned.Do(func() {
+			slog.WarnContext(ctx, "payonce: this route has tenants, but its scope has one part; unless user IDs are unique across tenants, use guard.Scope(tenant, user)")
+		})
+	}
+	return true
+}
+
+// selectTenant returns the statements that begin the tenant's transaction.
+func (a *Attempt) selectTenant() []statement {
+	if a.tenant == "" {
+		return nil
+	}
+	return []statement{{text: prependSchema, args: []any{a.tenant}, into: []any{new(string)}}}
+}
+
+// readSchema finds the schema in which the handler's transaction will run, for a claim that is made elsewhere.
+func (a *Attempt) readSchema(ctx context.Context) error {
+	name := a.tenant
+	if name == "" {
+		if err := a.route.read(ctx, statement{text: a.route.guard.statements["current_schema"], into: []any{&name}}); err != nil {
+			return err
+		}
+	}
+	a.schema = name
+	return nil
+}

@@ -1,0 +1,104 @@
+package guardgorm
+
+import (
+	"bytes"
+	"database/sql"
+	"fmt"
+	"log/slog"
+	"regexp"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/payonce/payonce/clients/go/guard"
+	"github.com/payonce/payonce/clients/go/internal/testmode"
+)
+
+// handler is a guarded handler that is running. A statement without its context finds it by its goroutine.
+type handler struct {
+	tx       *guard.SQLTx
+	joinsAll bool
+	// outer is a handler of another guard, further up on the same goroutine.
+	outer *handler
+}
+
+var (
+	// handlers maps a goroutine's ID to its innermost *handler.
+	handlers     sync.Map
+	handlerCount atomic.Int64
+	// reported holds the callers that have been logged.
+	reported sync.Map
+
+	libraryFunction = regexp.MustCompile(`^(gorm\.io/|github\.com/payonce/payonce/clients/go/guardgorm\.)`)
+)
+
+func watchHandler(running *handler, run func()) {
+	id := readGoroutineID()
+	if outer, ok := handlers.Swap(id, running); ok {
+		running.outer = outer.(*handler)
+		defer handlers.Store(id, outer)
+	} else {
+		defer handlers.Delete(id)
+	}
+	handlerCount.Add(1)
+	defer handlerCount.Add(-1)
+	markStack(run)
+}
+
+// findHandler returns the handler that is running on this goroutine with a transaction of db, if there is one.
+func findHandler(db *sql.DB) *handler {
+	// The ID is slow to read, so the statements of other requests stop at the two cheaper tests.
+	if handlerCount.Load() == 0 || !isStackMarked() {
+		return nil
+	}
+	value, _ := handlers.Load(readGoroutineID())
+	running, _ := value.(*handler)
+	for running != nil && (running.tx == nil || running.tx.DB() != db) {
+		running = running.outer
+	}
+	return running
+}
+
+// readGoroutineID reads the header of a stack trace, "goroutine 7 [running]:". IDs are never reused.
+func readGoroutineID() string {
+	trace := make([]byte, 64)
+	return string(bytes.Fields(trace[:runtime.Stack(trace, false)])[1])
+}
+
+//go:noinline
+func markStack(run func()) { run() }
+
+// mark is the return address that markStack leaves on the stack.
+var mark = func() uintptr {
+	var caller [1]uintptr
+	markStack(func() { runtime.Callers(2, caller[:]) })
+	return caller[0]
+}()
+
+func isStackMarked() bool {
+	var callers [128]uintptr
+	count := runtime.Callers(2, callers[:])
+	return count == len(callers) || slices.Contains(callers[:count], mark)
+}
+
+// reportStatement names the application's line that runs a statement outside its request's transaction.
+func reportStatement() {
+	const message = "payonce: a GORM statement without the request's context runs outside the route's transaction, " +
+		"so it cannot see the request's rows and a retry repeats it; use db.WithContext, guardgorm.JoinAll or guardgorm.Outside"
+	caller := findCaller()
+	if _, isKnown := reported.LoadOrStore(caller, true); !isKnown {
+		slog.Warn(message, "caller", caller)
+	}
+	testmode.Report(caller + ": " + message)
+}
+
+func findCaller() string {
+	callers := make([]uintptr, 64)
+	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])
+	for {
+		if frame, more := frames.Next(); !more || !libraryFunction.MatchString(frame.Function) {
+			return fmt.Sprintf("%s:%d", frame.File, frame.Line)
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package integration
+
+import (
+	"database/sql"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"runtime"
+	"sync"
+	"testing"
+
+	"gorm.io/driver/postgres"
+	"gorm.io/gorm"
+
+	"github.com/payonce/payonce/clients/go/guard"
+	"github.com/payonce/payonce/clients/go/guardgorm"
+	"github.com/payonce/payonce/clients/go/guardtest"
+)
+
+const withoutContextLog = "without the request's context"
+
+func (f *fixture) countOrders(db *gorm.DB, id string) (count int64) {
+	f.check(db.Model(&order{}).Where("order_id = ?", id).Count(&count).Error)
+	return count
+}
+
+func TestStatementWithoutContextIsNamed(t *testing.T) {
+	f := newFixture(t)
+	db := must(gorm.Open(postgres.New(postgres.Config{Conn: f.db})))
+	otherPool := must(sql.Open("pgx", os.Getenv("DATABASE_URL")))
+	defer func() { _ = otherPool.Close() }()
+	other := must(gorm.Open(postgres.New(postgres.Config{Conn: otherPool})))
+	guardgorm.Join(other)
+	var caller string
+	forgets := true
+	handler := f.wrap(func(w http.ResponseWriter, r *http.Request) {
+		f.check(db.WithContext(r.Context()).Create(&order{f.key}).Error)
+		if f.countOrders(db.WithContext(guardgorm.Outside(r.Context())), f.key)+f.countOrders(other, f.key) != 0 {
+			t.Error("a statement outside the transaction saw its rows")
+		}
+		if _, file, line, _ := runtime.Caller(0); forgets {
+			f.check(db.Find(&[]order{}).Error)
+			caller = fmt.Sprint(file, ":", line+1)
+		}
+		w.WriteHeader(http.StatusCreated)
+	}, guardgorm.Join(db))
+	send := func() int {
+		f.key = newName()
+		f.expect(handler, 1, "201")
+		return 0
+	}
+	log := f.captureLog()
+	send()
+	send()
+	f.countOrders(db, f.key)
+	f.expectLog(log, 1, withoutContextLog)
+	f.expectLog(log, 1, "caller="+caller)
+	if guardtest.StandInAll(send) == 0 {
+		t.Error("the stand-in let the tests pass")
+	}
+	if forgets = false; guardtest.StandInAll(send) != 0 {
+		t.Error("the stand-in failed correct code")
+	}
+}
+
+func TestJoinAll(t *testing.T) {
+	for name, c := range map[string]struct {
+		config  gorm.Config
+		session gorm.Session
+	}{
+		"default":          {},
+		"prepared":         {config: gorm.Config{PrepareStmt: true}},
+		"prepared session": {session: gorm.Session{PrepareStmt: true}},
+	} {
+		run(t, name, func(f *fixture) {
+			root := must(gorm.Open(postgres.New(postgres.Config{Conn: f.db}), &c.config))
+			join := guardgorm.JoinAll(root)
+			db := root.Session(&c.session)
+			handler := f.wrap(func(w http.ResponseWriter, r *http.Request) {
+				key := guard.Of(r).Key
+				f.check(db.WithContext(r.Context()).Create(&order{key}).Error)
+				f.check(db.Create(&order{key}).Error)
+				_ = db.Transaction(func(tx *gorm.DB) error { return errors.Join(tx.Create(&order{key}).Error, errDeclined) })
+				elsewhere := make(chan int64)
+				go func() { elsewhere <- f.countOrders(db, key) }()
+				if other := <-elsewhere; other != 0 || f.countOrders(db, key) != 2 {
+					f.t.Error("only the handler's goroutine must see its two rows")
+				}
+				f.check(db.WithContext(guardgorm.Outside(r.Context())).Create(&order{"audit " + key}).Error)
+				w.WriteHeader(map[byte]int{'0': http.StatusCreated, '1': http.StatusPaymentRequired}[key[0]])
+			}, join)
+			// Requests that run at once must not share a transaction.
+			var requests sync.WaitGroup
+			for i := range 10 {
+				requests.Add(1)
+				go func() {
+					defer requests.Done()
+					key, sender := fmt.Sprint(i%2, newName()), *f
+					got := fmt.Sprint(sender.send(handler, key), " ", f.countOrders(db, key), f.countOrders(db, "audit "+key))
+					if want := []string{"201 2 1", "402 0 1"}[i%2]; got != want {
+						f.t.Errorf("the status, orders and audit records are %s, want %s", got, want)
+					}
+				}()
+			}
+			requests.Wait()
+		})
+	}
+}

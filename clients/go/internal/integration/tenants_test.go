@@ -1,0 +1,121 @@
+package integration
+
+import (
+	"context"
+	"database/sql"
+	"net/http"
+	"os"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/payonce/payonce/clients/go/guard"
+)
+
+const otherSchemaLog = "add the tenant to the route's scope"
+
+type tenantKey struct{}
+
+func findTenant(r *http.Request) string { return r.Context().Value(tenantKey{}).(string) }
+
+// addTenant creates a schema with its own orders. Its name needs quotes.
+func (f *fixture) addTenant() string {
+	name := "A " + newName()
+	schema := pgx.Identifier{name}.Sanitize()
+	must(f.admin.ExecContext(f.t.Context(), "CREATE SCHEMA "+schema+"; CREATE TABLE "+schema+".orders (order_id text);"+
+		"GRANT USAGE ON SCHEMA "+schema+" TO PUBLIC; GRANT INSERT ON "+schema+".orders TO PUBLIC"))
+	return name
+}
+
+// serveTenant has a user admin, as every tenant has. With namesTenant, its scope is the README's.
+func (f *fixture) serveTenant(tenant string, namesTenant bool, options ...guard.Option) http.Handler {
+	guarded := f.guard.Middleware(func(r *http.Request) string {
+		if namesTenant {
+			return guard.Scope(findTenant(r), "admin")
+		}
+		return "admin"
+	}, options...)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		f.insert(r.Context())
+		w.WriteHeader(http.StatusCreated)
+	}))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		guarded.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), tenantKey{}, tenant)))
+	})
+}
+
+func (f *fixture) checkTenants(join func(tenant string) []guard.Option) {
+	first, second, log := f.addTenant(), f.addTenant(), f.captureLog()
+	expect := func(tenant string, namesTenant bool, orders int, summaries ...string) {
+		f.t.Helper()
+		f.expect(f.serveTenant(tenant, namesTenant, join(tenant)...), 0, summaries...)
+		var got int
+		f.check(f.admin.QueryRowContext(f.t.Context(), "SELECT count(*) FROM "+pgx.Identifier{tenant, "orders"}.Sanitize()+" WHERE order_id = $1", f.key).Scan(&got))
+		if got != orders {
+			f.t.Errorf("the tenant has %d orders, want %d", got, orders)
+		}
+	}
+	expect(first, false, 1, "201", "201 replay")
+	expect(second, false, 0, reused)
+	f.expectLog(log, 1, otherSchemaLog)
+	f.key = newName()
+	expect(first, true, 1, "201", "201 replay")
+	expect(second, true, 1, "201", "201 replay")
+}
+
+func TestTenantSchema(t *testing.T) {
+	forEachJoin(t, func(f *fixture, join guard.Option) {
+		schema := guard.TenantSchema(findTenant)
+		for _, options := range [][]guard.Option{{join, schema}, {join, schema, guard.DurableClaim()}} {
+			f.key = newName()
+			f.checkTenants(func(string) []guard.Option { return options })
+			log := f.captureLog()
+			f.key = newName()
+			f.expect(f.serveTenant("", false, options...), 0, "400 scope_missing")
+			f.expect(f.serveTenant("absent", false, options...), 0, "500 internal_error", "500 internal_error")
+			f.expectLog(log, 2, `schema \"absent\" does not exist`)
+			f.expectLog(log, 1, "its scope has one part")
+			// The connection has its own search_path again.
+			f.expect(f.order(http.StatusCreated, join), 1, "201")
+		}
+	})
+}
+
+func TestPoolForEachTenant(t *testing.T) {
+	forEachClaim(t, func(f *fixture, claim guard.Option) {
+		f.checkTenants(func(tenant string) []guard.Option {
+			config := must(pgx.ParseConfig(os.Getenv("DATABASE_URL")))
+			config.RuntimeParams["search_path"] = pgx.Identifier{tenant}.Sanitize()
+			db := sql.OpenDB(stdlib.GetConnector(*config))
+			f.t.Cleanup(func() { _ = db.Close() })
+			return []guard.Option{guard.JoinDB(db), claim}
+		})
+	})
+}
+
+func TestPoolThatSelectsTheTenant(t *testing.T) {
+	forEachClaim(t, func(f *fixture, claim guard.Option) {
+		config := must(pgxpool.ParseConfig(os.Getenv("DATABASE_URL")))
+		config.MaxConns = 1
+		config.BeforeAcquire = func(ctx context.Context, conn *pgx.Conn) bool {
+			_, err := conn.Exec(ctx, "SET search_path = "+pgx.Identifier{ctx.Value(tenantKey{}).(string)}.Sanitize())
+			return err == nil
+		}
+		pool := must(pgxpool.NewWithConfig(f.t.Context(), config))
+		defer pool.Close()
+		f.checkTenants(func(string) []guard.Option { return []guard.Option{guard.JoinPool(pool), claim} })
+	})
+}
+
+// With a standby and a driver that hides warnings, the guard's own connection confirms a replay.
+func TestTenantsWithAStandby(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	var names string
+	if f.check(f.admin.QueryRowContext(ctx, "SHOW synchronous_standby_names").Scan(&names)); names == "" {
+		t.Fatal("the server needs synchronous_standby_names, with synchronous_commit = local")
+	}
+	db := sql.OpenDB(wrappedConnector{stdlib.GetConnector(*must(pgx.ParseConfig(os.Getenv("DATABASE_URL"))))})
+	defer func() { _ = db.Close() }()
+	f.checkTenants(func(string) []guard.Option { return []guard.Option{guard.JoinDB(db), guard.TenantSchema(findTenant)} })
+}

@@ -1,0 +1,45 @@
+// Package testmode connects package guardtest to the packages that it controls. It is internal,
+// so a program cannot turn the stand-in on in any other way.
+package testmode
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+var (
+	// Pools maps each open guard to a func() that closes its idle connections.
+	Pools sync.Map
+	// ResetStatement returns the statement that deletes all keys of a schema. Package guard sets it.
+	ResetStatement func(schema string) (string, error)
+
+	standIns  atomic.Int64
+	mu        sync.Mutex
+	reporters = map[*func(string)]bool{}
+)
+
+// StandIn turns the stand-in on until end is called. Meanwhile, report gets the messages of Report.
+func StandIn(report func(message string)) (end func()) {
+	mu.Lock()
+	defer mu.Unlock()
+	reporters[&report] = true
+	standIns.Add(1)
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		delete(reporters, &report)
+		standIns.Add(-1)
+	}
+}
+
+// IsStandingIn reports whether a test has turned the stand-in on.
+func IsStandingIn() bool { return standIns.Load() > 0 }
+
+// Report fails the tests that have turned the stand-in on.
+func Report(message string) {
+	mu.Lock()
+	defer mu.Unlock()
+	for report := range reporters {
+		(*report)(message)
+	}
+}
