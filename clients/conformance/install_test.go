@@ -94,14 +94,14 @@ func (p *project) followReadme(language, file, orders, start string) {
 	app, err := clientapps.Start(t.Context(), p.shell(start), createLog(t))
 	require.NoError(t, err)
 	defer app.Kill()
-	s, r := &target{App: app}, newRequest("/charges").with("X-User", "alice").with("Idempotency-Key", "1").withBody(`{"amount": 5}`)
+	s, r := &target{App: app}, newRequest("/charges").with("X-Tenant", "acme").with("X-User", "alice").with("Idempotency-Key", "1").withBody(`{"amount": 5}`)
 	first := s.expect(t, r, "201")
 	curl := strings.Replace(p.readBlock(page, "curl"), "http://127.0.0.1:8000", "--retry 9 http://"+app.Address, 1)
 	require.Contains(t, p.run(curl), strings.TrimSpace(first.body))
 	s.expect(t, r.with("X-User", "bob"), "201")
 	if orders != "" {
 		p.run(`psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"`)
-		s.expect(t, newRequest("/orders").with("X-User", "alice"), "201", "201 replay")
+		s.expect(t, newRequest("/orders").with("X-Tenant", "acme").with("X-User", "alice"), "201", "201 replay")
 		require.Equal(t, "1", p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`))
 	}
 }
