@@ -14,7 +14,7 @@ import (
 
 func newOrders() *cobra.Command {
 	cmd := &cobra.Command{Use: "orders", Short: "Find, list, inspect and erase orders, and end stuck charges"}
-	cmd.AddCommand(newOrdersFind(), newOrdersList(), newOrdersShow(), newOrdersEndCharge(), newOrdersErase())
+	cmd.AddCommand(newOrdersFind(), newOrdersList(), newOrdersShow(), newOrdersEndCharge(), newOrdersRecordRepayment(), newOrdersReverseRepayment(), newOrdersErase())
 	return cmd
 }
 

@@ -14,6 +14,7 @@ import (
 
 var endChargeRefusals = map[guard.Outcome]string{
 	"not_stuck": "has no charge_stuck case, so its buyer may still pay it: cancel the order instead, or add --force",
+	"submitted": "awaits the money of a voucher, bank transfer or bank debit: wait, cancel the order, or add --force",
 	"held":      "is being sent or queried right now: try again in a minute",
 	"final":     "already has a final status",
 	"gone":      "does not belong to this order",
@@ -32,7 +33,8 @@ counts. CHARGE is needed only if several charges of the order are open.
 Connect as the owner of the schemas.
 
 Exit code: 0 ended, 1 failed, 2 nothing was changed: not confirmed, no such
-order or open charge, --merchant is needed, or the charge is not stuck.`,
+order or open charge, --merchant is needed, or the charge is not stuck or
+awaits its money.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error {

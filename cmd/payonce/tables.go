@@ -194,6 +194,12 @@ func printMovements(out io.Writer, p painter, movements []operator.Movement) err
 		if m.DueAt != nil {
 			due = at(*m.DueAt)
 		}
+		if m.Submitted {
+			m.Status += ", awaiting money"
+		}
+		if m.Origin == operator.OriginManual {
+			m.Provider = "none (manual)"
+		}
 		rows = append(rows, []string{
 			kind, m.ID(), m.Status, amount(m.Amount, m.Currency), orDash(m.Provider), derefOrDash(m.TradeNo),
 			derefOrDash(m.FailureCode), due, m.IdempotencyKey,

@@ -30,18 +30,21 @@ type chargeBody struct {
 	// PayableUntil is when next_action expires.
 	PayableUntil time.Time `json:"payable_until,omitzero"`
 	// DebitInProgress says that a pending charge waits for the bank, not for the buyer to pay.
-	DebitInProgress bool              `json:"debit_in_progress,omitempty"`
-	FailureCode     string            `json:"failure_code,omitempty"`
-	CreatedAt       time.Time         `json:"created_at"`
-	Metadata        map[string]string `json:"metadata,omitempty"`
+	DebitInProgress bool `json:"debit_in_progress,omitempty"`
+	// AwaitingFunds says that the buyer has submitted the payment, and that its money has yet to arrive.
+	AwaitingFunds bool              `json:"awaiting_funds,omitempty"`
+	FailureCode   string            `json:"failure_code,omitempty"`
+	CreatedAt     time.Time         `json:"created_at"`
+	Metadata      map[string]string `json:"metadata,omitempty"`
 }
 
 func chargeBodyOf(charge payments.Movement) chargeBody {
+	next, until := charge.NextAction()
 	return chargeBody{
 		ChargeID: charge.ID, OrderID: charge.OrderID, Provider: charge.Provider, Method: charge.Method,
 		Status: charge.Status, Amount: charge.Money.Amount, Currency: charge.Money.Currency, TradeNo: charge.TradeNo,
-		Number: charge.Number, PayableUntil: charge.PayableUntil.UTC(), NextAction: charge.Next, FailureCode: charge.FailureCode, CreatedAt: charge.CreatedAt.UTC(),
-		DebitInProgress: charge.Debiting, Metadata: charge.Metadata,
+		Number: charge.Number, PayableUntil: until.UTC(), NextAction: next, FailureCode: charge.FailureCode, CreatedAt: charge.CreatedAt.UTC(),
+		DebitInProgress: charge.Debiting, AwaitingFunds: charge.Submitted, Metadata: charge.Metadata,
 	}
 }
 

@@ -1374,6 +1374,11 @@ components:
         trade_no: { type: string, description: The provider's number. }
         number: { type: string, description: 'Our number at the provider: out_trade_no, invoiceNo.' }
         payable_until: { type: string, format: date-time, description: Until when the buyer can use next_action; then charge again. }
+        awaiting_funds:
+          type: boolean
+          description: >-
+            True while a pending charge awaits the money of a voucher, bank transfer or bank debit that the buyer has submitted.
+            That can take days. The charge has no link and no payable_until meanwhile.
         debit_in_progress:
           type: boolean
           description: True while a pending charge waits for a debit to finish, such as a bank debit. The order takes no other charge meanwhile.
@@ -1412,6 +1417,7 @@ components:
         currency: { $ref: '#/components/schemas/Currency' }
         metadata: { $ref: '#/components/schemas/Metadata' }
         trade_no: { type: string, description: The provider's number of the refund. }
+        manual: { type: boolean, description: "True for a repayment outside the provider that an operator recorded. trade_no is then the operator's reference." }
         failure_code: { type: string, description: The provider's reason. }
         created_at: { type: string, format: date-time }
     Dispute:

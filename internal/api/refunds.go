@@ -23,6 +23,8 @@ type refundBody struct {
 	Amount   int64           `json:"amount"`
 	Currency string          `json:"currency"`
 	TradeNo  string          `json:"trade_no,omitempty"`
+	// Manual marks a repayment outside the provider. TradeNo is then the operator's reference.
+	Manual bool `json:"manual,omitempty"`
 	// FailureCode is the provider's reason.
 	FailureCode string            `json:"failure_code,omitempty"`
 	CreatedAt   time.Time         `json:"created_at"`
@@ -62,7 +64,7 @@ func (api *API) postRefund(w http.ResponseWriter, r *http.Request) {
 func refundBodyOf(refund payments.Movement) refundBody {
 	return refundBody{
 		RefundID: refund.ID, OrderID: refund.OrderID, ChargeID: refund.ChargeID, Provider: refund.Provider,
-		Status: refund.Status, Amount: refund.Money.Amount, Currency: refund.Money.Currency, TradeNo: refund.TradeNo,
+		Status: refund.Status, Amount: refund.Money.Amount, Currency: refund.Money.Currency, TradeNo: refund.TradeNo, Manual: refund.Manual,
 		FailureCode: refund.FailureCode, CreatedAt: refund.CreatedAt.UTC(), Metadata: refund.Metadata,
 	}
 }

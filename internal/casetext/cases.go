@@ -25,6 +25,8 @@ type Case struct {
 
 // Advice explains a case to an operator.
 type Advice struct {
+	// Action is the next step in a form that a program can switch on. ToDo says the same to a person.
+	Action   Action `json:"action,omitempty"`
 	Title    string `json:"title"`
 	Happened string `json:"happened"`
 	ToDo     string `json:"to_do"`
@@ -95,8 +97,8 @@ var cases = map[string]advice{
 			"{provider}已有一天既未返回这笔支付[（{amount}）]的结果，也未将其关闭。它可能属于另一个账户，例如沙箱。",
 		},
 		i18n.Text{
-			"Check the credentials with “payonce doctor --ask-providers”, and look the payment[ {trade_no}] up in {portal}. If it is unpaid, end it with “payonce orders end-charge”. This case closes by itself when {provider} responds again.",
-			"请先用“payonce doctor --ask-providers”检查凭据，再到{portal}查询这笔支付[（交易号{trade_no}）]。确认未付款后，用“payonce orders end-charge”结束它。{provider}恢复响应后，本事项会自动关闭。",
+			"Check the credentials with “payonce doctor --ask-providers”, and look the payment[ {trade_no}] up in {portal}. If it is unpaid and no voucher or bank transfer is awaited, end it with “payonce orders end-charge”. This case closes by itself when {provider} responds again.",
+			"请先用“payonce doctor --ask-providers”检查凭据，再到{portal}查询这笔支付[（交易号{trade_no}）]。确认未付款且没有待支付的凭单或银行转账后，用“payonce orders end-charge”结束它。{provider}恢复响应后，本事项会自动关闭。",
 		},
 	},
 	"refund_stuck": {
@@ -117,8 +119,8 @@ var cases = map[string]advice{
 			"已承诺给买家的退款[{amount}]未能到账。[{why}]",
 		},
 		i18n.Text{
-			"Refund the same amount again in the console, or through the API with the same refund_id. That closes this case. If the buyer's card or account no longer exists, pay by bank transfer instead, and close it yourself.",
-			"请在控制台按原金额重新退款，或通过 API 使用同一个 refund_id 重试，本事项随后会自动关闭。若买家的银行卡或账户已失效，请改用银行转账，再手动关闭本事项。",
+			"Check in {portal} that the buyer has not got this money since, by a refund or a dispute. Then refund the same amount again in the console, or through the API with the same refund_id. If the buyer's card or account no longer exists, pay by bank transfer instead, and record that repayment on the order. Either closes this case.",
+			"请先在{portal}确认买家此后未通过退款或拒付收回这笔款项，再在控制台按原金额重新退款，或通过 API 使用同一个 refund_id 重试。若买家的银行卡或账户已失效，请改用银行转账，并在订单中登记这笔线下退款。本事项随后会自动关闭。",
 		},
 	},
 	"refunded_twice": {
@@ -172,8 +174,8 @@ var cases = map[string]advice{
 			"买家向发卡行提出了拒付，银行已划回{amount_or_money}。[拒付原因：{reason}。]",
 		},
 		i18n.Text{
-			"Respond in {portal}[ by {respond_by}]: send proof of the delivery, or accept the loss. Do not refund: the money is gone already. This case closes by itself once the bank has decided.",
-			"请[在{respond_by}前]登录{portal}提交发货凭证进行申诉，或接受拒付。款项已被划回，请勿再退款。银行裁定后，本事项会自动关闭。",
+			"Respond in {portal}[ by {respond_by}]: send proof of the delivery, or accept the loss if it shows no refund. Do not refund: the money is gone already. This case closes by itself once the bank has decided.",
+			"请[在{respond_by}前]登录{portal}提交发货凭证进行申诉，若该平台没有退款记录也可接受拒付。款项已被划回，请勿再退款。银行裁定后，本事项会自动关闭。",
 		},
 	},
 	"dispute/refunded": {
@@ -382,11 +384,11 @@ func (c Case) provider() string {
 	return c.Provider
 }
 
-func textOf(c Case) advice {
+func textOf(c Case, action Action) advice {
 	switch {
 	case c.fact("lines") != "":
 		return cases["/lines"]
-	case c.Kind == "dispute" && c.fact("refunded") != "" && c.fact("refunded") != "0":
+	case action == Contest:
 		return cases["dispute/refunded"]
 	case c.Kind == "paid_after_close" && c.fact("trade_no") != "":
 		return cases["paid_after_close/apart"]
@@ -416,11 +418,16 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	if err == nil {
 		facts["respond_by"] = locale.Moment(due)
 	}
-	text := textOf(c)
-	if text.todo = reviseAdvice(c, text.todo); c.State != nil {
-		facts["returned"] = locale.Money(c.State.Returned, c.Currency)
+	action := actionOf(c)
+	text := textOf(c, action)
+	if revised, ok := revisedSteps[action]; ok {
+		text.todo = revised
 	}
-	result := Advice{Title: locale.Format(text.title, facts), Happened: locale.Sentence(text.happened, facts), ToDo: locale.Sentence(text.todo, facts), Due: due}
+	c.State.addFacts(locale, c, facts)
+	result := Advice{
+		Action: action, Title: locale.Format(text.title, facts), Happened: locale.Sentence(text.happened, facts),
+		ToDo: locale.Sentence(text.todo, facts), Due: due,
+	}
 	if strings.Contains(text.todo[i18n.English], "{portal}") {
 		result.Portal, result.PortalName = providers.Describe(c.provider()).PortalURL, PortalName(locale, c.provider())
 	}

@@ -22,6 +22,13 @@ var caseTexts = map[string]i18n.Text{
 		"The case “%s” is open on this order. Read its advice before you refund.", "该订单有待处理事项“%s”，退款前请先阅读其处理办法。",
 	},
 
+	"event.charge_submitted": {"Payment submitted, awaiting its money", "付款已提交，等待到账"},
+	"state.submitted":        {"awaiting money", "等待到账"},
+	"open.charge_submitted": {
+		"The buyer has submitted %s with %s. A voucher, bank transfer or bank debit can take days, so wait for the money.",
+		"买家已提交付款 %s（%s）。凭单、银行转账或银行扣款可能需要数天，请等待到账。",
+	},
+
 	"done.extra_underway": {"The extra payment is being refunded already.", "多付的款项已在退回中。"},
 	"done.extra_resolved": {"The case is closed already. Nothing was changed.", "该事项此前已关闭，未作任何更改。"},
 	"done.extra_gone":     {"This case has no extra payment. Nothing was refunded.", "该事项没有多付的款项，未退款。"},

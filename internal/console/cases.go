@@ -2,7 +2,6 @@ package console
 
 import (
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -43,9 +42,9 @@ func (v *visit) card(one operator.Case) caseCard {
 		extra = one.State.Extra
 	}
 	card.RefundsExtra = card.Acts && v.Refund != nil && extra == casetext.ExtraRefundable
-	// The order's form refunds only its own payment, and only what is left of it.
-	excess := extra != "" || one.Kind == "paid_after_close" && card.Portal != "" || one.State != nil && one.State.Returned >= one.State.OrderAmount
-	card.Refunds = card.Acts && !excess && v.Refund != nil && one.Known && slices.Contains(resolvedByRefund, one.Kind)
+	// The order's form refunds only its own payment.
+	advised := card.Action == casetext.RefundAgain || card.Action == casetext.DeliverOrRefund || one.Kind == "unknown_payment"
+	card.Refunds = card.Acts && advised && v.Refund != nil && one.Known
 	card.Urgent = card.Acts && !card.Due.IsZero() && time.Until(card.Due) < urgentWithin
 	return card
 }

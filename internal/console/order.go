@@ -26,8 +26,10 @@ type orderBody struct {
 	Open     []openWork
 	// Refund is nil if nothing is refundable or the user may not refund.
 	Refund *refundForm
-	Days   []day
-	Events []outbox.Delivery
+	// Repayment is nil if the order is unpaid or fully refunded, or the user may not write.
+	Repayment *repaymentForm
+	Days      []day
+	Events    []outbox.Delivery
 	// Subjects and Facts are the distinct subjects and metadata of the order, its charges and its refunds.
 	Subjects []string
 	Facts    []operator.Fact
@@ -108,6 +110,9 @@ func (v *visit) orderPage(status int, order operator.Order, refund refundForm) e
 		refund.Warnings = v.warnOfCases(order)
 		body.Refund = &refund
 	}
+	if v.canWrite && order.PaidChargeID != nil && (order.Refunded < order.Amount || v.repayment.Problem != "") {
+		body.Repayment = &v.repayment
+	}
 	if id := v.r.URL.Query().Get("refund"); id != "" && status == http.StatusOK {
 		if found, ok := refundOf(order, id); ok {
 			body.Refunded = v.describeRefund(order, found)
@@ -170,6 +175,9 @@ func (v *visit) openWork(order operator.Order) []openWork {
 		name := "open." + m.Kind
 		switch m.Status {
 		case "pending":
+			if m.Submitted {
+				name += "_submitted"
+			}
 		case "in_doubt", "processing":
 			name += "_in_doubt"
 		default:
@@ -189,6 +197,9 @@ func (v *visit) describeRefund(order operator.Order, refund operator.Movement) *
 	amount, provider := locale.Money(refund.Amount, refund.Currency), casetext.ProviderName(locale, charge.Provider)
 	switch refund.Status {
 	case "succeeded":
+		if refund.Origin == operator.OriginManual {
+			return &timeline.Line{Mood: timeline.Good, Text: v.text("repayment_recorded", amount)}
+		}
 		return &timeline.Line{Mood: timeline.Good, Text: v.joinSentences(v.text("refunded_succeeded", amount), casetext.RefundArrival(locale, charge.Provider))}
 	case "failed":
 		var code, message string

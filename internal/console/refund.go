@@ -19,7 +19,6 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/timeline"
 	"github.com/payonce/payonce/internal/payments"
 )
 
@@ -57,17 +56,7 @@ func newRefundForm(order operator.Order) refundForm {
 
 // refundable returns how much of an order's payment can still be refunded.
 func refundable(order operator.Order) money.Money {
-	left := money.Money{Currency: order.Currency}
-	if order.PaidChargeID == nil || timeline.Disputed(order) {
-		return left
-	}
-	left.Amount = order.Amount
-	for _, refund := range order.Refunds {
-		if refund.ChargeID == *order.PaidChargeID && refund.Status != "failed" {
-			left.Amount -= refund.Amount
-		}
-	}
-	return left
+	return money.Money{Amount: order.Refundable, Currency: order.Currency}
 }
 
 var refundIDs = regexp.MustCompile(`^rf_[0-9a-f]{32}$`)

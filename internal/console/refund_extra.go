@@ -90,7 +90,7 @@ func (v *visit) warnOfCases(order operator.Order) []string {
 		case one.Kind == "second_payment", one.Kind == "paid_twice", one.State != nil && one.State.Extra != "":
 			paid := chargeOf(order, orEmpty(order.PaidChargeID))
 			warning = v.text("refund_warn_extra", casetext.ProviderName(v.locale(), paid.Provider))
-		case !slices.Contains(aboutOwnPayment, one.Kind):
+		case !slices.Contains(aboutOwnPayment, one.Kind), one.State != nil && one.State.Action == casetext.CompareRefunds:
 			warning = v.text("refund_warn_case", one.Describe(v.locale()).Title)
 		}
 		if warning != "" && !slices.Contains(warnings, warning) {

@@ -56,6 +56,8 @@ type visit struct {
 	form      url.Values
 	// upload has the fields of a statement upload that follow the form token.
 	upload *multipart.Reader
+	// repayment is the form to show again after it was refused.
+	repayment repaymentForm
 }
 
 // public serves a page without requiring a login.

@@ -238,6 +238,8 @@ type Order struct {
 	// OpenChargeID is the charge that the buyer is asked to pay.
 	OpenChargeID *string `json:"open_charge_id"`
 	Refunded     int64   `json:"refunded"`
+	// Refundable is what a new refund may take, after every repayment and dispute that is known.
+	Refundable int64 `json:"refundable"`
 	// ExpiresAt is when the order closes if it is unpaid. Nil means never.
 	ExpiresAt   *time.Time `json:"expires_at"`
 	CancelledAt *time.Time `json:"cancelled_at"`
@@ -272,6 +274,10 @@ type Movement struct {
 	Subject string `json:"subject,omitempty"`
 	// Debiting says that a pending charge waits for a debit in progress, and not for its buyer.
 	Debiting bool `json:"debiting,omitempty"`
+	// Submitted says that a pending charge awaits the money of a voucher, a bank transfer or a bank debit.
+	Submitted bool `json:"submitted,omitempty"`
+	// Origin says who started it. OriginManual marks a repayment outside the provider.
+	Origin string `json:"origin,omitempty"`
 	// Superseded marks a refund attempt that another attempt has replaced.
 	Superseded bool              `json:"superseded,omitempty"`
 	Metadata   map[string]string `json:"metadata,omitempty"`

@@ -24,6 +24,8 @@ type openedCase struct {
 	Detail     map[string]any `json:"detail"`
 	OpenedAt   time.Time      `json:"opened_at"`
 	ResolvedAt *time.Time     `json:"resolved_at,omitempty"`
+	// Action is empty once the case is resolved.
+	Action casetext.Action `json:"action,omitempty"`
 	// Due is the deadline, or zero if there is none.
 	Due     time.Time       `json:"due,omitzero"`
 	English casetext.Advice `json:"en"`
@@ -32,6 +34,9 @@ type openedCase struct {
 
 // alreadyResolved replaces the advice of a resolved case, so that a late webhook does not prompt a second refund.
 var alreadyResolved = i18n.Text{"Nothing. This case is closed already.", "无需处理，本事项已关闭。"}
+
+// mayChange follows advice that repays the buyer or frees stock, because a person may read the webhook days later.
+var mayChange = i18n.Text{" Read this case in payonce again before you act: its advice changes with the order.", "操作前请在 payonce 中重新查看本事项：处理办法会随订单状态变化。"}
 
 // addAdvice adds what happened and what to do to the facts of a case.
 func addAdvice(facts json.RawMessage) (json.RawMessage, error) {
@@ -45,16 +50,20 @@ func addAdvice(facts json.RawMessage) (json.RawMessage, error) {
 	if err := decoder.Decode(&c); err != nil {
 		return nil, fmt.Errorf("read the facts of a case: %w", err)
 	}
-	if c.State != nil && c.State.Extra == casetext.ExtraRefundable {
-		c.State.Extra = casetext.ExtraAtProvider // the reader may have no console, and so no button
+	if c.State != nil && c.State.Action == casetext.RefundExtra {
+		c.State.Action = casetext.RefundAtProvider // the reader may have no console, and so no button
 	}
 	about := casetext.Case{Kind: c.Kind, OrderID: c.OrderID, Currency: c.Currency, Provider: c.Provider, Detail: c.Detail, State: c.State}
 	for language, advice := range map[i18n.Language]*casetext.Advice{i18n.English: &c.English, i18n.Chinese: &c.Chinese} {
 		*advice = casetext.Describe(i18n.Locale{Language: language}, about)
 		if c.ResolvedAt != nil {
-			advice.ToDo = alreadyResolved[language]
+			advice.Action, advice.ToDo = "", alreadyResolved[language]
+		}
+		if advice.Action.IsIrreversible() {
+			advice.ToDo += mayChange[language]
 		}
 		c.Due, advice.Due = advice.Due, time.Time{}
+		c.Action, advice.Action = advice.Action, ""
 	}
 	payload, err := json.Marshal(c.openedCase)
 	if err != nil {

@@ -40,6 +40,7 @@ type evidence struct {
 	NextAction     map[string]text `json:"next_action,omitempty"`
 	PayableUntil   time.Time       `json:"payable_until,omitzero"`
 	Debiting       bool            `json:"debiting,omitempty"`
+	Submitted      bool            `json:"submitted,omitempty"`
 	Refunded       bool            `json:"refunded,omitempty"`
 	RefundedTotal  int64           `json:"refunded_total,omitempty"`
 	RefundNumber   text            `json:"refund_number,omitempty"`
@@ -148,7 +149,7 @@ func (r report) evidence(m Movement) *evidence {
 		return e
 	}
 	e.TradeNo, e.Mark, e.PaidAt = text(r.TradeNo), text(r.Mark.ChargeID), r.PaidAt
-	e.PayableUntil, e.Debiting = r.PayableUntil, r.Debiting
+	e.PayableUntil, e.Debiting, e.Submitted = r.PayableUntil, r.Debiting, r.Submitted
 	e.Refunded, e.RefundedTotal = r.Refunded, r.RefundedTotal.Amount
 	if r.Verdict == psp.Succeeded && r.Paid.Currency != "" {
 		e.Amount, e.Currency = &r.Paid.Amount, text(r.Paid.Currency)

@@ -3,6 +3,7 @@ package payments
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/payonce/payonce/internal/guard"
@@ -37,6 +38,7 @@ type origin string
 const (
 	automatic origin = "automatic"
 	legacy    origin = "legacy"
+	manual    origin = "manual"
 )
 
 // Movement is a charge, refund or dispute at a provider.
@@ -61,6 +63,10 @@ type Movement struct {
 	UpdatedAt      time.Time
 	// Debiting says that a pending charge waits for a debit in progress, not for its buyer.
 	Debiting bool
+	// Submitted says that a pending charge awaits the money of a voucher, a bank transfer or a bank debit.
+	Submitted bool
+	// Manual marks a refund that was made outside the provider, and that an operator recorded.
+	Manual   bool
 	Metadata map[string]string
 
 	// Merchant owns the movement. Account names the provider account that it was made with.
@@ -97,6 +103,17 @@ func (s *Service) Movement(ctx context.Context, merchant string, kind Kind, id s
 	return movement, nil
 }
 
+// NextAction returns what the buyer needs to pay a charge, and until when. A submitted payment has no link any more.
+// It keeps its client secret, with which the shop's page shows the voucher again.
+func (m Movement) NextAction() (map[string]string, time.Time) {
+	if !m.Submitted {
+		return m.Next, m.PayableUntil
+	}
+	next := maps.Clone(m.Next)
+	maps.DeleteFunc(next, func(name, _ string) bool { return name != "client_secret" })
+	return next, time.Time{}
+}
+
 // Trade identifies a charge to its provider.
 func (m Movement) Trade() psp.Trade {
 	return psp.Trade{
@@ -128,7 +145,7 @@ func (m *Movement) anticipate(result psp.Result) {
 		m.Status, m.FailureCode, m.FailureMessage = Succeeded, "", ""
 	case psp.Pending:
 		m.Status, m.FailureCode, m.FailureMessage = Pending, "", ""
-		m.Next, m.Debiting = result.Next, result.Debiting
+		m.Next, m.Debiting, m.Submitted = result.Next, result.Debiting, result.Submitted
 	case psp.Terminal:
 		m.Status, m.FailureCode, m.FailureMessage = Failed, result.Code, result.Message
 	default:

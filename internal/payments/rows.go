@@ -42,6 +42,7 @@ type MovementRow struct {
 	Origin         origin            `json:"origin"`
 	Direct         bool              `json:"direct"`
 	Debiting       bool              `json:"debiting"`
+	Submitted      bool              `json:"submitted"`
 	Metadata       map[string]string `json:"metadata"`
 	Reason         string            `json:"reason"`
 	EarlierSentAt  time.Time         `json:"earlier_sent_at"`
@@ -71,7 +72,7 @@ func (r *MovementRow) Movement() Movement {
 		Number: numberOf(r.Number, r.Provider, r.OrderID, r.Attempt), Method: r.Method,
 		Money: money.Money{Amount: r.Amount, Currency: r.Currency}, Status: r.Status, TradeNo: r.TradeNo, Next: r.Next,
 		PayableUntil: r.PayableUntil, FailureCode: r.FailureCode, FailureMessage: r.FailureMessage,
-		CreatedAt: r.CreatedAt, UpdatedAt: r.UpdatedAt, Debiting: r.Debiting, Metadata: r.Metadata,
+		CreatedAt: r.CreatedAt, UpdatedAt: r.UpdatedAt, Debiting: r.Debiting, Submitted: r.Submitted, Manual: r.Origin == manual, Metadata: r.Metadata,
 		attemptID: r.ID, Merchant: r.Merchant, Account: r.Account, key: r.Key, origin: r.Origin, fence: r.Fence, direct: r.Direct,
 		sentBefore: !r.EarlierSentAt.IsZero(), sentAt: sentAt, reason: r.Reason, inquiries: r.Inquiries,
 	}

@@ -10,6 +10,13 @@ const (
 	actRefundFails    = "refund_fails"
 )
 
+// Actions that submit a payment whose money takes days, and that end one.
+const (
+	actTransfer      = "transfer"
+	actDebitSucceeds = "debit_succeeds"
+	actDebitFails    = "debit_fails"
+)
+
 // CardRules select behavior that integrations have recorded and 2C2P does not document.
 type CardRules struct {
 	// NullInvoiceNo leaves invoiceNo null in a "transaction not found" response. It is
@@ -38,14 +45,25 @@ func CardRejections(provider, op string) []string {
 // RefundInCardDashboard refunds a payment now, as support staff do. Stripe sends its
 // events; 2C2P sends none. id is the provider's transaction ID or the merchant reference.
 func (s *Simulator) RefundInCardDashboard(provider, id string, amount int64) error {
+	return s.refundInCardDashboard(provider, id, amount, false)
+}
+
+// StartRefundInCardDashboard is like RefundInCardDashboard, but the refund stays pending until an action ends it.
+func (s *Simulator) StartRefundInCardDashboard(provider, id string, amount int64) error {
+	return s.refundInCardDashboard(provider, id, amount, true)
+}
+
+func (s *Simulator) refundInCardDashboard(provider, id string, amount int64, pending bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	dashboard, ok := s.providers[provider].(interface{ refundInDashboard(*trade, int64) bool })
+	dashboard, ok := s.providers[provider].(interface {
+		refundInDashboard(*trade, int64, bool) bool
+	})
 	t := s.find(provider, id)
 	if !ok || t == nil || t.status != paid {
 		return errNoTrade
 	}
-	if amount < 1 || !dashboard.refundInDashboard(t, amount) {
+	if amount < 1 || !dashboard.refundInDashboard(t, amount, pending) {
 		return fmt.Errorf("%d cannot be refunded", amount)
 	}
 	return nil

@@ -61,6 +61,8 @@ type Trade struct {
 	RefundDeclined bool
 	// OpenRefunds are the references that EndWeChatRefund takes.
 	OpenRefunds []string
+	// PendingRefunds are the amounts of the accepted refunds that are not in the ledger yet.
+	PendingRefunds []int64
 	// Entries are its part of the ledger.
 	Entries []Entry
 }
@@ -79,6 +81,12 @@ func (s *Simulator) Trades() []Trade {
 		for _, r := range s.wechat().unpaid {
 			if r.trade == t && r.status == wechatProcessing {
 				all[i].OpenRefunds = append(all[i].OpenRefunds, r.number)
+				all[i].PendingRefunds = append(all[i].PendingRefunds, r.amount)
+			}
+		}
+		for _, r := range s.providers[stripeName].(*stripeAPI).refunds {
+			if r.trade == t && r.status == stripePending {
+				all[i].PendingRefunds = append(all[i].PendingRefunds, r.amount)
 			}
 		}
 	}

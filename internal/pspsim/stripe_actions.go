@@ -14,6 +14,9 @@ const (
 	eventSessionFailed    = "session_failed"
 )
 
+// eventNeedsFunds reports a voucher or a bank transfer that waits for its buyer's money.
+const eventNeedsFunds = "needs_funds"
+
 // act implements ownActions for the buyer, the banks and Stripe itself.
 func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
 	i := a.intents[t.number]
@@ -24,10 +27,13 @@ func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
 		return eventFailed, a.declineAuthenticated(i)
 	case "debit":
 		return name, a.submitDelayed(i, stripeProcessing)
-	case "transfer":
+	case actTransfer, "voucher":
+		if i.awaitsBuyer() {
+			i.hasVoucher = name != actTransfer
+		}
 		return name, a.submitDelayed(i, stripeNeedsAction)
-	case "debit_succeeds", "debit_fails":
-		return name, a.endDelayed(i, name == "debit_succeeds")
+	case actDebitSucceeds, actDebitFails:
+		return name, a.endDelayed(i, name == actDebitSucceeds)
 	case actRefundSucceeds:
 		return name, a.endNewestRefund(i, stripeRefundEnd{last: stripeSucceeded})
 	case actRefundFails:
@@ -64,7 +70,7 @@ func (a *stripeAPI) declineAuthenticated(i *stripeIntent) bool {
 	return true
 }
 
-// submitDelayed starts a bank debit or transfer. Its Checkout Session is then complete
+// submitDelayed starts a bank debit, a transfer or a voucher. Its Checkout Session is then complete
 // but unpaid, and no longer expires (docs.stripe.com/checkout/fulfillment).
 func (a *stripeAPI) submitDelayed(i *stripeIntent, phase string) bool {
 	if !i.awaitsBuyer() {
@@ -78,6 +84,8 @@ func (a *stripeAPI) submitDelayed(i *stripeIntent, phase string) bool {
 	}
 	if phase == stripeProcessing {
 		a.announce(i.trade, event{kind: eventWaiting})
+	} else {
+		a.announce(i.trade, event{kind: eventNeedsFunds})
 	}
 	return true
 }
@@ -114,10 +122,14 @@ func (a *stripeAPI) endNewestRefund(i *stripeIntent, end stripeRefundEnd) bool {
 	return false
 }
 
-func (a *stripeAPI) refundInDashboard(t *trade, amount int64) bool {
+func (a *stripeAPI) refundInDashboard(t *trade, amount int64, pending bool) bool {
 	i := a.intents[t.number]
 	if i.chargedBack() || amount > i.amount-a.givenBack(i) {
 		return false
+	}
+	if pending {
+		a.makeRefund(i, stripeParams{}, amount, stripeRefundEnd{first: stripePending})
+		return true
 	}
 	made := a.makeRefund(i, stripeParams{}, amount, stripeRefundEnd{})
 	// Stripe updates a refund when the bank's reference arrives.

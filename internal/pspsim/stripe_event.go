@@ -83,6 +83,8 @@ func (a *stripeAPI) told(i *stripeIntent, e event) (kind string, object map[stri
 	switch e.kind {
 	case eventWaiting:
 		return "payment_intent.processing", a.versioned(i, i.object(stripeProcessing))
+	case eventNeedsFunds:
+		return "payment_intent.requires_action", a.versioned(i, i.object(stripeNeedsAction))
 	case eventPaid:
 		return "payment_intent.succeeded", a.versioned(i, i.object(stripeSucceeded))
 	case eventFailed:

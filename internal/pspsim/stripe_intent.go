@@ -25,6 +25,8 @@ type stripeIntent struct {
 	dispute       *stripeDispute
 	declinedAt    time.Time
 	submittedAt   time.Time // when a bank debit or transfer began; zero: none is in progress
+	// hasVoucher tells a submitted voucher from a bank transfer.
+	hasVoucher bool
 }
 
 // The statuses of an intent (docs.stripe.com/payments/paymentintents/lifecycle)

@@ -60,7 +60,10 @@ func (i *stripeIntent) object(status string) map[string]any {
 		object["canceled_at"], object["cancellation_reason"] = orCreated(i.trade, i.closedAt).Unix(), stripeNullable(i.reason)
 	case stripeNeedsAction:
 		object["next_action"] = map[string]any{"type": "use_stripe_sdk", "use_stripe_sdk": map[string]any{}}
-		if !i.submittedAt.IsZero() {
+		if i.hasVoucher && !i.submittedAt.IsZero() {
+			const voucher = "oxxo_display_details"
+			object["next_action"] = map[string]any{"type": voucher, voucher: map[string]any{"number": inventedNumber(i.number)}}
+		} else if !i.submittedAt.IsZero() {
 			const transfer = "display_bank_transfer_instructions"
 			object["next_action"] = map[string]any{"type": transfer, transfer: map[string]any{"type": "eu_bank_transfer"}}
 		}

@@ -37,6 +37,10 @@ func (a *twoctwopAPI) act(t *trade, name string) (kind string, ok bool) {
 		return name, a.endNewestRefund(t, twoctwopRefunded)
 	case actRefundFails:
 		return name, a.endNewestRefund(t, twoctwopRefundFailed)
+	case actTransfer:
+		return name, a.submitTransfer(t)
+	case actDebitSucceeds, actDebitFails:
+		return name, a.endTransfer(t, name == actDebitSucceeds)
 	case "pay_fx":
 		if t.status != waiting || a.tooLate(t) {
 			return "", false
@@ -71,6 +75,35 @@ func (a *twoctwopAPI) act(t *trade, name string) (kind string, ok bool) {
 	a.invoices[t].told, a.invoices[t].left = action.told, t.status
 	a.announce(t, event{kind: eventTold})
 	return action.told.code, true
+}
+
+// submitTransfer has the buyer take a slip to pay at a counter or a bank. The payment is then pending, until its paymentExpiry.
+func (a *twoctwopAPI) submitTransfer(t *trade) bool {
+	if a.awaitsTransfer(t) || a.scan(t) != nil || t.status != waiting || a.tooLate(t) {
+		return false
+	}
+	a.invoices[t].told, a.invoices[t].left = twoctwopEvents[eventWaiting], waiting
+	a.announce(t, event{kind: eventWaiting})
+	return true
+}
+
+func (a *twoctwopAPI) awaitsTransfer(t *trade) bool {
+	return t.status == waiting && a.invoices[t].told == twoctwopEvents[eventWaiting]
+}
+
+// endTransfer pays a slip, or lets it expire.
+func (a *twoctwopAPI) endTransfer(t *trade, succeeds bool) bool {
+	if !a.awaitsTransfer(t) {
+		return false
+	}
+	if succeeds {
+		a.pay(t)
+		a.announce(t, event{kind: eventPaid})
+	} else {
+		a.turnAway(t)
+		a.announce(t, event{kind: eventClosed})
+	}
+	return true
 }
 
 // posted implements posts: what the buyer's browser brings is not signed

@@ -241,14 +241,22 @@ func (a *twoctwopAPI) endRefund(t *trade, made *twoctwopRefund, status string) b
 		}
 		a.record(t, "refund_failed", made.amount, clock.Now())
 	}
-	a.announce(t, event{kind: eventRefundTold, refund: made.refund})
+	if made.own.UserDefined1 != "" || made.notifyURL != "" { // one from the portal has no request, and so no webhook
+		a.announce(t, event{kind: eventRefundTold, refund: made.refund})
+	}
 	return true
 }
 
-func (a *twoctwopAPI) refundInDashboard(t *trade, amount int64) bool {
+func (a *twoctwopAPI) refundInDashboard(t *trade, amount int64, pending bool) bool {
 	if amount > t.amount-t.refunded() {
 		return false
 	}
-	a.giveBack(t, refund{ownNumber: a.nextNumber(), amount: amount})
+	made := a.giveBack(t, refund{ownNumber: a.nextNumber(), amount: amount})
+	if invoice := a.invoices[t]; pending {
+		if invoice.refunds == nil {
+			invoice.refunds = map[string]*twoctwopRefund{}
+		}
+		invoice.refunds[made.ownNumber] = &twoctwopRefund{refund: made, status: twoctwopRefundPending}
+	}
 	return true
 }

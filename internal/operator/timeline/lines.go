@@ -28,6 +28,7 @@ var events = map[string]eventText{
 	"charge_in_doubt":        {i18n.Text{"Nobody knows yet whether the buyer paid. We keep asking {provider}.", "尚不清楚买家是否已付款，系统会持续向{provider}查询。"}, Waiting},
 	"charge_pending":         {i18n.Text{"The buyer still has to pay.", "等待买家付款。"}, Waiting},
 	"charge_pending/asked":   {i18n.Text{"We asked; the buyer still has to pay.", "经查询，买家尚未付款。"}, Waiting},
+	"charge_submitted":       {i18n.Text{"The buyer submitted the payment. Its money has yet to arrive.", "买家已提交付款，款项尚未到账。"}, Waiting},
 	"charge_succeeded":       {i18n.Text{"The buyer paid {amount}[ with {provider}].", "买家已支付{amount}[（{provider}）]。"}, Good},
 	"charge_succeeded/asked": {i18n.Text{"We asked; the buyer had paid {amount}.", "经查询，买家已支付{amount}。"}, Good},
 	"charge_succeeded/told":  {i18n.Text{"{provider} reported that the buyer paid {amount}.", "{provider}通知：买家已支付{amount}。"}, Good},
@@ -60,14 +61,16 @@ var events = map[string]eventText{
 
 	"case": {i18n.Text{"This needs review: {title}.", "需要人工处理：{title}。"}, Bad},
 
-	"operator_ask":          {i18n.Text{"{actor} requested the status from {provider}.", "{actor}再次向{provider}查询。"}, Calm},
-	"operator_end_charge":   {i18n.Text{"{actor} recorded that the charge is unpaid[: {reason}].", "{actor}确认该支付单未付款[：{reason}]。"}, Calm},
-	"operator_refund":       {i18n.Text{"{actor} asked for a refund[ of {amount}][: {reason}].", "{actor}发起了退款[{amount}][：{reason}]。"}, Calm},
-	"operator_refund_extra": {i18n.Text{"{actor} asked for a refund of the extra payment of {amount}.", "{actor}发起退回多付的款项{amount}。"}, Calm},
-	"operator_release":      {i18n.Text{"{actor} recorded that no money had moved[: {reason}].", "{actor}确认未发生资金变动[：{reason}]。"}, Calm},
-	"operator_resend":       {i18n.Text{"{actor} resent a webhook to the shop.", "{actor}重新发送了商户通知。"}, Calm},
-	"operator_resolve":      {i18n.Text{"{actor} recorded the outcome[: {reason}].", "{actor}手动登记了结果[：{reason}]。"}, Calm},
-	"operator_resolve_case": {i18n.Text{"{actor} closed the case “{title}”[: {reason}].", "{actor}处理了事项“{title}”[：{reason}]。"}, Good},
+	"operator_ask":               {i18n.Text{"{actor} requested the status from {provider}.", "{actor}再次向{provider}查询。"}, Calm},
+	"operator_end_charge":        {i18n.Text{"{actor} recorded that the charge is unpaid[: {reason}].", "{actor}确认该支付单未付款[：{reason}]。"}, Calm},
+	"operator_refund":            {i18n.Text{"{actor} asked for a refund[ of {amount}][: {reason}].", "{actor}发起了退款[{amount}][：{reason}]。"}, Calm},
+	"operator_refund_extra":      {i18n.Text{"{actor} asked for a refund of the extra payment of {amount}.", "{actor}发起退回多付的款项{amount}。"}, Calm},
+	"operator_record_repayment":  {i18n.Text{"{actor} recorded a repayment of {amount} outside {provider}[: {reason}].", "{actor}登记了一笔未经{provider}的线下退款{amount}[：{reason}]。"}, Good},
+	"operator_reverse_repayment": {i18n.Text{"{actor} recorded that the repayment of {amount} did not reach the buyer[: {reason}].", "{actor}登记线下退款{amount}未到账[：{reason}]。"}, Bad},
+	"operator_release":           {i18n.Text{"{actor} recorded that no money had moved[: {reason}].", "{actor}确认未发生资金变动[：{reason}]。"}, Calm},
+	"operator_resend":            {i18n.Text{"{actor} resent a webhook to the shop.", "{actor}重新发送了商户通知。"}, Calm},
+	"operator_resolve":           {i18n.Text{"{actor} recorded the outcome[: {reason}].", "{actor}手动登记了结果[：{reason}]。"}, Calm},
+	"operator_resolve_case":      {i18n.Text{"{actor} closed the case “{title}”[: {reason}].", "{actor}处理了事项“{title}”[：{reason}]。"}, Good},
 
 	"delivered": {i18n.Text{"Your shop was notified.", "已通知商家。"}, Calm},
 }

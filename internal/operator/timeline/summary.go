@@ -42,6 +42,9 @@ var (
 	isCancelled = i18n.Text{
 		"Not paid. The order was cancelled, and its charge with {provider} is being closed.", "未支付。订单已取消，正在关闭{provider}的支付单。",
 	}
+	isSubmitted = i18n.Text{
+		"Not paid yet: the buyer has submitted {amount} with {provider}, and the money has yet to arrive.", "尚未到账：买家已通过{provider}提交付款{amount}，正在等待款项。",
+	}
 	isAtWork  = i18n.Text{"Not known yet: the payment of {amount} with {provider} is under way.", "暂无结果：{provider}付款{amount}正在处理中。"}
 	isInDoubt = i18n.Text{
 		"Not known yet: {provider} has not said whether the buyer paid {amount}. We keep asking.",
@@ -72,6 +75,10 @@ var (
 	doWaitForDebit = i18n.Text{
 		"Wait for the result. A bank debit can take days, and the buyer cannot pay in another way until then.",
 		"请等待扣款结果。银行扣款可能需要数天，在此之前买家无法改用其他方式付款。",
+	}
+	doWaitForFunds = i18n.Text{
+		"Wait for the money: a voucher or bank transfer can take days. To stop waiting, cancel the order.",
+		"请等待款项到账，凭单或银行转账可能需要数天。如不再等待，请取消订单。",
 	}
 	doRetry = i18n.Text{
 		"The buyer can try again in your shop, with another card or in another way.", "买家可在店铺中重新付款，或更换银行卡、付款方式。",
@@ -147,11 +154,17 @@ func (t describer) unpaid() (Line, i18n.Text) {
 	}
 	switch last.Status {
 	case "pending":
+		if last.Submitted && last.Debiting {
+			return Line{last.UpdatedAt, t.Format(isSubmitted, t.facts(last)), Waiting}, doWaitForDebit
+		}
 		if last.Debiting {
 			return Line{last.UpdatedAt, t.Format(isAtWork, t.facts(last)), Waiting}, doWaitForDebit
 		}
 		if t.order.CancelledAt != nil {
 			return Line{*t.order.CancelledAt, t.Format(isCancelled, t.facts(last)), Calm}, doOrder
+		}
+		if last.Submitted {
+			return Line{last.UpdatedAt, t.Format(isSubmitted, t.facts(last)), Waiting}, doWaitForFunds
 		}
 		return Line{last.UpdatedAt, t.Format(isWaiting, t.facts(last)), Waiting}, doPay
 	case "processing":
@@ -204,12 +217,6 @@ func (t describer) refunded(chargeID string) (back, underway int64) {
 		}
 	}
 	return back, underway
-}
-
-// Disputed reports whether an open or lost dispute blocks refunds.
-func Disputed(order operator.Order) bool {
-	_, amount := describer{order: order}.disputed()
-	return amount > 0
 }
 
 // disputed returns the text and the total amount of the open and lost disputes.

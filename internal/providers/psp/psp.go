@@ -127,6 +127,9 @@ type Result struct {
 	// Debiting goes with a charge's Pending: a debit is in progress, such as a bank debit or a
 	// payment code that awaits the buyer's password. It blocks other charges of the order.
 	Debiting bool
+	// Submitted goes with a charge's Pending: the buyer has chosen a voucher, a bank transfer or a bank debit, and
+	// its money can arrive days after the page has ended.
+	Submitted bool
 	// Reversed goes with a charge's Terminal: it was paid, and our cancel returned the money.
 	Reversed bool
 	// Refunded goes with a charge's Succeeded: some or all of it has been refunded since.
@@ -184,7 +187,7 @@ const (
 	EventRefundPartial Event = "refund_partial"
 	EventRefundFull    Event = "refund_full"
 	EventRefundFailed  Event = "refund_failed"
-	// EventRefundPending is a refund of ours without a result yet. Only a recovery reports it, to reveal a lost request.
+	// EventRefundPending is a refund without a result yet. It reveals one from the provider's dashboard, or a lost request.
 	EventRefundPending Event = "refund_pending"
 	// EventRefundUndelivered: see Result.Undelivered.
 	EventRefundUndelivered Event = "refund_undelivered"

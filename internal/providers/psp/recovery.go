@@ -17,7 +17,7 @@ type EventLister interface {
 
 // RefundLister is a Provider that can list the refunds of one payment.
 type RefundLister interface {
-	// ListRefunds returns the refunds that have ended and the pending ones of ours, in the form of their webhooks.
+	// ListRefunds returns the payment's refunds, also the pending ones, in the form of their webhooks.
 	ListRefunds(ctx context.Context, trade Trade) ([]Notification, error)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -143,9 +144,9 @@ func classifyIntent(intent *sdk.PaymentIntent) psp.Result {
 	case sdk.PaymentIntentStatusSucceeded:
 		return paid(addChargeDetails(result, intent.LatestCharge), intent.AmountReceived, string(intent.Currency))
 	case sdk.PaymentIntentStatusProcessing:
-		result.Verdict, result.Debiting = psp.Pending, true
+		result.Verdict, result.Debiting, result.Submitted = psp.Pending, true, true
 	case sdk.PaymentIntentStatusRequiresAction:
-		result.Verdict, result.Next = psp.Pending, nextAction(intent)
+		result.Verdict, result.Next, result.Submitted = psp.Pending, nextAction(intent), awaitsFunds(intent)
 	case sdk.PaymentIntentStatusRequiresPaymentMethod, sdk.PaymentIntentStatusRequiresConfirmation:
 		return unpaid(result, intent)
 	case sdk.PaymentIntentStatusCanceled:
@@ -154,6 +155,15 @@ func classifyIntent(intent *sdk.PaymentIntent) psp.Result {
 		result.Message = "the payment intent is authorized and not captured, which is not how payonce makes them"
 	}
 	return result
+}
+
+// awaitsFunds reports whether the buyer has a voucher or a bank transfer to pay, or microdeposits to verify. These take
+// days, unlike a redirect or a QR code (docs.stripe.com/api/payment_intents/object#payment_intent_object-next_action).
+func awaitsFunds(intent *sdk.PaymentIntent) bool {
+	return intent.NextAction != nil && slices.Contains([]sdk.PaymentIntentNextActionType{
+		"boleto_display_details", "konbini_display_details", "multibanco_display_details", "oxxo_display_details",
+		"display_bank_transfer_instructions", "verify_with_microdeposits",
+	}, intent.NextAction.Type)
 }
 
 // addChargeDetails adds when the buyer submitted the payment and how much was refunded

@@ -49,7 +49,8 @@ func (p *Provider) parseEvent(ctx context.Context, event sdk.Event) (psp.Notific
 	switch event.Type {
 	case sdk.EventTypePaymentIntentSucceeded:
 		n, err = p.parsePayment(ctx, n, event)
-	case sdk.EventTypePaymentIntentProcessing, sdk.EventTypePaymentIntentPaymentFailed, sdk.EventTypePaymentIntentCanceled:
+	case sdk.EventTypePaymentIntentProcessing, sdk.EventTypePaymentIntentRequiresAction, sdk.EventTypePaymentIntentPaymentFailed,
+		sdk.EventTypePaymentIntentCanceled:
 		n, err = parseUnpaidIntent(n, event.Data.Raw)
 	case sdk.EventTypeRefundCreated, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed, sdk.EventTypeChargeRefundUpdated:
 		n, err = p.parseRefund(ctx, n, event.Data.Raw)
@@ -163,7 +164,7 @@ func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notifica
 		return n, fmt.Errorf("read the payment intent: %w", err)
 	}
 	number, mark, ours := readOwner(intent.Metadata)
-	if !ours {
+	if !ours || intent.Status == sdk.PaymentIntentStatusRequiresAction && !awaitsFunds(&intent) {
 		return n, nil
 	}
 	n.Event, n.Number, n.Mark = psp.EventWaiting, number, mark

@@ -111,6 +111,7 @@ func classifyPage(page *sdk.CheckoutSession) psp.Result {
 		if page.PaymentIntent.Status == sdk.PaymentIntentStatusRequiresPaymentMethod {
 			result.Verdict = psp.Terminal // a slow method, such as a bank debit, that failed
 		}
+		result.Submitted = result.Verdict == psp.Pending
 	}
 	return result
 }

@@ -142,9 +142,6 @@ func isLasting(err error) bool {
 
 type limiterKey struct{}
 
-// isListing reports whether the call is made for ListEvents.
-func isListing(ctx context.Context) bool { return ctx.Value(limiterKey{}) != nil }
-
 // waitForRateLimit limits the rate of the calls that ListEvents makes, including the look-ups for its events.
 func waitForRateLimit(ctx context.Context) error {
 	if limiter, ok := ctx.Value(limiterKey{}).(*rate.Limiter); ok {

@@ -13,15 +13,12 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// parseRefund reports the end of a refund. Its own metadata proves nothing, since any
+// parseRefund reports the state of a refund. Its own metadata proves nothing, since any
 // program on the account may use the same names.
 func (p *Provider) parseRefund(ctx context.Context, ignored psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	refund := &sdk.Refund{}
 	if err := json.Unmarshal(object, refund); err != nil {
 		return ignored, fmt.Errorf("read the refund: %w", err)
-	}
-	if !isReportable(refund, isListing(ctx)) {
-		return ignored, nil
 	}
 	n := ignored
 	if ours, err := p.ownerOf(ctx, refund.PaymentIntent, &n); err != nil || !ours {
@@ -53,7 +50,7 @@ func (p *Provider) parseRefundedCharge(ctx context.Context, ignored psp.Notifica
 	}
 	reports, err := p.reportRefunds(ctx, psp.Notification{
 		Code: ignored.Code, Number: number, Mark: mark, TradeNo: charge.PaymentIntent.ID, PaidAt: addChargeDetails(psp.Result{}, &charge).PaidAt,
-	}, isListing(ctx))
+	})
 	if err != nil || len(reports) == 0 {
 		return ignored, err
 	}
@@ -67,40 +64,29 @@ func (p *Provider) ListRefunds(ctx context.Context, trade psp.Trade) ([]psp.Noti
 	if failure != nil {
 		return nil, failure.Err
 	}
-	return p.reportRefunds(ctx, psp.Notification{Number: trade.Number, Mark: trade.Mark, TradeNo: intentID}, true)
+	return p.reportRefunds(ctx, psp.Notification{Number: trade.Number, Mark: trade.Mark, TradeNo: intentID})
 }
 
-// reportRefunds returns one event for each reportable refund of a payment.
-func (p *Provider) reportRefunds(ctx context.Context, payment psp.Notification, afterLoss bool) ([]psp.Notification, error) {
+// reportRefunds returns one event for each refund of a payment.
+func (p *Provider) reportRefunds(ctx context.Context, payment psp.Notification) ([]psp.Notification, error) {
 	refunds, err := p.listRefunds(ctx, payment.TradeNo)
 	if err != nil {
 		return nil, lookupError("the refunds of "+payment.TradeNo, err)
 	}
 	var reports []psp.Notification
 	for _, refund := range refunds {
-		if !isReportable(refund, afterLoss) {
-			continue
-		}
 		payment.Key = "webhook:stripe:" + refund.ID + ":" + string(refund.Status)
 		report, err := reportRefund(payment, refund)
 		if err != nil {
 			return nil, err
 		}
-		if report.Event != psp.EventOther {
-			reports = append(reports, report)
-		}
+		reports = append(reports, report)
 	}
 	return reports, nil
 }
 
 func isOpenRefund(refund *sdk.Refund) bool {
 	return refund.Status == sdk.RefundStatusPending || refund.Status == sdk.RefundStatusRequiresAction
-}
-
-// isReportable leaves out an open refund, unless it has a reference of ours and is read after lost commits. It may then be
-// the lost retry of a refund that would otherwise read failed.
-func isReportable(refund *sdk.Refund, afterLoss bool) bool {
-	return !isOpenRefund(refund) || afterLoss && refund.Metadata[metaRefund] != ""
 }
 
 // reportRefund adds a refund to an event of its charge. A refund from the
@@ -110,10 +96,7 @@ func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, err
 	case sdk.RefundStatusSucceeded:
 		n.Event = psp.EventRefundPartial
 	case sdk.RefundStatusPending, sdk.RefundStatusRequiresAction:
-		if refund.Metadata[metaOrder] != n.Mark.OrderID {
-			return psp.Notification{Event: psp.EventOther, Key: n.Key}, nil
-		}
-		// The event's own key may be stored already, by a webhook that was ignored.
+		// The event's own key may be stored already, by a released version that ignored it.
 		n.Event, n.Key = psp.EventRefundPending, "webhook:stripe:"+refund.ID+":pending"
 	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
 		n.Event, n.Code = psp.EventRefundFailed, cmp.Or(string(refund.FailureReason), string(refund.Status))

@@ -10,6 +10,7 @@ import (
 // These codes need special handling.
 const (
 	codeSuccess = "0000"
+	codePending = "0001"
 	// codeExistingInvoice and codeDuplicatedInvoice say that the invoiceNo is
 	// there already.
 	codeExistingInvoice   = "9015"
@@ -111,15 +112,15 @@ var codes = map[string]outcomes{
 	codeExistingInvoice:   {},
 
 	// The buyer has not paid yet, or the payment is in progress.
-	"0001": {payment: psp.Pending},
-	"1000": {payment: psp.Pending},
-	"1001": {payment: psp.Pending},
-	"1002": {payment: psp.Pending},
-	"1003": {payment: psp.Pending},
-	"1004": {payment: psp.Pending},
-	"1005": {payment: psp.Pending},
-	"2001": {payment: psp.Pending},
-	"4009": {payment: psp.Pending},
+	codePending: {payment: psp.Pending},
+	"1000":      {payment: psp.Pending},
+	"1001":      {payment: psp.Pending},
+	"1002":      {payment: psp.Pending},
+	"1003":      {payment: psp.Pending},
+	"1004":      {payment: psp.Pending},
+	"1005":      {payment: psp.Pending},
+	"2001":      {payment: psp.Pending},
+	"4009":      {payment: psp.Pending},
 
 	// Paid, whatever happened since.
 	codeSettled:            {payment: psp.Succeeded},

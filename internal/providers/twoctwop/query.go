@@ -54,6 +54,9 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 		return addPaidAmount(result, payment, trade)
 	case result.Verdict == psp.Terminal && !slices.Contains(pageEnded, payment.RespCode) && !pageExpired(trade):
 		result.Verdict, result.TradeNo = psp.Pending, "" // the next card gets another tranRef
+	case payment.RespCode == codePending:
+		// Only a payment outside the page, such as at a counter, outlasts it. A submitted charge has no ExpiresAt.
+		result.Submitted = pageExpired(trade) && pageExpired(psp.Trade{StartedAt: trade.StartedAt, SentAt: trade.SentAt})
 	}
 	return result
 }

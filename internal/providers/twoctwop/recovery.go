@@ -35,7 +35,7 @@ func (p *Provider) ListRefunds(ctx context.Context, trade psp.Trade) ([]psp.Noti
 	var refunds []psp.Notification
 	for _, made := range list.RefundList.Records {
 		event, known := statuses[made.Status].RefundEvent()
-		if !known || event == psp.EventRefundPending && made.UserDefined1 == "" {
+		if !known {
 			continue
 		}
 		amount, err := made.Amount.money(trade.Money.Currency)

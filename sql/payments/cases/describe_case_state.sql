@@ -8,30 +8,56 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_case     payments.cases;
-    v_order    payments.orders;
-    v_charge   payments.movements;
-    v_id       text;
-    v_returned bigint;
-    v_underway boolean;
-    v_barred   boolean;
-    v_retrying boolean;
-    v_extra    text;
+    v_case      payments.cases;
+    v_order     payments.orders;
+    v_charge    payments.movements;
+    v_paid      payments.movements;
+    v_failed    payments.movements;
+    v_own       record;
+    v_sums      record;
+    v_id        text;
+    v_refund_id text;
+    v_since     timestamptz;
+    v_underway  boolean;
+    v_barred    boolean;
+    v_retrying  boolean;
+    v_later     bigint;
+    v_later_ids text[];
+    v_extra     text;
+    v_state     jsonb;
 BEGIN
     SELECT * INTO v_case FROM payments.cases AS c WHERE c.merchant = p_merchant AND c.case_id = p_case_id;
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_case.order_id;
+    SELECT * INTO v_paid FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_case.charge_id;
+    IF v_case.kind = 'refund_failed' THEN
+        -- The case of a statement names its refund in place of a charge.
+        v_refund_id := CASE WHEN v_charge.kind = 'refund' THEN coalesce(v_charge.retry_of, v_charge.movement_id) ELSE v_case.detail ->> 'refund_id' END;
+        SELECT * INTO v_failed
+          FROM payments.movements AS m
+         WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND coalesce(m.retry_of, m.movement_id) = v_refund_id
+         ORDER BY m.attempt
+         LIMIT 1;
+        -- A refund from the dashboard may be older than its row, so any other one may have replaced it.
+        v_since := CASE WHEN v_failed.origin <> 'external' THEN v_failed.created_at ELSE '-infinity' END;
+    END IF;
+    IF v_charge.of_id IS NOT NULL THEN
+        v_id := v_charge.of_id;
+        SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_id;
+    END IF;
+    v_own := payments.sum_repayments(p_charge => v_paid);
+    v_sums := payments.sum_repayments(p_charge => v_charge);
     v_id := payments.derive_automatic_refund_id(p_charge => v_charge);
-    SELECT coalesce(sum(m.amount) FILTER (WHERE m.of_id = v_order.paid_charge_id AND m.status <> 'failed'), 0)::bigint,
-           bool_or(m.of_id = v_charge.movement_id AND m.kind = 'refund' AND m.status IN ('processing', 'pending', 'in_doubt')),
+    SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'pending', 'in_doubt')),
            -- Some of the money has gone back already, or the refund's one reference cannot be sent again.
-           bool_or(m.of_id = v_charge.movement_id
-                   AND (m.status <> 'failed' OR m.movement_id = v_id AND (m.spent OR m.failure_kind = 'returned' OR m.origin <> 'automatic'))),
-           bool_or(v_case.kind = 'refund_failed' AND coalesce(m.retry_of, m.movement_id) = v_case.detail ->> 'refund_id'
-                   AND m.status IN ('processing', 'in_doubt'))
-      INTO v_returned, v_underway, v_barred, v_retrying
-      FROM payments.movements AS m
-     WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id;
+           bool_or(m.status <> 'failed' OR m.movement_id = v_id AND (m.spent OR m.failure_kind = 'returned' OR m.origin <> 'automatic')),
+           bool_or(r.id = v_refund_id AND m.status IN ('processing', 'in_doubt')),
+           coalesce(sum(m.amount) FILTER (WHERE r.is_later), 0)::bigint, array_agg(r.id ORDER BY m.created_at) FILTER (WHERE r.is_later)
+      INTO v_underway, v_barred, v_retrying, v_later, v_later_ids
+      FROM payments.movements AS m,
+           LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed' AND m.updated_at >= v_since
+                           AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
+     WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id;
 
     IF v_case.kind IN ('second_payment', 'paid_after_close') AND v_charge.status = 'succeeded'
         AND v_charge.movement_id IS DISTINCT FROM v_order.paid_charge_id
@@ -39,16 +65,23 @@ BEGIN
         v_extra := CASE
             WHEN v_underway THEN 'underway'
             -- As in handle_excess_payment. Before schema 9, an automatic refund had another reference.
-            WHEN v_barred OR v_charge.number IS NULL OR v_charge.unmarked OR v_charge.origin = 'legacy' OR starts_with(v_charge.account, '(copy of ')
-                THEN 'at_provider'
+            WHEN v_barred OR v_sums.refundable < v_charge.amount OR v_charge.number IS NULL OR v_charge.unmarked OR v_charge.origin = 'legacy'
+                OR starts_with(v_charge.account, '(copy of ') THEN 'at_provider'
             ELSE 'refundable' END;
     END IF;
-    RETURN jsonb_build_object('order_amount', v_order.amount, 'returned', least(v_returned, v_order.amount), 'extra', v_extra,
-                              'retrying', v_retrying IS TRUE);
+    v_state := jsonb_build_object(
+        'order_amount', v_order.amount, 'returned', least(v_own.refunded + v_own.disputed, v_order.amount), 'extra', v_extra,
+        'retrying', v_retrying IS TRUE, 'underway', v_underway IS TRUE, 'submitted', v_charge.submitted IS TRUE,
+        -- A refund that only a statement shows as failed still has the status succeeded.
+        'refunded', v_sums.refunded - CASE WHEN v_failed.status = 'succeeded' THEN v_failed.amount::bigint ELSE 0 END,
+        'disputed', v_sums.disputed, 'lost', v_sums.lost, 'later', v_later + v_sums.unrecorded, 'later_refunds', v_later_ids);
+    RETURN v_state || jsonb_build_object('action', payments.decide_case_action(p_kind => v_case.kind, p_state => v_state));
 END;
 $function$;
 
 COMMENT ON FUNCTION payments.describe_case_state(text, bigint) IS
-'Internal: "returned" is how much of the order''s own payment is refunded, being refunded or disputed, of "order_amount". "extra" is null
-unless the case is about a payment that the order did not take. Then it is refundable, underway (its refund), or at_provider if payonce
-cannot refund it safely. "retrying" is true while a retry of the case''s failed refund has no result.';
+'Internal: "returned" is how much of the order''s own payment is refunded, being refunded or disputed, of "order_amount". "refunded",
+"disputed" and "lost" are as in sum_repayments for the payment that the case is about. "underway": a refund of it is not final.
+"submitted": it awaits its money. "extra" is null unless the order did not take that payment. Then it is refundable, underway (its refund),
+or at_provider if payonce cannot refund it safely. "retrying" is true while a retry of the case''s failed refund has no result. "later" is
+the amount of the "later_refunds", which may have replaced that refund. "action" is the result of decide_case_action.';

@@ -58,7 +58,7 @@ BEGIN
            trade_no = v_row.trade_no, next_action = v_row.next_action, payable_until = v_row.payable_until,
            request_state = v_row.request_state, sent_at = v_row.sent_at,
            rechecks = v_row.rechecks, unmarked = v_row.unmarked, debiting = v_row.debiting, spent = v_row.spent, due_at = v_row.due_at,
-           stalled_since = v_row.stalled_since, updated_at = v_row.updated_at
+           submitted = v_row.submitted, stalled_since = v_row.stalled_since, updated_at = v_row.updated_at
      WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
     IF v_decision.journal_event IS NOT NULL THEN
         PERFORM payments.write_journal(

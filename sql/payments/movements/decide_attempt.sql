@@ -58,6 +58,7 @@ BEGIN
             ELSE 0 END;
         attempt.unmarked := attempt.kind = 'charge' AND attempt.status = 'succeeded' AND attempt.number = attempt.order_id IS TRUE;
         attempt.debiting := false;
+        attempt.submitted := false;
     END IF;
 
     -- Only a report that agrees with the attempt's state contributes details, so a late one overwrites nothing.
@@ -69,6 +70,14 @@ BEGIN
         attempt.payable_until := least(evidence.payable_until, attempt.payable_until);
         attempt.debiting := attempt.status = 'pending' AND evidence.debiting IS TRUE;
         attempt.unmarked := attempt.unmarked AND evidence.mark IS NULL AND evidence.source <> 'operator';
+    END IF;
+    IF attempt.status = 'pending' AND evidence.result = 'pending' THEN
+        attempt.submitted := evidence.submitted IS TRUE;
+    END IF;
+    IF attempt.submitted THEN
+        -- Its page no longer limits when the money can arrive, so the charge is neither overdue nor replaced by a new link.
+        attempt.payable_until := NULL;
+        journal_event := CASE WHEN NOT p_attempt.submitted THEN 'charge_submitted' END;
     END IF;
     attempt.spent := attempt.spent OR evidence.spent IS TRUE;
 

@@ -75,7 +75,7 @@ BEGIN
             VALUES (p_merchant, p_order_id, 'order_confirmation', v_now, v_now);
             RETURN ROW('completed', NULL, false, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL)::payments.movement_result;
         END IF;
-    ELSIF p_status = 'pending' AND coalesce(p_evidence ->> 'mark', p_movement_id) = p_movement_id AND NOT p_evidence ? 'debiting' THEN
+    ELSIF p_status = 'pending' AND coalesce(p_evidence ->> 'mark', p_movement_id) = p_movement_id AND NOT p_evidence ?| '{debiting,submitted}' THEN
         -- due_at stays as start_charge set it, so that no index changes.
         v_until := (p_evidence ->> 'payable_until')::timestamptz;
         UPDATE payments.movements AS m

@@ -38,6 +38,8 @@ BEGIN
         RETURN 'final';
     ELSIF v_charge.status = 'processing' THEN
         RETURN 'held';
+    ELSIF p_force IS NOT TRUE AND v_charge.submitted THEN
+        RETURN 'submitted';
     ELSIF p_force IS NOT TRUE AND NOT EXISTS (
         SELECT 1 FROM payments.cases AS c
          WHERE c.merchant = p_merchant AND c.order_id = p_order_id AND c.kind = 'charge_stuck' AND c.event_key = p_charge_id
@@ -63,6 +65,7 @@ COMMENT ON FUNCTION payments.operator_end_charge(text, text, text, text, text, b
 changes anything:
   ended      the charge has failed, and no longer holds its order or its stock.
   not_stuck  it has no charge_stuck case, so its buyer may still pay it. p_force ends it all the same.
+  submitted  its voucher, transfer or bank debit awaits its money. p_force ends it all the same.
   held       a server is calling its provider.
   final      it already has a final status.
   gone       the order has no such charge.

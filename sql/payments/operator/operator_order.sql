@@ -8,6 +8,8 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     v_order     payments.orders;
+    v_paid      payments.movements;
+    v_sums      record;
     v_movements jsonb;
     v_cases     jsonb;
     v_story     jsonb;
@@ -30,10 +32,12 @@ BEGIN
     END IF;
     SELECT coalesce(jsonb_agg(to_jsonb(e.*)), '[]') INTO v_story
       FROM payments.order_story(p_order_id => p_order_id, p_merchant => v_order.merchant) AS e;
+    SELECT * INTO v_paid FROM payments.movements AS m WHERE m.merchant = v_order.merchant AND m.movement_id = v_order.paid_charge_id;
+    v_sums := payments.sum_repayments(p_charge => v_paid);
     RETURN to_jsonb(v_order) || '{"charges": [], "refunds": [], "disputes": []}' || v_movements || jsonb_build_object(
         'items', (SELECT coalesce(jsonb_agg(to_jsonb(i.*) - ARRAY['order_id', 'merchant'] ORDER BY i.sku), '[]')
                     FROM payments.order_items AS i WHERE i.merchant = v_order.merchant AND i.order_id = p_order_id),
-        'cases', v_cases, 'story', v_story);
+        'refundable', v_sums.refundable, 'cases', v_cases, 'story', v_story);
 END;
 $function$;
 

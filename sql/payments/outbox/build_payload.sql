@@ -43,7 +43,8 @@ BEGIN
                                       'reason', v_case.detail -> 'reason', 'respond_by', v_case.detail -> 'respond_by');
     ELSIF v_movement.kind = 'refund' THEN
         v_facts := jsonb_build_object('refund_id', coalesce(v_movement.retry_of, p_reference),
-                                      'failure_code', CASE WHEN p_kind = 'refund_failed' THEN v_movement.failure_code END);
+                                      'failure_code', CASE WHEN p_kind = 'refund_failed' THEN v_movement.failure_code END,
+                                      'manual', nullif(v_movement.origin = 'manual', false));
     ELSE
         v_facts := jsonb_build_object('charge_id', coalesce(nullif(p_reference, ''), v_order.paid_charge_id));
     END IF;

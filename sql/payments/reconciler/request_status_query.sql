@@ -16,7 +16,7 @@ BEGIN
        SET due_at = least(m.due_at, v_now), rechecks = CASE WHEN m.status IN ('succeeded', 'failed') THEN greatest(m.rechecks, 1) ELSE m.rechecks END
      WHERE m.merchant = p_attempt.merchant AND m.movement_id = p_attempt.movement_id AND m.status <> 'processing'
        -- A charge is queried by its merchant reference, which an external charge does not have.
-       AND (m.origin <> 'external' OR m.kind = 'refund');
+       AND (m.origin <> 'external' OR m.kind = 'refund') AND m.origin <> 'manual';
 END;
 $function$;
 

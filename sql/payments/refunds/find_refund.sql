@@ -12,6 +12,7 @@ BEGIN
     SELECT * INTO v_refund
       FROM payments.movements AS m
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.kind = 'refund' AND m.of_id = p_charge.movement_id
+       AND m.origin <> 'manual'
        AND (m.number IN (p_evidence.refund_number, p_evidence.refund_trade_no)
             -- Some providers give every refund the ID of its payment.
             OR m.trade_no IN (p_evidence.refund_number, p_evidence.refund_trade_no) AND m.trade_no IS DISTINCT FROM p_charge.trade_no

@@ -13,7 +13,7 @@ BEGIN
         SELECT max(CASE WHEN m.request_state = 'unsent' THEN m.due_at ELSE m.updated_at END)
           FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
-           AND (m.kind = 'refund' AND m.status <> 'failed' AND (p_after_queue OR m.request_state <> 'unsent')) IS TRUE);
+           AND (m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual' AND (p_after_queue OR m.request_state <> 'unsent')) IS TRUE);
 END;
 $function$;
 

@@ -22,10 +22,10 @@ BEGIN
     IF FOUND THEN
         RETURN false;
     END IF;
-    -- A dispute, or a refund in the provider's dashboard, may have given the buyer this money since.
+    -- A dispute, or a refund outside payonce, may have given the buyer this money since.
     PERFORM 1 FROM payments.movements AS m
       WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND m.of_id = p_refund.of_id
-        AND (m.origin = 'external' AND m.status <> 'failed' AND m.created_at > p_refund.created_at) IS TRUE;
+        AND (m.origin IN ('external', 'manual') AND m.status <> 'failed' AND m.created_at > p_refund.created_at) IS TRUE;
     RETURN NOT FOUND;
 END;
 $function$;

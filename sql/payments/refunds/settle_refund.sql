@@ -47,9 +47,9 @@ BEGIN
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND coalesce(m.retry_of, m.movement_id) = v_id
        AND m.superseded = (m.movement_id = v_current.movement_id);
 
-    -- Cases that call for a refund record the refunded total, and are resolved once it is the full amount.
+    -- Cases that call for a refund record the refunded total.
     UPDATE payments.cases AS c
-       SET detail = c.detail || jsonb_build_object('refunded', v_total), resolved_at = CASE WHEN v_total = v_order.amount THEN v_now END
+       SET detail = c.detail || jsonb_build_object('refunded', v_total)
      WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
        AND (v_total > 0 OR c.detail ? 'refunded')
        AND (c.kind = 'fraud_warning'
@@ -96,6 +96,7 @@ BEGIN
             PERFORM payments.open_refund_case(p_refund => p_refund, p_kind => 'refund_failed', p_code => p_refund.failure_code);
         END IF;
     END IF;
+    PERFORM payments.review_cases(p_merchant => p_refund.merchant, p_charge_id => p_refund.of_id);
 END;
 $function$;
 

@@ -38,9 +38,7 @@ DECLARE
     v_row       payments.movements;
     v_adopted   payments.movements;
     v_prefix    text;
-    v_running   boolean;
-    v_disputed  boolean;
-    v_committed bigint;
+    v_sums      record;
     v_outcome   text;
     v_turn      timestamptz;
     v_wait      interval;
@@ -84,11 +82,7 @@ BEGIN
             RETURN payments.build_result(p_outcome => 'claimed', p_fence => v_claim.fence, p_attempt => v_adopted);
         END IF;
     END IF;
-    -- A refund without a result may be this one under another key. A pending one is known at the provider.
-    SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'in_doubt')), bool_or(m.kind = 'dispute'), coalesce(sum(m.amount), 0)::bigint
-      INTO v_running, v_disputed, v_committed
-      FROM payments.movements AS m
-     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id AND m.status <> 'failed';
+    v_sums := payments.sum_repayments(p_charge => v_charge);
 
     IF v_row.amount <> p_amount AND v_row.failure_code IS DISTINCT FROM 'field_invalid' THEN
         v_outcome := 'refund_mismatch';
@@ -101,7 +95,8 @@ BEGIN
         v_outcome := 'order_not_paid';
     ELSIF v_row.of_id <> v_charge.movement_id THEN
         v_outcome := 'refund_mismatch';
-    ELSIF v_running THEN
+    ELSIF v_sums.running THEN
+        -- A refund without a result may be this one under another key. A pending one is known at the provider.
         v_outcome := 'refund_in_progress';
     ELSIF p_checked IS NULL AND payments.may_have_lost_refund(p_charge => v_charge) THEN
         -- A declined attempt may leave no trace at the provider, so a query of the next reference can miss a later, lost attempt.
@@ -113,9 +108,9 @@ BEGIN
     THEN
         -- A released version recorded this failure, or only time proved it: the provider may have applied the refund.
         v_outcome := 'query_first';
-    ELSIF v_disputed THEN
+    ELSIF v_sums.disputed > 0 THEN
         v_outcome := 'charge_disputed';
-    ELSIF p_amount > v_charge.amount - v_committed THEN
+    ELSIF p_amount > v_sums.refundable THEN
         v_outcome := 'refund_exceeds_capture';
     END IF;
     IF v_outcome IS NOT NULL THEN

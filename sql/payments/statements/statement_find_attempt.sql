@@ -62,7 +62,7 @@ BEGIN
         FOR v_refund IN
             SELECT * FROM payments.movements AS m
              WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND m.of_id = v_charge.movement_id
-               AND m.kind = 'refund' AND m.status = 'succeeded' AND m.amount >= abs(p_line.amount)
+               AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual' AND m.amount >= abs(p_line.amount)
                AND (m.amount = -p_line.amount AND (m.idempotency_key = '' OR p_line.refund_no = '')
                     -- A retry may have adopted the total of a whole payment.
                     OR m.trade_no IS NULL AND (m.origin = 'external' OR m.origin <> 'legacy' AND m.amount = v_charge.amount))

@@ -38,7 +38,7 @@ BEGIN
                CASE WHEN m.kind = 'refund' THEN m.of_id ELSE m.movement_id END AS payment_id
           FROM payments.movements AS m
          WHERE m.created_at >= v_begins - c_longest AND m.created_at < v_ends AND m.updated_at >= v_begins AND m.updated_at < v_ends
-           AND m.provider = p_provider AND m.account = coalesce(p_account, m.account) AND m.status = 'succeeded'
+           AND m.provider = p_provider AND m.account = coalesce(p_account, m.account) AND m.status = 'succeeded' AND m.origin <> 'manual'
     )
     SELECT (m.updated_at AT TIME ZONE p_zone)::date, (m.created_at AT TIME ZONE p_zone)::date, m.updated_at, m.account, m.merchant,
            m.order_id, m.movement_id, CASE WHEN m.kind = 'charge' THEN 'payment' ELSE m.kind::text END,

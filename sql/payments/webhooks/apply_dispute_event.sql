@@ -71,6 +71,7 @@ BEGIN
      WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.charge_id = p_charge.movement_id AND c.resolved_at IS NULL
        AND (c.kind = 'fraud_warning' AND (starts_with(p_event, 'dispute_') OR p_event = 'warning_closed' AND c.event_key = p_evidence.dispute_id)
             OR c.kind = 'dispute' AND p_event IN ('dispute_won', 'dispute_lost') AND c.event_key = p_evidence.dispute_id);
+    PERFORM payments.review_cases(p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id);
 END;
 $function$;
 

@@ -25,7 +25,7 @@ BEGIN
     v_evidence.undelivered := p_event = 'refund_undelivered';
     v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => p_charge);
     v_refund := v_match.refund;
-    -- This event only reveals a lost request: a new refund, or the retry of one that the provider had not accepted under
+    -- This event only reveals a new refund, or the lost retry of one that the provider had not accepted under
     -- this reference. What is known about any other refund may be newer.
     IF p_event = 'refund_pending' AND v_match.outcome <> 'unknown_refund'
         AND (v_refund.failure_kind IN ('unsent', 'refused') AND NOT v_refund.spent) IS NOT TRUE
@@ -43,7 +43,7 @@ BEGIN
         -- The rechecks look for a late cancel at the provider. This event reports one before they do, unless a known refund explains it.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
-            AND m.kind = 'refund' AND m.status <> 'failed';
+            AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual';
         v_returned := v_returned OR NOT FOUND;
     END IF;
     IF v_returned THEN
@@ -74,12 +74,12 @@ BEGIN
                            -- A retry has adopted it since.
                            OR r.trade_no IS NULL AND r.amount = p_charge.amount AND v_evidence.result = 'succeeded'))
         RETURNING m.* INTO v_refund;
-        IF NOT FOUND AND v_evidence.result = 'succeeded' THEN
+        IF NOT FOUND AND v_evidence.result IN ('pending', 'succeeded') THEN
             -- A total may also have recorded this refund together with others. It includes every earlier refund, and
             -- every refund at all if it covers the whole payment.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
-                AND m.kind = 'refund' AND m.status = 'succeeded'
+                AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual'
              HAVING sum(m.amount) >= p_charge.amount AND bool_or(m.trade_no IS NULL AND (m.origin = 'external' OR m.amount = p_charge.amount))
                  OR bool_or(m.origin = 'external' AND m.trade_no IS NULL AND m.amount > p_evidence.refund_amount AND m.created_at > p_evidence.reported_at);
             IF FOUND THEN

@@ -1,0 +1,102 @@
+package casetext
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/payonce/payonce/internal/i18n"
+)
+
+// Action is what an operator should do about a case now. The SQL function payments.decide_case_action decides it, and it
+// selects the text of the advice.
+type Action string
+
+// The actions. docs/support.md explains them.
+const (
+	RefundAgain      Action = "refund_again"
+	RefundExtra      Action = "refund_extra"
+	RefundAtProvider Action = "refund_at_provider"
+	DeliverOrRefund  Action = "deliver_or_refund"
+	CompareRefunds   Action = "compare_refunds"
+	ComparePayments  Action = "compare_payments"
+	ContestOrAccept  Action = "contest_or_accept"
+	Contest          Action = "contest"
+	AwaitRetry       Action = "await_retry"
+	AwaitRefund      Action = "await_refund"
+	AwaitDispute     Action = "await_dispute"
+	AwaitFunds       Action = "await_funds"
+	EndCharge        Action = "end_charge"
+	StopDelivery     Action = "stop_delivery"
+	Close            Action = "close"
+	Investigate      Action = "investigate"
+)
+
+// IsIrreversible reports whether the action gives money or stock away.
+func (a Action) IsIrreversible() bool {
+	return slices.Contains([]Action{RefundAgain, RefundExtra, RefundAtProvider, DeliverOrRefund, ContestOrAccept, EndCharge}, a)
+}
+
+// usualActions are those of the texts in cases. Every other kind needs an investigation.
+var usualActions = map[string]Action{
+	"second_payment": RefundAtProvider, "paid_twice": RefundAtProvider, "refund_failed": RefundAgain, "dispute": ContestOrAccept,
+	"paid_after_close": DeliverOrRefund, "oversold": DeliverOrRefund, "fraud_warning": DeliverOrRefund, "charge_stuck": EndCharge,
+}
+
+func actionOf(c Case) Action {
+	switch {
+	case c.fact("lines") != "":
+		return Investigate
+	case c.State != nil && c.State.Action != "":
+		return c.State.Action
+	case c.Kind == "dispute" && c.fact("refunded") != "" && c.fact("refunded") != "0":
+		return Contest
+	case c.Kind == "paid_after_close" && c.fact("trade_no") != "":
+		return RefundAtProvider
+	}
+	return cmp.Or(usualActions[c.Kind], Investigate)
+}
+
+// revisedSteps replace the next step of a case whose order has changed since it was opened.
+var revisedSteps = map[Action]i18n.Text{
+	RefundExtra: {
+		"Refund the extra payment[, transaction {trade_no},] with this case's button in the console. The case closes by itself when the money is back.",
+		"请在控制台中通过本事项的按钮退回多付的款项[（交易号{trade_no}）]。款项退回后，本事项会自动关闭。",
+	},
+	AwaitRefund: {
+		"Do not refund anything: this payment is being refunded. This case closes by itself when the money is back.",
+		"该笔款项正在退回，请勿再次退款。款项退回后，本事项会自动关闭。",
+	},
+	AwaitRetry: {
+		"Do not repay the buyer in another way: the refund was sent again, and its result is not known yet. This case closes by itself when the provider accepts it.",
+		"该退款已重新发起，结果尚未确定，请勿通过其他方式向买家退款。支付渠道受理后，本事项会自动关闭。",
+	},
+	AwaitDispute: {
+		"Do not refund or repay anything: the buyer's bank has taken this payment back in a dispute. If you lose it, the buyer is repaid and this case closes by itself. If you win, read this case again.",
+		"请勿退款或通过其他方式付款：发卡行已因拒付划回该笔款项。若申诉失败，买家即已收回款项，本事项会自动关闭；若申诉成功，请重新查看本事项。",
+	},
+	AwaitFunds: {
+		"Do not end this charge: the buyer has submitted a voucher, bank transfer or bank debit, and its money can still arrive. Check the credentials with “payonce doctor --ask-providers”. This case closes by itself when {provider} responds again.",
+		"请勿结束这笔支付：买家已提交凭单、银行转账或银行扣款，款项仍可能到账。请用“payonce doctor --ask-providers”检查凭据。{provider}恢复响应后，本事项会自动关闭。",
+	},
+	CompareRefunds: {
+		"Do not refund yet: since then, {later} of this payment has gone back to the buyer or is on its way[ ({later_refunds})]. " +
+			"If that replaced this refund, close this case: the buyer would get too much. Refund again only if the buyer is owed both.",
+		"请暂勿退款：此后该笔付款已有{later}退回或正在退回[（{later_refunds}）]。如果那是为了替代这笔退款，请直接关闭本事项，否则买家会多收到退款。" +
+			"仅在两笔都应退给买家时才重新退款。",
+	},
+	ComparePayments: {
+		"{returned} of the order's own payment has gone back to the buyer, or is on its way. If that was meant to undo the double payment, " +
+			"do not refund the extra payment[ {trade_no}] in full: the buyer would get too much. Refund it only if the buyer is owed that money too. " +
+			"Otherwise close this case.",
+		"订单本身的付款已有{returned}退回或正在退回。如果那笔退款是为了处理重复付款，请勿再全额退回多付的款项[（交易号{trade_no}）]，否则买家会多收到退款。" +
+			"仅在确实还应退给买家时才退款，否则请直接关闭本事项。",
+	},
+	StopDelivery: {
+		"The whole payment has gone back to the buyer, or is on its way. Refund nothing. Stop the delivery, or ask the buyer to pay again if the goods have left. Then close this case.",
+		"该笔款项已全部退回或正在退回，请勿再退款。请停止发货；若已发货，请联系买家重新付款。完成后关闭本事项。",
+	},
+	Close: {
+		"The whole payment has gone back to the buyer. Do not deliver or refund anything more for it, and close this case.",
+		"该笔款项已全部退回给买家。请勿再为其发货或退款，直接关闭本事项即可。",
+	},
+}

@@ -1,0 +1,81 @@
+package console
+
+import (
+	"maps"
+	"net/http"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/operator"
+)
+
+// repaymentForm records money that went back to the buyer outside the provider.
+type repaymentForm struct{ Amount, Reference, Reason, Problem string }
+
+// recordRepayment stores the repayment as a refund of the order. Its reference makes a repeated submission harmless.
+func (c *Console) recordRepayment(v *visit) error {
+	ctx, orderID := v.r.Context(), v.form.Get("order")
+	form := repaymentForm{
+		Amount: v.form.Get("amount"), Reference: strings.TrimSpace(v.form.Get("reference")), Reason: strings.TrimSpace(v.form.Get("reason")),
+	}
+	if orderID == "" || !storable(orderID+form.Amount+form.Reference+form.Reason) {
+		return refusal{http.StatusBadRequest, "error.bad_form"}
+	}
+	order, err := c.desk.Order(ctx, v.merchant(), orderID)
+	if err != nil {
+		return v.failOrderLookup(orderID, err)
+	}
+	refuse := func(status int, problem string) error {
+		form.Problem = problem
+		v.repayment = form
+		return v.orderPage(status, order, newRefundForm(order))
+	}
+	amount, err := readAmount(form.Amount, order.Currency)
+	switch {
+	case err != nil || amount.Amount < 1:
+		return refuse(http.StatusUnprocessableEntity, v.text("refund_unclear"))
+	case form.Reference == "" || utf8.RuneCountInString(form.Reference) > operator.MaxRepaymentReference:
+		return refuse(http.StatusUnprocessableEntity, v.text("repayment_need_reference", operator.MaxRepaymentReference))
+	case form.Reason == "" || utf8.RuneCountInString(form.Reason) > 1000:
+		return refuse(http.StatusUnprocessableEntity, v.text("end_need_reason"))
+	}
+	result, err := c.desk.RecordRepayment(ctx, order, operator.Repayment{Reference: form.Reference, Amount: amount.Amount, Actor: v.person, Reason: form.Reason})
+	if err != nil {
+		return err
+	}
+	c.Log.InfoContext(ctx, "repayment recorded by an operator", "operator", v.person, "order_id", order.ID, "refund_id", result.RefundID,
+		"amount", amount.Amount, "currency", amount.Currency, "outcome", result.Outcome)
+	if !result.IsRecorded() {
+		return refuse(http.StatusConflict, v.text("repayment_refused."+result.Outcome))
+	}
+	c.invalidateSnapshot()
+	v.redirect(refundedURL(order, result.RefundID))
+	return nil
+}
+
+func init() { maps.Copy(texts, repaymentTexts) }
+
+var repaymentTexts = map[string]i18n.Text{
+	"repayment_title": {"Record a repayment made in another way", "登记线下退款"},
+	"repayment_hint": {
+		"For money that you have sent to the buyer yourself, such as by bank transfer. It counts as a refund, and your shop is notified. No money moves. " +
+			"Do not enter a refund from the provider's portal.",
+		"适用于您已自行退给买家的款项，例如银行转账。登记后计为退款并通知商家，不会发生资金变动。请勿登记在支付渠道后台操作的退款。",
+	},
+	"repayment_amount":         {"Amount repaid, in %s", "已退金额（%s）"},
+	"repayment_reference":      {"Reference, such as the bank's number of the transfer", "凭证号，例如银行转账流水号"},
+	"repayment_reason":         {"Why? It stays on record, so enter no personal data.", "原因（将永久保存，请勿填写个人信息）"},
+	"repayment_record":         {"Record the repayment", "登记退款"},
+	"repayment_recorded":       {"The repayment of %s is recorded.", "已登记线下退款 %s。"},
+	"repayment_outside":        {"outside the provider", "线下"},
+	"repayment_need_reference": {"Enter a reference of at most %d characters.", "请输入凭证号，最多 %d 个字。"},
+
+	"repayment_refused.order_not_paid":     {"Nothing was recorded: the order is not paid.", "未登记：订单尚未支付。"},
+	"repayment_refused.reference_used":     {"Nothing was recorded: this order has another repayment with that reference.", "未登记：该订单已有另一笔线下退款使用此凭证号。"},
+	"repayment_refused.refund_in_progress": {"Nothing was recorded: a refund of this order has no result yet. Wait for it first.", "未登记：该订单有一笔退款尚无结果，请先等待结果。"},
+	"repayment_refused.exceeds_payment":    {"Nothing was recorded: with its other refunds, this is more than the buyer paid.", "未登记：加上其他退款后，金额超过了买家的付款。"},
+
+	"event.operator_record_repayment":  {"Repayment recorded by an operator", "人工登记线下退款"},
+	"event.operator_reverse_repayment": {"Repayment reversed by an operator", "人工撤销线下退款"},
+}

@@ -1,0 +1,45 @@
+package operator
+
+import "context"
+
+// OriginManual is the Origin of a repayment that was made outside the provider.
+const OriginManual = "manual"
+
+// MaxRepaymentReference limits the reference of a repayment, in characters.
+const MaxRepaymentReference = 64
+
+// Repayment is money that went back to a buyer outside the provider, such as by bank transfer.
+type Repayment struct {
+	// Reference identifies it within its order, so that a repeated call records it once.
+	Reference string
+	// Amount is in minor units of the order's currency.
+	Amount        int64
+	Actor, Reason string
+}
+
+// RepaymentResult has an outcome of payments.operator_record_repayment or payments.operator_reverse_repayment.
+type RepaymentResult struct {
+	Outcome  string `json:"outcome"`
+	RefundID string `json:"refund_id,omitempty"`
+}
+
+// IsRecorded reports whether this call or an earlier one has made the record.
+func (r RepaymentResult) IsRecorded() bool { return r.Outcome == "recorded" || r.Outcome == "exists" }
+
+// RecordRepayment stores a repayment as a successful refund of the order. It moves no money.
+func (d *Desk) RecordRepayment(ctx context.Context, order Order, r Repayment) (result RepaymentResult, err error) {
+	err = d.db.QueryRow(ctx, `
+		SELECT payments.operator_record_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
+		       p_amount => $4::bigint, p_actor => $5::text, p_reason => $6::text)`,
+		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason).Scan(&result)
+	return result, wrapError("record the repayment", err)
+}
+
+// ReverseRepayment records that a repayment did not reach the buyer. It does not use r.Amount.
+func (d *Desk) ReverseRepayment(ctx context.Context, order Order, r Repayment) (result RepaymentResult, err error) {
+	err = d.db.QueryRow(ctx, `
+		SELECT payments.operator_reverse_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
+		       p_actor => $4::text, p_reason => $5::text)`,
+		order.Merchant, order.ID, r.Reference, r.Actor, r.Reason).Scan(&result)
+	return result, wrapError("reverse the repayment", err)
+}

@@ -1,0 +1,45 @@
+-- Decides what an operator should do about an open case, from the facts that describe_case_state has just read. The advice
+-- that a person reads is derived from the result (internal/casetext). This function reads and writes no table.
+CREATE OR REPLACE FUNCTION payments.decide_case_action(p_kind text, p_state jsonb)
+RETURNS text
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_amount      bigint := (p_state ->> 'order_amount')::bigint;
+    v_refunded    bigint := (p_state ->> 'refunded')::bigint;
+    v_disputed    bigint := (p_state ->> 'disputed')::bigint;
+    v_is_disputed boolean := v_disputed > (p_state ->> 'lost')::bigint;
+    v_is_returned boolean := v_refunded + v_disputed >= v_amount;
+    v_is_underway boolean := (p_state ->> 'underway')::boolean;
+    v_extra       text := p_state ->> 'extra';
+BEGIN
+    IF p_kind = 'refund_failed' THEN
+        RETURN CASE
+            WHEN (p_state ->> 'retrying')::boolean THEN 'await_retry'
+            WHEN v_is_disputed THEN 'await_dispute'
+            WHEN v_is_returned THEN CASE WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
+            WHEN (p_state ->> 'later')::bigint + v_disputed > 0 THEN 'compare_refunds'
+            ELSE 'refund_again' END;
+    ELSIF v_extra IS NOT NULL OR p_kind IN ('second_payment', 'paid_twice') THEN
+        RETURN CASE
+            WHEN v_extra IS NOT NULL AND v_is_disputed THEN 'await_dispute'
+            WHEN v_extra = 'underway' THEN 'await_refund'
+            WHEN v_extra IS NOT NULL AND v_is_returned THEN 'close'
+            WHEN (p_state ->> 'returned')::bigint > 0 THEN 'compare_payments'
+            WHEN v_extra = 'refundable' THEN 'refund_extra'
+            ELSE 'refund_at_provider' END;
+    END IF;
+    RETURN CASE
+        WHEN p_kind = 'dispute' THEN CASE WHEN v_refunded > 0 THEN 'contest' ELSE 'contest_or_accept' END
+        WHEN p_kind IN ('oversold', 'paid_after_close', 'fraud_warning') AND v_is_returned
+            THEN CASE WHEN v_is_disputed THEN 'await_dispute' WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
+        WHEN p_kind = 'refunded_at_provider' AND v_refunded >= v_amount THEN 'stop_delivery'
+        WHEN p_kind = 'charge_stuck' AND (p_state ->> 'submitted')::boolean THEN 'await_funds' END;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.decide_case_action(text, jsonb) IS
+'Internal: the action for a case of this kind in this state; null if the usual action of its kind applies.';

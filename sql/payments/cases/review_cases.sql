@@ -1,0 +1,74 @@
+-- Resolves the cases of a payment whose reason is gone, after one of its refunds or disputes has changed. A refund can still
+-- fail and a lost dispute can still be won, so a case whose reason is back opens again, with a webhook of its own.
+--
+-- The caller has locked the order.
+CREATE OR REPLACE FUNCTION payments.review_cases(p_merchant text, p_charge_id text)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_charge  payments.movements;
+    v_case    payments.cases;
+    v_sums    record;
+    v_is_gone boolean;
+BEGIN
+    SELECT * INTO STRICT v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_charge_id;
+    FOR v_case IN
+        SELECT * FROM payments.cases AS c
+         WHERE c.merchant = p_merchant AND c.order_id = v_charge.order_id AND c.charge_id = p_charge_id AND NOT c.detail ? 'day'
+           AND (c.resolved_at IS NULL OR c.detail ? 'repaid_by')
+           AND c.kind IN ('refund_failed', 'second_payment', 'paid_after_close', 'unverified_payment', 'oversold', 'fraud_warning', 'refunded_at_provider')
+         ORDER BY c.resolved_at IS NULL DESC, c.case_id DESC
+    LOOP
+        v_sums := payments.sum_repayments(p_charge => v_charge);
+        v_is_gone := v_sums.final >= v_charge.amount;
+        IF v_case.kind = 'refund_failed' THEN
+            -- A failure without a row of its own may belong to a refund that is still counted.
+            PERFORM 1 FROM payments.movements AS m
+              WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND NOT m.superseded AND m.status = 'failed'
+                AND coalesce(m.retry_of, m.movement_id) = v_case.detail ->> 'refund_id';
+            CONTINUE WHEN NOT FOUND;
+        ELSIF v_case.kind = 'unverified_payment' THEN
+            PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id = p_charge_id;
+            CONTINUE WHEN FOUND;
+        ELSIF v_case.kind = 'refunded_at_provider' THEN
+            v_is_gone := CASE
+                -- The refund that the provider reported has failed, and has a case of its own.
+                WHEN v_sums.refunded = 0 THEN EXISTS (
+                    SELECT 1 FROM payments.movements AS m
+                     WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
+                       AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE)
+                -- The order says that everything is refunded, and its shop cannot have been told to deliver.
+                ELSE v_sums.final - v_sums.lost >= v_charge.amount
+                     AND NOT EXISTS (SELECT 1 FROM payments.recoveries AS r WHERE r.detected_at >= least(v_charge.created_at, v_case.opened_at - interval '35 days'))
+                     AND NOT EXISTS (SELECT 1 FROM payments.outbox AS e
+                                      WHERE e.merchant = p_merchant AND e.order_id = v_charge.order_id AND e.kind = 'order_confirmation') END;
+        END IF;
+
+        IF v_case.resolved_at IS NULL AND v_is_gone THEN
+            -- Other kinds need no second case if the refund fails, because settle_refund then opens one.
+            UPDATE payments.cases AS c
+               SET resolved_at = v_now,
+                   detail = c.detail || jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
+                       WHEN c.kind IN ('fraud_warning', 'refunded_at_provider') THEN NULL
+                       WHEN v_sums.lost > 0 THEN 'dispute' WHEN c.kind = 'refund_failed' THEN 'refunds' END))
+             WHERE c.merchant = p_merchant AND c.case_id = v_case.case_id AND c.resolved_at IS NULL;
+        ELSIF v_case.resolved_at IS NOT NULL AND NOT v_is_gone THEN
+            UPDATE payments.cases AS c SET detail = c.detail - 'repaid_by' WHERE c.merchant = p_merchant AND c.case_id = v_case.case_id;
+            PERFORM 1 FROM payments.cases AS c
+              WHERE c.merchant = p_merchant AND c.order_id = v_case.order_id AND c.charge_id = p_charge_id AND c.kind = v_case.kind
+                AND c.resolved_at IS NULL AND c.detail ->> 'refund_id' IS NOT DISTINCT FROM v_case.detail ->> 'refund_id';
+            CONTINUE WHEN FOUND;
+            PERFORM payments.open_case(p_merchant => p_merchant, p_kind => v_case.kind, p_order_id => v_case.order_id, p_charge_id => p_charge_id,
+                                       p_event_key => v_case.event_key || '#again', p_detail => v_case.detail - 'repaid_by');
+        END IF;
+    END LOOP;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.review_cases(text, text) IS
+'Internal: resolves the cases that ask for a refund of a payment once all of it has gone back, and opens them again if that is reversed.';

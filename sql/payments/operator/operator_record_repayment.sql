@@ -1,0 +1,95 @@
+-- Records that the buyer was repaid outside the provider, such as by bank transfer. The repayment is a successful refund of the
+-- order that no provider is ever asked about. It becomes the next attempt of a failed refund of its amount, if there is one,
+-- so that a retry of that refund_id gets refund_exists. It inherits that refund's key, by which a retry without an ID finds it.
+--
+-- Locks: the order, its movements.
+CREATE OR REPLACE FUNCTION payments.operator_record_repayment(
+    p_merchant  text,
+    p_order_id  text,
+    p_reference text,
+    p_amount    bigint,
+    p_actor     text,
+    p_reason    text
+)
+RETURNS jsonb
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    v_now      timestamptz;
+    v_id       text := 'rf_' || payments.derive_digits(p_parts => ARRAY[p_merchant, p_order_id, 'manual', btrim(p_reference)]);
+    v_order    payments.orders;
+    v_charge   payments.movements;
+    v_failed   payments.movements;
+    v_row      payments.movements;
+    v_sums     record;
+    v_evidence payments.evidence;
+    v_outcome  text;
+BEGIN
+    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
+    ELSIF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
+        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
+    ELSIF p_reference IS NULL OR char_length(btrim(p_reference)) NOT BETWEEN 1 AND 64 THEN
+        RAISE EXCEPTION 'p_reference must identify the repayment, in 1 to 64 characters' USING ERRCODE = 'IK014';
+    ELSIF (p_amount > 0) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_amount must be above zero' USING ERRCODE = 'IK014';
+    END IF;
+    PERFORM payments.require_local(p_merchant => p_merchant);
+    SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
+    SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
+    SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_id;
+    v_sums := payments.sum_repayments(p_charge => v_charge);
+    v_outcome := CASE
+        WHEN v_charge.movement_id IS NULL THEN 'order_not_paid'
+        WHEN v_row.origin <> 'manual' OR v_row.amount <> p_amount OR v_row.status = 'failed' THEN 'reference_used'
+        WHEN v_row.movement_id IS NOT NULL THEN 'exists'
+        WHEN v_sums.running THEN 'refund_in_progress'
+        -- A dispute is no obstacle: this money has left, and the record changes the advice on that dispute.
+        WHEN p_amount > v_charge.amount - v_sums.refunded THEN 'exceeds_payment'
+        ELSE 'recorded' END;
+    IF v_outcome <> 'recorded' THEN
+        PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> ''; -- see guard.claim
+        RETURN jsonb_build_object('outcome', v_outcome, 'refund_id', coalesce(v_row.retry_of, v_row.movement_id));
+    END IF;
+
+    SELECT * INTO v_failed
+      FROM payments.movements AS m
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id
+       AND (m.kind = 'refund' AND m.status = 'failed' AND NOT m.superseded AND m.amount = p_amount) IS TRUE
+     ORDER BY EXISTS (SELECT 1 FROM payments.cases AS c
+                       WHERE c.merchant = p_merchant AND c.order_id = p_order_id AND c.kind = 'refund_failed' AND c.resolved_at IS NULL
+                         AND c.detail ->> 'refund_id' = coalesce(m.retry_of, m.movement_id)) DESC, m.created_at
+     LIMIT 1;
+    v_now := clock_timestamp();
+    INSERT INTO payments.movements AS m (
+        movement_id, kind, retry_of, attempt, order_id, of_id, merchant, idempotency_key, fence, provider, account, trade_no, direct,
+        amount, currency, metadata, status, origin, created_at, updated_at)
+    VALUES (
+        v_id, 'refund', coalesce(v_failed.retry_of, v_failed.movement_id), coalesce(v_failed.attempt + 1, 1), p_order_id, v_charge.movement_id,
+        p_merchant, coalesce(v_failed.idempotency_key, ''), coalesce(v_failed.fence, 0), v_charge.provider, v_charge.account, btrim(p_reference), false,
+        p_amount, v_charge.currency, v_failed.metadata, 'processing', 'manual', v_now, v_now)
+    RETURNING m.* INTO v_row;
+    v_evidence.result := 'succeeded';
+    v_row := payments.apply_transition(p_attempt => v_row, p_evidence => v_evidence);
+    PERFORM payments.write_journal(p_attempt => v_row, p_event => 'operator_record_repayment',
+                                   p_detail => jsonb_build_object('actor', btrim(p_actor), 'reason', btrim(p_reason), 'trade_no', v_row.trade_no));
+    PERFORM payments.settle_refund(p_refund => v_row, p_before => 'processing');
+    RETURN jsonb_build_object('outcome', v_outcome, 'refund_id', coalesce(v_row.retry_of, v_id));
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.operator_record_repayment(text, text, text, bigint, text, text) IS
+'For operators: records a repayment that was made outside the provider, once per order and p_reference, such as the bank''s number of the
+transfer. It moves no money, and is journalled as operator_record_repayment. Only the first "outcome" changes anything:
+  recorded            "refund_id" is a successful refund of the order.
+  exists              it was recorded before.
+  reference_used      the reference has another amount, or its repayment was reversed.
+  refund_in_progress  a refund of the order has no result yet.
+  exceeds_payment     the refunds would exceed the payment.
+  order_not_paid      the order is unpaid, or does not exist.
+Raises IK014 for arguments out of range.';

@@ -1,0 +1,44 @@
+-- Fails a repayment that an operator recorded, because the transfer came back or the record was a mistake. Like any failed
+-- refund, it frees its amount, sends refund_failed and opens that case.
+--
+-- Locks: the order, its movements.
+CREATE OR REPLACE FUNCTION payments.operator_reverse_repayment(p_merchant text, p_order_id text, p_reference text, p_actor text, p_reason text)
+RETURNS jsonb
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    v_row      payments.movements;
+    v_evidence payments.evidence;
+BEGIN
+    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
+    ELSIF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
+        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
+    END IF;
+    PERFORM payments.require_local(p_merchant => p_merchant);
+    PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
+    SELECT * INTO v_row
+      FROM payments.movements AS m
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.origin = 'manual' AND m.trade_no = btrim(p_reference)) IS TRUE;
+    IF v_row.status IS DISTINCT FROM 'succeeded' THEN
+        PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> ''; -- see guard.claim
+        RETURN jsonb_build_object('outcome', CASE WHEN v_row.status IS NULL THEN 'gone' ELSE 'exists' END,
+                                  'refund_id', coalesce(v_row.retry_of, v_row.movement_id));
+    END IF;
+    v_evidence.result := 'returned';
+    v_row := payments.apply_transition(p_attempt => v_row, p_evidence => v_evidence);
+    PERFORM payments.write_journal(p_attempt => v_row, p_event => 'operator_reverse_repayment',
+                                   p_detail => jsonb_build_object('actor', btrim(p_actor), 'reason', btrim(p_reason), 'trade_no', v_row.trade_no));
+    PERFORM payments.settle_refund(p_refund => v_row, p_before => 'succeeded');
+    RETURN jsonb_build_object('outcome', 'recorded', 'refund_id', coalesce(v_row.retry_of, v_row.movement_id));
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.operator_reverse_repayment(text, text, text, text, text) IS
+'For operators: records that the repayment with p_reference did not reach the buyer, journalled as operator_reverse_repayment.
+"outcome" is recorded; exists, if it was reversed before; or gone, if the order has no such repayment. Raises IK014 for arguments out of range.';

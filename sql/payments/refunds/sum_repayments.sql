@@ -1,0 +1,52 @@
+-- The one place that adds up what has gone back of a payment, and what is left to refund. Every repayment counts, finished or
+-- not: payonce's own refunds, those from the provider's dashboard, those that an operator recorded, and disputes.
+CREATE OR REPLACE FUNCTION payments.sum_repayments(
+    p_charge       payments.movements,
+    OUT refunded   bigint,
+    OUT unrecorded bigint,
+    OUT disputed   bigint,
+    OUT lost       bigint,
+    OUT final      bigint,
+    OUT running    boolean,
+    OUT refundable bigint
+)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_amounts     bigint[];
+    v_has_dispute boolean;
+    v_charged     bigint;
+BEGIN
+    SELECT coalesce(sum(m.amount) FILTER (WHERE m.kind = 'refund' AND m.status <> 'failed'), 0)::bigint,
+           coalesce(sum(m.amount) FILTER (WHERE m.kind = 'dispute' AND m.status <> 'failed'), 0)::bigint,
+           coalesce(sum(m.amount) FILTER (WHERE m.kind = 'dispute' AND m.status = 'succeeded'), 0)::bigint,
+           coalesce(sum(m.amount) FILTER (WHERE m.status = 'succeeded'), 0)::bigint,
+           bool_or(m.kind = 'refund' AND m.status IN ('processing', 'in_doubt')) IS TRUE, bool_or(m.kind = 'dispute') IS TRUE,
+           coalesce(array_agg(m.amount::bigint) FILTER (WHERE m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual'), '{}')
+      INTO refunded, disputed, lost, final, running, v_has_dispute, v_amounts
+      FROM payments.movements AS m
+     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id;
+
+    -- Some repayments are known only from a statement, as a case. They still count after a person has closed it. A line's
+    -- amount is negative, and its reversal's positive. A refund of the same amount may be that line's, recorded since.
+    SELECT greatest(-sum(l.amount) FILTER (WHERE c.kind = 'unknown_refund' AND abs(l.amount) <> ALL (v_amounts)), 0)::bigint,
+           greatest(-sum(l.amount) FILTER (WHERE c.kind = 'disputed' AND NOT v_has_dispute), 0)::bigint
+      INTO unrecorded, v_charged
+      FROM payments.cases AS c, LATERAL (SELECT (c.detail ->> 'amount')::bigint) AS l (amount)
+     WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.kind IN ('unknown_refund', 'disputed')
+       AND (c.resolved_at IS NULL OR c.resolved_by IS NOT NULL)
+       AND (c.detail ->> 'provider', c.detail ->> 'currency') = (p_charge.provider, p_charge.currency)
+       AND (c.detail ->> 'trade_no' = p_charge.trade_no OR c.detail ->> 'number' = p_charge.number);
+    refunded := refunded + unrecorded;
+    disputed := disputed + v_charged;
+    refundable := CASE WHEN disputed > 0 THEN 0::bigint ELSE greatest(p_charge.amount - refunded, 0) END;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.sum_repayments(payments.movements) IS
+'Internal: refunded: the refunds that have not failed, with the unrecorded ones that only a statement shows. disputed: the open and the
+lost disputes. final: the successful refunds and lost disputes. running: a refund has no result yet. refundable: what a new refund may
+take; 0 while the payment is disputed, or if p_charge is null.';
