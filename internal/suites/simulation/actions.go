@@ -63,6 +63,11 @@ func (w *world) choose(c *choice, r *rand.Rand) func(*rand.Rand) {
 				lots = append(lots, slices.Repeat([]string{kind.name}, w.weights[kind.name])...)
 			}
 		}
+		for _, kind := range backOfficeKinds {
+			if len(possible[kind]) > 0 {
+				lots = append(lots, slices.Repeat([]string{kind}, w.weights[kind])...)
+			}
+		}
 		c.kind = pick(r, lots...)
 		c.target = pick(r, possible[c.kind]...).target
 	}
@@ -78,12 +83,13 @@ func (w *world) listActions() actions {
 	w.addShopActions(a)
 	w.addBuyerActions(a)
 	w.addLossActions(a)
+	w.addFinanceActions(a)
 	for _, t := range w.trades {
-		a.addIf(t.debiting, "end bank debit", t.name, func(r *rand.Rand) { w.act("bank", t, pick(r, "debit_succeeds", "debit_fails")) })
+		a.addIf(t.awaitsFunds(), "end bank debit", t.name, func(r *rand.Rand) { w.act("bank", t, pick(r, "debit_succeeds", "debit_fails")) })
 		a.addIf(w.canEndRefund(t), "end refund", t.name, func(r *rand.Rand) { w.endRefund(t, chance(r, 0.3)) })
 		a.addIf(t.Paid > 0 && disputeActions[t.Provider] != nil, "dispute", t.name, func(r *rand.Rand) { w.dispute(t, r) })
-		a.addIf(t.Kept() > 1000, "refund in dashboard", t.name, func(r *rand.Rand) {
-			w.refundInDashboard(t, pick(r, int64(700+w.step), int64(700+w.step), t.Kept()))
+		a.addIf(t.Kept()-t.transferred > 1000, "refund in dashboard", t.name, func(r *rand.Rand) {
+			w.refundInDashboard(t, pick(r, int64(700+w.step), int64(700+w.step), t.Kept()-t.transferred))
 		})
 	}
 	for _, h := range w.webhooks {

@@ -29,7 +29,7 @@ func (w *world) canEndRefund(t *trade) bool {
 	if t.Provider == alipay || t.Provider == wechat {
 		return len(t.OpenRefunds) > 0
 	}
-	return t.Refunded > 0 || t == t.order.view.payment && slices.ContainsFunc(w.intents, func(i *intent) bool {
+	return t.Refunded > 0 || w.backOffice && len(t.PendingRefunds) > 0 || t == t.order.view.payment && slices.ContainsFunc(w.intents, func(i *intent) bool {
 		return i.order == t.order && i.op == opRefund && i.last.Status == "pending"
 	})
 }
@@ -56,7 +56,7 @@ func (w *world) endRefund(t *trade, succeeds bool) bool {
 // finishAtBanks completes all debits and refunds that are in progress.
 func (w *world) finishAtBanks() {
 	for _, t := range w.trades {
-		if t.debiting {
+		if t.awaitsFunds() {
 			w.act("bank", t, "debit_succeeds")
 		}
 		for more := t.Paid > 0; more; {
@@ -65,13 +65,15 @@ func (w *world) finishAtBanks() {
 	}
 }
 
-func (w *world) refundInDashboard(t *trade, amount int64) {
+func (w *world) refundInDashboard(t *trade, amount int64) bool {
 	refund := w.psp.RefundInCardDashboard
 	if t.Provider == alipay || t.Provider == wechat {
 		refund = w.psp.RefundInWalletDashboard
 	}
-	if refund(t.Provider, t.TradeNo, amount) == nil {
-		t.staffRefunded = true
-		w.runAs(cause{staff: true}, func() { w.noteAction("support", t, "dashboard refund") })
+	if refund(t.Provider, t.TradeNo, amount) != nil {
+		return false
 	}
+	t.staffRefunded = true
+	w.runAs(cause{staff: true}, func() { w.noteAction("finance", t, "dashboard refund") })
+	return true
 }

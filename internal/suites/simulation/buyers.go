@@ -48,7 +48,7 @@ func (w *world) tradeBehind(next map[string]string) *trade {
 func (w *world) addBuyerActions(a actions) {
 	for _, o := range w.offers {
 		t := cmp.Or(o.opened, w.tradeBehind(o.next))
-		if o.dead || t == nil && o.link() == "" || t != nil && (!t.Payable || t.debiting) {
+		if o.dead || t == nil && o.link() == "" || t != nil && (!t.Payable || t.awaitsFunds()) {
 			continue
 		}
 		m := o.intent.method
@@ -61,6 +61,9 @@ func (w *world) addBuyerActions(a actions) {
 			}
 		})
 		a.addIf(m.provider == stripe && !m.direct, "start bank debit", o.name, func(*rand.Rand) { w.useOffer(o, t, "debit") })
+		a.addIf((m.provider == stripe || m.provider == twoctwop) && !m.direct, "take a voucher", o.name, func(r *rand.Rand) {
+			w.useOffer(o, t, map[string]string{stripe: pick(r, "voucher", "transfer"), twoctwop: "transfer"}[m.provider])
+		})
 	}
 	for _, t := range w.trades {
 		prompted := t.Payable && t.debit != nil && t.debit.intent.method.name == passwordCode
@@ -93,8 +96,13 @@ func (w *world) act(actor string, t *trade, action string) bool {
 	switch action {
 	case "debit":
 		t.debiting, t.submittedAt, t.order.mayBlock = true, clock.Now(), true
+	case "voucher", "transfer":
+		t.hasVoucher = true
+		if t.Provider == stripe { // Only Stripe reports when the buyer submitted it, and only its pages block a direct debit.
+			t.submittedAt, t.order.mayBlock = clock.Now(), true
+		}
 	case "debit_fails":
-		t.debiting, t.submittedAt = false, time.Time{}
+		t.debiting, t.hasVoucher, t.submittedAt = false, false, time.Time{}
 	}
 	w.noteAction(actor, t, action)
 	return true

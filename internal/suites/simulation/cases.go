@@ -3,7 +3,6 @@
 package simulation
 
 import (
-	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -100,37 +99,5 @@ func (w *world) resolveBlockingCases(in *installation) {
 			require.NoError(w.t, err)
 			w.wait(2 * day)
 		}
-	}
-}
-
-// followAdvice does what the text of a case tells support staff to do.
-func (w *world) followAdvice(s *shop, c *reportedCase, r *rand.Rand) {
-	s.inbox = slices.DeleteFunc(s.inbox, func(other *reportedCase) bool { return other == c })
-	if !slices.ContainsFunc(listCases(s.installation), func(row ledger.Case) bool { return row.ID == c.ID && row.ResolvedAt == nil }) {
-		return
-	}
-	switch c.Kind {
-	case "second_payment", "paid_twice", "paid_after_close":
-		t := w.findTrade(c.Detail.TradeNo)
-		if t == nil || t.Kept() <= 0 {
-			return
-		}
-		w.logf("support follows the advice of case %s", c.Kind)
-		if id := w.get(s, "orders", c.OrderID).PaidChargeID; id != "" && t.order.shop == s {
-			w.checkPayment(t.order, id) // after a loss, another payment may pay the order
-		}
-		if t.order.shop != s || t == t.order.view.payment && c.Kind != "paid_after_close" {
-			w.violateOrderf(t.order, "harmful_advice/"+c.Kind, "the case says to refund %s, which pays %s", t.name, t.order)
-		}
-		w.refundInDashboard(t, t.Kept())
-	case "refund_failed":
-		i := w.findRefund(w.findOrder(s, c.OrderID), c.Detail.Amount)
-		if i == nil || !w.readsFailed(i) {
-			return
-		}
-		w.logf("support resolves case %s and refunds again", c.Kind)
-		_, err := s.installation.db.desk.ResolveCase(w.t.Context(), c.ID, "support", "refunded again")
-		require.NoError(w.t, err)
-		w.retry(i, chance(r, 0.3))
 	}
 }

@@ -122,6 +122,8 @@ type intent struct {
 	movedOn []*trade
 	// bounced means that the provider failed a refund of the order after accepting this one.
 	bounced bool
+	// handedOver means that finance has replaced this refund in the dashboard, and transferred that the operator has repaid it.
+	handedOver, transferred bool
 }
 
 // request is one HTTP request of an intent.
@@ -243,6 +245,10 @@ const keyTTL = 23 * time.Hour
 
 // canRetry reports whether the documentation lets the client send the intent again.
 func (i *intent) canRetry() bool {
+	// A new key without a refund_id asks for another refund.
+	if i.handedOver || i.transferred && i.body["refund_id"] == nil && !i.last.wantsSameKey() {
+		return false
+	}
 	if i.last.wantsSameKey() {
 		return i.last.deniesMovement() || i.op == opCharge || i.body["refund_id"] != nil || clock.Now().Sub(i.keySince) < keyTTL
 	}
@@ -252,7 +258,7 @@ func (i *intent) canRetry() bool {
 // retry follows the advice of the last response. After "no money moved" or a failed
 // refund, a client may also start over with a new key and a new refund_id.
 func (w *world) retry(i *intent, startOver bool) {
-	startOver = startOver && i.op == opRefund
+	startOver = startOver && i.op == opRefund && !i.transferred
 	switch {
 	case i.last.wantsSameKey() && (!startOver || !i.last.deniesMovement()):
 		w.advance(min(i.last.retryAfter, time.Minute))

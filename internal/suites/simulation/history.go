@@ -49,16 +49,32 @@ type history struct {
 	stopAt string
 	// A history that checks progress also has faults of the database.
 	ending ending
+	// backOffice selects withBackOffice.
+	backOffice bool
 }
 
+// newHistory gives four seeds in ten a back office.
 func newHistory(seed uint64) history {
+	h := newPlainHistory(seed)
+	h.backOffice = chance(newRandom(seed, "back office"), 0.4)
+	return h
+}
+
+func newPlainHistory(seed uint64) history {
 	h := history{seed: seed, dice: rolls.Example(int(seed)), chosen: new([stepsPerHistory]choice)} //nolint:gosec // seeds are small
 	h.ending = pick(newRandom(seed, "ending"), refundsRetried, refundsRetried, clientsRetry, clientsGiveUp)
 	return h
 }
 
+func (h history) setup() setup {
+	if h.backOffice {
+		return newSetup(h.seed).withBackOffice(h.seed)
+	}
+	return newSetup(h.seed)
+}
+
 func (l *lab) run(h history) result {
-	w := l.newWorld(h.seed, newSetup(h.seed))
+	w := l.newWorld(h.seed, h.setup())
 	w.stopAt, w.ending = h.stopAt, h.ending
 	defer w.close()
 	for n, step := range h.dice {
@@ -106,6 +122,9 @@ func (w *world) settle() {
 	if w.ending != refundsRetried {
 		w.checkProgress()
 	}
+	if w.backOffice {
+		w.workOffCases()
+	}
 	for _, d := range []time.Duration{2 * time.Minute, 3 * time.Hour, 2 * day} {
 		w.wait(d)
 		w.finishAtBanks()
@@ -138,7 +157,7 @@ func (w *world) finishRefunds() {
 			w.retry(i, false)
 			w.wait(15 * time.Minute)
 		}
-		if t := i.order.view.payment; unfinished() && t.Kept() >= i.amount && !t.EverDisputed {
+		if t := i.order.view.payment; unfinished() && t.left() >= i.amount && !t.EverDisputed {
 			w.violateOrderf(i.order, "refund_stuck/"+t.Provider, "%s still gets %s", i.name, i.last)
 		}
 	}

@@ -127,7 +127,8 @@ type discrepancy struct {
 	signature, message string
 }
 
-const succeededRefundsSQL = `SELECT coalesce(sum(amount), 0)::bigint FROM payments.movements WHERE of_id = $1 AND kind = 'refund' AND status = 'succeeded'`
+const succeededRefundsSQL = `SELECT coalesce(sum(amount), 0)::bigint FROM payments.movements WHERE of_id = $1 AND kind = 'refund' AND status = 'succeeded'
+    AND origin <> 'manual'`
 
 // findDiscrepancies compares an order's final state with the ledger, and with what its shop asked for (invariants 1, 2 and 4).
 func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Case) (found []discrepancy) {
@@ -142,6 +143,10 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	if t != nil {
 		final.Paying = &t.Payment
 		final.SucceededRefunds = queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0]
+		// The provider knows nothing of transfers, and the order's total is capped at its amount.
+		if final.Refunded -= t.transferred; t.transferred > 0 && recorded.Refunded == price {
+			final.Refunded = max(final.Refunded, final.SucceededRefunds)
+		}
 	}
 	ledger.Rules{Statements: true, Unmarked: w.walletRules.OmitPassback || w.neighbor && !w.prefixes}.Compare(final, add)
 	if t == nil {
@@ -163,7 +168,7 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		case i.order != o || i.op != opRefund:
 		case i.moved > 1 && i.overdue > 0 && lacksCase("refunded_twice", "unknown_refund"):
 			add("late_double_refund/"+t.Provider, "%s was paid out %d times", i.name, i.moved)
-		case i.moved == 0 && i.wasAccepted() && t.Kept() >= i.amount &&
+		case i.moved == 0 && i.wasAccepted() && t.left() >= i.amount &&
 			lacksCase("missing_refund") && (lacksCase("refund_failed") || !o.view.failed[i.amount]):
 			add("refund_lost/"+t.Provider, "%s was accepted, but the buyer has no money", i.name)
 		}

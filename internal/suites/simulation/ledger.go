@@ -51,6 +51,10 @@ type trade struct {
 	// debiting means that a bank debit is in progress, since submittedAt.
 	debiting            bool
 	submittedAt, paidAt time.Time
+	// hasVoucher means that the buyer has a voucher or the instructions for a bank transfer.
+	hasVoucher bool
+	// transferred is what the operator has repaid outside the provider.
+	transferred int64
 
 	// reversed means that payonce returned the payment without a shop's request.
 	reversed      bool
@@ -91,7 +95,7 @@ func (w *world) readLedger() {
 				w.violateOrderf(t.order, "debit_cancelled/"+t.Provider, "payonce cancelled the bank debit that was paying %s", t.order)
 			}
 		}
-		t.debiting = t.debiting && t.Payable
+		t.debiting, t.hasVoucher = t.debiting && t.Payable, t.hasVoucher && t.Payable
 		for _, entry := range entries {
 			w.book(t, entry)
 		}

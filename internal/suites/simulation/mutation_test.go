@@ -54,14 +54,49 @@ func TestBrokenRulesAreFound(t *testing.T) {
 		t.Run(m.rule, func(t *testing.T) {
 			restore := l.mutate(t, m.function, m.original, m.broken)
 			defer restore()
-			seed, signature := l.search(regexp.MustCompile("^("+m.violation+")"), m.relevant, m.seed)
+			seed, signature := l.search(regexp.MustCompile("^("+m.violation+")"), m.relevant, m.seed, newPlainHistory)
 			require.NotZero(t, seed, "no history has the violation %s", m.violation)
 			t.Logf("seed %d: %s", seed, signature)
 			restore()
-			require.NotContains(t, l.run(newHistory(seed)).violations, signature, "the mutation is not the cause")
+			require.NotContains(t, l.run(newPlainHistory(seed)).violations, signature, "the mutation is not the cause")
 		})
 	}
 }
+
+// Each mutation brings back advice that was once given, and that repaid a buyer twice or resold a buyer's item.
+func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
+	l := newLab(t)
+	for _, m := range []struct {
+		rule, function, original, broken, violation string
+		seed                                        uint64
+	}{
+		{"a dispute repays a failed refund", "describe_case_state", "'disputed', v_sums.disputed", "'disputed', 0", "harmful_advice/more_than_paid", 1},
+		{"a later refund may replace a failed one", "describe_case_state", "'later', v_later +", "'later', 0 *", "harmful_advice/repaid_already", 1},
+		{
+			"a dispute's advice counts a later refund", "describe_case_state", "'refunded', v_sums.refunded",
+			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, 0)", "harmful_advice/refunded_dispute_accepted", 1,
+		},
+		{
+			"a dispute's advice drops a failed refund", "describe_case_state", "'refunded', v_sums.refunded",
+			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, v_sums.refunded)", "harmful_advice/no_refund_to_prove", 1,
+		},
+		{"a pending dashboard refund counts", "apply_refund_event", "v_match.outcome <> 'unknown_refund'", "true OR true", "harmful_advice/repaid_already", 1},
+		{"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 1},
+		{"a voucher is not stuck", "decide_attempt", "evidence.submitted IS TRUE", "false", "harmful_advice/payment_can_arrive", 1},
+	} {
+		t.Run(m.rule, func(t *testing.T) {
+			restore := l.mutate(t, m.function, m.original, m.broken)
+			defer restore()
+			seed, signature := l.search(regexp.MustCompile("^"+m.violation), hasStripeBackOffice, m.seed, newHistory)
+			require.NotZero(t, seed, "no history has the violation %s", m.violation)
+			t.Logf("seed %d: %s", seed, signature)
+			restore()
+			require.Empty(t, l.run(newHistory(seed)).violations, "the mutation is not the cause")
+		})
+	}
+}
+
+func hasStripeBackOffice(s setup) bool { return s.backOffice && slices.Contains(s.providers, stripe) }
 
 // These rules concern single faults, so the systematic search has to find their mutations.
 func TestBrokenRulesOfProgressAreFound(t *testing.T) {
@@ -124,13 +159,13 @@ func (l *lab) mutate(t *testing.T, function, original, broken string) (restore f
 }
 
 // search returns the first seed with a matching violation, or 0.
-func (l *lab) search(violation *regexp.Regexp, relevant func(setup) bool, first uint64) (uint64, string) {
+func (l *lab) search(violation *regexp.Regexp, relevant func(setup) bool, first uint64, create func(uint64) history) (uint64, string) {
 	for seed, runs := first, 0; runs < mutationHistories; seed++ {
-		if !relevant(newSetup(seed)) {
+		if !relevant(create(seed).setup()) {
 			continue
 		}
 		runs++
-		for _, signature := range slices.Sorted(maps.Keys(l.run(newHistory(seed)).violations)) {
+		for _, signature := range slices.Sorted(maps.Keys(l.run(create(seed)).violations)) {
 			if violation.MatchString(signature) {
 				return seed, signature
 			}

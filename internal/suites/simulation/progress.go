@@ -146,7 +146,9 @@ func (w *world) checkBuyerCanPay(o *order, passed time.Duration) {
 	} else {
 		i = w.chargeBy(o, i.method)
 	}
-	isBeingDebited := slices.ContainsFunc(o.trades, func(t *trade) bool { return t.debiting || t.Payable && t.debit != nil })
+	isBeingDebited := slices.ContainsFunc(o.trades, func(t *trade) bool {
+		return t.debiting || t.Payable && t.debit != nil || t.hasVoucher && t.Provider == stripe && i.method.direct
+	})
 	if i.last.wantsSameKey() && i.last.Problem != "out_of_stock" && (i.last.Problem != "charge_in_progress" || !isBeingDebited) {
 		cause := i.provider()
 		if i.last.Problem == "charge_in_progress" && slices.ContainsFunc(listCases(o.shop.installation), func(c ledger.Case) bool {
@@ -169,7 +171,7 @@ func (w *world) canRefund(i *intent) bool {
 		return false
 	}
 	t := i.order.view.payment
-	return t != nil && t.Kept() >= i.amount && !t.EverDisputed && !t.staffRefunded && (t.Provider != stripe || !w.storedError)
+	return t != nil && t.Kept()-t.transferred >= i.amount && !t.EverDisputed && !t.staffRefunded && (t.Provider != stripe || !w.storedError)
 }
 
 func (w *world) isRefundOwed(i *intent) bool {

@@ -73,6 +73,8 @@ type setup struct {
 	loseWebhooks        bool
 	losesCommits        bool
 	autoRefund          bool
+	// backOffice is set by withBackOffice.
+	backOffice bool
 	// neighbor adds a second installation with the same accounts and order ids.
 	neighbor, prefixes bool
 	// listed are further merchants of the first installation, also with the same accounts and order ids.

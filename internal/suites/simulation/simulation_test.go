@@ -17,12 +17,13 @@ import (
 )
 
 var (
-	firstSeed = flag.Uint64("seed", 1, "seed of the first history, at least 1")
-	histories = flag.Uint64("histories", 400, "number of histories, with consecutive seeds")
-	shrinks   = flag.Uint("shrinks", 3, "number of different violations to shrink")
-	timelines = flag.Bool("timelines", false, "print the timeline of every history")
-	losses    = flag.Bool("losses", false, "skip the seeds whose database never loses commits")
-	only      = flag.String("only", "", "print only the timelines of violations that match this expression")
+	firstSeed  = flag.Uint64("seed", 1, "seed of the first history, at least 1")
+	histories  = flag.Uint64("histories", 400, "number of histories, with consecutive seeds")
+	shrinks    = flag.Uint("shrinks", 3, "number of different violations to shrink")
+	timelines  = flag.Bool("timelines", false, "print the timeline of every history")
+	losses     = flag.Bool("losses", false, "skip the seeds whose database never loses commits")
+	backOffice = flag.Bool("back-office", false, "skip the seeds without a back office")
+	only       = flag.String("only", "", "print only the timelines of violations that match this expression")
 )
 
 func TestMain(m *testing.M) {
@@ -36,10 +37,10 @@ func TestHistories(t *testing.T) {
 	require.Positive(t, *firstSeed)
 	wanted, found, l := compileFlag(t, *only), newFindings(), newLab(t)
 	for seed := *firstSeed; seed < *firstSeed+*histories; seed++ {
-		if *losses && !newSetup(seed).losesCommits {
+		h := newHistory(seed)
+		if *losses && !h.setup().losesCommits || *backOffice && !h.backOffice {
 			continue
 		}
-		h := newHistory(seed)
 		got := l.run(h)
 		if *timelines {
 			t.Logf("seed %d\n%s", seed, strings.Join(got.timeline, "\n"))
@@ -63,7 +64,7 @@ func TestRegressionSeeds(t *testing.T) {
 		57001757, 57002155, 57004332, 58008552, 58009350, 59006159, 60005131, 60006692, 60007037, 60008651, 61001941, 61004074,
 		62000606, 62001852, 63001072, 66005275, 67007260, 68060586, 68071743,
 	} {
-		h := newHistory(seed)
+		h := newPlainHistory(seed)
 		h.ending = refundsRetried
 		got := l.run(h)
 		for signature := range got.violations {

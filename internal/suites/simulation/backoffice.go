@@ -1,0 +1,90 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// backOfficeKinds are the actions that only histories with a back office have.
+var backOfficeKinds = []string{"take a voucher", "start a refund in dashboard", "replace a refund in dashboard"}
+
+// withBackOffice turns a setup into one in which orders get paid, refunds hang and fail, buyers dispute and take vouchers,
+// and staff act. It has dice of its own, so that the same seed without a back office keeps its history.
+func (s setup) withBackOffice(seed uint64) setup {
+	r := newRandom(seed, "back office setup")
+	s.backOffice, s.providers, s.methods = true, pickSome(r, pick(r, 1, 1, 2), stripe, stripe, stripe, stripe, twoctwop, wechat), nil
+	for _, provider := range s.providers {
+		offered := slices.DeleteFunc(slices.Clone(methods), func(m method) bool { return m.provider != provider })
+		s.methods = append(s.methods, pick(r, offered...), offered[len(offered)-1])
+	}
+	s.faults, s.faultRate = append(s.faults[:1], "pending", "pending", "pending"), pick(r, 0.3, 0.6)
+	s.holdRate, s.loseWebhooks, s.losesCommits = pick(r, 0, 0, 0.3), chance(r, 0.1), s.losesCommits && chance(r, 0.3)
+	s.neighbor, s.listed = false, nil
+	s.plans = []orderPlan{{items: chance(r, 0.7), lifetime: pick(r, 0, 40*time.Minute, 7*day)}}
+	for kind, weight := range map[string]int{
+		"charge": 3, "pay": 12, "refund": 6, "end refund": 10, "follow advice": 8, "wait": 2, "deliver webhook": 6, "hesitate": 0,
+	} {
+		s.weights[kind] = weight
+	}
+	s.weights["dispute"], s.weights["take a voucher"] = pick(r, 0, 3, 6), pick(r, 0, 4, 24)
+	s.weights["start a refund in dashboard"], s.weights["replace a refund in dashboard"] = pick(r, 0, 2), pick(r, 0, 12)
+	return s
+}
+
+// addFinanceActions adds what a finance person does in the provider's dashboard, without reading payonce's cases.
+func (w *world) addFinanceActions(a actions) {
+	for _, t := range w.trades {
+		a.addIf(t.Provider == stripe && t.left() > 1000, "start a refund in dashboard", t.name, func(*rand.Rand) {
+			w.startRefundInDashboard(t, int64(700+w.step))
+		})
+	}
+	for _, i := range w.intents {
+		t := i.order.view.payment
+		failed := i.op == opRefund && t != nil && i.order.view.failed[i.amount] && i.last.Problem == "" && !i.last.wantsSameKey() && !i.isPaid(t)
+		a.addIf(failed && i.amount <= t.left() && i.amount != price, "replace a refund in dashboard", i.name, func(r *rand.Rand) {
+			if w.readsFailed(i) {
+				w.replaceRefund(i, t, t.Provider == stripe && chance(r, 0.5))
+			}
+		})
+	}
+}
+
+func (w *world) startRefundInDashboard(t *trade, amount int64) bool {
+	if w.psp.StartRefundInCardDashboard(t.Provider, t.TradeNo, amount) != nil {
+		return false
+	}
+	t.staffRefunded = true
+	w.noteAction("finance", t, "pending dashboard refund")
+	return true
+}
+
+// replaceRefund pays a failed refund in the dashboard, after the buyer has complained. Its client leaves it alone from then on.
+func (w *world) replaceRefund(i *intent, t *trade, hangs bool) {
+	w.logf("finance replaces %s", i.name)
+	switch {
+	case hangs:
+		i.handedOver = w.startRefundInDashboard(t, i.amount) || i.handedOver
+	case w.refundInDashboard(t, i.amount):
+		i.handedOver, i.moved = true, i.moved+1
+	}
+}
+
+// isPaid reports whether the money of a refund has gone to the buyer in any way, or is on its way.
+func (i *intent) isPaid(t *trade) bool {
+	return i.moved > 0 || slices.Contains(t.PendingRefunds, i.amount)
+}
+
+// left is what the buyer has neither got back nor is about to get.
+func (t *trade) left() int64 {
+	left := t.Kept() - t.transferred
+	for _, amount := range t.PendingRefunds {
+		left -= amount
+	}
+	return left
+}
+
+// awaitsFunds reports whether a voucher or a bank debit can still pay the trade.
+func (t *trade) awaitsFunds() bool { return t.debiting || t.hasVoucher }

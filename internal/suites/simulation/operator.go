@@ -1,0 +1,243 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/operator"
+)
+
+// task is an open case as the console shows it now, with the payment that it is about.
+type task struct {
+	operator.Case
+
+	shop   *shop
+	action casetext.Action
+	trade  *trade
+	amount int64
+}
+
+func (k task) desk() *operator.Desk { return k.shop.installation.db.desk }
+
+// readTask returns false if the case is no longer open.
+func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
+	db := s.installation.db
+	db.syncClock()
+	found, err := db.desk.Cases(w.t.Context(), operator.CaseFilter{ID: reported.ID, State: "open", Limit: 1})
+	require.NoError(w.t, err)
+	// After a loss, another case may have this ID.
+	if len(found) == 0 || found[0].Kind != reported.Kind || found[0].OrderID != reported.OrderID || found[0].Merchant != s.name {
+		return task{}, false
+	}
+	k := task{Case: found[0], shop: s, action: found[0].Describe(i18n.Locale{}).Action}
+	amount, _ := k.Detail["amount"].(float64)
+	tradeNo, _ := k.Detail["trade_no"].(string)
+	k.amount, k.trade = int64(amount), w.findTrade(tradeNo)
+	if o := w.findOrder(s, k.OrderID); o != nil {
+		if id := w.get(s, "orders", k.OrderID).PaidChargeID; id != "" && !w.lostAt.IsZero() {
+			w.checkPayment(o, id) // after a loss, another payment may pay the order
+		}
+		if k.trade == nil && (tradeNo == "" || k.Kind == "refund_failed") {
+			k.trade = o.view.payment
+		}
+	}
+	return k, true
+}
+
+// followAdvice opens a case that the shop was told of, at any later time, and does what it says then.
+func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
+	k, open := w.readTask(s, reported)
+	if !open {
+		s.inbox = slices.DeleteFunc(s.inbox, func(other *reportedCase) bool { return other == reported })
+		return
+	}
+	w.logf("the operator of %s reads case %s: %s", s.name, k.Kind, k.action)
+	w.count("advice", k.Kind, string(k.action))
+	if k.action == casetext.EndCharge {
+		w.endCharge(k, reported)
+	}
+	if k.trade == nil {
+		return
+	}
+	switch k.action {
+	case casetext.RefundAgain, casetext.CompareRefunds:
+		w.refundAgain(k, r)
+	case casetext.RefundExtra, casetext.RefundAtProvider, casetext.ComparePayments:
+		w.refundExtra(k)
+	case casetext.DeliverOrRefund:
+		w.refundOrder(k, r)
+	case casetext.Contest, casetext.ContestOrAccept:
+		w.respondToDispute(k, r)
+	case casetext.Close:
+		if !w.isMisled(k, k.trade.left() > 0, "still_owed") {
+			w.closeCase(k)
+		}
+	case casetext.AwaitRetry, casetext.AwaitRefund, casetext.AwaitDispute, casetext.AwaitFunds, casetext.EndCharge,
+		casetext.StopDelivery, casetext.Investigate: // These move no money.
+	}
+}
+
+// isMisled takes whether obeying would be wrong by the provider's ledger, and returns it. That is a violation if payonce
+// has been told everything (invariant 8). Otherwise only the look at the provider's portal, which the advice asks for, prevents it.
+func (w *world) isMisled(k task, wrong bool, why string) bool {
+	switch {
+	case !wrong:
+	case w.isReported(k.trade):
+		w.violateOrderf(k.trade.order, "harmful_advice/"+why, "case %s says %s, but of %s %d is refunded, %v pending, %d disputed and %d transferred",
+			k.Kind, k.action, k.trade.name, k.trade.Refunded, k.trade.PendingRefunds, k.trade.Disputed, k.trade.transferred)
+	default:
+		w.notef("the portal shows what payonce has not been told")
+		w.count("advice corrected by the portal:", why)
+	}
+	return wrong
+}
+
+// isReported reports whether payonce has been told of everything that happened to a payment.
+func (w *world) isReported(t *trade) bool {
+	silent := t.Provider != stripe && (t.staffRefunded || slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == t.order && i.overdue > 0 }))
+	return !silent && !w.hasLostCommits(t.order) &&
+		!slices.ContainsFunc(w.webhooks, func(h *webhook) bool { return h.TradeNo == t.TradeNo && !h.acknowledged })
+}
+
+func (w *world) readOrder(k task) operator.Order {
+	found, err := k.desk().Order(w.t.Context(), k.Merchant, k.OrderID)
+	require.NoError(w.t, err)
+	return found
+}
+
+func (w *world) closeCase(k task) {
+	w.notef("the operator closes the case")
+	_, err := k.desk().ResolveCase(w.t.Context(), k.ID, "operator", "as advised")
+	require.NoError(w.t, err)
+}
+
+// refundAgain pays what a failed refund owes, through the API or by bank transfer.
+func (w *world) refundAgain(k task, r *rand.Rand) {
+	t, i := k.trade, w.findRefund(k.trade.order, k.amount)
+	replaced, exceeds := i != nil && i.isPaid(t), k.amount > t.left()
+	switch {
+	case k.amount <= 0:
+		return
+	case k.action == casetext.CompareRefunds && (replaced || exceeds):
+		if replaced && w.isReported(t) {
+			w.closeCase(k)
+		}
+		return
+	case w.isMisled(k, exceeds, "more_than_paid") || w.isMisled(k, replaced, "repaid_already"):
+		return
+	}
+	// No provider knows of a transfer, so lost commits would lose its record for good.
+	if startOver := chance(r, 0.3); w.backOffice && !w.losesCommits && chance(r, 0.5) {
+		w.transfer(k, i)
+	} else if i != nil && !i.handedOver && w.readsFailed(i) {
+		w.closeCase(k)
+		w.retry(i, startOver)
+	}
+}
+
+// transfer repays the buyer by bank transfer, and records that twice, as after a lost response. i may be nil.
+func (w *world) transfer(k task, i *intent) {
+	repayment := operator.Repayment{Reference: w.newName("transfer"), Amount: k.amount, Actor: "operator", Reason: "card closed"}
+	for range 2 {
+		result, err := k.desk().RecordRepayment(w.t.Context(), w.readOrder(k), repayment)
+		require.NoError(w.t, err)
+		w.count("repayment", result.Outcome)
+		if !result.IsRecorded() {
+			w.notef("no transfer: %s", result.Outcome)
+			return
+		}
+	}
+	w.notef("LEDGER: bank transfer %d for %s", k.amount, k.trade.name)
+	k.trade.transferred += k.amount
+	k.trade.order.touch()
+	if i != nil {
+		i.moved, i.transferred = i.moved+1, true
+	}
+	w.recordTransitions(k.shop.installation)
+}
+
+// refundExtra returns a payment that pays nothing. The order's own refunds are never meant to undo it.
+func (w *world) refundExtra(k task) {
+	t := k.trade
+	if t.order.shop != k.shop || t == t.order.view.payment {
+		w.violateOrderf(t.order, "harmful_advice/"+k.Kind, "the case says to refund %s, which pays %s", t.name, t.order)
+	}
+	switch {
+	case k.Kind != "paid_twice" && w.isMisled(k, t.left() <= 0, "more_than_paid"), t.left() <= 0:
+	case k.action == casetext.RefundExtra && t.left() == price:
+		outcome, _, err := k.desk().RefundExtra(w.t.Context(), k.Case, k.State.Returned, "operator")
+		require.NoError(w.t, err)
+		w.notef("the operator refunds the extra payment: %s", outcome)
+	default:
+		w.refundInDashboard(t, t.left())
+	}
+}
+
+// refundOrder sometimes refunds an order that cannot be delivered, or that looks like fraud.
+func (w *world) refundOrder(k task, r *rand.Rand) {
+	o := k.trade.order
+	if !w.isMisled(k, k.trade.left() <= 0, "more_than_paid") && k.trade == o.view.payment && w.findRefund(o, price) == nil && w.backOffice && chance(r, 0.5) {
+		w.begin(&intent{name: w.newName(opRefund), op: opRefund, order: o, amount: price, body: map[string]any{"order_id": o.id, "amount": price}})
+	}
+}
+
+// respondToDispute sometimes accepts the loss, if the advice offers that.
+func (w *world) respondToDispute(k task, r *rand.Rand) {
+	t := k.trade
+	repaid := t.Paid-t.Disputed > t.left()
+	if k.action == casetext.Contest {
+		unresolved := slices.ContainsFunc(w.readOrder(k).Refunds, func(m operator.Movement) bool { return m.Status == "processing" || m.Status == "in_doubt" })
+		w.isMisled(k, !repaid && !unresolved, "no_refund_to_prove")
+	} else if !w.isMisled(k, repaid, "refunded_dispute_accepted") && w.backOffice && chance(r, 0.5) {
+		w.act("operator", t, "dispute_lost")
+	}
+}
+
+// endCharge first makes sure that the provider can be reached. If the case still says so, it ends the unpaid charge.
+func (w *world) endCharge(k task, reported *reportedCase) {
+	charges := queryAll[string](k.shop.installation.db, "SELECT charge_id FROM payments.cases WHERE case_id = $1", k.ID)
+	w.disarmFaults()
+	w.wait(rateLimitPause)
+	_, err := k.desk().MakeDue(w.t.Context(), w.readOrder(k), charges[0], "", "operator")
+	require.NoError(w.t, err)
+	w.wait(time.Second)
+	if k, open := w.readTask(k.shop, reported); !open || k.action != casetext.EndCharge || len(w.findOrder(k.shop, k.OrderID).payments()) > 0 {
+		return
+	}
+	outcome, err := k.desk().EndCharge(w.t.Context(), w.readOrder(k), charges[0], guard.Operation{Actor: "operator", Reason: "unpaid"})
+	require.NoError(w.t, err)
+	w.notef("the operator ends the charge: %s", outcome)
+	o := w.findOrder(k.shop, k.OrderID)
+	if outcome == operator.ChargeEnded && slices.ContainsFunc(o.trades, (*trade).awaitsFunds) {
+		w.violateOrderf(o, "harmful_advice/payment_can_arrive", "the charge of %s was ended at %s, and its money can still arrive", o, clock.Now().Format(time.DateTime))
+	}
+}
+
+// workOffCases has the operator read every case once the faults have stopped, also after vouchers have waited for days.
+func (w *world) workOffCases() {
+	w.wait(2 * time.Minute)
+	for range 3 {
+		if slices.ContainsFunc(w.trades, (*trade).awaitsFunds) {
+			w.wait(day + time.Hour)
+		}
+	}
+	for _, in := range w.installations {
+		for _, s := range in.shops {
+			for _, c := range slices.Clone(s.inbox) {
+				if !w.aborted {
+					w.followAdvice(s, c, newRandom(w.seed, c.name))
+					w.flushWebhooks()
+				}
+			}
+		}
+	}
+}
