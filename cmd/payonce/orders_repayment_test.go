@@ -31,7 +31,7 @@ func TestOrdersRecordAndReverseARepayment(t *testing.T) {
 	act(exitRefused, " ", "record-repayment", "tea", "3.00")
 	require.NotContains(t, act(0, "T1", "record-repayment", "tea", "3.00"), "already")
 	require.Contains(t, act(0, "T1", "record-repayment", "tea", "3.00"), "already recorded")
-	require.Contains(t, run(0, "show", "tea"), "Ann recorded a repayment of $3.00 outside Stripe: card closed.")
+	require.Contains(t, run(0, "show", "tea"), "Ann recorded a repayment of US$3.00 outside Stripe: card closed.")
 	require.Contains(t, run(0, "show", "tea", "--json"), `"refundable": 700`)
 
 	act(exitRefused, "T2", "reverse-repayment", "tea")

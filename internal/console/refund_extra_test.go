@@ -108,7 +108,7 @@ func TestTheButtonRetriesAFailedRefund(t *testing.T) {
 	h.payTwice(ann)
 	// The provider declines the first try, as it does while the merchant's balance is too low.
 	id := h.one(`SELECT r ->> 'refund_id' FROM payments.operator_refund_extra('shop', ` + h.findCase("second_payment") + `, 0, 'ann') AS r`)
-	require.Contains(t, ann.get("/console/cases").text(), "Do not refund anything: the extra payment is being refunded.")
+	require.Contains(t, ann.get("/console/cases").text(), "Do not refund anything: this payment is being refunded.")
 	_, err := h.conn.Exec(t.Context(), `SELECT payments.record_evidence('shop', 'order-1', $1, '{"source": "response", "result": "declined"}', 0)`, id)
 	require.NoError(t, err)
 	require.Equal(t, "refused", h.one(`SELECT failure_kind FROM payments.movements WHERE kind = 'refund'`))

@@ -103,7 +103,7 @@ func TestRefundEvents(t *testing.T) {
 		"later":     {"refund.updated", refundJSON("r1", "succeeded"), psp.EventRefundPartial},
 		"failed":    {"refund.failed", refundJSON("r1", "failed"), psp.EventRefundFailed},
 		"cancelled": {"refund.updated", refundJSON("r1", "canceled"), psp.EventRefundFailed},
-		"under way": {"refund.created", refundJSON("r1", "pending"), psp.EventOther},
+		"under way": {"refund.created", refundJSON("r1", "pending"), psp.EventRefundPending},
 		// All that an endpoint of an API version before 2024-10-28 is told.
 		"failed, an older endpoint": {"charge.refund.updated", refundJSON("r1", "failed"), psp.EventRefundFailed},
 		"later, an older endpoint":  {"charge.refund.updated", refundJSON("r1", "succeeded"), psp.EventRefundPartial},
@@ -113,11 +113,9 @@ func TestRefundEvents(t *testing.T) {
 			s := newServer(t, map[string][]told{reads: {intent("succeeded")}, readsRefund: {refund("succeeded")}})
 			n := notified(t, s.provider, event(test.kind, test.object))
 			require.Equal(t, test.event, n.Event)
-			if test.event != psp.EventOther {
-				require.Equal(t, ours, n.Mark)
-				require.Equal(t, "re_1", n.RefundTradeNo)
-				require.Equal(t, "r1", n.RefundID)
-			}
+			require.Equal(t, ours, n.Mark)
+			require.Equal(t, "re_1", n.RefundTradeNo)
+			require.Equal(t, "r1", n.RefundID)
 		})
 	}
 }
@@ -135,6 +133,9 @@ func TestOldEndpointReportsEachRefund(t *testing.T) {
 	require.Equal(t, []psp.Notification{{
 		Event: psp.EventRefundPartial, Key: "webhook:stripe:re_2:succeeded", Number: first, Mark: ours, TradeNo: "pi_1",
 		RefundID: "re_2", RefundTradeNo: "re_2", Refunded: usd(300), Code: "charge.refunded",
+	}, {
+		Event: psp.EventRefundPending, Key: "webhook:stripe:re_1:pending", Number: first, Mark: ours, TradeNo: "pi_1",
+		RefundID: "r3", RefundTradeNo: "re_1", Refunded: usd(300), Code: "charge.refunded",
 	}}, n.More)
 	require.Equal(t, psp.EventOther, deliver("2022-11-15", "{}").Event)
 	require.Equal(t, psp.EventOther, deliver("2024-10-28.acacia", metadata).Event)
@@ -174,6 +175,8 @@ func TestRefundMadeInTheDashboard(t *testing.T) {
 	}
 	made := failed
 	made.Event, made.Code = psp.EventRefundPartial, "refund.created"
+	pending := made
+	pending.Event, pending.Key = psp.EventRefundPending, "webhook:stripe:re_1:pending"
 	other := func(code string) psp.Notification {
 		return psp.Notification{Event: psp.EventOther, Key: "webhook:stripe:evt_1", Code: code}
 	}
@@ -184,7 +187,7 @@ func TestRefundMadeInTheDashboard(t *testing.T) {
 		asks         int
 	}{
 		"made":            {"refund.created", "succeeded", intent("succeeded"), made, 2},
-		"under way":       {"refund.created", "pending", intent("succeeded"), other("refund.created"), 0},
+		"under way":       {"refund.created", "pending", intent("succeeded"), pending, 1},
 		"failed":          {"refund.failed", "failed", intent("succeeded"), failed, 1},
 		"of another shop": {"refund.failed", "failed", foreign, other("refund.failed"), 1},
 		"nobody knows":    {"refund.failed", "failed", problem(http.StatusInternalServerError, "api_error", ""), psp.Notification{}, 1},
