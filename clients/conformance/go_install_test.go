@@ -32,7 +32,8 @@ func TestInstallGo(t *testing.T) {
 	p.write("gin/main.go", source)
 	p.run(`cd gin; cp "$ROOT"/clients/conformance/frameworks/go/go.* .
 		go mod edit -module shop -dropreplace github.com/payonce/payonce/clients/go -droprequire github.com/payonce/payonce/clients/go
-		go get github.com/payonce/payonce/clients/go/guard; go build -ldflags='-s -w'`)
+		go get github.com/payonce/payonce/clients/go/guard; go build -ldflags='-s -w'
+		go build github.com/payonce/payonce/clients/go/guardecho5`)
 	app, err := clientapps.Start(t.Context(), p.shell("exec gin/shop"), createLog(t))
 	require.NoError(t, err)
 	defer app.Kill()
@@ -64,8 +65,8 @@ func TestGoRecipes(t *testing.T) {
 // The module's own tests use its oldest dependencies. Here they run with those of the tutorial apps.
 func TestGoWithNewestDependencies(t *testing.T) {
 	t.Parallel()
-	db := pgtest.Server(t).New(t)
-	pgtest.RunScript(t, db.Conn(t), readFile(t, "setup.sql"))
+	db := pgtest.Server(t).Empty(t)
+	new(target).install(t, db)
 	_, err := clientapps.Run(t.Context(), findRoot(t)+"/clients/conformance/frameworks/go", "env", "DATABASE_URL="+db.AppURL, "ADMIN_URL="+db.URL,
 		"go", "test", "-count=1", "-vet=off", "-ldflags=-s -w", "-skip", "Standby", "github.com/payonce/payonce/clients/go/internal/integration")
 	require.NoError(t, err)

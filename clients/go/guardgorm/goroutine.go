@@ -83,9 +83,9 @@ func isStackMarked() bool {
 }
 
 // reportStatement names the application's line that runs a statement outside its request's transaction.
-func reportStatement() {
-	const message = "payonce: a GORM statement without the request's context runs outside the route's transaction, " +
-		"so it cannot see the request's rows and a retry repeats it; use db.WithContext, guardgorm.JoinAll or guardgorm.Outside"
+func reportStatement(cause, remedy string) {
+	message := "payonce: a GORM statement " + cause + " runs outside the route's transaction, " +
+		"so it cannot see the request's rows and a retry repeats it; " + remedy
 	caller := findCaller()
 	if _, isKnown := reported.LoadOrStore(caller, true); !isKnown {
 		slog.Warn(message, "caller", caller)

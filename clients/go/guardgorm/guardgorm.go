@@ -19,7 +19,8 @@ import (
 // the route's transaction, and its own transactions become savepoints. A statement without that context is
 // not, so it cannot see the request's rows. If the handler's goroutine runs one, its caller is logged.
 //
-// Pass the result of gorm.Open at startup, before deriving sessions from it.
+// Pass the result of gorm.Open at startup. The explicit transactions of a session that was derived
+// before this call, and db.Connection, stay outside the route's transaction, and are logged too.
 // A test may pass the result of db.Begin instead, which works like guard.JoinTestSQL.
 func Join(db *gorm.DB) guard.Option { return join(db, false) }
 
@@ -86,21 +87,23 @@ func findTransaction(tx *gorm.DB) (guard.SQLTransaction, error) {
 	return nil, errors.Join(tx.Error, errors.New("this call needs a transaction: use it inside db.Transaction"))
 }
 
-// findPool skips the statement cache of a session with PrepareStmt in a joined request.
-// Cached statements belong to the pool, so they would run outside the transaction.
+// findPool returns the router instead of a session's own view of the pool, in a joined request. A session has
+// such a view if it is older than Join, or if it has PrepareStmt, whose cached statements belong to the pool.
 func findPool(db *gorm.DB) gorm.ConnPool {
-	switch cache := db.Statement.ConnPool.(type) {
-	case *gorm.PreparedStmtDB:
-		if r, ok := cache.ConnPool.(*router); ok && r.findJoined(db.Statement.Context) != nil {
-			return r
-		}
-	case *gorm.PreparedStmtTX:
+	pool := db.Statement.ConnPool
+	r, ok := db.Plugins[pluginName].(*router)
+	if ok && pool != gorm.ConnPool(r) && r.isViewOfPool(pool) && r.findJoined(db.Statement.Context) != nil {
+		return r
+	}
+	if cache, ok := pool.(*gorm.PreparedStmtTX); ok {
 		if nested, ok := cache.Tx.(*savepoint); ok {
 			return nested
 		}
 	}
-	return db.Statement.ConnPool
+	return pool
 }
+
+const pluginName = "payonce"
 
 // router is a GORM plugin and pool that sends each statement to the transaction of its context, if there is one.
 type router struct {
@@ -108,17 +111,38 @@ type router struct {
 	base *sql.DB
 }
 
-func (*router) Name() string { return "payonce" }
+func (*router) Name() string { return pluginName }
 
 func (r *router) Initialize(db *gorm.DB) error {
 	db.ConnPool, db.Statement.ConnPool = r, r
-	bypassCache := func(db *gorm.DB) { db.Statement.ConnPool = findPool(db) }
-	const name = "payonce:join"
+	route := func(db *gorm.DB) { db.Statement.ConnPool = findPool(db) }
+	const name, check = "payonce:join", "payonce:check"
 	on := db.Callback()
 	return errors.Join(
-		on.Create().Before("*").Register(name, bypassCache), on.Update().Before("*").Register(name, bypassCache),
-		on.Delete().Before("*").Register(name, bypassCache), on.Query().Before("*").Register(name, bypassCache),
-		on.Row().Before("*").Register(name, bypassCache), on.Raw().Before("*").Register(name, bypassCache))
+		on.Create().Before("*").Register(name, route), on.Update().Before("*").Register(name, route),
+		on.Delete().Before("*").Register(name, route), on.Query().Before("*").Register(name, route),
+		on.Row().Before("*").Register(name, route), on.Raw().Before("*").Register(name, route),
+		on.Create().Before("gorm:create").Register(check, r.checkPool), on.Update().Before("gorm:update").Register(check, r.checkPool),
+		on.Delete().Before("gorm:delete").Register(check, r.checkPool), on.Query().Before("gorm:query").Register(check, r.checkPool),
+		on.Row().Before("gorm:row").Register(check, r.checkPool), on.Raw().Before("gorm:raw").Register(check, r.checkPool))
+}
+
+func (r *router) isViewOfPool(pool gorm.ConnPool) bool {
+	if cache, ok := pool.(*gorm.PreparedStmtDB); ok {
+		return r.isViewOfPool(cache.ConnPool)
+	}
+	return pool == gorm.ConnPool(r) || pool == gorm.ConnPool(r.base)
+}
+
+// checkPool reports a handler's statement that is about to run on a connection that the router did not choose.
+func (r *router) checkPool(db *gorm.DB) {
+	switch db.Statement.ConnPool.(type) {
+	case *router, *savepoint:
+	default:
+		if db.Error == nil && !db.DryRun && r.findJoined(db.Statement.Context) != nil {
+			reportStatement("on a connection of its own", "call guardgorm.Join before deriving sessions, avoid db.Connection, or use guardgorm.Outside")
+		}
+	}
 }
 
 func (r *router) GetDBConn() (*sql.DB, error) { return r.base, nil }
@@ -137,7 +161,7 @@ func (r *router) findJoined(ctx context.Context) *guard.SQLTx {
 	case running.joinsAll:
 		return running.tx
 	}
-	reportStatement()
+	reportStatement("without the request's context", "use db.WithContext, guardgorm.JoinAll or guardgorm.Outside")
 	return nil
 }
 

@@ -38,7 +38,9 @@ func runGoose(p *project, up bool) (err error) {
 
 func runMigrate(splits bool) migrator {
 	return func(p *project, up bool) error {
-		driver := must(postgres.WithInstance(must(sql.Open("postgres", p.url)), &postgres.Config{MultiStatementEnabled: splits}))
+		driver := must(postgres.WithInstance(must(sql.Open("postgres", p.url)), &postgres.Config{
+			MultiStatementEnabled: splits, MultiStatementMaxSize: postgres.DefaultMultiStatementMaxSize,
+		}))
 		tool := must(migrate.NewWithDatabaseInstance("file://"+p.dir+"/migrations", "postgres", driver))
 		defer func() { _, _ = tool.Close() }()
 		if up {

@@ -107,3 +107,33 @@ func TestJoinAll(t *testing.T) {
 		})
 	}
 }
+
+// Repositories are often built before the routes.
+func TestSessionThatIsOlderThanJoin(t *testing.T) {
+	for name, prepare := range map[string]bool{"default": false, "prepared": true} {
+		run(t, name, func(f *fixture) {
+			root := must(gorm.Open(postgres.New(postgres.Config{Conn: f.db}), &gorm.Config{PrepareStmt: prepare}))
+			older, log := root.WithContext(f.t.Context()), f.captureLog()
+			f.expect(f.wrap(func(w http.ResponseWriter, r *http.Request) {
+				f.check(older.WithContext(r.Context()).Create(&order{f.key}).Error)
+				f.check(older.Create(&order{f.key}).Error)
+				if f.countOrders(older, f.key) != 2 {
+					f.t.Error("the session does not see the request's rows")
+				}
+				f.expectLog(log, 0, "payonce")
+				w.WriteHeader(http.StatusPaymentRequired)
+			}, guardgorm.JoinAll(root)), 0, "402")
+
+			read := func(tx *gorm.DB) error { return tx.Find(&[]order{}).Error }
+			for _, escape := range []func() error{func() error { return older.Transaction(read) }, func() error { return root.Connection(read) }} {
+				f.key = newName()
+				if guardtest.StandInAll(func() int {
+					f.expect(f.wrap(func(http.ResponseWriter, *http.Request) { f.check(escape()) }, guardgorm.JoinAll(root), guard.AllowEmpty()), 0, "200")
+					return 0
+				}) == 0 {
+					f.t.Error("a statement on a connection of its own was not reported")
+				}
+			}
+		})
+	}
+}
