@@ -94,10 +94,10 @@ func (b *buyer) confirms() {
 }
 
 // takesPhone makes the browser a phone's.
-func (b *buyer) takesPhone() {
+func (b *buyer) takesPhone(apps ...string) {
 	b.t.Helper()
 	b.do(chromedp.EmulateViewport(390, 844, chromedp.EmulateMobile), func(ctx context.Context, t *chromedp.Target) (chromedp.Void, error) {
-		agent := emulation.SetUserAgentOverrideParams{UserAgent: "Mozilla/5.0 (Linux; Android 16) Chrome/156.0 Mobile Safari/537.36"}
+		agent := emulation.SetUserAgentOverrideParams{UserAgent: "Mozilla/5.0 (Linux; Android 16) Chrome/156.0 Mobile Safari/537.36" + strings.Join(apps, "")}
 		_, err := cdp.Call(ctx, t, emulation.SetUserAgentOverride, agent)
 		return chromedp.Void{}, err
 	})

@@ -20,7 +20,7 @@ import (
 
 // told is what the page learns of its order.
 type told struct {
-	// State is scan, open, card, failed, paid or closed; empty: nothing has changed.
+	// State is scan, open, card, failed, paid, closed or browser; empty: nothing has changed.
 	State string `json:"state,omitempty"`
 	// Order is the number of an order that is paid.
 	Order string `json:"order,omitempty"`
@@ -61,11 +61,21 @@ func (s shop) terms(r *http.Request, way string) map[string]any {
 // onPhone tells a phone, which cannot scan its own code: the wallet's app is opened there.
 func onPhone(r *http.Request) bool { return strings.Contains(r.UserAgent(), "Mobi") }
 
+// needsBrowser reports a wallet's page that does not work inside WeChat's own browser. WeChat blocks Alipay's pages, and
+// takes its own payments there only by the method jsapi.
+func needsBrowser(r *http.Request, terms map[string]any) bool {
+	method := terms["method"]
+	return strings.Contains(r.UserAgent(), "MicroMessenger") && (method == "h5" || method == "wap" || method == "page")
+}
+
 // pay begins an attempt to pay the order. The same key again gives the same answer.
 func (s shop) pay(r *http.Request) (told, error) {
 	order, key, request := orderOf(r), r.Header.Get("Idempotency-Key"), s.terms(r, r.PostFormValue("way"))
 	if order == "" || key == "" || len(key) > 100 || request == nil {
 		return told{}, errPage
+	}
+	if needsBrowser(r, request) {
+		return told{State: "browser"}, nil
 	}
 	key = order + "." + key // so that one visitor's key never meets another's
 	if address, named := request["payer_client_ip"].(string); named {

@@ -75,6 +75,21 @@ func TestAnotherWayFF43(t *testing.T) {
 	require.Equal(t, []string{"wechat charge"}, b.charged())
 }
 
+func TestInsideWeChatTheBuyerIsSentToABrowser(t *testing.T) {
+	t.Parallel()
+	b := open(t).buyer("en")
+	b.takesPhone(" MicroMessenger/8.0.50")
+	for _, way := range []string{"alipay", "wechat"} {
+		b.do(chromedp.Reload())
+		b.pays(way, 1)
+		b.sees("browser")
+		b.reads("Open in Browser")
+	}
+	var charges int
+	require.NoError(t, b.db.QueryRow(t.Context(), "SELECT count(*) FROM payments.movements").Scan(&charges))
+	require.Zero(t, charges)
+}
+
 // On a phone the wallet's app opens, and leads back to the shop.
 func TestOnAPhone(t *testing.T) {
 	t.Parallel()

@@ -70,6 +70,15 @@ func textParameter(into *string, rule string, valid func(string) bool) parameter
 	}}
 }
 
+// maxProviderID bounds a merchant reference or an ID of a provider.
+const maxProviderID = 255
+
+func providerIDParameter(into *string) parameter {
+	return textParameter(into, "must have 1 to 255 printable ASCII characters", func(value string) bool {
+		return value != "" && len(value) <= maxProviderID && httpserver.Printable(value)
+	})
+}
+
 func choiceParameter(into *string, choices ...string) parameter {
 	return textParameter(into, "must be one of "+strings.Join(choices, ", "), func(value string) bool { return slices.Contains(choices, value) })
 }
@@ -140,17 +149,17 @@ func (api *API) listOrders(w http.ResponseWriter, r *http.Request) {
 // listMovements is GET /v1/charges, /v1/refunds and /v1/disputes.
 func (api *API) listMovements(kind payments.Kind) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		var orderID string
+		filter := payments.MovementFilter{Kind: kind}
 		var from cursor
 		merchant, limit, ok := api.readList(w, r, parameters{
-			"order_id": textParameter(&orderID, "must have 1 to 64 printable ASCII characters", isID), "cursor": from.parameter(),
+			"order_id": textParameter(&filter.OrderID, "must have 1 to 64 printable ASCII characters", isID), "cursor": from.parameter(),
+			"number": providerIDParameter(&filter.Number), "trade_no": providerIDParameter(&filter.TradeNo),
 		})
 		if !ok {
 			return
 		}
-		found, err := api.payments.ListMovements(r.Context(), payments.MovementFilter{
-			Merchant: merchant, Kind: kind, OrderID: orderID, Before: from.Before, BeforeID: from.ID, Limit: limit + 1,
-		})
+		filter.Merchant, filter.Before, filter.BeforeID, filter.Limit = merchant, from.Before, from.ID, limit+1
+		found, err := api.payments.ListMovements(r.Context(), filter)
 		if err != nil {
 			api.failDatabase(w, r, err)
 			return

@@ -338,6 +338,8 @@ paths:
       parameters:
         - $ref: '#/components/parameters/RequestId'
         - $ref: '#/components/parameters/OrderFilter'
+        - $ref: '#/components/parameters/NumberFilter'
+        - $ref: '#/components/parameters/TradeNoFilter'
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Cursor'
       responses:
@@ -484,6 +486,8 @@ paths:
       parameters:
         - $ref: '#/components/parameters/RequestId'
         - $ref: '#/components/parameters/OrderFilter'
+        - $ref: '#/components/parameters/NumberFilter'
+        - $ref: '#/components/parameters/TradeNoFilter'
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Cursor'
       responses:
@@ -554,6 +558,8 @@ paths:
       parameters:
         - $ref: '#/components/parameters/RequestId'
         - $ref: '#/components/parameters/OrderFilter'
+        - $ref: '#/components/parameters/NumberFilter'
+        - $ref: '#/components/parameters/TradeNoFilter'
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Cursor'
       responses:
@@ -1050,6 +1056,16 @@ components:
       { name: sku, in: path, required: true, example: tea, schema: { type: string, minLength: 1, maxLength: 128 } }
     OrderFilter:
       { name: order_id, in: query, description: Only those of this order., schema: { $ref: '#/components/schemas/Id' } }
+    NumberFilter:
+      name: number
+      in: query
+      description: Only those with this merchant reference, such as the out_trade_no that Alipay adds to a return URL.
+      schema: { type: string, minLength: 1, maxLength: 255 }
+    TradeNoFilter:
+      name: trade_no
+      in: query
+      description: Only those with this ID at their provider. A charge also has its other IDs, such as Stripe's cs_… and ch_….
+      schema: { type: string, minLength: 1, maxLength: 255 }
     Limit:
       { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 100, default: 100 } }
     Cursor:

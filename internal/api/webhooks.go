@@ -65,6 +65,9 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	}
 	if notification.Event == psp.EventOther && len(notification.More) == 0 {
 		info.Outcome = string(psp.EventOther)
+		if notification.Warning != "" {
+			api.log.WarnContext(r.Context(), "a webhook needs attention", "provider", name, "account", account, "error", httpserver.Truncate(notification.Warning))
+		}
 		acknowledge(w, provider)
 		return
 	}

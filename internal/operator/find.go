@@ -28,6 +28,10 @@ type Found struct {
 	Partial bool `json:"partial,omitempty"`
 }
 
+func (f Found) isSame(other Found) bool {
+	return f.Kind == other.Kind && f.ID == other.ID && f.Scope != nil && other.Scope != nil && *f.Scope == *other.Scope
+}
+
 // maxKeyTerms limits how many search terms are tried as a key prefix.
 const maxKeyTerms = 5
 
@@ -35,23 +39,21 @@ const maxKeyTerms = 5
 const minPrefix = 4
 
 // Find searches for the order, charge, refund and provider transaction IDs in a text of at most MaxSearch characters, which
-// may be a whole pasted line, and for orders that have the text as a metadata value. If nothing matches, it searches for IDs
-// that start with the text. It also returns the idempotency keys that start with one of the IDs.
+// may be a whole pasted line, and for orders that have the text, or an email address in it, as a metadata value. If
+// nothing matches, it searches for IDs that start with the text. It also returns the idempotency keys that start with
+// one of the IDs.
 func (d *Desk) Find(ctx context.Context, text string, limit int) ([]Found, []Key, error) {
 	numbers := searchTerms(text)
 	found, keys, err := d.findIDs(ctx, numbers, limit)
 	if err != nil || !d.payments {
 		return found, keys, err
 	}
-	for _, value := range slices.Compact([]string{strings.TrimSpace(text), cleanPasted(text)}) {
+	for _, value := range slices.Compact(append([]string{strings.TrimSpace(text), cleanPasted(text)}, findAddresses(text)...)) {
 		orders, err := d.search(ctx, "metadata", value, limit)
 		if err != nil {
 			return nil, nil, err
 		}
-		if len(orders) > 0 {
-			found = append(found, orders...)
-			break
-		}
+		found = append(found, slices.DeleteFunc(orders, func(order Found) bool { return slices.ContainsFunc(found, order.isSame) })...)
 	}
 	if len(found) > 0 || len(numbers) == 0 || len(numbers[0]) < minPrefix {
 		return found[:min(len(found), limit)], keys, nil

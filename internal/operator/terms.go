@@ -55,6 +55,16 @@ func searchTerms(text string) []string {
 	return distinct
 }
 
+// maxAddresses limits how many email addresses of one text are searched.
+const maxAddresses = 5
+
+var emailAddress = regexp.MustCompile(`[A-Za-z0-9_][A-Za-z0-9._%+'-]*@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)+`)
+
+// findAddresses extracts the email addresses of pasted text, such as a mail's From line.
+func findAddresses(text string) []string {
+	return emailAddress.FindAllString(cleanPasted(text), maxAddresses)
+}
+
 // cleanPasted removes what copying adds to a text: invisible characters, full-width forms, and spaces and quotes around it.
 func cleanPasted(text string) string {
 	text = strings.Map(func(r rune) rune {

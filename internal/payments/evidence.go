@@ -30,6 +30,7 @@ type evidence struct {
 	Account        string          `json:"account,omitempty"`
 	Number         text            `json:"number,omitempty"`
 	TradeNo        text            `json:"trade_no,omitempty"`
+	OtherIDs       []text          `json:"other_ids,omitempty"`
 	Mark           text            `json:"mark,omitempty"`
 	OrderID        text            `json:"order_id,omitempty"`
 	Amount         *int64          `json:"amount,omitempty"`
@@ -60,6 +61,16 @@ type evidence struct {
 type text string
 
 func (t text) MarshalText() ([]byte, error) { return []byte(postgres.Text(string(t))), nil }
+
+// texts drops the empty strings.
+func texts(values []string) (converted []text) {
+	for _, value := range values {
+		if value != "" {
+			converted = append(converted, text(value))
+		}
+	}
+	return converted
+}
 
 type interval time.Duration
 
@@ -125,6 +136,7 @@ func (r report) invalidField() *psp.FieldError {
 func (r report) evidence(m Movement) *evidence {
 	e := &evidence{Spent: r.Spent, RetryAfter: interval(r.RetryAfter), Undelivered: r.Undelivered}
 	e.Result, e.Conclusive = r.classify(m)
+	e.OtherIDs = texts(r.OtherIDs)
 	switch r.call {
 	case queryCall, closeCall:
 		e.Source = "query"

@@ -17,6 +17,9 @@ type MovementFilter struct {
 	Merchant string `sql:"p_merchant,text"`
 	Kind     Kind   `sql:"p_kind,text"`
 	OrderID  string `sql:"p_order_id,text,null"`
+	// Number is a merchant reference, and TradeNo any of the provider's IDs.
+	Number  string `sql:"p_number,text,null"`
+	TradeNo string `sql:"p_trade_no,text,null"`
 	// Before and BeforeID are the CreatedAt and RowID of the previous page's last entry.
 	Before   time.Time `sql:"p_before,timestamptz,null"`
 	BeforeID string    `sql:"p_before_id,text,null"`

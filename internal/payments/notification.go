@@ -46,6 +46,7 @@ func (s *Service) ApplyNotification(ctx context.Context, account, provider strin
 		RefundNumber: text(n.RefundID), RefundTradeNo: text(n.RefundTradeNo), RefundAmount: n.Refunded.Amount, RefundedTotal: n.RefundedTotal.Amount,
 		DisputeID: text(n.DisputeID), DisputeAmount: n.Disputed.Amount, RespondBy: n.RespondBy, ReportedAt: n.ReportedAt,
 	}
+	e.OtherIDs = texts(n.OtherIDs)
 	if n.Money.Currency != "" {
 		e.Amount = &n.Money.Amount
 	}
@@ -55,6 +56,12 @@ func (s *Service) ApplyNotification(ctx context.Context, account, provider strin
 	encoded, err := e.encode()
 	if err != nil {
 		return "", err
+	}
+	if n.Event == psp.EventIdentified {
+		if err := s.db.QueryRow(ctx, recordProviderIDsSQL, encoded).Scan(nil); err != nil {
+			return "", fmt.Errorf("apply webhook %s: %w", n.Key, err)
+		}
+		return Applied, nil
 	}
 	merchant, err := s.routeEvidence(ctx, account, encoded)
 	if err != nil {

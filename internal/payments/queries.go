@@ -28,6 +28,8 @@ const (
 
 	expireOrderSQL = `SELECT payments.expire_order(p_merchant => $1::text, p_order_id => $2::text)`
 
+	recordProviderIDsSQL = `SELECT payments.record_provider_ids(p_evidence => $1::jsonb)`
+
 	getInstallationSQL = `SELECT payments.get_installation()`
 
 	settleCasesSQL = `SELECT payments.settle_cases(p_node => $1::text)`

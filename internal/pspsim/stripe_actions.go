@@ -34,6 +34,8 @@ func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
 		return name, a.submitDelayed(i, stripeNeedsAction)
 	case actDebitSucceeds, actDebitFails:
 		return name, a.endDelayed(i, name == actDebitSucceeds)
+	case "send_receipt":
+		return name, a.sendReceipt(i)
 	case actRefundSucceeds:
 		return name, a.endNewestRefund(i, stripeRefundEnd{last: stripeSucceeded})
 	case actRefundFails:
@@ -107,6 +109,18 @@ func (a *stripeAPI) endDelayed(i *stripeIntent, succeeds bool) bool {
 		a.turnAway(i.trade)
 		a.announce(i.trade, event{kind: eventSessionFailed})
 	}
+	return true
+}
+
+// sendReceipt mails the receipt of a payment, whose charge has a receipt_number from then on
+// (docs.stripe.com/api/charges/object).
+func (a *stripeAPI) sendReceipt(i *stripeIntent) bool {
+	if i.status != paid {
+		return false
+	}
+	digits := inventedNumber(i.number)
+	i.receiptNumber = digits[:4] + "-" + digits[4:8]
+	a.announce(i.trade, event{kind: eventReceiptSent})
 	return true
 }
 

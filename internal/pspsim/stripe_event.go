@@ -16,6 +16,7 @@ import (
 // (docs.stripe.com/api/events/types).
 const (
 	eventChargeRefunded      = "charge_refunded"
+	eventReceiptSent         = "receipt_sent"
 	eventRefundEnded         = "refund_ended"
 	eventRefundUpdated       = "refund_updated"
 	eventChargeRefundUpdated = "charge_refund_updated"
@@ -102,6 +103,8 @@ func (a *stripeAPI) told(i *stripeIntent, e event) (kind string, object map[stri
 		return stripeEventTypes[e.kind], i.disputeObject()
 	case eventFraudWarning:
 		return "radar.early_fraud_warning.created", i.warningObject()
+	case eventReceiptSent:
+		return "charge.updated", i.chargeObject(a.givenBack(i))
 	case eventChargeRefunded:
 		return "charge.refunded", i.chargeObject(e.refund.total)
 	case eventChargeRefundUpdated:

@@ -17,6 +17,7 @@ type stripeIntent struct {
 	stripeParams  // of its creation
 	secret        string
 	paymentMethod string
+	receiptNumber string
 	phase         string // its status while it waits
 	reason        string // why it was cancelled
 	attempts      int    // declined ones

@@ -112,6 +112,6 @@ func (i *stripeIntent) chargeObject(refunded int64) map[string]any {
 		"captured": true, "created": cmp.Or(i.submittedAt, i.paidAt, i.createdAt).Unix(), "currency": strings.ToLower(i.currency),
 		"description": stripeNullable(i.Get("description")), "disputed": i.dispute != nil, "livemode": false, "metadata": i.metadata(),
 		"paid": true, "payment_intent": i.number, "payment_method": cmp.Or(i.paymentMethod, "pm_card_visa"),
-		"refunded": refunded == i.amount, "status": stripeSucceeded,
+		"receipt_number": stripeNullable(i.receiptNumber), "refunded": refunded == i.amount, "status": stripeSucceeded,
 	}
 }

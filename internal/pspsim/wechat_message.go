@@ -10,6 +10,12 @@ import (
 	"strings"
 )
 
+// eventComplaint is a buyer's complaint about a payment.
+const eventComplaint = "complaint"
+
+// events implements ownEvents.
+func (a *wechatAPI) events() []string { return []string{eventComplaint} }
+
 // message is a notification: of a payment (page 4012791861), or of a refund
 // (page 4013071196), to the address that the refund named. WeChat Pay sends
 // none for an order that fails, closes or waits.
@@ -42,6 +48,11 @@ func (a *wechatAPI) message(t *trade, e event) (message, error) {
 		if status == wechatSuccess {
 			content["success_time"] = wechatTime(e.refund.at)
 		}
+	case eventComplaint: // pay.weixin.qq.com/wiki/doc/apiv3/apis/chapter10_2_16.shtml
+		notification["event_type"], notification["summary"] = "COMPLAINT.CREATE", "产生新投诉"
+		notification["create_time"] = wechatTime(orCreated(t, t.paidAt))
+		originalType = "payment"
+		content = map[string]any{"complaint_id": inventedNumber(t.tradeNo, e.kind), "action_type": "CREATE_COMPLAINT"}
 	default:
 		return message{}, noEvent(wechatName, e.kind)
 	}

@@ -142,6 +142,8 @@ type Result struct {
 	RequestID string
 	// TradeNo is the provider's transaction ID, if it reported one.
 	TradeNo string
+	// OtherIDs are further IDs that the provider shows for the payment. They only make it searchable, and may be empty.
+	OtherIDs []string
 	// Paid is the amount that the provider reports as paid, or zero if it reports none.
 	Paid money.Money
 	// Next is what the client needs for the next step (code_url, prepay_id, client_secret, payment_url, …).
@@ -202,6 +204,8 @@ const (
 	EventFraudWarning Event = "fraud_warning"
 	// EventWarningClosed: the inquiry that EventFraudWarning announced ended without a dispute.
 	EventWarningClosed Event = "warning_closed"
+	// EventIdentified reports only OtherIDs of a payment.
+	EventIdentified Event = "identified"
 	// EventOther is an authentic but irrelevant webhook. It is acknowledged and changes nothing, so no other
 	// field of the Notification is needed.
 	EventOther Event = "other"
@@ -224,6 +228,10 @@ type Notification struct {
 	Number  string
 	Mark    Mark
 	TradeNo string
+	// OtherIDs are as in Result.
+	OtherIDs []string
+	// Warning goes with EventOther: the webhook needs a person's attention, and is logged with this text.
+	Warning string
 	// Money is the order's amount as the provider has it.
 	Money money.Money
 	// OtherMoney is the same amount in a second currency, if the provider converted it.

@@ -74,7 +74,8 @@ func TestFraudWarning(t *testing.T) {
 	warning := `{"id":"issfr_1","object":"radar.early_fraud_warning","actionable":true,"charge":"ch_1","payment_intent":"pi_1","fraud_type":"made_with_stolen_card"}`
 	require.Equal(t, psp.Notification{
 		Event: psp.EventFraudWarning, Key: "webhook:stripe:evt_1", Number: first, Mark: ours, TradeNo: "pi_1", DisputeID: "issfr_1",
-		Reason: "made_with_stolen_card", Code: "radar.early_fraud_warning.created",
+		OtherIDs: []string{"ch_1", "issfr_1"},
+		Reason:   "made_with_stolen_card", Code: "radar.early_fraud_warning.created",
 	}, notified(t, s.provider, event("radar.early_fraud_warning.created", warning)))
 	refunded := strings.Replace(warning, "true", "false", 1)
 	require.Equal(t, psp.EventOther, notified(t, s.provider, event("radar.early_fraud_warning.created", refunded)).Event)

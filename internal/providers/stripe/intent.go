@@ -140,6 +140,7 @@ func attempted(intent *sdk.PaymentIntent) bool {
 func classifyIntent(intent *sdk.PaymentIntent) psp.Result {
 	result := psp.Result{TradeNo: intent.ID, Code: string(intent.Status), RequestID: requestID(intent.LastResponse)}
 	_, result.Mark, _ = readOwner(intent.Metadata)
+	result.OtherIDs = chargeIDs(intent.LatestCharge)
 	switch intent.Status {
 	case sdk.PaymentIntentStatusSucceeded:
 		return paid(addChargeDetails(result, intent.LatestCharge), intent.AmountReceived, string(intent.Currency))

@@ -61,6 +61,8 @@ func (p *Provider) parseEvent(ctx context.Context, event sdk.Event) (psp.Notific
 		n, err = p.parseDispute(ctx, n, event)
 	case sdk.EventTypeRadarEarlyFraudWarningCreated:
 		n, err = p.warningEvent(ctx, n, event.Data.Raw)
+	case sdk.EventTypeChargeSucceeded, sdk.EventTypeChargeUpdated:
+		n, err = identifyCharge(n, event.Data.Raw)
 	case sdk.EventTypeChargeRefunded:
 		if event.APIVersion != "" && event.APIVersion < eachRefundSince {
 			n, err = p.parseRefundedCharge(ctx, n, event.Data.Raw)
@@ -69,6 +71,9 @@ func (p *Provider) parseEvent(ctx context.Context, event sdk.Event) (psp.Notific
 	}
 	if err != nil {
 		return psp.Notification{}, fmt.Errorf("stripe: event %s: %w", event.ID, err)
+	}
+	if n.Event != psp.EventOther {
+		n.OtherIDs = eventIDs(event, n.TradeNo)
 	}
 	return n, nil
 }

@@ -58,7 +58,9 @@ func TestNotifications(t *testing.T) {
 		change(&n)
 		return n
 	}
-	queryNow := func(n *psp.Notification) { n.Event, n.TradeNo, n.Money = psp.EventWaiting, "", usd(1000) }
+	queryNow := func(n *psp.Notification) {
+		n.Event, n.TradeNo, n.OtherIDs, n.Money = psp.EventWaiting, "", []string{"pi_1"}, usd(1000)
+	}
 	other := func(code string) psp.Notification {
 		return psp.Notification{Event: psp.EventOther, Key: "webhook:stripe:evt_1", Code: code}
 	}
@@ -81,7 +83,14 @@ func TestNotifications(t *testing.T) {
 		"cancelled": {"payment_intent.canceled", intentJSON("pi_1", "canceled"), made("payment_intent.canceled", func(n *psp.Notification) {
 			n.Event, n.Money = psp.EventClosed, usd(1000)
 		})},
-		"of no interest": {"customer.created", `{"id":"cus_1","object":"customer"}`, other("customer.created")},
+		"a receipt": {
+			"charge.updated", `{"id":"py_1","object":"charge","receipt_number":"1234-5678","balance_transaction":"txn_1","metadata":` + metadata + "}",
+			made("charge.updated", func(n *psp.Notification) {
+				n.Event, n.TradeNo, n.OtherIDs = psp.EventIdentified, "", []string{"1234-5678", "txn_1", "py_1"}
+			}),
+		},
+		"another system's receipt": {"charge.updated", `{"id":"ch_1","object":"charge","receipt_number":"1234-5678"}`, other("charge.updated")},
+		"of no interest":           {"customer.created", `{"id":"cus_1","object":"customer"}`, other("customer.created")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

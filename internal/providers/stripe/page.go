@@ -113,6 +113,7 @@ func classifyPage(page *sdk.CheckoutSession) psp.Result {
 		}
 		result.Submitted = result.Verdict == psp.Pending
 	}
+	result.OtherIDs = pageIDs(page)
 	return result
 }
 

@@ -44,7 +44,7 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 	}
 	n := psp.Notification{
 		Event: eventOf(m.RespCode), Number: m.InvoiceNo, Mark: psp.ParseMark(m.UserDefined2), TradeNo: m.reference(), Code: m.RespCode,
-		Key: "webhook:2c2p:" + m.InvoiceNo + ":" + m.reference(),
+		Key: "webhook:2c2p:" + m.InvoiceNo + ":" + m.reference(), OtherIDs: m.otherIDs(),
 	}
 	if m.RespCode != codeSuccess {
 		n.Key += ":" + m.RespCode

@@ -48,7 +48,7 @@ func TestPublishedNotification(t *testing.T) {
 		`4IiwicmVzcENvZGUiOiIwMDAwIiwicmVzcERlc2MiOiJTdWNjZXNzIn0.QdjSI_dUbiRularwEIFuYROE_svc3Xkm-t58X-VnPxI"}`)
 	require.NoError(t, err)
 	require.Equal(t, psp.Notification{
-		Event: psp.EventPaid, Key: "webhook:2c2p:280520075921:2868821", Number: "280520075921", TradeNo: "2868821",
+		Event: psp.EventPaid, Key: "webhook:2c2p:280520075921:2868821", Number: "280520075921", TradeNo: "2868821", OtherIDs: []string{"2785703"},
 		Money: money.Money{Amount: 23087, Currency: "THB"}, Code: "0000", PaidAt: time.Date(2020, 5, 28, 0, 5, 8, 0, time.UTC),
 	}, n)
 }
@@ -98,7 +98,7 @@ func TestNotificationEvents(t *testing.T) {
 		n, err := parse(t, provider, signed(t, strings.Replace(paidClaims, "0000", code, 1)))
 		require.NoError(t, err, code)
 		require.Equal(t, psp.Notification{
-			Event: want.event, Key: want.key, Number: "order1", TradeNo: "77", Money: sgd(1000), Code: code,
+			Event: want.event, Key: want.key, Number: "order1", TradeNo: "77", OtherIDs: []string{"88"}, Money: sgd(1000), Code: code,
 		}, n)
 	}
 	n, err := parse(t, provider, signed(t, strings.Replace(paidClaims, `"tranRef":"77"`, `"tranRef":""`, 1)))
@@ -116,7 +116,7 @@ func TestChargebacks(t *testing.T) {
 		n, err := parse(t, provider, signed(t, claims))
 		require.NoError(t, err, code)
 		require.Equal(t, psp.Notification{
-			Event: event, Key: "webhook:2c2p:order1:77:" + code, Number: "order1", TradeNo: "77", Money: sgd(1000), Code: code,
+			Event: event, Key: "webhook:2c2p:order1:77:" + code, Number: "order1", TradeNo: "77", OtherIDs: []string{"88"}, Money: sgd(1000), Code: code,
 			DisputeID: "77", Disputed: sgd(1000), Reason: "told",
 		}, n)
 	}
@@ -162,7 +162,7 @@ func TestPaidOtherwise(t *testing.T) {
 		n, err := parse(t, provider, signed(t, strings.Replace(paidClaims, "0000", code, 1)))
 		require.NoError(t, err, code)
 		require.Equal(t, psp.Notification{
-			Event: psp.EventPaid, Key: "webhook:2c2p:order1:77:" + code, Number: "order1", TradeNo: "77", Code: code,
+			Event: psp.EventPaid, Key: "webhook:2c2p:order1:77:" + code, Number: "order1", TradeNo: "77", OtherIDs: []string{"88"}, Code: code,
 		}, n)
 	}
 	for what, change := range map[string][2]string{

@@ -46,6 +46,7 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	}
 	result := classifyCode(asking, payment.RespCode, payment.RespDesc)
 	result.TradeNo, result.Mark = payment.reference(), psp.ParseMark(payment.UserDefined2)
+	result.OtherIDs = payment.otherIDs()
 	switch {
 	case slices.Contains(mismatchCodes, payment.RespCode):
 		return reportMismatch(result, payment, trade)

@@ -28,20 +28,30 @@ type envelope struct {
 // some of the fields.
 type message struct {
 	jwt.RegisteredClaims
-	MerchantID          string  `json:"merchantID"`
-	InvoiceNo           string  `json:"invoiceNo"`
-	UserDefined2        string  `json:"userDefined2"`
-	Amount              decimal `json:"amount"`
-	CurrencyCode        string  `json:"currencyCode"`
-	FxAmount            decimal `json:"fxAmount"`
-	FxCurrencyCode      string  `json:"fxCurrencyCode"`
-	TransactionDateTime decimal `json:"transactionDateTime"`
-	TranRef             string  `json:"tranRef"`
-	ReferenceNo         string  `json:"referenceNo"`
-	RespCode            string  `json:"respCode"`
-	RespDesc            string  `json:"respDesc"`
-	PaymentToken        string  `json:"paymentToken"`
-	WebPaymentURL       string  `json:"webPaymentUrl"`
+	MerchantID          string    `json:"merchantID"`
+	InvoiceNo           string    `json:"invoiceNo"`
+	UserDefined2        string    `json:"userDefined2"`
+	Amount              decimal   `json:"amount"`
+	CurrencyCode        string    `json:"currencyCode"`
+	FxAmount            decimal   `json:"fxAmount"`
+	FxCurrencyCode      string    `json:"fxCurrencyCode"`
+	TransactionDateTime decimal   `json:"transactionDateTime"`
+	TranRef             string    `json:"tranRef"`
+	ReferenceNo         string    `json:"referenceNo"`
+	PaymentID           looseText `json:"paymentID"`
+	RespCode            string    `json:"respCode"`
+	RespDesc            string    `json:"respDesc"`
+	PaymentToken        string    `json:"paymentToken"`
+	WebPaymentURL       string    `json:"webPaymentUrl"`
+}
+
+// looseText is a field that no payment depends on. A value other than a string counts as empty.
+type looseText string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *looseText) UnmarshalJSON(value []byte) error {
+	_ = json.Unmarshal(value, (*string)(t))
+	return nil
 }
 
 // reference is 2C2P's transaction ID, or else the card host's.
@@ -50,6 +60,17 @@ func (m message) reference() string {
 		return m.TranRef
 	}
 	return m.ReferenceNo
+}
+
+// otherIDs are what the portal and the buyer's receipt show besides (api-payment-response-back-end-parameter). An
+// approval code is left out, because many payments share one.
+func (m message) otherIDs() (ids []string) {
+	for _, id := range []string{m.ReferenceNo, string(m.PaymentID)} {
+		if id != "" && id != m.reference() {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // money reads the amount exactly.

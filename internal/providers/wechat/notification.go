@@ -45,6 +45,10 @@ const tolerance = 5 * time.Minute
 
 const eventPaid = "TRANSACTION.SUCCESS"
 
+// complaintPrefix starts the event types of buyers' complaints, which move no money
+// (pay.weixin.qq.com/wiki/doc/apiv3/apis/chapter10_2_16.shtml).
+const complaintPrefix = "COMPLAINT."
+
 // refundEvents maps each refund event type to the status that its content must have (page 4013071196).
 var refundEvents = map[string]string{
 	"REFUND.SUCCESS": refundSuccess, "REFUND.CLOSED": refundClosed, "REFUND.ABNORMAL": refundAbnormal,
@@ -115,6 +119,7 @@ type webhookContent struct {
 	RefundID      string `json:"refund_id"`
 	OutRefundNo   string `json:"out_refund_no"`
 	RefundStatus  string `json:"refund_status"`
+	ComplaintID   string `json:"complaint_id"`
 	Amount        struct {
 		Total    int64  `json:"total"`
 		Refund   int64  `json:"refund"`
@@ -138,6 +143,11 @@ func (p *Provider) ParseNotification(ctx context.Context, header http.Header, bo
 	eventType, reported, err := p.decryptWebhook(body)
 	if err != nil {
 		return psp.Notification{}, err
+	}
+	if strings.HasPrefix(eventType, complaintPrefix) {
+		// Its content names no merchant, but it opened with this merchant's APIv3 key.
+		return psp.Notification{Event: psp.EventOther, Warning: fmt.Sprintf(
+			"%s: respond to the buyer's complaint %.64q on %s", eventType, reported.ComplaintID, platform)}, nil
 	}
 	if err := p.checkContent(reported); err != nil {
 		return psp.Notification{}, err

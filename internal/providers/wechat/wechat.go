@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/wechatpay-apiv3/wechatpay-go/core"
@@ -47,6 +48,8 @@ type Config struct {
 	// CertSerial the certificate's serial number.
 	PrivateKey string
 	CertSerial string
+	// Cert is that certificate as PEM. It is optional, and supplies CertSerial and the certificate's expiry.
+	Cert string
 	// PublicKey is WeChat Pay's key (PKIX, PEM), which verifies responses and webhooks. PublicKeyID is its ID
 	// (PUB_KEY_ID_…).
 	PublicKey   string
@@ -85,7 +88,7 @@ func (c Config) missing() error {
 	for _, setting := range []struct{ name, key, value string }{
 		{"merchant id", "mch_id", c.MchID}, {"app id", "app_id", strings.Join(c.appIDs(), "")},
 		{"APIv3 key", "api_v3_key", c.APIv3Key}, {"private key", "private_key", c.PrivateKey},
-		{"certificate serial number", "cert_serial", c.CertSerial}, {"notify URL", "notify_url", c.NotifyURL},
+		{"certificate serial number", "cert_serial", c.CertSerial + c.Cert}, {"notify URL", "notify_url", c.NotifyURL},
 	} {
 		if setting.value == "" {
 			return fmt.Errorf("wechat: the %s is missing: set %s", setting.name, psp.NameSetting(Name, setting.key))
@@ -127,6 +130,7 @@ type Provider struct {
 	opener       cipher.AEAD
 	config       Config
 	appIDs       []string
+	certExpiry   time.Time
 }
 
 var _ psp.Provider = (*Provider)(nil)
@@ -139,6 +143,12 @@ func New(config Config) (*Provider, error) {
 	privateKey, publicKey, err := config.keys()
 	if err != nil {
 		return nil, err
+	}
+	var certExpiry time.Time
+	if config.Cert != "" {
+		if config.CertSerial, certExpiry, err = config.readCert(privateKey); err != nil {
+			return nil, err
+		}
 	}
 	httpClient, err := config.newHTTPClient()
 	if err != nil {
@@ -163,6 +173,7 @@ func New(config Config) (*Provider, error) {
 	return &Provider{
 		client: client, certificates: platform, answers: validators.NewWechatPayResponseValidator(verifier),
 		signatures: validators.NewWechatPayNotifyValidator(verifier), opener: opener, config: config, appIDs: config.appIDs(),
+		certExpiry: certExpiry,
 	}, nil
 }
 

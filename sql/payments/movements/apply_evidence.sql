@@ -21,6 +21,7 @@ DECLARE
     v_evidence payments.evidence;
     v_decision record;
     v_at_risk  boolean := false;
+    v_ids      text[];
 BEGIN
     SELECT * INTO STRICT v_old FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id FOR NO KEY UPDATE;
     v_evidence := payments.screen_evidence(p_attempt => v_old, p_evidence => p_evidence);
@@ -37,6 +38,12 @@ BEGIN
     v_decision := payments.decide_attempt(p_attempt => v_old, p_evidence => v_evidence, p_fence => p_fence, p_now => v_now, p_lost_cancel => v_at_risk);
     v_row := v_decision.attempt;
     v_evidence := v_decision.evidence;
+    -- An ID that the provider has shown still finds the order after another has replaced it.
+    v_ids := array_remove(array_remove(v_evidence.other_ids || CASE WHEN v_row.kind = 'charge' THEN ARRAY[v_old.trade_no, v_evidence.trade_no] END,
+                                       v_row.trade_no), NULL);
+    IF cardinality(v_ids) > 0 THEN
+        PERFORM payments.add_provider_ids(p_merchant => p_merchant, p_charge_id => coalesce(v_row.of_id, p_movement_id), p_ids => v_ids);
+    END IF;
     IF v_decision.ignored THEN
         RETURN v_row;
     END IF;

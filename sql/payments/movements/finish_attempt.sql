@@ -73,9 +73,13 @@ BEGIN
             VALUES (p_merchant, p_order_id, p_movement_id, 'charge_succeeded', jsonb_build_object('trade_no', v_trade_no), v_now);
             INSERT INTO payments.outbox (merchant, order_id, kind, created_at, due_at)
             VALUES (p_merchant, p_order_id, 'order_confirmation', v_now, v_now);
+            IF p_evidence ? 'other_ids' THEN
+                PERFORM payments.add_provider_ids(p_merchant => p_merchant, p_charge_id => p_movement_id,
+                                                  p_ids => ARRAY(SELECT jsonb_array_elements_text(p_evidence -> 'other_ids')));
+            END IF;
             RETURN ROW('completed', NULL, false, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL)::payments.movement_result;
         END IF;
-    ELSIF p_status = 'pending' AND coalesce(p_evidence ->> 'mark', p_movement_id) = p_movement_id AND NOT p_evidence ?| '{debiting,submitted}' THEN
+    ELSIF p_status = 'pending' AND coalesce(p_evidence ->> 'mark', p_movement_id) = p_movement_id AND NOT p_evidence ?| '{debiting,submitted,other_ids}' THEN
         -- due_at stays as start_charge set it, so that no index changes.
         v_until := (p_evidence ->> 'payable_until')::timestamptz;
         UPDATE payments.movements AS m

@@ -1,4 +1,4 @@
--- Searches by our IDs and references, provider transaction IDs and idempotency keys.
+-- Searches by our IDs and references, all of the providers' IDs, and idempotency keys.
 CREATE OR REPLACE FUNCTION payments.operator_find(p_numbers text[], p_limit int DEFAULT 100)
 RETURNS TABLE (
     kind     text,
@@ -25,10 +25,12 @@ DECLARE
     v_ids    text[];
     v_orders text[];
     v_owners jsonb;
+    v_others jsonb;
 BEGIN
     -- Keys have no index, so they are searched only if no ID matches.
     v_ids := ARRAY(SELECT s.s FROM unnest(p_numbers) AS n, unnest(payments.operator_spelled(p_text => n.n)) AS s);
-    v_ids := v_ids || ARRAY(
+    SELECT jsonb_object_agg(p.charge_id, p.provider_id) INTO v_others FROM payments.provider_ids AS p WHERE p.provider_id = ANY (v_all);
+    v_ids := v_ids || ARRAY(SELECT jsonb_object_keys(v_others)) || ARRAY(
         SELECT m.movement_id FROM payments.movements AS m WHERE m.number = ANY (v_all) AND m.kind <> 'charge'
         UNION
         SELECT m.movement_id FROM payments.movements AS m
@@ -46,28 +48,30 @@ BEGIN
     SELECT jsonb_object_agg(o.order_id, o.merchant) INTO v_owners FROM payments.orders AS o WHERE o.order_id = ANY (v_orders) AND NOT o.listed;
     RETURN QUERY
     SELECT s.kind, s.id, s.order_id, s.scope, s.key, s.provider, s.trade_no, s.status::text, s.amount::bigint, s.currency, s.at
-      FROM (SELECT 1, 'order', o.order_id, o.order_id, o.merchant, NULL, NULL, NULL, NULL, o.status, o.amount, o.currency, o.created_at
+      FROM (SELECT 1, 'order', o.order_id, o.order_id, o.merchant, NULL, m.provider, NULL, m.trade_no, o.status, o.amount, o.currency, o.created_at, NULL
               FROM payments.orders AS o
+              LEFT JOIN payments.movements AS m ON m.merchant = o.merchant AND m.movement_id = coalesce(o.paid_charge_id, o.open_charge_id)
              WHERE o.order_id = ANY (v_ids)
             UNION ALL
             SELECT 2, m.kind, coalesce(m.retry_of, m.movement_id), m.order_id, m.merchant, m.idempotency_key, m.provider, m.number, m.trade_no, m.status, m.amount,
-                   m.currency, m.created_at
+                   m.currency, m.created_at, v_others ->> m.movement_id
               FROM payments.movements AS m
              WHERE m.movement_id = ANY (v_ids)
                -- Another merchant's refund may have the ID of the one that was found.
-               AND ARRAY[lower(m.movement_id), lower(m.number), lower(m.trade_no), lower(m.idempotency_key)] && v_all
+               AND (ARRAY[lower(m.movement_id), lower(m.number), lower(m.trade_no), lower(m.idempotency_key)] && v_all OR v_others ? m.movement_id)
             UNION ALL
             SELECT 3, 'case', t.case_id::text, t.order_id,
                    coalesce(nullif(t.merchant, ''), v_owners ->> t.order_id),
-                   NULL, NULL, NULL, t.detail ->> 'trade_no', t.kind, NULL, NULL, t.opened_at
+                   NULL, t.detail ->> 'provider', NULL, t.detail ->> 'trade_no', t.kind, NULL, NULL, t.opened_at, NULL
               FROM payments.cases AS t
              WHERE (t.order_id = ANY (v_all) OR lower(t.detail ->> 'trade_no') COLLATE "C" = ANY (v_all)) AND t.resolved_at IS NULL
-           ) AS s (place, kind, id, order_id, scope, key, provider, number, trade_no, status, amount, currency, at)
+           ) AS s (place, kind, id, order_id, scope, key, provider, number, trade_no, status, amount, currency, at, other_id)
      CROSS JOIN LATERAL (
            -- Earlier search terms rank first, and an exact match ranks above one that differs in letter case.
-           SELECT min(n.place), bool_or(n.n IN (s.id, s.order_id, s.number, s.trade_no, s.key))
+           SELECT min(n.place), bool_or(n.n IN (s.id, s.order_id, s.number, s.trade_no, s.key, s.other_id))
              FROM unnest(p_numbers) WITH ORDINALITY AS n (n, place)
-            WHERE lower(n.n) IN (lower(s.id), lower(s.order_id), lower(s.number), lower(s.trade_no), lower(s.key))) AS f (place, exact)
+            WHERE lower(n.n) IN (lower(s.id), lower(s.order_id))
+               OR s.kind <> 'order' AND lower(n.n) IN (lower(s.number), lower(s.trade_no), lower(s.key), lower(s.other_id))) AS f (place, exact)
      ORDER BY f.place, f.exact DESC, s.place, s.at DESC, s.id
      LIMIT p_limit;
 END;

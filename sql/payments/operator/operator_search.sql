@@ -36,7 +36,11 @@ BEGIN
                     UNION ALL
                     (SELECT m.merchant, m.order_id FROM payments.movements AS m
                       WHERE m.trade_no COLLATE "C" >= v_start AND m.trade_no COLLATE "C" < v_end
-                      ORDER BY m.trade_no COLLATE "C" DESC LIMIT p_limit)) AS f;
+                      ORDER BY m.trade_no COLLATE "C" DESC LIMIT p_limit)
+                    UNION ALL
+                    (SELECT m.merchant, m.order_id FROM payments.provider_ids AS p
+                       JOIN payments.movements AS m ON m.merchant = p.merchant AND m.movement_id = p.charge_id
+                      WHERE p.provider_id >= v_start AND p.provider_id < v_end ORDER BY p.provider_id DESC LIMIT p_limit)) AS f;
         END LOOP;
     END IF;
 
@@ -56,4 +60,4 @@ $function$;
 
 COMMENT ON FUNCTION payments.operator_search(text, text, int) IS
 'For operators: at most p_limit orders as a JSON array. p_by metadata: the newest ones that have the value p_text, or whose charge or
-refund has it. p_by prefix: those with an order ID, charge ID, refund ID, reference or provider transaction ID that starts with p_text.';
+refund has it. p_by prefix: those with an order ID, charge ID, refund ID, reference or provider''s ID that starts with p_text.';

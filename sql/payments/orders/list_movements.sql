@@ -9,7 +9,9 @@ CREATE OR REPLACE FUNCTION payments.list_movements(
     p_order_id  text,
     p_before    timestamptz,
     p_before_id text,
-    p_limit     int
+    p_limit     int,
+    p_number    text DEFAULT NULL,
+    p_trade_no  text DEFAULT NULL
 )
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -25,19 +27,25 @@ DECLARE
     v_before    timestamptz := coalesce(p_before, 'infinity');
     v_before_id text := coalesce(p_before_id, 'ch_~');
     v_orders    text[] := ARRAY[p_order_id];
+    v_found     text[];
     v_ids       text[];
 BEGIN
     IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 1000 THEN
         RAISE EXCEPTION 'p_limit must be 1 to 1000' USING ERRCODE = 'IK101';
     END IF;
-    IF p_order_id IS NULL THEN
+    IF p_number IS NOT NULL OR p_trade_no IS NOT NULL THEN
+        v_found := payments.find_movement_ids(p_merchant => p_merchant, p_kind => p_kind, p_number => p_number, p_trade_no => p_trade_no);
+        v_orders := ARRAY(SELECT m.order_id FROM payments.movements AS m
+                           WHERE m.merchant = p_merchant AND m.movement_id = ANY (v_found) AND coalesce(m.order_id = p_order_id, true));
+    ELSIF p_order_id IS NULL THEN
         v_orders := ARRAY(SELECT o.order_id FROM payments.orders AS o
                            WHERE o.merchant = p_merchant AND o.merchant COLLATE "POSIX" = p_merchant ORDER BY o.created_at LIMIT c_small);
     END IF;
-    IF cardinality(v_orders) < c_small THEN
+    IF cardinality(v_orders) < c_small OR v_found IS NOT NULL THEN
         v_ids := ARRAY(
             SELECT m.movement_id FROM payments.movements AS m
              WHERE m.merchant = p_merchant AND m.order_id = ANY (v_orders) AND m.kind = p_kind AND NOT m.superseded
+               AND (v_found IS NULL OR m.movement_id = ANY (v_found))
                AND CASE WHEN m.kind = 'charge' THEN m.movement_id < v_before_id ELSE (m.created_at, m.movement_id) < (v_before, v_before_id) END
              ORDER BY CASE WHEN m.kind <> 'charge' THEN m.created_at END DESC, m.movement_id DESC
              LIMIT p_limit);
@@ -67,6 +75,7 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.list_movements(text, text, text, timestamptz, text, int) IS
+COMMENT ON FUNCTION payments.list_movements(text, text, text, timestamptz, text, int, text, text) IS
 'Returns up to p_limit movements of one kind as a JSON array, of one order unless p_order_id is null. For the next page, pass the
-created_at and movement_id of the last one as p_before and p_before_id.';
+created_at and movement_id of the last one as p_before and p_before_id. p_number: only those with this merchant reference.
+p_trade_no: only those with this ID at their provider.';

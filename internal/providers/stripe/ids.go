@@ -1,0 +1,59 @@
+package stripe
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	sdk "github.com/stripe/stripe-go/v85"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// chargeIDs are what the dashboard, a receipt and a payout report show for a charge. A receipt has its number only
+// once it has been sent (docs.stripe.com/api/charges/object).
+func chargeIDs(charge *sdk.Charge) []string {
+	if charge == nil {
+		return nil
+	}
+	ids := []string{charge.ID, charge.ReceiptNumber}
+	if charge.BalanceTransaction != nil {
+		ids = append(ids, charge.BalanceTransaction.ID)
+	}
+	return ids
+}
+
+// pageIDs are those of a Checkout Session on which the buyer has tried to pay.
+func pageIDs(page *sdk.CheckoutSession) []string {
+	if page.PaymentIntent == nil {
+		return nil
+	}
+	return append(chargeIDs(page.PaymentIntent.LatestCharge), page.ID, page.PaymentIntent.ID)
+}
+
+// eventIDs are the IDs in an event's object, except tradeNo. A refund and a dispute keep their own ID in their own row.
+func eventIDs(event sdk.Event, tradeNo string) (ids []string) {
+	names := []string{"payment_intent", "latest_charge", "charge", "receipt_number", "balance_transaction"}
+	if kind, _ := event.Data.Object["object"].(string); !slices.Contains([]string{"refund", "dispute"}, kind) {
+		names = append(names, "id")
+	}
+	for _, name := range names {
+		if id, ok := event.Data.Object[name].(string); ok && id != tradeNo {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// identifyCharge reads an event about a charge, which has its intent's metadata (docs.stripe.com/metadata). The intent's
+// own events report the money.
+func identifyCharge(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
+	var charge sdk.Charge
+	if err := json.Unmarshal(object, &charge); err != nil {
+		return n, fmt.Errorf("read the charge: %w", err)
+	}
+	if number, mark, ours := readOwner(charge.Metadata); ours {
+		n.Event, n.Number, n.Mark = psp.EventIdentified, number, mark
+	}
+	return n, nil
+}

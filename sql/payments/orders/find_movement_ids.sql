@@ -1,0 +1,39 @@
+-- Finds a merchant's charges, refunds or disputes by what a provider shows: our reference, or one of its own IDs.
+-- An earlier attempt of a refund leads to the attempt that represents the refund now.
+CREATE OR REPLACE FUNCTION payments.find_movement_ids(p_merchant text, p_kind text, p_number text, p_trade_no text)
+RETURNS text[]
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_numbered text[];
+    v_traded   text[];
+BEGIN
+    -- The indexes on number are partial. A charge of schema 3 used its order ID as its reference.
+    v_numbered := ARRAY(
+        SELECT m.movement_id FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.number = p_number AND m.kind = 'charge'
+        UNION ALL
+        SELECT m.movement_id FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.number = p_number AND m.kind <> 'charge'
+        UNION ALL
+        SELECT m.movement_id FROM payments.movements AS m
+         WHERE m.merchant = p_merchant AND m.order_id = p_number AND m.number IS NULL AND m.origin = 'legacy' AND m.of_id IS NULL);
+    v_traded := ARRAY(
+        SELECT m.movement_id FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.trade_no COLLATE "C" = p_trade_no
+        UNION ALL
+        SELECT p.charge_id FROM payments.provider_ids AS p WHERE p.merchant = p_merchant AND p.provider_id = p_trade_no);
+    RETURN ARRAY(
+        SELECT shown.movement_id
+          FROM payments.movements AS m
+          JOIN payments.movements AS shown
+            ON shown.merchant = m.merchant AND shown.order_id = m.order_id AND NOT shown.superseded
+           AND coalesce(shown.retry_of, shown.movement_id) = coalesce(m.retry_of, m.movement_id)
+         WHERE m.merchant = p_merchant AND m.movement_id = ANY (v_numbered || v_traded) AND (m.kind = p_kind) IS TRUE
+           AND (p_number IS NULL OR m.movement_id = ANY (v_numbered)) AND (p_trade_no IS NULL OR m.movement_id = ANY (v_traded)));
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.find_movement_ids(text, text, text, text) IS
+'Internal: the movements of p_kind that have both p_number and p_trade_no. One of the two may be null.';
