@@ -25,8 +25,9 @@ func TestGeneratedPackageFiles(t *testing.T) {
 	}
 	require.NoError(t, json.Unmarshal(contract, &needs))
 	require.Equal(t, guardsql.Version, needs.Version, "guard_version in contract.json")
-	for _, folder := range []string{"clients/python/payonce/", "clients/node/lib/", "clients/go/guard/"} {
+	for _, folder := range []string{"clients/python/payonce/", "clients/go/guard/"} {
 		generated.File(t, folder+"guard.sql", script.String())
 		generated.File(t, folder+"contract.json", string(contract))
 	}
+	generated.File(t, "clients/node/lib/contract.json", string(contract))
 }

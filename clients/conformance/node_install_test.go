@@ -46,8 +46,4 @@ func TestInstallNode(t *testing.T) {
 	p.write("pnpm/package.json", "{}")
 	p.run(`cd pnpm; "$MODULES/.bin/pnpm" add "git+file://$ORIGIN#path:clients/node"`)
 	p.checkScript("pnpm/node_modules/.bin/payonce-guard")
-	p.write("migrations/1.js", p.readBlock("docs/sql.md", "// Knex"))
-	p.checkRecipe(`NODE_PATH=$MODULES node -e '
-		const knex = require("knex")({ client: "pg", connection: process.env.DATABASE_URL })
-		knex.migrate.latest().finally(() => knex.destroy())'`)
 }

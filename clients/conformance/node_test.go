@@ -28,6 +28,7 @@ func listNodeTargets() []*target {
 		&target{name: "express-oldest-pg", runtime: express, tutorial: true, env: []string{"EXPRESS=express4.18", "LAYER=pg"}},
 		&target{name: "express-knex", runtime: express, tutorial: true, environments: true, pooled: true, env: []string{"LAYER=knex"}},
 		&target{name: "express-drizzle", runtime: express, tutorial: true, environments: true, env: []string{"LAYER=drizzle"}},
+		&target{name: "express-typeorm", runtime: "node/express-typeorm", tutorial: true, environments: true},
 		&target{name: "nestjs-prisma", runtime: "node/nestjs", tutorial: true, short: true, environments: true, own: []scenario{{"package tests", true, checkNodeTests}}},
 	)
 }
@@ -50,12 +51,16 @@ func checkNodeTests(t *testing.T, s *target) {
 	s.configure(t, "synchronous_commit", "local")
 	s.nameStandby(t, "absent")
 	last := len(s.command) - 1
+	// The stand-in's tests need a Prisma client for SQLite too.
+	newNodeProject(t).run(`cd ` + filepath.Dir(s.command[last]) + `; mkdir sqlite; sed s/postgresql/sqlite/ schema.prisma >sqlite/schema.prisma
+		PRISMA_SCHEMA_ENGINE_BINARY=/bin/false CHECKPOINT_DISABLE=1 "$MODULES/.bin/prisma" generate --no-hints --schema sqlite/schema.prisma
+		"$MODULES/.bin/esbuild" sqlite/generated/client.ts --bundle --packages=external --platform=node --outfile=sqlite/generated/client.js`)
 	tests, err := filepath.Glob(filepath.Dir(s.command[last]) + "/node_modules/payonce/test/*.test.js")
 	require.NoError(t, err)
 	require.NotEmpty(t, tests)
 	// This released program needs the generated Prisma client too.
 	for _, file := range append(tests, findRoot(t)+"/clients/conformance/released/node/format4-nestjs.js") {
-		command := slices.Concat([]string{"env", "DATABASE_URL=" + s.db.URL}, s.command[:last], []string{file, filepath.Dir(s.command[last])})
+		command := slices.Concat([]string{"env", "DATABASE_URL=" + s.db.URL, "ROOT=" + findRoot(t)}, s.command[:last], []string{file, filepath.Dir(s.command[last])})
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			_, err := clientapps.Run(t.Context(), t.TempDir(), command...)
 			require.NoError(t, err)

@@ -3,7 +3,9 @@ import { drizzle } from 'drizzle-orm/node-postgres'
 import express from 'express'
 import knex, { type Knex } from 'knex'
 import { type Claim, Guard, once, outsideTransaction } from 'payonce'
+import { createClaim, reset, useStandIn } from 'payonce/testing'
 import pg from 'pg'
+import { DataSource, type EntityManager } from 'typeorm'
 
 const guard = new Guard({ connectionString: process.env.DATABASE_URL, max: 20 })
 express().post('/orders/:id', guard.express({ scope: (req) => req.get('X-User'), transaction: true }), async (req, res) => {
@@ -11,8 +13,8 @@ express().post('/orders/:id', guard.express({ scope: (req) => req.get('X-User'),
   res.json([rows[0].id, req.claim.downstreamKey])
 })
 
-const [pool, db, builder] = [new pg.Pool(), drizzle(''), knex({})]
-for (const transaction of [pool, db, builder]) {
+const [pool, db, builder, source] = [new pg.Pool(), drizzle(''), knex({}), new DataSource({ type: 'postgres' })]
+for (const transaction of [pool, db, builder, source]) {
   new Guard({ settingsFrom: transaction }).express({
     scope: 'shop',
     transaction,
@@ -25,10 +27,19 @@ for (const transaction of [pool, db, builder]) {
 const event = { scope: 'queue', key: '1' }
 await builder.transaction((tx) => once(tx, event))
 await db.transaction((tx) => once(tx, event))
+await source.transaction((manager) => once(manager, event))
 await once(await pool.connect(), event)
 await outsideTransaction(() => pool.query('SELECT 1')).then(({ rows }) => rows)
 export const listOrders = (claim: Claim<Knex.Transaction>) => claim.tx('orders').select()
 
+interface LoggedIn extends express.Request { user: { tenant: string, id: number } }
+new Guard({ pool, claimTimeout: 10 }).express({ scope: (req: LoggedIn) => [req.user.tenant, req.user.id], transaction: async () => source, fingerprint: (req) => req.body.order })
+useStandIn({ tx: {} })()
+createClaim<EntityManager>({ tx: source.manager, recovered: true }).tx.getRepository('order')
+await reset(guard)
+
+// @ts-expect-error there is no such comparison
+guard.express({ scope: 'shop', fingerprint: 'xml' })
 // @ts-expect-error scope is required
 guard.express({})
 // @ts-expect-error a connection string is not a data layer

@@ -8,7 +8,7 @@
 /**
  * @typedef {{ database: Database, layer?: Layer, durable: boolean, legacy: boolean, recovers: boolean, classify?: Classify,
  *   lease: number, ttl: number, limit: number, store: string[] }} Settings
- * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, rawHash: Buffer }} Identity
+ * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, previousHash: Buffer }} Identity
  * @typedef {{ status: number, headers: Record<string, string>, body: Buffer, result: Result | 'by_status' }} Ending
  * @typedef {[status: number, headers: string, body: Buffer | null, result: Ending['result']]} Stored An ending as SQL arguments.
  */
@@ -33,7 +33,9 @@ const { TransactionalClaim } = require('./claims/transactional')
 const { FINISH_TIMEOUT, PoolFullError, isKeyLocked, isTransient } = require('./connection')
 const contract = require('./contract.json')
 const { describeOutcome } = require('./database')
-const { checkInTransaction } = require('./layers')
+const { checkInTransaction } = require('./layers/once')
+const { SetupError, testing } = require('./setup')
+const { explainFailure } = require('./version')
 
 const LEASES = 10 // how long a handler may run
 const RESULTS = ['success', 'failure', 'no_effect', 'unknown']
@@ -49,8 +51,9 @@ function explainRefusal (error) {
   if (isKeyLocked(error)) return 'conflict'
   const [problem, hint] = error instanceof PoolFullError
     ? ['busy', 'the server is busy']
-    : isTransient(error) ? ['unavailable', 'the database is unavailable'] : ['failed', "check the guard's options and that `payonce-guard install` has run"]
-  console.error(`payonce: the handler did not run; ${hint}:`, String(error))
+    : isTransient(error) ? ['unavailable', 'the database is unavailable'] : ['failed', "check the guard's setup"]
+  console.error(`payonce: the handler did not run; ${hint}:`, error instanceof SetupError ? error.message : String(error))
+  if (testing.standIn) console.error("payonce: the stand-in opens a transaction on the route's client; if this test has no database, call useStandIn({ tx })")
   return problem
 }
 
@@ -76,9 +79,9 @@ class Attempt {
   #extending
 
   /** @param {Settings} settings @param {Identity | null} identity Null if the key is optional and absent. */
-  constructor (settings, identity) {
+  constructor (settings, identity, key = identity?.key ?? '') {
     this.#settings = settings
-    this.#key = identity?.key ?? ''
+    this.#key = key
     if (identity) this.#claim = settings.durable ? new DurableClaim(settings, identity) : new TransactionalClaim(settings, identity)
     else this.#claim = new KeylessClaim(settings)
   }
@@ -88,7 +91,7 @@ class Attempt {
    * @returns {Promise<Row | string | null>}
    */
   async begin () {
-    const { layer, lease } = this.#settings
+    const { database, layer, durable, lease } = this.#settings
     const lifetime = (LEASES + 1) * lease * 1000 + 3 * FINISH_TIMEOUT
     try {
       const refusal = await this.#claim.take(lifetime)
@@ -96,7 +99,7 @@ class Attempt {
       return refusal
     } catch (error) {
       await this.cancel()
-      return explainRefusal(error)
+      return explainRefusal(await explainFailure(error, database, durable ? undefined : layer?.source))
     }
   }
 

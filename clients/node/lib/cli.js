@@ -1,11 +1,11 @@
 #!/usr/bin/env node
 'use strict'
-// Prints or installs the guard's SQL.
+// Prints, installs or checks the guard's SQL.
 
 const { parseArgs } = require('node:util')
 const { Guard, sql } = require('./index')
 
-const USAGE = 'usage: payonce-guard sql|install [--schema NAME] [--database-url URL]'
+const USAGE = 'usage: payonce-guard sql|install|check [--schema NAME] [--database-url URL]'
 
 async function main () {
   const { values, positionals } = parseArgs({
@@ -15,11 +15,10 @@ async function main () {
   const command = positionals.join(' ')
   if (values.help) return console.log(USAGE)
   if (command === 'sql') return process.stdout.write(sql(values.schema))
-  if (command !== 'install') throw new Error(USAGE)
+  if (command !== 'install' && command !== 'check') throw new Error(USAGE)
   const connectionString = values['database-url'] ?? process.env.DATABASE_URL
-  if (!connectionString) throw new Error('install needs --database-url or DATABASE_URL')
-  const guard = new Guard({ connectionString, schema: values.schema })
-  await guard.install().finally(() => guard.close())
+  if (!connectionString) throw new Error(`${command} needs --database-url or DATABASE_URL`)
+  await new Guard({ connectionString, schema: values.schema, claimTimeout: 10 })[command]()
 }
 
 main().catch((error) => {

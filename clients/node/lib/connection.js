@@ -138,14 +138,14 @@ async function withConnection (source, timeout, use, patience = timeout) {
 
 /**
  * Runs and commits one statement.
- * @type {(source: Source, call: Step, timeout: number, onSend?: () => void) => Promise<any>}
+ * @type {(source: Source, call: Step, timeout: number, options?: { onSend?: () => void, patience?: number }) => Promise<any>}
  */
-const commitCall = (source, call, timeout, onSend) => withConnection(source, timeout, async (connection, deadline) => {
+const commitCall = (source, call, timeout, { onSend, patience } = {}) => withConnection(source, timeout, async (connection, deadline) => {
   onSend?.()
   const row = await connection.run([call], deadline)
   connection.release()
   return row
-})
+}, patience)
 
 /** @type {(pool: Pool) => boolean} */
 const isPoolFull = (pool) => pool.totalCount - pool.idleCount >= pool.options.max

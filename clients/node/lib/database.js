@@ -1,7 +1,7 @@
 'use strict'
 // The guard's statements and its own connections.
-/** @import { Pool } from 'pg' */
 /** @import { Statement } from './batch' */
+/** @import { Source } from './connection' */
 /** @typedef {keyof typeof contract.statements} Name */
 /**
  * @typedef {{ outcome: string, status: number, headers: string, body: Buffer,
@@ -9,26 +9,21 @@
  */
 
 const { nameStatement } = require('./batch')
-const { commitCall, describePool } = require('./connection')
+const { CLAIM_TIMEOUT, commitCall } = require('./connection')
 const contract = require('./contract.json')
 const { renameSchema } = require('./sql')
-const { outsideTransaction } = require('./transaction')
 
 /** @type {(outcome: string) => Row} */
 const describeOutcome = (outcome) => /** @type {Row} */ ({ outcome })
 
 class Database {
-  /** @param {Pool} pool @param {string} [schema] */
-  constructor (pool, schema) {
-    if (typeof pool?.totalCount !== 'number') {
-      throw new TypeError("the guard needs a pg.Pool: a claim in a request's own transaction would be lost in a crash")
-    }
-    this.pool = pool
-    this.source = describePool(pool, () => outsideTransaction(() => pool.connect()))
+  /** @param {Source} source @param {number} claimTimeout In milliseconds. */
+  constructor (source, schema = 'guard', claimTimeout = CLAIM_TIMEOUT) {
+    this.source = source
+    this.schema = schema
+    this.claimTimeout = claimTimeout
     this.statements = /** @type {Record<Name, Statement>} */ (Object.fromEntries(
       Object.entries(contract.statements).map(([name, text]) => [name, nameStatement(renameSchema(text, schema))])))
-    // Without a listener, a database restart ends the process.
-    if (!pool.listenerCount('error')) pool.on('error', (error) => console.warn('payonce: lost an idle connection:', error.message))
   }
 
   /** @param {Name} name @param {unknown[]} values */
@@ -43,7 +38,7 @@ class Database {
    * @returns {Promise<Row>}
    */
   call (name, values, timeout, onSend = () => {}) {
-    return commitCall(this.source, this.bind(name, values), timeout, onSend)
+    return commitCall(this.source, this.bind(name, values), timeout, { onSend })
   }
 
   /** @param {Name} name @param {unknown[]} values @param {number} timeout */

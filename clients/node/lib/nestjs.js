@@ -4,13 +4,16 @@
 /** @import { Request, Response } from 'express' */
 /** @import * as api from './nestjs-types' */
 /** @import { Route } from './route' */
+/** @typedef {InstanceType<typeof ModuleRef>} Modules */
 
 const { finished } = require('node:stream')
-const { Inject, Injectable, UseInterceptors, createParamDecorator } = require('@nestjs/common')
-const { HttpAdapterHost, ModuleRef } = require('@nestjs/core')
+const { Inject, Injectable, Scope, UseInterceptors, createParamDecorator } = require('@nestjs/common')
+const { ContextIdFactory, HttpAdapterHost, ModuleRef } = require('@nestjs/core')
 const { Observable } = require('rxjs')
-const { Guard } = require('./index')
-const { findLayer } = require('./layers')
+const { Guard } = require('./guard')
+const { findLayer, isChooser } = require('./layers')
+const { addGuardResponses, markRoutes } = require('./openapi')
+const { STAND_IN_HINT, testing } = require('./setup')
 
 /**
  * Nest sends whatever an interceptor emits, so a response that the guard has sent must ignore it.
@@ -49,6 +52,42 @@ const guardHandler = (route, req, res, next) => new Observable((subscriber) => {
   return () => { failed = !completed && !res.headersSent }
 })
 
+/**
+ * Returns a function that gets a request-scoped provider, such as a tenant's DataSource, as the request's controller does.
+ * @type {(modules: Modules, token: any) => (req: Request) => Promise<unknown>}
+ */
+const chooseProvider = (modules, token) => (req) => {
+  const context = ContextIdFactory.getByRequest(req)
+  const isNew = context !== ContextIdFactory.getByRequest(req) // Nest keeps one only for a request-scoped controller
+  if (isNew) modules.registerRequestByContextId(req, context)
+  return modules.resolve(token, context, { strict: false })
+}
+
+/**
+ * Returns the route's option transaction, with an injection token replaced by what it stands for.
+ * @type {(modules: Modules, option: any) => any}
+ */
+function findClient (modules, option) {
+  if (!['string', 'symbol', 'function'].includes(typeof option) || !option || findLayer(option) || option.transactionProvider) return option
+  try {
+    return modules.introspect(option).scope === Scope.REQUEST ? chooseProvider(modules, option) : modules.get(option, { strict: false })
+  } catch (/** @type {any} */ error) {
+    if (isChooser(option)) return option
+    if (testing.standIn) return undefined
+    throw new TypeError(`@Idempotent has no provider for its transaction: ${error.message}. ${STAND_IN_HINT}`, { cause: error })
+  }
+}
+
+/** @type {(modules: Modules) => Guard} */
+function findGuard (modules) {
+  try {
+    return modules.get(Guard, { strict: false })
+  } catch (error) {
+    if (testing.standIn) return new Guard({})
+    throw new TypeError(`@Idempotent needs a module that provides Guard. ${STAND_IN_HINT}`, { cause: error })
+  }
+}
+
 /** @type {typeof api.Idempotent} */
 function Idempotent (options) {
   if (options && 'transaction' in options && options.transaction === undefined) {
@@ -59,7 +98,7 @@ function Idempotent (options) {
     /** @type {Route | undefined} */
     #route
 
-    /** @param {InstanceType<typeof ModuleRef>} modules @param {InstanceType<typeof HttpAdapterHost>} host */
+    /** @param {Modules} modules @param {InstanceType<typeof HttpAdapterHost>} host */
     constructor (modules, host) {
       this.#modules = modules
       if ((host.httpAdapter?.getType() ?? 'express') !== 'express') throw new TypeError('@Idempotent needs the Express platform')
@@ -67,11 +106,7 @@ function Idempotent (options) {
 
     /** Nest calls this at startup, so a missing provider or a wrong option stops the application. */
     onModuleInit () {
-      /** @type {(token: any) => any} */
-      const find = (token) => this.#modules.get(token, { strict: false })
-      const { transaction } = options ?? {}
-      const client = !transaction || transaction === true || findLayer(transaction) ? transaction : find(transaction)
-      return (this.#route = Guard.createRoute(find(Guard), { ...options, transaction: client }))
+      return (this.#route = Guard.createRoute(findGuard(this.#modules), { ...options, transaction: findClient(this.#modules, options?.transaction) }))
     }
 
     /** @param {ExecutionContext} context @param {CallHandler} next */
@@ -84,10 +119,13 @@ function Idempotent (options) {
   Inject(ModuleRef)(IdempotencyInterceptor, undefined, 0)
   Inject(HttpAdapterHost)(IdempotencyInterceptor, undefined, 1)
   Injectable()(IdempotencyInterceptor)
-  return UseInterceptors(IdempotencyInterceptor)
+  return (/** @type {any} */ target, /** @type {any} */ name = undefined, /** @type {any} */ descriptor = undefined) => {
+    markRoutes(target, name, options ?? {})
+    return /** @type {any} */ (UseInterceptors(IdempotencyInterceptor)(target, name, descriptor))
+  }
 }
 
 /** @type {typeof api.CurrentClaim} */
 const CurrentClaim = createParamDecorator((_, context) => context.switchToHttp().getRequest().claim)
 
-module.exports = { CurrentClaim, Idempotent }
+module.exports = { CurrentClaim, Idempotent, addGuardResponses }

@@ -1,34 +1,100 @@
 'use strict'
 // The guard's own pools. They connect only when a route needs them.
-/** @import { ClientConfig, PoolConfig } from 'pg' */
+/** @import { ClientConfig, PoolClient, PoolConfig } from 'pg' */
+/** @import { Source } from './connection' */
 /** @typedef {() => ClientConfig | Promise<ClientConfig>} ReadSettings */
+/** @typedef {Source & Partial<Pick<OwnPool, 'close' | 'resume'>>} GuardPool */
 
 const { Client, Pool } = require('pg')
-const { FINISH_TIMEOUT } = require('./connection')
+const { FINISH_TIMEOUT, describePool, isPoolFull } = require('./connection')
+const { outsideTransaction } = require('./transaction')
 
 // pg would close a connection after 10 idle seconds, and a new session has to compile the functions again.
-const DEFAULTS = { connectionTimeoutMillis: FINISH_TIMEOUT, idleTimeoutMillis: 0, keepAlive: true, keepAliveInitialDelayMillis: 60000, allowExitOnIdle: true }
+const DEFAULTS = { idleTimeoutMillis: 0, keepAlive: true, keepAliveInitialDelayMillis: 60000, allowExitOnIdle: true }
+// DROP DATABASE waits five seconds for other sessions.
+const AFTER_CLOSE = { idleTimeoutMillis: 1000, min: 0 }
 
 /**
- * With readSettings, each new connection gets the application's current settings, such as a rotated password.
- * @type {(config: PoolConfig, readSettings?: ReadSettings) => Pool}
+ * Without a listener, a database restart ends the process.
+ * @type {(pool: Pool) => Pool}
  */
-function createPool (config, readSettings) {
-  if (!readSettings) return new Pool({ ...DEFAULTS, ...config })
+const listenForErrors = (pool) => pool.listenerCount('error') ? pool : pool.on('error', (error) => console.warn('payonce: lost an idle connection:', error.message))
+
+/** @implements {Source} */
+class OwnPool {
+  #config
+  #defaults
+  #readSettings
   /** @type {ClientConfig} */
-  let settings
-  class FollowingClient extends Client {
-    constructor () {
-      super({ ...DEFAULTS, ...settings, password: settings.password, ...config }) // pg and Knex hide the password from a copy
+  #settings = {}
+  /** @type {Pool | undefined} */
+  #pool
+  #closed = false
+  /** @type {Promise<unknown>} */
+  #ending = Promise.resolve()
+
+  /**
+   * @param {PoolConfig} config @param {number} claimTimeout
+   * @param {ReadSettings} [readSettings] Gives each new connection the application's current settings, such as a rotated password.
+   */
+  constructor (config, claimTimeout, readSettings) {
+    this.#config = config
+    this.#defaults = { ...DEFAULTS, connectionTimeoutMillis: Math.max(claimTimeout, FINISH_TIMEOUT) }
+    this.#readSettings = readSettings
+  }
+
+  #open () {
+    // pg and Knex hide the password from a copy.
+    const describe = () => ({ ...this.#defaults, ...this.#settings, password: this.#settings.password, ...this.#config })
+    class FollowingClient extends Client {
+      constructor () { super(describe()) }
     }
+    return listenForErrors(new Pool({ ...this.#defaults, ...this.#config, ...this.#readSettings && { Client: FollowingClient }, ...this.#closed && AFTER_CLOSE }))
   }
-  const pool = new Pool({ ...DEFAULTS, ...config, Client: FollowingClient })
-  const connect = /** @type {(callback?: Function) => Promise<unknown>} */ (pool.connect.bind(pool))
-  const refresh = async () => {
-    if (pool.idleCount <= pool.waitingCount && pool.totalCount < pool.options.max) settings = await readSettings()
+
+  async acquire () {
+    const pool = this.#pool
+    const mayConnect = !pool || (pool.idleCount <= pool.waitingCount && pool.totalCount < pool.options.max)
+    if (mayConnect && this.#readSettings) this.#settings = await this.#readSettings()
+    return outsideTransaction(() => (this.#pool ??= this.#open()).connect())
   }
-  pool.connect = /** @type {any} */ ((/** @type {((error: Error) => void) | undefined} */ callback) => refresh().then(() => connect(callback), callback))
-  return pool
+
+  /** @param {PoolClient} client @param {boolean} broken */
+  release (client, broken) {
+    client.release(broken)
+  }
+
+  isFull () {
+    return this.#pool !== undefined && isPoolFull(this.#pool)
+  }
+
+  isClosed () {
+    return false
+  }
+
+  /** A request that is still running can store its response afterwards, on a connection that is not kept. */
+  async close () {
+    this.#closed = true
+    this.#ending = Promise.all([this.#ending, this.#pool?.end()]).then(() => {})
+    this.#pool = undefined
+    await this.#ending
+  }
+
+  /** Keeps idle connections again, for the next application that uses the guard. */
+  resume () {
+    this.#closed = false
+  }
 }
 
-module.exports = { createPool }
+/**
+ * Describes a pool that the application has reserved for the guard, and closes itself.
+ * @type {(pool: Pool) => Source}
+ */
+function adoptPool (pool) {
+  if (typeof pool?.totalCount !== 'number') {
+    throw new TypeError("the guard needs a pg.Pool: a claim in a request's own transaction would be lost in a crash")
+  }
+  return describePool(listenForErrors(pool), () => outsideTransaction(() => pool.connect()))
+}
+
+module.exports = { OwnPool, adoptPool }

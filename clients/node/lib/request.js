@@ -1,10 +1,8 @@
 'use strict'
-// Reads a request's key, body and fingerprint.
+// Reads a request's key and body.
 /** @import { Request } from 'express' */
 /** @import { KeyFunction } from './types' */
 /** @typedef {{ key: string, problem?: undefined } | { key?: undefined, problem: string }} Key */
-
-const { createHash } = require('node:crypto')
 
 const PRINTABLE = /^[ -~]{1,255}$/
 
@@ -32,22 +30,28 @@ function readHeaderKey (req) {
 }
 
 /**
+ * Calls a route's function. Before a parser, `req.body?.id` would find nothing, and an optional route would run unguarded.
+ * @type {<T>(req: Request, name: string, find: (req: Request) => T) => Promise<Awaited<T>>}
+ */
+async function callOption (req, name, find) {
+  const unparsed = !Reflect.has(req, 'body') && (req.headers['transfer-encoding'] !== undefined || Number(req.headers['content-length']) > 0)
+  if (unparsed) {
+    const get = () => { throw new Error(`the ${name} function reads req.body: put the guard after the body parser`) }
+    Object.defineProperty(req, 'body', { configurable: true, get })
+  }
+  try {
+    return await find(req)
+  } finally {
+    if (unparsed) Reflect.deleteProperty(req, 'body')
+  }
+}
+
+/**
  * Returns the key that a route's function finds, or the name of a problem.
  * @type {(req: Request, find: KeyFunction) => Promise<Key>}
  */
 async function findKey (req, find) {
-  // Before a parser, `req.body?.id` would find no key, and an optional route would run unguarded.
-  const unparsed = !Reflect.has(req, 'body') && (req.headers['transfer-encoding'] !== undefined || Number(req.headers['content-length']) > 0)
-  if (unparsed) {
-    const get = () => { throw new Error('the key function reads req.body: put the guard after the body parser') }
-    Object.defineProperty(req, 'body', { configurable: true, get })
-  }
-  let value
-  try {
-    value = await find(req)
-  } finally {
-    if (unparsed) Reflect.deleteProperty(req, 'body')
-  }
+  const value = await callOption(req, 'key', find)
   if (value === undefined || value === null || value === '') return { problem: 'key_missing' }
   // JSON.parse rounds larger numbers, so different requests would share a key.
   const isExact = typeof value === 'string' || typeof value === 'bigint' || Number.isSafeInteger(value)
@@ -102,15 +106,4 @@ function serializeParsedBody (req) {
   return Buffer.from(JSON.stringify(req.body, (_, value) => typeof value === 'bigint' ? `${value}n` : value))
 }
 
-/**
- * Returns the hash without the multipart boundary, which changes on a retry, and with it.
- * @type {(req: Request, body: Buffer) => [Buffer, Buffer]}
- */
-function hashBody (req, body) {
-  const raw = createHash('sha256').update(body).digest()
-  const found = /^multipart\/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))/i.exec(req.headers['content-type'] ?? '')
-  if (!found) return [raw, raw]
-  return [createHash('sha256').update(body.toString('latin1').replaceAll(`--${found[1] ?? found[2]}`, '--'), 'latin1').digest(), raw]
-}
-
-module.exports = { findKey, hashBody, readBody, readHeaderKey }
+module.exports = { callOption, findKey, readBody, readHeaderKey }

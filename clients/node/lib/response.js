@@ -7,6 +7,7 @@ const zlib = require('node:zlib')
 const contract = require('./contract.json')
 
 const DECODERS = new Map([['gzip', zlib.unzipSync], ['deflate', zlib.unzipSync], ['br', zlib.brotliDecompressSync]])
+const NEXT_COOKIE = /, (?=[^ ;,=]+=)/ // not the comma in Expires=Wed, 21 Oct
 
 /** @type {(res: Response, name: string) => void} */
 function sendProblem (res, name) {
@@ -18,10 +19,21 @@ function sendProblem (res, name) {
   res.end(JSON.stringify({ type: contract.problem_base + problem.code, ...problem }))
 }
 
+/**
+ * Splits stored cookies, and keeps those that earlier middleware has set for this request under other names.
+ * @type {(res: Response, stored: string) => string[]}
+ */
+function mergeCookies (res, stored) {
+  const cookies = stored.split(NEXT_COOKIE)
+  const names = new Set(cookies.map((cookie) => cookie.split('=', 1)[0]))
+  return [res.getHeader('Set-Cookie') ?? []].flat().map(String).filter((cookie) => !names.has(cookie.split('=', 1)[0])).concat(cookies)
+}
+
 /** @type {(res: Response, outcome: Row | string) => void} */
 function sendOutcome (res, row) {
   if (res.headersSent) return // by a timeout middleware, for example
   if (typeof row === 'string') return sendProblem(res, row)
+  if (row.outcome === 'other_schema') console.error(`payonce: ${contract.messages.other_schema}`)
   if (row.outcome !== 'replay') return sendProblem(res, row.outcome)
   /** @type {Record<string, string>} */
   const headers = JSON.parse(row.headers)
@@ -32,7 +44,9 @@ function sendOutcome (res, row) {
     delete headers['Content-Encoding']
   }
   for (const [name, value] of Object.entries(headers)) {
-    if (!name.startsWith('Access-Control-') || !res.hasHeader(name)) res.setHeader(name, value)
+    if (/^set-cookie$/i.test(name)) res.setHeader(name, mergeCookies(res, value))
+    else if (/^content-length$/i.test(name)) res.setHeader(name, body.length)
+    else if (!name.startsWith('Access-Control-') || !res.hasHeader(name)) res.setHeader(name, value)
   }
   res.statusCode = row.status
   res.setHeader('Idempotency-Replayed', 'true')

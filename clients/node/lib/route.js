@@ -1,8 +1,12 @@
 'use strict'
 // Guards the requests of one route. The Express and NestJS adapters only start the handler and report its errors.
 /** @import { Request, Response } from 'express' */
-/** @import { Identity, Settings } from './attempt' */
-/** @import { LegacyOptions } from './types' */
+/** @import { Settings } from './attempt' */
+/** @import { Database } from './database' */
+/** @import { Options } from './options' */
+/** @import { StandIn } from './testing' */
+/** @import { Layer } from './transaction' */
+/** @typedef {{ database: Database, ownLayer?: Layer, legacy: boolean }} Base ownLayer serves `transaction: true`. */
 /**
  * Starts the handler. It is not called if the guard responds itself.
  * @typedef {{ run: () => void, watchErrors: () => () => boolean }} Handler
@@ -11,13 +15,16 @@
 const { AsyncResource } = require('node:async_hooks')
 const { Attempt } = require('./attempt')
 const { Capture } = require('./capture')
-const { findKey, hashBody, readBody, readHeaderKey } = require('./request')
+const { hashBody } = require('./fingerprint')
+const { isChooser, joinClient } = require('./layers')
+const { readOptions, readScope } = require('./options')
+const { findKey, readBody, readHeaderKey } = require('./request')
 const { sendOutcome } = require('./response')
+const { hasOnePart, isScopeMissing } = require('./scope')
+const { STAND_IN_HINT, testing } = require('./setup')
 
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS', 'TRACE']
-
-/** @type {(scope: unknown) => boolean} */
-const isScope = (scope) => (typeof scope === 'string' && scope !== '') || typeof scope === 'bigint' || Number.isFinite(scope)
+const TENANTS = 'this route seems to serve several tenants, but its scope has one part; unless that is unique across tenants, return [tenant, user]'
 
 /**
  * Node.js discards the body of a client that has left.
@@ -26,70 +33,102 @@ const isScope = (scope) => (typeof scope === 'string' && scope !== '') || typeof
 const isOver = (req, res) => res.headersSent || req.socket.readable === false
 
 class Route {
-  /** @type {Settings} */
-  #settings
-  #scope
-  #key
-  #optional
-  #warned = false
+  #base
+  #options
+  #choose
+  /** @type {Settings | undefined} Those of a route whose client is the same for all requests. */
+  #fixed
+  /** @type {Set<string>} */
+  #warnings = new Set()
 
-  /** @param {Pick<Settings, 'database' | 'layer' | 'legacy'>} base @param {Omit<LegacyOptions, 'pool'>} options */
+  /** @param {Base} base @param {Options} options */
   constructor (base, options) {
-    const { scope, key, optional, classify, durableClaim, recovers = false, lease = 60, ttl = 86400, limit = 1 << 20, store = [] } = options ?? {}
-    const durable = Boolean(durableClaim || recovers || !base.layer?.source)
-    if (durable && base.layer && !durableClaim && !recovers) {
-      console.warn('payonce: this Prisma client does not use @prisma/adapter-pg directly, so each claim costs a commit; set durableClaim to accept that')
-    }
-    this.#settings = { ...base, durable, recovers: Boolean(recovers), classify, lease, ttl, limit, store }
-    if (typeof scope !== 'function' && !this.#accepts(scope)) throw new TypeError("scope is required: it keeps one caller's responses from another")
-    if (!(lease > 0 && lease <= 86400 && ttl - lease >= 0 && ttl <= 3650 * 86400 && limit >= 0)) {
-      throw new RangeError('lease must be above 0 and at most 86400 seconds, ttl at least the lease and at most 3650 days, limit a number of bytes')
-    }
-    if ([key, classify].some((option) => option !== undefined && typeof option !== 'function')) throw new TypeError('key and classify must be functions')
-    this.#scope = scope
-    this.#key = key
-    this.#optional = Boolean(optional)
+    this.#base = base
+    this.#options = readOptions(options, base.legacy)
+    const { transaction } = this.#options
+    this.#choose = isChooser(transaction) ? transaction : undefined
+    if (!this.#choose && !testing.standIn) this.#fixed = this.#join(transaction)
   }
 
-  /** @param {unknown} scope */
-  #accepts (scope) {
-    return this.#settings.legacy ? scope !== undefined && scope !== '' : isScope(scope)
+  /** @param {string} message */
+  #warnOnce (message) {
+    if (!this.#warnings.has(message)) console.warn(`payonce: ${message}`)
+    this.#warnings.add(message)
+  }
+
+  /** @param {unknown} client @returns {Settings} */
+  #join (client) {
+    const { database, ownLayer, legacy } = this.#base
+    const { durableClaim, recovers } = this.#options
+    const layer = this.#choose || typeof client === 'function' || (client && typeof client === 'object') ? joinClient(client) : client ? ownLayer : undefined
+    if (layer && !layer.source && !durableClaim && !recovers) {
+      this.#warnOnce('this Prisma client does not use @prisma/adapter-pg directly, so each claim costs a commit; set durableClaim to accept that')
+    }
+    return { ...this.#options, database, legacy, layer, durable: durableClaim || recovers || !layer?.source }
+  }
+
+  /** @param {Request} req */
+  async #findSettings (req) {
+    return this.#choose ? this.#join(await this.#choose(req)) : (this.#fixed ??= this.#join(this.#options.transaction))
+  }
+
+  /** @param {Request} req */
+  #findKey (req) {
+    return this.#options.key ? findKey(req, this.#options.key) : readHeaderKey(req)
   }
 
   /** @param {Request} req @param {Response} res @param {Handler} handler */
   async handle (req, res, handler) {
     if (SAFE_METHODS.includes(req.method)) return handler.run()
-    const { key, problem } = this.#key ? await findKey(req, this.#key) : readHeaderKey(req)
-    if (problem === 'key_missing' && this.#optional) return this.#attempt(null, req, res, handler)
-    const scope = typeof this.#scope === 'function' ? await this.#scope(req) : this.#scope
-    if (!this.#accepts(scope)) {
-      console.error('payonce: scope must return a non-empty string or a number; does the guard run after authentication?')
-      return sendOutcome(res, scope ? 'failed' : 'scope_missing')
+    if (testing.standIn) return this.#handleInTest(testing.standIn, req, res, handler)
+    if (!req.headers) throw new TypeError(`the guard was called without an HTTP request. ${STAND_IN_HINT}`)
+    const { scope: findScope, optional, limit, fingerprint } = this.#options
+    const { key, problem } = await this.#findKey(req)
+    if (problem === 'key_missing' && optional) return this.#run(new Attempt(await this.#findSettings(req), null), req, res, handler)
+    const found = typeof findScope === 'function' ? await findScope(req) : findScope
+    const scope = readScope(found, this.#base.legacy)
+    if (scope === undefined) {
+      console.error('payonce: scope must return a non-empty string, a number or an array of these; does the guard run after authentication?')
+      return sendOutcome(res, isScopeMissing(found) ? 'scope_missing' : 'failed')
     }
     if (scope === null) {
-      if (!this.#warned) console.warn('payonce: a request without a scope is not guarded; Guard.express rejects such requests')
-      this.#warned = true
+      this.#warnOnce('a request without a scope is not guarded; Guard.express rejects such requests')
       return handler.run()
     }
     if (problem !== undefined) return sendOutcome(res, problem)
-    const body = await readBody(req, this.#settings.limit)
+    const body = await readBody(req, limit)
     if (typeof body === 'string') return sendOutcome(res, body)
-    const [hash, rawHash] = hashBody(req, body)
+    const [hash, previousHash] = await hashBody(req, body, fingerprint)
     const target = `${req.method} ${req.originalUrl.replace(/^([^?]*)\?$/, '$1')}`
-    return this.#attempt({ scope: isScope(scope) ? String(scope) : scope, key, target, hash, rawHash }, req, res, handler)
+    const attempt = new Attempt(await this.#findSettings(req), { scope, key, target, hash, previousHash })
+    await this.#run(attempt, req, res, handler)
+    if ((this.#choose || attempt.transaction?.setsSearchPath) && hasOnePart(found)) this.#warnOnce(TENANTS)
   }
 
-  /** @param {Identity | null} identity @param {Request} req @param {Response} res @param {Handler} handler */
-  async #attempt (identity, req, res, handler) {
+  /**
+   * Runs the handler without a claim in the database. A test may have no login, so the scope is not read.
+   * @param {StandIn} standIn @param {Request} req @param {Response} res @param {Handler} handler
+   */
+  async #handleInTest (standIn, req, res, handler) {
+    const client = this.#choose ? await this.#choose(req) : this.#options.transaction
+    const { key } = req.headers ? await this.#findKey(req) : { key: undefined }
+    const claim = standIn.createClaim(key ?? (this.#options.optional ? '' : undefined), client)
+    const layer = standIn.join(client)
+    if (layer) return this.#run(new Attempt({ ...this.#options, ...this.#base, layer, durable: false }, null, claim.key), req, res, handler)
+    req.claim = claim
+    handler.run()
+  }
+
+  /** @param {Attempt} attempt @param {Request} req @param {Response} res @param {Handler} handler */
+  async #run (attempt, req, res, handler) {
     if (req.claim?.downstreamKey) throw new Error('this request is guarded twice')
     if (isOver(req, res)) return
-    const attempt = new Attempt(this.#settings, identity)
     const refusal = await attempt.begin()
     if (refusal) return sendOutcome(res, refusal)
     if (isOver(req, res)) return attempt.cancel()
 
     const { transaction } = attempt
-    const hasFailed = this.#settings.legacy ? () => false : handler.watchErrors()
+    const hasFailed = this.#base.legacy ? () => false : handler.watchErrors()
     const capture = new Capture(res, () => transaction?.noteResponse())
     req.claim = attempt.start(() => transaction ? capture.abort() : capture.releaseSocket())
     const { emit } = req
@@ -111,4 +150,4 @@ class Route {
   }
 }
 
-module.exports = { Route }
+module.exports = { Route, SAFE_METHODS }

@@ -2,10 +2,9 @@
 // The install script, and statements in the application's transaction.
 /** @import * as api from './types' */
 
-const { readFileSync } = require('node:fs')
-const { join } = require('node:path')
 const contract = require('./contract.json')
-const { checkInTransaction } = require('./layers')
+const { checkInTransaction } = require('./layers/once')
+const { testing } = require('./setup')
 
 /** @param {string} text */
 function renameSchema (text, schema = 'guard') {
@@ -17,11 +16,13 @@ function renameSchema (text, schema = 'guard') {
 
 /** @type {typeof api.sql} */
 function sql (schema) {
-  return renameSchema(readFileSync(join(__dirname, 'guard.sql'), 'utf8'), schema)
+  // A bundler includes a module, but would leave a .sql file behind.
+  return renameSchema(require('./guard-sql.json').join('\n'), schema)
 }
 
 /** @type {typeof api.once} */
 async function once (tx, { scope, key, ttl = 30 * 86400, schema }) {
+  if (testing.standIn) return true
   return checkInTransaction(tx, renameSchema(contract.statements.once, schema), [scope, key, ttl])
 }
 

@@ -21,12 +21,16 @@
  * A data layer. lifetime is the longest that a transaction may last, in milliseconds.
  * @typedef {object} Layer
  * @property {Source} [source] Its pool, if the guard can reach it. Only then does begin take an entry.
- * @property {(lifetime: number, entry?: Step) => Promise<Session>} begin
+ * @property {(lifetime: number, timeout: number, entry?: Step) => Promise<Session>} begin
+ * @property {(step: Step, timeout: number) => Promise<any>} call Runs one statement outside a transaction, and returns its row.
+ * @property {() => string | undefined} [findSchema] The schema with which it qualifies its tables, whatever the search path is.
  * @property {(session: Session, lifetime: number) => Promise<Transaction>} join Makes the session available to a handler.
  */
 
 const { AsyncLocalStorage } = require('node:async_hooks')
 const { FINISH_TIMEOUT, withDeadline } = require('./connection')
+
+const SEARCH_PATH = /^\s*(?:set\s+(?:local\s+|session\s+)?(?:search_path|schema)\b|select\s+set_config\s*\(\s*'search_path')/i
 
 /** @type {AsyncLocalStorage<Context | undefined>} */
 const storage = new AsyncLocalStorage()
@@ -49,6 +53,8 @@ class Transaction {
   tx
   /** Whether the handler has sent a statement. */
   used = false
+  /** Whether the handler chose a schema, as applications with one for each tenant do. */
+  setsSearchPath = false
   /** Connections that the data layer has borrowed, on which a statement may be about to arrive. */
   borrowed = 0
   ended = false
@@ -80,6 +86,11 @@ class Transaction {
   /** Whether a call on the application's client belongs to this transaction, or comes after the response. */
   isJoinable () {
     return !this.ended && (!this.#responded || this.#open.length > 0)
+  }
+
+  /** @param {string} text The SQL of one of the handler's statements. */
+  noteStatement (text) {
+    this.setsSearchPath ||= SEARCH_PATH.test(text)
   }
 
   noteResponse () {
@@ -135,7 +146,7 @@ class Transaction {
     if (this.ended) throw new TransactionEndedError()
     try {
       // Releasing a savepoint would also release the later ones of parallel transactions.
-      if (nested.savepoint && this.#open.at(-1) === nested) await this.session.execute(`RELEASE ${nested.savepoint}`)
+      if (nested.savepoint && this.#open.at(-1) === nested) await this.session.execute(`RELEASE SAVEPOINT ${nested.savepoint}`)
     } catch (error) {
       await this.rollBackNested(nested).catch(() => {})
       throw error

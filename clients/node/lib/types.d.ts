@@ -4,23 +4,30 @@ import type { ClientBase, Pool, PoolConfig } from 'pg'
 
 /** A pg client inside a transaction. */
 export type Client = Pick<ClientBase, 'query'>
-/** An open transaction of pg, Knex, Prisma or Drizzle. */
+/** An open transaction of pg, Knex, Prisma, Drizzle or TypeORM. */
 export type Transaction =
   | Client
+  | { query (sql: string, parameters: never): Promise<unknown> }
   | { raw (sql: string, bindings: never): PromiseLike<unknown> }
   | { $queryRawUnsafe (sql: string, ...values: never[]): PromiseLike<unknown> }
   | { execute (sql: never): PromiseLike<unknown>, rollback (): never }
-/** The application's pg.Pool, Knex instance, Prisma client or Drizzle database. */
+/** The application's pg.Pool, Knex instance, Prisma client, Drizzle database or TypeORM DataSource. */
 export type DataLayer =
   | Pool
   | { transactionProvider: unknown }
   | { $transaction: unknown }
   | { $client: Pool }
+  | { createQueryRunner: unknown }
 export type Middleware = (req: IncomingMessage, res: ServerResponse, next: NextFunction) => void
-export type Scope = string | number | bigint
-export type ScopeFunction = (req: Request) => Scope | null | undefined | Promise<Scope | null | undefined>
+/** Its parameter may be declared as the application's own subtype of Request. */
+export type RequestFunction<T> = { call (req: Request): T | Promise<T> }['call']
+export type ScopePart = string | number | bigint
+export type Scope = ScopePart | readonly ScopePart[]
+export type ScopeFunction = RequestFunction<ScopePart | readonly (ScopePart | null | undefined)[] | null | undefined>
 export type Key = string | number | bigint | null | undefined
-export type KeyFunction = (req: Request) => Key | Promise<Key>
+export type KeyFunction = RequestFunction<Key>
+/** A function returns text, bytes or a JSON value. If it returns nothing, the bytes of the body are compared. */
+export type Fingerprint = 'raw' | 'json' | RequestFunction<unknown>
 
 /**
  * - success: the response is stored, and the rows commit.
@@ -56,13 +63,15 @@ export interface Claim<Tx = Register extends { tx: infer Registered } ? Register
 }
 
 export interface RouteOptions {
-  /** Identifies the authenticated caller. A request without a scope is rejected. */
+  /** Identifies the authenticated caller, such as `[tenant, user]`. A request with a missing part is rejected. */
   scope: Scope | ScopeFunction
   /**
    * Commits the handler's writes together with the response. After a failure the handler runs again.
-   * Every call on the given client joins the transaction. With `true`, only calls on `claim.tx` do.
+   * Every call on the given client joins the transaction. With `true`, only calls on `claim.tx` do. A function picks the request's client.
    */
-  transaction?: boolean | DataLayer
+  transaction?: boolean | DataLayer | RequestFunction<DataLayer>
+  /** Which bodies are the same request: equal bytes (the default), equal JSON, or equal results of a function. */
+  fingerprint?: Fingerprint
   /** Finds the key in the request. Default: the Idempotency-Key header. */
   key?: KeyFunction
   /** Runs a request without a key unguarded instead of rejecting it. */
@@ -92,6 +101,8 @@ export interface GuardOptions extends PoolConfig {
   settingsFrom?: DataLayer
   pool?: Pool
   schema?: string
+  /** Seconds for connecting and claiming, after which a request gets 503. Default 2. */
+  claimTimeout?: number
 }
 /** ttl is in seconds. Default 30 days. */
 export interface OnceOptions { scope: string, key: string, ttl?: number, schema?: string }
@@ -109,7 +120,9 @@ export class Guard {
   once (options: Omit<OnceOptions, 'schema'>, work: (tx: Client) => unknown): Promise<boolean>
   /** Installs or upgrades the guard's SQL. */
   install (): Promise<void>
-  /** Closes the guard's own pools. */
+  /** Throws if the installed SQL is missing or older than this package needs. NestJS logs that at startup. */
+  check (): Promise<void>
+  /** Closes the guard's own connections, and may be called again. NestJS does this when the application closes. */
   close (): Promise<void>
 }
 

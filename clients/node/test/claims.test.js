@@ -8,17 +8,10 @@ const { PrismaClient } = require('generated/client')
 const { Client, Pool } = require('pg')
 const { Guard } = require('..')
 const { layers } = require('./layers')
-const { admin, connectionString, countRows, createGate, createKey, guard, serve } = require('./support')
+const { admin, connectionString, countKeys, countRows, createGate, createKey, guard, serve, setEnvironment } = require('./support')
 
 const scope = 'shop'
-const countKeys = async (key) => (await admin.query('SELECT FROM guard.idempotency_keys WHERE key = $1', [key])).rowCount
 const route = (t, transaction, handler) => serve(t, guard.express({ scope, transaction }), async (req, res) => res.sendStatus(await handler(req.claim) ?? 201))
-
-function setEnvironment (t, variables) {
-  const { env } = process
-  process.env = { ...env, NODE_TEST_CONTEXT: '', ...variables }
-  t.after(() => { process.env = env })
-}
 
 /** Checks that a durable route works after its role's password has changed. open gets settings that are changed in place. */
 async function checkRotation (t, open) {
@@ -99,7 +92,7 @@ function testLayer ({ open, close, insert, raw, transact }) {
   test('a durable claim follows a password function', (t) => checkRotation(t, (settings) => connect(t, 1, { ...settings, password: () => settings.password })))
 }
 
-for (const name of ['pg', 'knex', 'drizzle', 'prisma']) describe(name, () => testLayer(layers[name]))
+for (const name of ['pg', 'knex', 'drizzle', 'prisma', 'typeorm']) describe(name, () => testLayer(layers[name]))
 
 test("a durable claim follows Knex's connection function", (t) => checkRotation(t, (settings) => require('knex')({ client: 'pg', connection: async () => ({ ...settings }) })))
 

@@ -69,6 +69,23 @@ test("a timeout's 503 does not let a retry run beside the handler", async (t) =>
   assert.deepEqual([await send(key), await send(key, { retry: false }), runs], ['503', '409 key_in_progress', 1])
 })
 
+test('stored cookies and repeated headers replay as they were sent', async (t) => {
+  for (const store of [['Set-Cookie'], ['set-cookie'], 'Set-Cookie']) {
+    let visits = 0
+    const visit = (req, res, next) => { if (visits++) res.cookie('visit', 'again'); next() }
+    const send = await serve(t, visit, guard.express({ scope, store }), (req, res) => {
+      res.cookie('guest', 'a,b', { expires: new Date('2099-10-21') }).cookie('cart', '1', { maxAge: 1000, httpOnly: true })
+      res.links({ next: '/2', last: '/9' }).attachment('a,b.txt').sendStatus(201)
+    })
+    const key = createKey()
+    await send(key)
+    const first = send.last.headers
+    assert.deepEqual([await send(key), first.getSetCookie().length], ['201 replay', 2])
+    assert.deepEqual(send.last.headers.getSetCookie(), ['visit=again; Path=/', ...first.getSetCookie()])
+    for (const name of ['Link', 'Content-Disposition']) assert.equal(send.last.headers.get(name), first.get(name))
+  }
+})
+
 test('serverless-http supplies the key and the body', async () => {
   const app = express().post('/', guard.express({ scope }), (req, res) => res.status(201).send(createKey()))
   const [handle, key] = [require('serverless-http')(app), createKey()]

@@ -18,6 +18,22 @@ const prisma = {
   raw: async (db, text) => { await db.$executeRawUnsafe(text) },
   transact: (db, work, serializable) => db.$transaction(work, serializable && { isolationLevel: 'Serializable' })
 }
+
+/** Opens a DataSource that is ready a moment later, as in an Express app that defines its routes first. */
+function openTypeOrm (options, { DataSource, EntitySchema } = require('typeorm')) {
+  const columns = { id: { type: 'integer', primary: true, generated: true }, orderId: { name: 'order_id', type: 'text' } }
+  const db = new DataSource({ type: 'postgres', entities: [new EntitySchema({ name: 'Purchase', tableName: 'purchases', columns })], installExtensions: false, ...options })
+  return Object.assign(db, { ready: db.initialize() })
+}
+const whenReady = (work) => (db, ...args) => db.isInitialized === false ? db.ready.then(() => work(db, ...args)) : work(db, ...args)
+const typeorm = {
+  open: (max, settings = { connectionString }) => openTypeOrm({ poolSize: max, extra: settings }),
+  close: whenReady((db) => db.destroy()),
+  insert: whenReady(async (db, orderId) => { await db.getRepository('Purchase').insert({ orderId }) }),
+  raw: whenReady(async (db, text) => { await db.query(text) }),
+  transact: whenReady((db, work, serializable) => serializable ? db.transaction('SERIALIZABLE', work) : db.transaction(work))
+}
+
 const layers = {
   pg: {
     open: (max, settings = { connectionString }) => new Pool({ ...settings, max }),
@@ -53,6 +69,8 @@ const layers = {
     raw: async (db, text) => { await db.execute(sql.raw(text)) },
     transact: (db, work, serializable) => db.transaction(work, serializable && { isolationLevel: 'serializable' })
   },
+  typeorm,
+  'typeorm 0.3': { ...typeorm, open: (max) => openTypeOrm({ poolSize: max, url: connectionString }, require('typeorm0.3')) },
   prisma,
   'extended prisma': { ...prisma, open: (max, settings) => openPrisma(max, settings).$extends({ query: { $allOperations: ({ args, query }) => query(args) } }) }
 }
@@ -60,4 +78,4 @@ const layers = {
 // The guard does not reach into an adapter that it does not know.
 const subclassedPrisma = { ...prisma, open: (max, settings) => openPrisma(max, settings, class extends PrismaPg {}) }
 
-module.exports = { layers, openPrisma, subclassedPrisma }
+module.exports = { layers, openPrisma, openTypeOrm, subclassedPrisma }

@@ -14,6 +14,21 @@ const guard = new Guard({ connectionString })
 after(() => guard.close())
 
 const countRows = async (order) => (await admin.query('SELECT FROM purchases WHERE order_id = $1', [order])).rowCount
+const countKeys = async (key) => (await admin.query('SELECT FROM guard.idempotency_keys WHERE key = $1', [key])).rowCount
+const createName = (prefix) => `${prefix}_${randomUUID().slice(0, 8)}`
+
+function setEnvironment (t, variables) {
+  const { env } = process
+  process.env = { ...env, NODE_TEST_CONTEXT: '', ...variables }
+  t.after(() => { process.env = env })
+}
+
+/** Silences the log for one test, and returns a function that counts its matching lines. */
+function captureLog (t) {
+  const lines = []
+  for (const level of ['warn', 'error']) t.mock.method(console, level, (...parts) => lines.push(parts.join(' ')))
+  return (pattern) => lines.filter((line) => pattern.test(line)).length
+}
 
 async function waitUntil (isDone) {
   while (!await isDone()) await sleep(20)
@@ -27,13 +42,15 @@ function createGate () {
 
 /** Returns a function that sends a request and summarizes the response. It retries a claim that timed out on a slow machine. */
 function createSender (url) {
-  return async function send (key, { body = {}, retry = true } = {}) {
-    const headers = { ...key && { 'Idempotency-Key': key }, ...!(body instanceof FormData) && { 'Content-Type': 'application/json' } }
-    const response = await fetch(url, { method: 'POST', headers, body: body instanceof FormData ? body : JSON.stringify(body) })
+  return async function send (key, options = {}) {
+    const { body = {}, retry = true } = options
+    const headers = { ...options.headers, ...key && { 'Idempotency-Key': key }, ...!(body instanceof FormData) && { 'Content-Type': 'application/json' } }
+    const response = await fetch(url, { method: 'POST', headers, body: body instanceof FormData || typeof body === 'string' ? body : JSON.stringify(body) })
     const text = await response.text()
+    send.last = { headers: response.headers, text }
     const code = response.headers.get('Content-Type') === 'application/problem+json' && JSON.parse(text).code
-    const isUnclaimed = code === 'database_unavailable' || (retry && ['server_busy', 'key_in_progress'].includes(code))
-    if (isUnclaimed) return sleep(50).then(() => send(key, { body, retry }))
+    const isUnclaimed = (code === 'database_unavailable' && !options.once) || (retry && ['server_busy', 'key_in_progress'].includes(code))
+    if (isUnclaimed) return sleep(50).then(() => send(key, options))
     return [response.status, code, response.headers.has('Idempotency-Replayed') && 'replay'].filter(Boolean).join(' ')
   }
 }
@@ -48,4 +65,6 @@ async function serve (t, ...handlers) {
   return createSender(`http://127.0.0.1:${server.address().port}`)
 }
 
-module.exports = { admin, connectionString, countRows, createGate, createKey: randomUUID, createSender, guard, serve, waitUntil }
+module.exports = {
+  admin, captureLog, connectionString, countKeys, countRows, createGate, createKey: randomUUID, createName, createSender, guard, serve, setEnvironment, waitUntil
+}

@@ -22,13 +22,21 @@ func buildNode(ctx context.Context, root, dir, runtime string) ([]string, error)
 		return nil, err
 	}
 	script := root + "/clients/conformance/apps/app.js"
+	command := []string{"env", "NODE_PATH=" + dir + ":" + modules}
 	switch runtime {
 	case "node/nestjs":
 		// clients/node/lint.sh checks the types.
 		_, err = Run(ctx, root, "clients/conformance/frameworks/nestjs/build.sh", dir, "--noCheck")
 		return []string{"env", "NODE_PATH=" + dir + "/app:" + modules, programs + "/node", dir + "/app/main.js"}, err
+	case "node/express-typeorm":
+		layer := "typeorm"
+		if _, err := os.Stat(root + "/clients/node/lib/layers/typeorm.js"); err != nil {
+			layer = "knex" // the released package cannot join TypeORM
+		}
+		command = append(command, "LAYER="+layer)
+		fallthrough
 	case "node/express":
 		script = root + "/clients/conformance/frameworks/express/app.js"
 	}
-	return []string{"env", "NODE_PATH=" + dir + ":" + modules, programs + "/node", script}, os.Symlink(root+"/clients/node", dir+"/payonce")
+	return append(command, programs+"/node", script), os.Symlink(root+"/clients/node", dir+"/payonce")
 }

@@ -1,5 +1,5 @@
 'use strict'
-// The tutorial app in Express. LAYER selects pg, knex or drizzle.
+// The tutorial app in Express. LAYER selects pg, knex, drizzle or typeorm.
 
 const { EXPRESS = 'express', LAYER, SCHEMA, PROVIDER, PORT } = process.env
 const express = require(EXPRESS)
@@ -74,4 +74,4 @@ app.use((error, req, res, next) => {
   if (code === 500) console.error(error)
   return req.path === '/enveloped' ? res.json({ code }) : res.status(code).json({ error: name })
 })
-app.listen(Number(PORT), '127.0.0.1')
+Promise.resolve(store.ready).then(() => app.listen(Number(PORT), '127.0.0.1'))

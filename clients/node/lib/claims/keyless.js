@@ -1,5 +1,6 @@
 'use strict'
-// Takes the place of a claim when the key is optional and absent. The request gets its transaction, and nothing is stored.
+// Takes the place of a claim when the key is optional and absent, and under the stand-in.
+// The request gets its transaction, and nothing is stored.
 /** @import { KeyClaim, Settings, Stored } from '../attempt' */
 /** @import { Session } from '../transaction' */
 
@@ -13,15 +14,17 @@ class KeylessClaim {
   downstreamKey = randomUUID()
   recovered = false
   #layer
+  #timeout
 
   /** @param {Settings} settings */
   constructor (settings) {
     this.#layer = settings.layer
+    this.#timeout = settings.database.claimTimeout
   }
 
   /** @param {number} lifetime */
   async take (lifetime) {
-    this.session = await this.#layer?.begin(lifetime)
+    this.session = await this.#layer?.begin(lifetime, this.#timeout)
     return null
   }
 

@@ -31,8 +31,10 @@ class TransactionalClaim {
   /** @param {number} lifetime */
   async take (lifetime) {
     const { database, lease, ttl } = this.#settings
-    const { scope, key, target, hash, rawHash } = this.#identity
-    const session = /** @type {PgSession} */ (await this.#layer.begin(lifetime, database.bind('enter', [scope, key, target, hash, rawHash, lease, ttl])))
+    const { scope, key, target, hash, previousHash } = this.#identity
+    const [values, schema] = [[scope, key, target, hash, previousHash, lease, ttl], this.#layer.findSchema?.()]
+    const entry = schema ? database.bind('enter_in_schema', [...values, schema]) : database.bind('enter', values)
+    const session = /** @type {PgSession} */ (await this.#layer.begin(lifetime, database.claimTimeout, entry))
     const row = /** @type {Row} */ (session.entry)
     if (row.outcome !== 'claimed') {
       await session.end(async () => row.confirm) // the commit waits until the standby has the replayed response
@@ -49,7 +51,7 @@ class TransactionalClaim {
   bindHold () {
     const { database, lease, ttl } = this.#settings
     this.#held = true
-    return database.bind('record_claim', [...this.#holder, false, this.#identity.rawHash, lease, ttl])
+    return database.bind('record_claim', [...this.#holder, false, this.#identity.previousHash, lease, ttl])
   }
 
   /** @param {Stored} response */
@@ -75,7 +77,7 @@ class TransactionalClaim {
   /** @param {Stored} response @param {string} state */
   #bindStore (response, state) {
     const { database, legacy, lease, ttl } = this.#settings
-    return database.bind('store', [...this.#holder, ...response, state, legacy, this.#identity.rawHash, lease, ttl])
+    return database.bind('store', [...this.#holder, ...response, state, legacy, this.#identity.previousHash, lease, ttl])
   }
 }
 

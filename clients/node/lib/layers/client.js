@@ -9,8 +9,8 @@ const { AsyncResource } = require('node:async_hooks')
 
 const BEGIN = /^\s*(?:begin(?:\s+(?:work|transaction))?|start\s+transaction)\b([\w\s,]*);?\s*$/i
 const END = /^\s*(?:(commit|end)|rollback|abort)(?:\s+(?:work|transaction))?\s*;?\s*$/i
-// Knex and Drizzle give these names to the savepoints of their nested transactions.
-const ORM_SAVEPOINT = /^(?:(release )|(rollback to ))?savepoint (?:trx|sp)\d+;?$/i
+// Knex, Drizzle and TypeORM give these names to the savepoints of their nested transactions.
+const ORM_SAVEPOINT = /^(?:(release )|(rollback to ))?savepoint (?:trx|sp|typeorm_)\d+;?$/i
 
 /** @type {(command: string) => () => object} */
 const describeCommand = (command) => () => ({ command, rowCount: null, rows: [], fields: [] })
@@ -23,7 +23,7 @@ class JoinedClient {
   #stack = []
   #hasBegun = false
 
-  /** @param {Transaction} transaction @param {boolean} forOrm The client backs the claim.tx of Knex or Drizzle. */
+  /** @param {Transaction} transaction @param {boolean} forOrm The client backs the claim.tx of an ORM. */
   constructor (transaction, forOrm) {
     this.#transaction = transaction
     this.#session = /** @type {PgSession} */ (transaction.session)
@@ -35,6 +35,7 @@ class JoinedClient {
     if (typeof config?.submit === 'function') return this.#stream(config, rest)
     const callback = typeof rest.at(-1) === 'function' ? rest.pop() : config?.callback
     const text = typeof config === 'string' ? config : config?.text ?? ''
+    this.#transaction.noteStatement(text)
     const result = this.#control(text) ?? this.#submit(() => this.#session.client.query(config?.callback ? { ...config, callback: undefined } : config, rest[0]))
     if (!callback) return result
     // What a callback throws is the application's uncaught exception, as with pg.

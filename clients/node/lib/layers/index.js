@@ -1,30 +1,64 @@
 'use strict'
 // Recognizes the data layers by their shape, so that none of them is a dependency.
+/** @import { Request } from 'express' */
 /** @import { ReadSettings } from '../pool' */
 /** @import { Layer } from '../transaction' */
 
+const { STAND_IN_HINT, refuseDatabase } = require('../setup')
 const { joinKnex } = require('./knex')
-const { joinDrizzle, joinPool } = require('./pg')
+const { createLayer, isPool, joinDrizzle, joinPool } = require('./pg')
 const { joinPrisma } = require('./prisma')
+const { findMaster, isDataSource, joinTypeOrm } = require('./typeorm')
 
-/** @type {(value: any) => boolean} */
-const isPool = (value) => typeof value?.totalCount === 'number' && typeof value.connect === 'function'
+const SUPPORTED = "a pg.Pool, a Prisma client, TypeORM's DataSource, or Knex or Drizzle on a pool of pg"
+// pg ignores a URL's scheme, and would connect to these hosts.
+const OTHER_URL = /^(mysql|mariadb|sqlite|libsql|mssql|sqlserver|oracle|mongodb)[\w+]*:|^file:/i
 
 /** @type {(value: any) => ((client: any) => Layer) | undefined} */
 function findLayer (value) {
   if (typeof value?.$queryRawUnsafe === 'function') return joinPrisma
   if (value?.client?.driverName === 'pg' && !value.isTransaction) return joinKnex
+  if (isDataSource(value) && value.options.type === 'postgres') return joinTypeOrm
   if (isPool(value?.$client)) return joinDrizzle
   return isPool(value) ? joinPool : undefined
 }
 
 /**
+ * Returns the name of the database of a client or a URL, if it is known not to be PostgreSQL.
+ * @type {(value: any) => string | undefined}
+ */
+function findOtherDatabase (value) {
+  if (typeof value === 'string') {
+    const found = OTHER_URL.exec(value)
+    return found ? found[1] ?? 'sqlite' : undefined
+  }
+  const drizzle = /SQLite|MySql|SingleStore/.exec(value?.dialect?.constructor?.name)?.[0]
+  const name = isDataSource(value) ? value.options.type : value?._activeProvider ?? value?.client?.dialect ?? drizzle
+  return typeof name === 'string' && !name.includes('postgres') && value.client?.driverName !== 'pg' ? name : undefined
+}
+
+/**
+ * Tells a function that picks a request's client from a class, and from clients that are functions, such as Knex.
+ * @param {unknown} value
+ * @returns {value is (req: Request) => unknown}
+ */
+const isChooser = (value) => typeof value === 'function' && Object.keys(value).length === 0 && !/^class\b/.test(Function.prototype.toString.call(value)) && !findLayer(value)
+
+/** @type {(value: any) => string} */
+function describeValue (value) {
+  if (value?.sequelize) return 'an object of Sequelize'
+  return Object(value) === value ? `an object of the class ${value.constructor?.name}` : value === null ? 'null' : typeof value
+}
+
+/**
  * Prepares the application's client for the guard's transactions.
- * @param {unknown} client
+ * @type {(client: unknown) => Layer}
  */
 function joinClient (client) {
+  const other = findOtherDatabase(client)
+  if (other) return createLayer(refuseDatabase(other), null)
   const join = findLayer(client)
-  if (!join) throw new TypeError('transaction must be true, a pg.Pool, a Prisma client, or Knex or Drizzle on a pool of pg')
+  if (!join) throw new TypeError(`transaction must be true, ${SUPPORTED}, but it is ${describeValue(client)}. With another data layer, leave it out. ${STAND_IN_HINT}`)
   return join(client)
 }
 
@@ -35,32 +69,14 @@ function joinClient (client) {
 function followSettings (client) {
   const join = findLayer(client)
   if (join === joinPool || join === joinDrizzle) return () => (client.$client ?? client).options
+  if (join === joinTypeOrm) return () => findMaster(client).options
   if (join === joinPrisma && client._engineConfig?.adapter?.config) return () => client._engineConfig.adapter.config
   if (join === joinKnex) {
     const dialect = client.client
     const shared = dialect.config.connectionPool
     return shared ? followSettings(shared) : () => dialect.connectionConfigProvider?.() ?? dialect.connectionSettings
   }
-  throw new TypeError('settingsFrom must be a pg.Pool, or Prisma, Knex or Drizzle on a pool of pg')
+  throw new TypeError(`settingsFrom must be ${SUPPORTED}, but it is ${describeValue(client)}. Pass connectionString instead. ${STAND_IN_HINT}`)
 }
 
-/**
- * Runs a statement that returns the column ok in a transaction of any data layer.
- * @type {(tx: any, statement: string, values: unknown[]) => Promise<boolean>}
- */
-async function checkInTransaction (tx, statement, values) {
-  // PostgreSQL rejects this outside a transaction, where a key would commit without its work.
-  const probe = 'SAVEPOINT payonce; RELEASE payonce'
-  if (typeof tx?.$queryRawUnsafe === 'function') {
-    await tx.$executeRawUnsafe(probe)
-    return (await tx.$queryRawUnsafe(statement, ...values))[0].ok
-  }
-  const client = typeof tx?.query === 'function' ? tx : tx?.session?.client // Drizzle's query is an object
-  /** @type {(text: string, values: unknown[]) => Promise<any>} */
-  const run = (text, values) => tx.raw ? tx.raw(text.replace(/\$\d+/g, '?'), values) : client.query(text, values)
-  if (!tx?.raw && typeof client?.query !== 'function') throw new TypeError('expected a transaction of pg, Knex, Prisma, or Drizzle on pg')
-  await run(probe, [])
-  return (await run(statement, values)).rows[0].ok
-}
-
-module.exports = { checkInTransaction, findLayer, followSettings, joinClient }
+module.exports = { describeValue, findLayer, findOtherDatabase, followSettings, isChooser, joinClient }

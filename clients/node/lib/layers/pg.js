@@ -4,13 +4,16 @@
 /** @import { Source } from '../connection' */
 /** @import { Layer } from '../transaction' */
 
-const { describePool } = require('../connection')
+const { FINISH_TIMEOUT, commitCall, describePool } = require('../connection')
 const { Transaction, findContext, outsideTransaction } = require('../transaction')
 const { createClient, lendClient } = require('./client')
 const { PgSession } = require('./session')
 
 /** @type {WeakMap<Pool, Source>} */
 const sources = new WeakMap()
+
+/** @type {(value: any) => boolean} */
+const isPool = (value) => typeof value?.totalCount === 'number' && typeof value.connect === 'function'
 
 /**
  * Makes the pool lend the running handler's transaction instead of another connection. pool.query calls connect too.
@@ -37,7 +40,8 @@ function interceptPool (pool) {
 /** @type {(source: Source, client: object | null, createTx?: (transaction: Transaction) => unknown) => Layer} */
 const createLayer = (source, client, createTx = createClient) => ({
   source,
-  begin: (_, entry) => PgSession.begin(source, entry),
+  begin: (_, timeout, entry) => PgSession.begin(source, timeout, entry),
+  call: (step, timeout) => commitCall(source, step, timeout, { patience: Math.max(timeout, FINISH_TIMEOUT) }),
   async join (session) {
     const transaction = new Transaction(session, client)
     transaction.tx = await createTx(transaction)
@@ -54,4 +58,4 @@ const joinDrizzle = (db) => createLayer(interceptPool(db.$client), db.$client, (
   transaction.enter(() => db.transaction((tx) => new Promise(() => resolve(tx)))).catch(reject)
 }))
 
-module.exports = { createLayer, joinDrizzle, joinPool }
+module.exports = { createLayer, interceptPool, isPool, joinDrizzle, joinPool }

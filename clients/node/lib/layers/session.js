@@ -6,7 +6,7 @@
 /** @import { Decide, Session } from '../transaction' */
 
 const { nameStatement } = require('../batch')
-const { CLAIM_TIMEOUT, FINISH_TIMEOUT, withConnection } = require('../connection')
+const { FINISH_TIMEOUT, withConnection } = require('../connection')
 const contract = require('../contract.json')
 const { TransactionEndedError } = require('../transaction')
 
@@ -49,9 +49,10 @@ class PgSession {
     this.client = connection.client
   }
 
-  /** @param {Source} source @param {Step} [entry] A call whose locks outlast a rollback of the handler's rows. */
-  static begin (source, entry, begin = BEGIN) {
-    return withConnection(source, entry ? CLAIM_TIMEOUT : FINISH_TIMEOUT, async (connection, deadline) => {
+  /** @param {Source} source @param {number} timeout @param {Step} [entry] A call whose locks outlast a rollback of the handler's rows. */
+  static begin (source, timeout, entry, begin = BEGIN) {
+    const patience = Math.max(timeout, FINISH_TIMEOUT)
+    return withConnection(source, entry ? timeout : patience, async (connection, deadline) => {
       const session = new PgSession(connection, begin)
       try {
         await session.#open(entry, deadline)
@@ -60,7 +61,7 @@ class PgSession {
         throw error
       }
       return session
-    }, FINISH_TIMEOUT)
+    }, patience)
   }
 
   /** @param {Step | undefined} entry @param {number} deadline */

@@ -9,6 +9,7 @@ const { AsyncLocalStorage } = require('node:async_hooks')
 const { nameStatement } = require('../../batch')
 const { isPoolFull } = require('../../connection')
 const { Transaction, findContext, outsideTransaction } = require('../../transaction')
+const { createLayer } = require('../pg')
 const { PgSession } = require('../session')
 const { UNSUPPORTED, attach, describeIsolation, holdTransaction, intercept } = require('./client')
 
@@ -117,8 +118,8 @@ function joinAdapter (prisma) {
   sources.set(base, source)
   const begin = nameStatement(`BEGIN ${describeIsolation(base._engineConfig.transactionOptions)}`)
   return {
-    source,
-    begin: (_, entry) => PgSession.begin(source, entry, begin),
+    ...createLayer(source, base),
+    begin: (_, timeout, entry) => PgSession.begin(source, timeout, entry, begin),
     async join (/** @type {any} */ session, lifetime) {
       const transaction = new Transaction(session, base)
       opening.add(transaction)

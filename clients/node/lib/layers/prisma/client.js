@@ -40,7 +40,9 @@ function intercept (base) {
     return transaction.submit(context?.transaction === transaction ? context.nested : null, async () => {
       if (!params.model) {
         const [sql] = [params.args].flat()
-        if (ENDS_TRANSACTION.test(sql?.strings?.[0] ?? sql)) throw new Error('use $transaction instead of a raw COMMIT or ROLLBACK')
+        const text = sql?.strings?.[0] ?? sql
+        transaction.noteStatement(text)
+        if (ENDS_TRANSACTION.test(text)) throw new Error('use $transaction instead of a raw COMMIT or ROLLBACK')
         await transaction.session.seal?.()
       }
       return request.call(this, { ...params, transaction: descriptors.get(transaction) })

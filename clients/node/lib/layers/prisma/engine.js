@@ -4,7 +4,7 @@
 /** @import { Held } from './client' */
 
 const contract = require('../../contract.json')
-const { Transaction } = require('../../transaction')
+const { Transaction, outsideTransaction } = require('../../transaction')
 const { attach, describeIsolation, holdTransaction, intercept } = require('./client')
 
 const FIND_SEAL = "SELECT FROM pg_catalog.pg_cursors WHERE name = 'payonce_transaction'"
@@ -54,10 +54,11 @@ class PrismaSession {
   }
 }
 
-/** @type {(prisma: any) => Layer} */
-const joinEngine = (prisma) => ({
-  begin: async (lifetime) => new PrismaSession(prisma._originalClient, await holdTransaction(prisma, lifetime)),
+/** @type {(prisma: any, Session?: typeof PrismaSession) => Layer} */
+const joinEngine = (prisma, Session = PrismaSession) => ({
+  begin: async (lifetime) => new Session(prisma._originalClient, await holdTransaction(prisma, lifetime)),
+  call: async ({ text }) => (await outsideTransaction(async () => prisma.$queryRawUnsafe(text)))[0],
   join: async (session) => attach(new Transaction(session, prisma._originalClient), /** @type {PrismaSession} */ (session).held)
 })
 
-module.exports = { joinEngine }
+module.exports = { PrismaSession, joinEngine }

@@ -11,7 +11,7 @@ function joinPrisma (prisma) {
   const base = prisma._originalClient
   if (typeof base?._request !== 'function' || typeof base._createPrismaPromise !== 'function') throw new TypeError(UNSUPPORTED)
   intercept(base)
-  return usesPg(base) ? joinAdapter(prisma) : joinEngine(prisma)
+  return { ...usesPg(base) ? joinAdapter(prisma) : joinEngine(prisma), findSchema: () => base._engineConfig?.adapter?.options?.schema }
 }
 
 module.exports = { joinPrisma }

@@ -1,0 +1,137 @@
+//go:build slow && nightly && unix
+
+package conformance_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/clientapps"
+)
+
+const nodeReadme = "clients/node/README.md"
+
+// newLinkedProject has a copy of the package, and links to the npm packages that a folder of the repository declares.
+func newLinkedProject(t *testing.T, folder string) *project {
+	p := newNodeProject(t)
+	p.run(`modules=$("$ROOT/scripts/npm-packages.sh" "$ROOT/` + folder + `" path)
+		echo {} >package.json; mkdir -p node_modules/.bin; cp -R "$ROOT/clients/node" node_modules/payonce
+		ln -s "$modules"/* node_modules; ln -s "$modules"/.bin/* ../payonce/lib/cli.js node_modules/.bin
+		mv node_modules/.bin/cli.js node_modules/.bin/payonce-guard; chmod +x node_modules/payonce/lib/cli.js`)
+	return p
+}
+
+// checkMigration migrates twice, then with one more copy of the migration as an upgrade would, and back.
+func (p *project) checkMigration(up, upgrade, down string) {
+	p.run(`npx --no payonce-guard install`)
+	p.checkRecipe(up + "\n" + upgrade)
+	p.run(`npx --no payonce-guard check`)
+	p.run(down)
+	require.Empty(p.t, p.run(`psql -XAtc "SELECT to_regnamespace('guard')" "$DATABASE_URL"`))
+}
+
+func TestNodeKnexRecipe(t *testing.T) {
+	t.Parallel()
+	p := newLinkedProject(t, "clients/conformance")
+	p.write("migrations/1.js", p.readBlock(nodeReadme, "// Knex"))
+	p.write("knexfile.js", `module.exports = {
+		development: { client: 'pg', connection: process.env.DATABASE_URL },
+		test: { client: 'better-sqlite3', connection: { filename: 'test.db' }, useNullAsDefault: true }
+	}`)
+	const knex = "node_modules/.bin/knex --env development "
+	p.run(`node_modules/.bin/knex --env test migrate:latest; node_modules/.bin/knex --env test migrate:rollback`)
+	p.checkMigration(knex+"migrate:latest; "+knex+"migrate:latest",
+		`sed 's/^exports.down.*/exports.down = async () => {}/' migrations/1.js >migrations/2.js; `+knex+"migrate:latest", knex+"migrate:rollback --all")
+}
+
+func TestNodeTypeORMRecipe(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"typeorm", "typeorm0.3"} {
+		t.Run(name, func(t *testing.T) {
+			p := newLinkedProject(t, "clients/conformance")
+			p.write("migrations/1.ts", p.readBlock(nodeReadme, "// TypeORM"))
+			p.run(`ln -sfn "$MODULES/` + name + `" node_modules/typeorm
+				node_modules/.bin/tsc --strict --skipLibCheck --module nodenext --target es2022 --types node migrations/1.ts`)
+			for file, options := range map[string]string{"postgres.js": "type: 'postgres', url: process.env.DATABASE_URL", "sqlite.js": "type: 'better-sqlite3', database: 'test.db'"} {
+				p.write(file, `module.exports = new (require('typeorm').DataSource)({ migrations: ['migrations/*.js'], `+options+` })`)
+			}
+			const typeorm = "node node_modules/typeorm/cli.js >/dev/null migration:"
+			const up, down = typeorm + "run -d postgres.js\n", typeorm + "revert -d postgres.js\n"
+			p.run(typeorm + "run -d sqlite.js; " + typeorm + "revert -d sqlite.js")
+			p.checkMigration(up+up, `sed 's/Payonce17/Payonce18/g; s/runner.query(.DROP.*/null/' migrations/1.js >migrations/2.js; `+up, down+down)
+		})
+	}
+}
+
+func TestNodePrismaRecipe(t *testing.T) {
+	t.Parallel()
+	p := newLinkedProject(t, "clients/conformance/migrations/prisma")
+	// Naming the native engines keeps Prisma from downloading them. The configuration selects the WebAssembly build.
+	p.env = append(p.env, "PRISMA_SCHEMA_ENGINE_BINARY=/bin/false", "PRISMA_QUERY_ENGINE_LIBRARY=/bin/false", "CHECKPOINT_DISABLE=1")
+	p.write("prisma.config.ts", `import { PrismaPg } from '@prisma/adapter-pg'
+		export default { experimental: { adapter: true }, engine: 'js', adapter: async () => new PrismaPg({ connectionString: process.env.DATABASE_URL }) }`)
+	p.write("prisma/schema.prisma", "datasource db {\n  provider = \"postgresql\"\n  url = env(\"DATABASE_URL\")\n}\n")
+	recipe := p.readBlock(nodeReadme, "# Prisma")
+	const deploy = "npx --no prisma migrate deploy\n"
+	p.checkMigration(recipe+deploy, "sleep 1\n"+recipe,
+		`mkdir prisma/migrations/9_remove; echo 'DROP SCHEMA guard CASCADE' >prisma/migrations/9_remove/migration.sql; `+deploy)
+}
+
+// TestNodeJestRecipe runs an existing suite, which sends no key and has no database, with only the README's setup file added.
+func TestNodeJestRecipe(t *testing.T) {
+	t.Parallel()
+	p := newLinkedProject(t, "clients/conformance")
+	p.write("setup.js", p.readBlock(nodeReadme, "useStandIn"))
+	p.write("charges.test.js", `
+		jest.mock('pg')
+		const pool = new (require('pg').Pool)()
+		const guard = new (require('payonce').Guard)({ settingsFrom: pool })
+		const app = require('express')().post('/', guard.express({ scope: (req) => req.user.id, transaction: pool }), async (req, res) => {
+			res.status(201).json((await req.claim.tx.query('INSERT INTO charges DEFAULT VALUES RETURNING id')).rows[0])
+		})
+		test('creates a charge', async () => {
+			pool.query.mockResolvedValue({ rows: [{ id: 7 }] })
+			const server = app.listen(0, '127.0.0.1')
+			await require('node:events').once(server, 'listening')
+			const response = await fetch('http://127.0.0.1:' + server.address().port, { method: 'POST' })
+			expect([response.status, await response.text()]).toEqual([201, '{"id":7}'])
+			server.close().closeAllConnections()
+		})`)
+	const jest = "node_modules/.bin/jest --no-cache --watchman=false --testTimeout 120000 --runInBand "
+	require.Contains(t, p.run("! "+jest+"2>&1"), "useStandIn() of 'payonce/testing'")
+	p.run(jest + "--setupFiles ./setup.js")
+}
+
+func TestNodeBrowserRecipes(t *testing.T) {
+	t.Parallel()
+	p := newLinkedProject(t, "clients/conformance")
+	p.write("main.ts", `
+		import { Controller, Module, Post } from '@nestjs/common'
+		import { NestFactory } from '@nestjs/core'
+		import { DocumentBuilder, SwaggerModule } from '@nestjs/swagger'
+		import { Guard } from 'payonce'
+		import { Idempotent, addGuardResponses } from 'payonce/nestjs'
+		const cors = require('cors')
+		@Controller('charges')
+		class Charges { @Post() @Idempotent({ scope: 'shop' }) create () { return {} } }
+		@Module({ controllers: [Charges], providers: [{ provide: Guard, useValue: new Guard({ connectionString: process.env.DATABASE_URL }) }] })
+		class App {}
+		NestFactory.create(App).then((app) => {
+			const config = new DocumentBuilder().build()
+			`+p.readBlock(nodeReadme, "addGuardResponses")+p.readBlock(nodeReadme, "cors({")+`
+			return app.listen(process.env.PORT!, '127.0.0.1')
+		})`)
+	p.run(`npx --no payonce-guard install; cp "$ROOT/clients/conformance/frameworks/nestjs/tsconfig.json" .; node_modules/.bin/tsc`)
+	app, err := clientapps.Start(t.Context(), p.shell("exec node main.js"), createLog(t))
+	require.NoError(t, err)
+	defer app.Kill()
+	require.Contains(t, p.run("curl -s http://"+app.Address+"/docs-json"), "key_reused")
+	require.Contains(t, p.run("curl -si -X OPTIONS -H 'Origin: https://shop.example' -H 'Access-Control-Request-Method: POST' "+
+		"-H 'Access-Control-Request-Headers: idempotency-key' http://"+app.Address+"/charges"), "Access-Control-Allow-Headers: idempotency-key")
+	s, r := &target{App: app}, newRequest("/charges").with("Origin", "https://shop.example")
+	s.expect(t, r, "201")
+	for summary, sent := range map[string]request{"201 replay": r, "422 key_reused": r.withBody("{}")} {
+		require.Equal(t, "Idempotency-Replayed,Retry-After", s.expect(t, sent, summary).header.Get("Access-Control-Expose-Headers"))
+	}
+}

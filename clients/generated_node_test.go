@@ -1,0 +1,24 @@
+package clients_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/guard/guardsql"
+	"github.com/payonce/payonce/internal/testkit/generated"
+)
+
+// Bundlers include JSON modules but no .sql files, so the Node.js package has the script as an array of lines.
+func TestGeneratedNodeScript(t *testing.T) {
+	t.Parallel()
+	var script, lines strings.Builder
+	require.NoError(t, guardsql.Print(&script, guardsql.Options{NoTransaction: true}))
+	encoder := json.NewEncoder(&lines)
+	encoder.SetEscapeHTML(false)
+	encoder.SetIndent("", " ")
+	require.NoError(t, encoder.Encode(strings.Split(script.String(), "\n")))
+	generated.File(t, "clients/node/lib/guard-sql.json", lines.String())
+}

@@ -1,0 +1,145 @@
+'use strict'
+// The class Guard; types.d.ts documents it.
+/** @import { Source } from './connection' */
+/** @import { GuardPool } from './pool' */
+/** @import * as api from './types' */
+
+const { CLAIM_TIMEOUT, Connection, FINISH_TIMEOUT, commitCall, withDeadline } = require('./connection')
+const { Database } = require('./database')
+const { createMiddleware } = require('./express')
+const { findOtherDatabase, followSettings } = require('./layers')
+const { createLayer } = require('./layers/pg')
+const { OwnPool, adoptPool } = require('./pool')
+const { Route } = require('./route')
+const { SetupError, refuse, refuseDatabase, testing } = require('./setup')
+const { once, sql } = require('./sql')
+const { checkVersion, explainFailure } = require('./version')
+
+/**
+ * Returns a function that makes one of the guard's pools.
+ * @type {(options: Omit<api.GuardOptions, 'schema' | 'claimTimeout'>, claimTimeout: number) => () => GuardPool}
+ */
+function planPools ({ pool, settingsFrom, ...config }, claimTimeout) {
+  if (pool && settingsFrom) throw new TypeError('Guard takes pool or settingsFrom, not both')
+  if (!pool && !settingsFrom && !config.connectionString && !config.host && !config.database) {
+    throw new TypeError('Guard needs { connectionString }, { settingsFrom } or { pool }')
+  }
+  const other = findOtherDatabase(config.connectionString ?? settingsFrom)
+  const shared = pool ? adoptPool(pool) : other && refuseDatabase(other)
+  if (shared) return () => shared
+  const readSettings = settingsFrom && followSettings(settingsFrom)
+  return () => new OwnPool(config, claimTimeout, readSettings)
+}
+
+/** @implements {api.Guard} */
+class Guard {
+  #openPool
+  /** Two pools, so that long transactions cannot starve durable claims. */
+  #claims
+  #transactions
+  #database
+
+  /** @param {api.GuardOptions} options */
+  constructor (options) {
+    const { schema, claimTimeout = CLAIM_TIMEOUT / 1000, ...connection } = options ?? {}
+    if (!(typeof claimTimeout === 'number' && claimTimeout > 0 && claimTimeout <= 3600)) throw new RangeError('claimTimeout must be above 0 and at most 3600 seconds')
+    try {
+      this.#openPool = planPools(connection, claimTimeout * 1000)
+    } catch (error) {
+      if (!testing.standIn) throw error
+      this.#openPool = () => refuse(error) // a test's settings may be missing, or come from a mock
+    }
+    this.#claims = this.#openPool()
+    this.#transactions = this.#openPool()
+    this.#database = new Database(this.#claims, schema, claimTimeout * 1000)
+  }
+
+  /** @type {api.Guard['express']} */
+  express (options) {
+    return createMiddleware(Guard.createRoute(this, options))
+  }
+
+  /**
+   * For the framework adapters; not public.
+   * @param {Guard} guard @param {api.RouteOptions} options
+   */
+  static createRoute (guard, options) {
+    return new Route({ database: guard.#database, ownLayer: createLayer(guard.#transactions, null), legacy: false }, options)
+  }
+
+  /**
+   * For the testing module; not public.
+   * @param {Guard} guard
+   */
+  static async reset (guard) {
+    if (!testing.standIn) {
+      await guard.#useOnce((source) => commitCall(source, guard.#database.bind('reset', []), FINISH_TIMEOUT).catch(async (error) => {
+        throw await explainFailure(error, guard.#database, source)
+      }))
+    }
+    await guard.close()
+  }
+
+  /** @type {api.Guard['once']} */
+  async once (options, work) {
+    if (testing.standIn) {
+      await work(testing.standIn.createClaim().tx)
+      return true
+    }
+    const layer = createLayer(this.#transactions, null)
+    const transaction = await layer.join(await layer.begin(Infinity, this.#database.claimTimeout), Infinity)
+    const tx = /** @type {api.Client} */ (transaction.tx)
+    let first
+    try {
+      first = await once(tx, { ...options, schema: this.#database.schema })
+      if (first) await work(tx)
+      await transaction.awaitHandler()
+    } catch (error) {
+      transaction.ended = true
+      await transaction.session.end(null)
+      throw error
+    }
+    await transaction.session.end(async () => true) // a duplicate commits too, to wait for the standby
+    return first
+  }
+
+  async install () {
+    if (testing.standIn) return
+    await this.#useOnce(async (source) => {
+      const connection = new Connection(source, await source.acquire())
+      await connection.client.query(sql(this.#database.schema)).finally(() => connection.release())
+    })
+  }
+
+  async check () {
+    if (!testing.standIn) await this.#useOnce((source) => checkVersion(this.#database, source))
+  }
+
+  /**
+   * Runs work on a pool of its own, so that it leaves no connection behind.
+   * @param {(source: Source) => Promise<unknown>} work
+   */
+  async #useOnce (work) {
+    const pool = this.#openPool()
+    await work(pool).finally(() => pool.close?.())
+  }
+
+  async close () {
+    await Promise.all([this.#claims.close?.(), this.#transactions.close?.()])
+  }
+
+  /** NestJS calls this. It only logs, because an application may start before its database or its migration. */
+  async onApplicationBootstrap () {
+    for (const pool of [this.#claims, this.#transactions]) pool.resume?.()
+    await withDeadline(this.check(), performance.now() + this.#database.claimTimeout).catch((error) => {
+      if (error instanceof SetupError) console.error(`payonce: ${error.message}`)
+    })
+  }
+
+  /** NestJS calls this after it has closed the HTTP server. */
+  onApplicationShutdown () {
+    return this.close()
+  }
+}
+
+module.exports = { Guard }

@@ -1,0 +1,94 @@
+'use strict'
+// The canonical form of JSON (RFC 8785), for fingerprints.
+
+const { isUtf8 } = require('node:buffer')
+
+const MAX_DEPTH = 200
+const MAX_DIGITS = 15 // what every IEEE double keeps
+const LEAST_NORMAL = 2 ** -1022
+const DAMAGED = /[\p{Surrogate}\uFFFD]/u
+const NUMBER = /-?([\d.]+)(?:e[+-]?\d+)?/iy
+
+/** @type {(token: string, mantissa: string) => boolean} */
+function isExactNumber (token, mantissa) {
+  const digits = mantissa.replace('.', '').replace(/^0+/, '').length
+  const size = Math.abs(Number(token))
+  return digits === 0 || (digits <= MAX_DIGITS && size >= LEAST_NORMAL && size < Infinity)
+}
+
+/** @type {(text: string, start: number) => number} */
+function findStringEnd (text, start) {
+  let at = start + 1
+  while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1
+  return at + 1
+}
+
+/**
+ * Tells whether every parser reads the same value from a text. JSON.parse checks the syntax afterwards.
+ * @param {string} text
+ */
+function isExact (text) {
+  /** @type {(Set<string> | null)[]} The names of each open object, and null for an array. */
+  const open = []
+  let string = ''
+  for (let at = 0; at < text.length;) {
+    const character = text[at]
+    let end = at + 1
+    if (character === ']' || character === '}') {
+      open.pop()
+    } else if (character > ' ' && open.length > MAX_DEPTH) {
+      return false
+    } else if (character === '[' || character === '{') {
+      open.push(character === '{' ? new Set() : null)
+    } else if (character === '"') {
+      end = findStringEnd(text, at)
+      string = JSON.parse(text.slice(at, end))
+      if (DAMAGED.test(string)) return false
+    } else if (character === ':') {
+      const names = open.at(-1)
+      if (!names || names.has(string)) return false
+      names.add(string)
+    } else if (character >= '0' && character <= '9') {
+      NUMBER.lastIndex = at
+      const [token, mantissa] = /** @type {RegExpExecArray} */ (NUMBER.exec(text))
+      if (!isExactNumber(token, mantissa)) return false
+      end = at + token.length
+    }
+    at = end
+  }
+  return true
+}
+
+/**
+ * Writes a value with sorted names. Unlike JSON.stringify, it throws rather than give two values the same text.
+ * @param {any} value
+ * @returns {string}
+ */
+function serialize (value, depth = 0) {
+  if (depth > MAX_DEPTH) throw new TypeError('a fingerprint must not be circular or nested this deeply')
+  if (typeof value?.toJSON === 'function') value = value.toJSON()
+  if (typeof value === 'bigint') return String(value)
+  if (value === null || value === undefined) return 'null'
+  if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return JSON.stringify(value)
+  if (Array.isArray(value)) return `[${Array.from(value, (item) => serialize(item, depth + 1)).join(',')}]`
+  const type = Object.prototype.toString.call(value).slice('[object '.length, -1)
+  if (type !== 'Object') throw new TypeError(`a fingerprint must be text, bytes or JSON, but it contains a ${type} that JSON cannot hold`)
+  const names = Object.keys(value).filter((name) => value[name] !== undefined).sort()
+  return `{${names.map((name) => `${JSON.stringify(name)}:${serialize(value[name], depth + 1)}`).join(',')}}`
+}
+
+/**
+ * Returns null unless the body is JSON that no parser would round or shorten (RFC 7493). Otherwise two amounts could share a form.
+ * @param {Buffer} body
+ */
+function canonicalize (body) {
+  if (!isUtf8(body)) return null
+  const text = body.toString()
+  try {
+    return isExact(text) ? serialize(JSON.parse(text)) : null
+  } catch {
+    return null // a syntax error
+  }
+}
+
+module.exports = { canonicalize, serialize }

@@ -1,0 +1,30 @@
+'use strict'
+// Runs the statements of once and hold in a transaction that the application has opened.
+
+const { describeValue } = require('./index')
+
+// PostgreSQL rejects this outside a transaction, where a key would commit without its work.
+const PROBE = 'SAVEPOINT payonce; RELEASE payonce'
+
+/** @type {(tx: any) => (text: string, values: unknown[]) => Promise<any>} */
+function findRunner (tx) {
+  if (typeof tx?.$queryRawUnsafe === 'function') return (text, values) => text === PROBE ? tx.$executeRawUnsafe(text) : tx.$queryRawUnsafe(text, ...values)
+  if (typeof tx?.raw === 'function') return (text, values) => tx.raw(text.replace(/\$\d+/g, '?'), values)
+  const client = typeof tx?.query === 'function' ? tx : tx?.session?.client // Drizzle's query is an object
+  // Sequelize's query takes options in place of the values, and ignores the caller's transaction.
+  if (typeof client?.query === 'function' && !client.getQueryInterface) return (text, values) => client.query(text, values)
+  throw new TypeError(`expected a transaction of pg, Knex, Prisma, Drizzle or TypeORM, but got ${describeValue(tx)}`)
+}
+
+/**
+ * Runs a statement that returns the column ok.
+ * @type {(tx: any, statement: string, values: unknown[]) => Promise<boolean>}
+ */
+async function checkInTransaction (tx, statement, values) {
+  const run = findRunner(tx)
+  await run(PROBE, [])
+  const result = await run(statement, values)
+  return (result.rows ?? result)[0].ok
+}
+
+module.exports = { checkInTransaction }

@@ -1,0 +1,80 @@
+'use strict'
+// For the stand-in only: the request's transaction on a database other than PostgreSQL, through the data layer's own API.
+/** @import { Layer, Session } from '../transaction' */
+/** @typedef {(work: (tx: any) => Promise<void>) => Promise<unknown>} Transact */
+
+const { Transaction, findContext } = require('../transaction')
+const { PrismaSession, joinEngine } = require('./prisma/engine')
+const { isDataSource } = require('./typeorm')
+
+const ROLLBACK = new Error('rollback')
+
+/** @type {WeakMap<object, Promise<unknown>>} The end of each client's last transaction. */
+const turns = new WeakMap()
+/** @type {WeakSet<object>} */
+const dialects = new WeakSet()
+
+/**
+ * Opens a transaction after the client's earlier ones have ended, because SQLite has one connection.
+ * @type {(client: object, transact: Transact) => Promise<Session & { tx: unknown }>}
+ */
+const openSession = (client, transact) => new Promise((resolve, reject) => {
+  /** @type {(tx: unknown) => Promise<void>} */
+  const hold = (tx) => new Promise((commit, rollBack) => resolve(/** @type {Session & { tx: unknown }} */ ({
+    tx,
+    async end (decide) {
+      if (decide) commit()
+      else rollBack(ROLLBACK)
+      await ended
+      return Boolean(decide)
+    }
+  })))
+  const ended = Promise.resolve(turns.get(client)).then(() => transact(hold)).catch((error) => {
+    if (error !== ROLLBACK) throw error
+  })
+  turns.set(client, ended.catch(reject))
+})
+
+/** @type {(client: object, transact: Transact) => Layer} */
+const createLayer = (client, transact) => /** @type {Layer} */ ({
+  begin: (_lifetime, _timeout) => openSession(client, transact),
+  join: async (/** @type {any} */ session, _lifetime) => Object.assign(new Transaction(session, client), { tx: session.tx })
+})
+
+/**
+ * Moves the calls on a Knex instance into the running handler's transaction.
+ * @param {any} dialect
+ */
+function interceptKnex (dialect) {
+  if (dialects.has(dialect)) return
+  dialects.add(dialect)
+  const { runner, transaction } = dialect
+  /** @type {() => any} */
+  const findTx = () => findContext(dialect)?.transaction.ended === false && findContext(dialect)?.transaction.tx
+  dialect.runner = (/** @type {unknown} */ builder) => findTx() ? findTx().client.runner(builder) : runner.call(dialect, builder)
+  dialect.transaction = (/** @type {unknown[]} */ ...args) => findTx() ? findTx().transaction(args[0], args[1]) : transaction.apply(dialect, args)
+}
+
+/** Other databases take one statement at a time, and have no cursor with which to seal a transaction. */
+class PortablePrismaSession extends PrismaSession {
+  /** @param {string | null} savepoint */
+  async rollBackTo (savepoint) {
+    for (const text of savepoint ? [`ROLLBACK TO ${savepoint}`, `RELEASE SAVEPOINT ${savepoint}`] : ['ROLLBACK', 'BEGIN']) await this.execute(text)
+  }
+
+  async seal () {}
+}
+
+/**
+ * Returns nothing for a client whose transaction cannot stay open while a handler runs.
+ * @type {(client: any) => Layer | undefined}
+ */
+function joinPortably (client) {
+  if (client._activeProvider) return joinEngine(client, PortablePrismaSession)
+  if (isDataSource(client)) return createLayer(client, (work) => client.transaction(work))
+  if (typeof client.client?.runner !== 'function') return undefined
+  interceptKnex(client.client)
+  return createLayer(client.client, (work) => client.transaction(work))
+}
+
+module.exports = { joinPortably }

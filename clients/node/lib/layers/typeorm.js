@@ -1,0 +1,96 @@
+'use strict'
+// Joins a TypeORM DataSource. Its repositories, entity managers and query runners all take their connections from one pg.Pool.
+/** @import { Pool, PoolClient } from 'pg' */
+/** @import { Source } from '../connection' */
+/** @import { Layer } from '../transaction' */
+
+const { nameStatement } = require('../batch')
+const { isPoolFull } = require('../connection')
+const { Transaction, findContext, outsideTransaction } = require('../transaction')
+const { lendClient } = require('./client')
+const { createLayer, interceptPool, isPool } = require('./pg')
+const { PgSession } = require('./session')
+
+/** @type {WeakSet<object>} */
+const drivers = new WeakSet()
+/** @type {WeakMap<PoolClient, any>} The query runner through which the guard has borrowed a connection. */
+const runners = new WeakMap()
+
+/** @type {(value: any) => boolean} */
+const isDataSource = (value) => value?.['@instanceof'] === Symbol.for('DataSource')
+
+/**
+ * The pool exists only while the DataSource is initialized, which may begin after the routes are defined.
+ * @type {(dataSource: any) => Pool}
+ */
+function findMaster ({ driver }) {
+  if (!driver.master) throw new Error("TypeORM's DataSource is not initialized")
+  if (!isPool(driver.master)) throw new TypeError("TypeORM's DataSource does not use a pg.Pool")
+  return driver.master
+}
+
+/**
+ * A replica would not have the rows that the request has written.
+ * @param {any} driver
+ */
+function interceptReplicas (driver) {
+  if (drivers.has(driver)) return
+  drivers.add(driver)
+  const { obtainSlaveConnection } = driver
+  driver.obtainSlaveConnection = () => driver.master && findContext(driver.master) ? driver.obtainMasterConnection() : obtainSlaveConnection.call(driver)
+}
+
+/**
+ * Borrows through a query runner, because that is where a test puts its transaction, and an application its tenant's search path.
+ * @type {(dataSource: any) => Source}
+ */
+const describeDataSource = (dataSource) => ({
+  acquire: () => outsideTransaction(async () => {
+    interceptPool(findMaster(dataSource))
+    const runner = dataSource.manager.queryRunner ?? dataSource.createQueryRunner('master')
+    const client = await runner.connect()
+    runners.set(client, runner)
+    return client
+  }),
+  release (client, broken) {
+    const runner = runners.get(client)
+    if (runner.isTransactionActive || runner === dataSource.manager.queryRunner) return // it belongs to a test
+    if (broken) /** @type {any} */ (client).end().catch(() => {})
+    runner.release()
+  },
+  isFull: () => isPool(dataSource.driver.master) && isPoolFull(dataSource.driver.master),
+  isClosed: () => !dataSource.driver.master
+})
+
+/**
+ * Returns an EntityManager that considers itself to be in a transaction, as pessimistic locks require.
+ * @type {(dataSource: any, transaction: Transaction) => unknown}
+ */
+function createManager (dataSource, transaction) {
+  const runner = dataSource.driver.createQueryRunner('master')
+  const manager = dataSource.createEntityManager(runner)
+  Object.assign(runner, { manager, databaseConnection: lendClient(transaction, true), isTransactionActive: true, transactionDepth: 1 })
+  return manager
+}
+
+/** @type {(dataSource: any) => Layer} */
+function joinTypeOrm (dataSource) {
+  interceptReplicas(dataSource.driver)
+  const source = describeDataSource(dataSource)
+  const { isolationLevel } = dataSource.options
+  const begin = isolationLevel && nameStatement(`BEGIN ISOLATION LEVEL ${isolationLevel}`)
+  return {
+    ...createLayer(source, null),
+    findSchema: () => dataSource.options.schema,
+    begin: (_, timeout, entry) => PgSession.begin(source, timeout, entry, begin),
+    async join (session) {
+      const transaction = new Transaction(session, findMaster(dataSource))
+      // A test's query runner sends its statements past the pool, where the guard would see them.
+      transaction.used = runners.get(/** @type {PgSession} */ (session).client).isTransactionActive
+      transaction.tx = createManager(dataSource, transaction)
+      return transaction
+    }
+  }
+}
+
+module.exports = { findMaster, isDataSource, joinTypeOrm }

@@ -1,0 +1,29 @@
+'use strict'
+// Turns a route's scope into the text that is stored.
+
+/** @type {(part: unknown) => boolean} */
+const isPart = (part) => (typeof part === 'string' && part !== '') || typeof part === 'bigint' || Number.isFinite(part)
+
+/** @type {(scope: unknown) => unknown[]} */
+const listParts = (scope) => Array.isArray(scope) ? Array.from(scope) : [scope]
+
+/**
+ * Returns one part as its text and several as a JSON array, or undefined if the scope is not valid.
+ * @param {unknown} scope
+ */
+function formatScope (scope) {
+  const parts = listParts(scope)
+  if (parts.length === 0 || !parts.every(isPart)) return undefined
+  return parts.length === 1 ? String(parts[0]) : JSON.stringify(parts.map(String))
+}
+
+/**
+ * Tells an invalid scope that identifies nobody from one of the wrong type.
+ * @type {(scope: unknown) => boolean}
+ */
+const isScopeMissing = (scope) => listParts(scope).every((part) => !part || isPart(part))
+
+/** @type {(scope: unknown) => boolean} */
+const hasOnePart = (scope) => listParts(scope).length === 1
+
+module.exports = { formatScope, hasOnePart, isScopeMissing }

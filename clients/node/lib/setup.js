@@ -1,0 +1,35 @@
+'use strict'
+// Errors of an application that cannot work as it is set up, and the switch of the testing module's stand-in.
+/** @import { Source } from './connection' */
+/** @import { StandIn } from './testing' */
+
+const contract = require('./contract.json')
+
+const STAND_IN_HINT = "In a test without the database, call useStandIn() of 'payonce/testing' first"
+
+/** @type {{ standIn?: StandIn }} Only testing.js sets this. */
+const testing = {}
+
+/** As a TypeError, it is never retried. */
+class SetupError extends TypeError {}
+
+/** @type {(name: keyof typeof contract.messages, values: Record<string, unknown>) => SetupError} */
+const describeSetup = (name, values) => new SetupError(contract.messages[name].replace(/\{(\w+)\}/g, (_, field) => String(values[field])))
+
+/**
+ * Returns a pool that connects nowhere.
+ * @type {(error: unknown) => Source}
+ */
+const refuse = (error) => ({ acquire: () => Promise.reject(error), release () {}, isFull: () => false, isClosed: () => true })
+
+/**
+ * Names a database that is not PostgreSQL. It does not throw, so the application's other routes keep working.
+ * @type {(database: string) => Source}
+ */
+function refuseDatabase (database) {
+  const error = describeSetup('not_postgresql', { database })
+  if (!testing.standIn) console.error(`payonce: ${error.message}`)
+  return refuse(error)
+}
+
+module.exports = { STAND_IN_HINT, SetupError, describeSetup, refuse, refuseDatabase, testing }

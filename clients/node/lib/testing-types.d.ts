@@ -1,0 +1,12 @@
+import type { Claim, Guard } from './types'
+
+/**
+ * Runs guarded handlers without the guard's SQL, with or without a key, and de-duplicates nothing. Call it before the app is built.
+ * A route's transaction still commits or rolls back, unless its client is a mock or `tx` is given, which then becomes `claim.tx`.
+ * Returns a function that turns the stand-in off.
+ */
+export function useStandIn (options?: { tx?: unknown }): () => void
+/** Returns a claim for calling a handler directly. */
+export function createClaim<Tx = Claim['tx']> (values?: Partial<Claim<Tx>>): Claim<Tx>
+/** Deletes every key and closes the guard's connections. The guard must connect as the owner of its schema. */
+export function reset (guard: Guard): Promise<void>

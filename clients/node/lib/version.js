@@ -1,0 +1,39 @@
+'use strict'
+// Finds out whether the database has the SQL that this package needs.
+/** @import { Source } from './connection' */
+/** @import { Database } from './database' */
+
+const { commitCall } = require('./connection')
+const contract = require('./contract.json')
+const { SetupError, describeSetup } = require('./setup')
+
+const MISSING = ['3F000', '42883', '42P01'] // a schema, a function, a table
+
+/** @type {(error: any) => boolean} */
+const isSqlMissing = (error) => MISSING.includes(error?.code)
+
+/**
+ * Throws a SetupError that names both versions if the installed SQL is older than this package.
+ * @type {(database: Database, source: Source) => Promise<void>}
+ */
+async function checkVersion (database, source) {
+  const { version: installed } = await commitCall(source, database.bind('version', []), database.claimTimeout).catch((error) => {
+    if (!isSqlMissing(error)) throw error
+    return { version: 0 }
+  })
+  const needed = contract.guard_version
+  if (installed < needed) throw describeSetup(installed ? 'old_sql' : 'no_sql', { installed, needed, schema: database.schema })
+}
+
+/**
+ * Returns the cause of a failed call, if that is missing or old SQL, and otherwise the error itself.
+ * @type {(error: any, database: Database, source?: Source) => Promise<unknown>}
+ */
+async function explainFailure (error, database, source = database.source) {
+  if (!isSqlMissing(error)) return error
+  // In a test's transaction, which the error has aborted, the version cannot be read.
+  if (error.code === MISSING[0]) return describeSetup('no_sql', { needed: contract.guard_version, schema: database.schema })
+  return checkVersion(database, source).then(() => error, (cause) => cause instanceof SetupError ? cause : error)
+}
+
+module.exports = { checkVersion, explainFailure }

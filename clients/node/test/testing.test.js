@@ -1,0 +1,135 @@
+'use strict'
+// The testing module.
+
+const assert = require('node:assert/strict')
+const { describe, test } = require('node:test')
+const { Post } = require('@nestjs/common')
+const { PrismaBetterSqlite3 } = require('@prisma/adapter-better-sqlite3')
+const { drizzle } = require('drizzle-orm/better-sqlite3')
+const { PrismaClient } = require('sqlite/generated/client')
+const { Client, Pool } = require('pg')
+const { DataSource } = require('typeorm')
+const { Guard, once } = require('..')
+const { CurrentClaim, Idempotent } = require('../lib/nestjs')
+const { createClaim, reset, useStandIn } = require('../lib/testing')
+const { layers, openTypeOrm } = require('./layers')
+const { defineController, startNest } = require('./nest')
+const { captureLog, connectionString, countKeys, createKey, createName, serve, setEnvironment } = require('./support')
+
+const scope = () => assert.fail('a test may have no login')
+const create = (req, res) => res.sendStatus(201)
+const TABLE = 'CREATE TABLE purchases (id integer PRIMARY KEY, user_id bigint, order_id text)'
+
+function turnOn (t, options) {
+  setEnvironment(t, { NODE_ENV: 'test' })
+  t.after(useStandIn(options))
+}
+
+/** Fails the test if anything connects to PostgreSQL. */
+function forbidConnections (t) {
+  const connect = t.mock.method(Client.prototype, 'connect', () => assert.fail('connected'))
+  t.after(() => assert.equal(connect.mock.callCount(), 0))
+}
+
+const counters = {
+  knex: async (db, key) => (await db('purchases').where({ order_id: key })).length,
+  typeorm: (db, orderId) => db.manager.countBy('Purchase', { orderId }),
+  prisma: (db, orderId) => db.purchase.count({ where: { orderId } })
+}
+const sqlite = {
+  knex: () => require('knex')({ client: 'better-sqlite3', connection: { filename: ':memory:' }, useNullAsDefault: true }),
+  typeorm: () => openTypeOrm({ type: 'better-sqlite3', database: ':memory:' }),
+  prisma: () => new PrismaClient({ adapter: new PrismaBetterSqlite3({ url: ':memory:' }) })
+}
+
+for (const [name, count] of Object.entries(counters)) {
+  describe(`the stand-in with ${name}`, () => {
+    const { open, close, insert, raw, transact } = layers[name]
+    for (const database of ['SQLite', 'PostgreSQL']) {
+      test(`commits and rolls back on ${database}, and de-duplicates nothing`, async (t) => {
+        turnOn(t)
+        const db = database === 'SQLite' ? sqlite[name]() : open(1)
+        t.after(() => close(db))
+        await raw(db, database === 'SQLite' ? TABLE : 'SELECT')
+        const guard = new Guard({ settingsFrom: db, schema: 'absent' })
+        await guard.install()
+        const results = await Promise.all([[201, 6], [402, 0], [500, 0]].map(async ([status, rows]) => {
+          const key = createKey()
+          const send = await serve(t, guard.express({ scope, transaction: db, recovers: true }), async ({ claim }, res) => {
+            await transact(db, (own) => insert(own, key).then(() => Promise.reject(new Error('undone')))).catch(() => {})
+            await insert(db, key)
+            await transact(db, (own) => insert(own, key).then(() => Promise.reject(new Error('undone')))).catch(() => {})
+            await transact(db, async (own) => { if (await once(own, { scope: 'queue', key })) await insert(own, key) })
+            await claim.hold(claim.tx)
+            await insert(claim.tx, key)
+            if (status === 500) throw new Error('expected by the test')
+            res.sendStatus(status)
+          })
+          assert.deepEqual([await send(key), await send(null)], [`${status}`, `${status}`])
+          return [key, rows]
+        }))
+        for (const [key, rows] of results) assert.deepEqual([await count(db, key), await countKeys(key)], [rows, 0])
+      })
+    }
+  })
+}
+
+test('a mock, or the given tx, becomes claim.tx', async (t) => {
+  turnOn(t)
+  forbidConnections(t)
+  const deepMock = new Proxy(() => {}, { get: (_, name) => name === 'then' ? undefined : deepMock, ownKeys: () => ['then'], getOwnPropertyDescriptor: () => ({ enumerable: true, configurable: true }) })
+  const [guard, manager, mock, lite] = [new Guard({ connectionString: undefined }), {}, { query () {} }, drizzle(':memory:')]
+  const check = async (transaction, tx) => {
+    const send = await serve(t, guard.express({ scope, transaction }), (req, res) => res.sendStatus(req.claim.tx === tx && req.claim.key === 'same' ? 201 : 400))
+    assert.deepEqual([await send('same'), await send('same')], ['201', '201'])
+  }
+  for (const [client, tx] of [[mock, mock], [{ manager }, manager], [deepMock, deepMock], [lite, lite]]) await check(client, tx)
+  const turnOff = useStandIn({ tx: mock })
+  for (const client of [true, new Pool({ connectionString })]) await check(client, mock)
+  assert.equal(await guard.once({ scope: 'queue', key: '1' }, (tx) => assert.equal(tx, mock)), true)
+  turnOff()
+  await Promise.all([guard.check(), reset(guard)])
+})
+
+test('middleware can be called directly, and the stand-in can follow the routes and end', async (t) => {
+  const guard = new Guard({ connectionString })
+  const [middleware, req] = [guard.express({ scope: 'shop' }), { method: 'POST' }]
+  setEnvironment(t, { NODE_ENV: 'production' })
+  const [count, turnOff] = [captureLog(t), useStandIn()]
+  assert.equal(await new Promise((resolve) => middleware(req, {}, resolve)), undefined)
+  assert.throws(() => req.claim.tx.query('SELECT'), /pass tx to useStandIn/)
+  turnOff()
+  assert.deepEqual([await (await serve(t, middleware, create))(null), count(/stand-in is on/)], ['400 idempotency_key_missing', 1])
+  await assert.rejects(new Promise((resolve, reject) => middleware({ method: 'POST' }, {}, reject)), /payonce\/testing/)
+})
+
+test('a NestJS slice with a mocked repository needs only the stand-in', async (t) => {
+  forbidConnections(t)
+  class Purchases {
+    constructor (repository) { this.repository = repository }
+    create (claim) { return this.repository.save({ key: claim.downstreamKey, recovered: claim.recovered }) }
+  }
+  CurrentClaim()(Purchases.prototype, 'create', 0)
+  const save = t.mock.fn(async (row) => row)
+  const slice = {
+    controllers: [defineController(Purchases, { create: [Post(), Idempotent({ scope, transaction: DataSource })] }, { inject: ['REPOSITORY'] })],
+    providers: [{ provide: 'REPOSITORY', useValue: { save } }]
+  }
+  await assert.rejects(startNest(t, slice), /provides Guard.*useStandIn\(\) of 'payonce\/testing'/)
+  turnOn(t)
+  const { app, send } = await startNest(t, slice)
+  assert.deepEqual([await send(null), await send('same'), await send('same'), save.mock.callCount()], ['201', '201', '201', 3])
+  assert.equal((await app.get(Purchases).create(createClaim({ recovered: true }))).recovered, true)
+})
+
+test('reset lets a key run again', async (t) => {
+  const guard = new Guard({ connectionString, schema: createName('reset') })
+  t.after(() => guard.close())
+  await assert.rejects(reset(guard), /does not have the guard's SQL/)
+  await guard.install()
+  const send = await serve(t, guard.express({ scope: 'shop' }), create)
+  for (let round = 0; round < 2; round++) {
+    assert.deepEqual([await send('same'), await send('same')], ['201', '201 replay'])
+    await reset(guard)
+  }
+})
