@@ -11,6 +11,7 @@ final class Contract {
     static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
     static final String CURRENT_SCHEMA = "SELECT coalesce(pg_catalog.current_schema()::text, '') AS name";
     static final String ENTER = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?)";
+    static final String ENTER_IN_SCHEMA = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?, ?)";
     static final String EXTEND_REQUEST = "SELECT * FROM guard.extend_request(?, ?, ?, ?)";
     static final String HOLD_REQUEST = "SELECT * FROM guard.hold_request(?, ?, ?)";
     static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
