@@ -16,6 +16,7 @@ func TestGeneratedNodeScript(t *testing.T) {
 	t.Parallel()
 	var script, lines strings.Builder
 	require.NoError(t, guardsql.Print(&script, guardsql.Options{NoTransaction: true}))
+	require.False(t, strings.Contains(script.String(), "?"), "knex.raw would replace each question mark in the script")
 	encoder := json.NewEncoder(&lines)
 	encoder.SetEscapeHTML(false)
 	encoder.SetIndent("", " ")

@@ -58,6 +58,10 @@ func checkNodeTests(t *testing.T, s *target) {
 	tests, err := filepath.Glob(filepath.Dir(s.command[last]) + "/node_modules/payonce/test/*.test.js")
 	require.NoError(t, err)
 	require.NotEmpty(t, tests)
+	if testing.Short() {
+		nightly := []string{"openapi.test.js", "setup.test.js"}
+		tests = slices.DeleteFunc(tests, func(file string) bool { return slices.Contains(nightly, filepath.Base(file)) })
+	}
 	// This released program needs the generated Prisma client too.
 	for _, file := range append(tests, findRoot(t)+"/clients/conformance/released/node/format4-nestjs.js") {
 		command := slices.Concat([]string{"env", "DATABASE_URL=" + s.db.URL, "ROOT=" + findRoot(t)}, s.command[:last], []string{file, filepath.Dir(s.command[last])})

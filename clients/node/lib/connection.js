@@ -158,4 +158,6 @@ const describePool = (pool, acquire) => ({
   isClosed: () => pool.ending
 })
 
-module.exports = { CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, commitCall, describePool, isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline }
+module.exports = {
+  ACTIVE_TRANSACTION, CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, commitCall, describePool, isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline
+}

@@ -7,6 +7,7 @@
 
 const { Client, Pool } = require('pg')
 const { FINISH_TIMEOUT, describePool, isPoolFull } = require('./connection')
+const { STAND_IN_HINT, refuse, testing } = require('./setup')
 const { outsideTransaction } = require('./transaction')
 
 // pg would close a connection after 10 idle seconds, and a new session has to compile the functions again.
@@ -92,7 +93,9 @@ class OwnPool {
  */
 function adoptPool (pool) {
   if (typeof pool?.totalCount !== 'number') {
-    throw new TypeError("the guard needs a pg.Pool: a claim in a request's own transaction would be lost in a crash")
+    const error = new TypeError(`the guard needs a pg.Pool: a claim in a request's own transaction would be lost in a crash. ${STAND_IN_HINT}`)
+    if (testing.standIn) return refuse(error)
+    throw error
   }
   return describePool(listenForErrors(pool), () => outsideTransaction(() => pool.connect()))
 }

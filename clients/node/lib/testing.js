@@ -6,6 +6,7 @@
 const { randomUUID } = require('node:crypto')
 const { Guard } = require('./guard')
 const { findLayer, findOtherDatabase } = require('./layers')
+const { isFixture } = require('./layers/fixture')
 const { isPool } = require('./layers/pg')
 const { joinPortably } = require('./layers/portable')
 const { isDataSource } = require('./layers/typeorm')
@@ -31,7 +32,7 @@ const createClaim = (values) => /** @type {any} */ ({
  */
 function isConnectable (client) {
   if (isDataSource(client)) return client.isInitialized && (client.options.type !== 'postgres' || isPool(client.driver.master))
-  return typeof client?._activeProvider === 'string' || typeof client?.client?.driverName === 'string' || isPool(client) || isPool(client?.$client)
+  return typeof client?._activeProvider === 'string' || typeof client?.client?.driverName === 'string' || [client, client?.$client].some(isPool) || isFixture(client)
 }
 
 /** Takes the place of the guard's SQL. It decides nothing, so every request runs its handler. */

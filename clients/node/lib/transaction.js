@@ -22,7 +22,7 @@
  * @typedef {object} Layer
  * @property {Source} [source] Its pool, if the guard can reach it. Only then does begin take an entry.
  * @property {(lifetime: number, timeout: number, entry?: Step) => Promise<Session>} begin
- * @property {(step: Step, timeout: number) => Promise<any>} call Runs one statement outside a transaction, and returns its row.
+ * @property {(step: Step, timeout: number) => Promise<any>} call Runs one query by itself, and returns its row.
  * @property {() => string | undefined} [findSchema] The schema with which it qualifies its tables, whatever the search path is.
  * @property {(session: Session, lifetime: number) => Promise<Transaction>} join Makes the session available to a handler.
  */

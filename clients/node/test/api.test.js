@@ -6,10 +6,10 @@ const { randomUUID } = require('node:crypto')
 const { test } = require('node:test')
 const { Client, Pool } = require('pg')
 const { Guard, idempotencyGuard, sql } = require('..')
+const { connectionString, setEnvironment } = require('./support')
 
-const connectionString = process.env.DATABASE_URL
-
-test('invalid options fail at startup', () => {
+test('invalid options fail at startup', (t) => {
+  setEnvironment(t, { NODE_ENV: 'production' })
   const pool = new Pool({ connectionString })
   assert.throws(() => idempotencyGuard({ pool }), /scope is required/)
   assert.throws(() => idempotencyGuard({ pool: new Client(), scope: 'shop' }), /needs a pg.Pool/)

@@ -5,6 +5,7 @@
 /** @import { Layer } from '../transaction' */
 
 const { STAND_IN_HINT, refuseDatabase } = require('../setup')
+const { isFixture, joinFixture } = require('./fixture')
 const { joinKnex } = require('./knex')
 const { createLayer, isPool, joinDrizzle, joinPool } = require('./pg')
 const { joinPrisma } = require('./prisma')
@@ -16,6 +17,7 @@ const OTHER_URL = /^(mysql|mariadb|sqlite|libsql|mssql|sqlserver|oracle|mongodb)
 
 /** @type {(value: any) => ((client: any) => Layer) | undefined} */
 function findLayer (value) {
+  if (isFixture(value)) return joinFixture
   if (typeof value?.$queryRawUnsafe === 'function') return joinPrisma
   if (value?.client?.driverName === 'pg' && !value.isTransaction) return joinKnex
   if (isDataSource(value) && value.options.type === 'postgres') return joinTypeOrm
@@ -68,10 +70,12 @@ function joinClient (client) {
  */
 function followSettings (client) {
   const join = findLayer(client)
+  const single = join === joinFixture && (client.session?.client ?? client).connectionParameters
+  if (single) return () => single
   if (join === joinPool || join === joinDrizzle) return () => (client.$client ?? client).options
   if (join === joinTypeOrm) return () => findMaster(client).options
-  if (join === joinPrisma && client._engineConfig?.adapter?.config) return () => client._engineConfig.adapter.config
-  if (join === joinKnex) {
+  if ((join === joinPrisma || join === joinFixture) && client._engineConfig?.adapter?.config) return () => client._engineConfig.adapter.config
+  if (join === joinKnex || (join === joinFixture && client.isTransaction)) {
     const dialect = client.client
     const shared = dialect.config.connectionPool
     return shared ? followSettings(shared) : () => dialect.connectionConfigProvider?.() ?? dialect.connectionSettings

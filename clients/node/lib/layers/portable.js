@@ -36,9 +36,9 @@ const openSession = (client, transact) => new Promise((resolve, reject) => {
 })
 
 /** @type {(client: object, transact: Transact) => Layer} */
-const createLayer = (client, transact) => /** @type {Layer} */ ({
-  begin: (_lifetime, _timeout) => openSession(client, transact),
-  join: async (/** @type {any} */ session, _lifetime) => Object.assign(new Transaction(session, client), { tx: session.tx })
+const createLayer = (client, transact) => /** @type {any} */ ({
+  begin: () => openSession(client, transact),
+  join: async (/** @type {Session & { tx: unknown }} */ session) => Object.assign(new Transaction(session, client), { tx: session.tx })
 })
 
 /**

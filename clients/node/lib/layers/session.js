@@ -187,4 +187,4 @@ class PgSession {
   }
 }
 
-module.exports = { PgSession }
+module.exports = { PgSession, isUnderTest }

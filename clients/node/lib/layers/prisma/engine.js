@@ -3,8 +3,9 @@
 /** @import { Decide, Layer, Session } from '../../transaction' */
 /** @import { Held } from './client' */
 
+const { FINISH_TIMEOUT } = require('../../connection')
 const contract = require('../../contract.json')
-const { Transaction, outsideTransaction } = require('../../transaction')
+const { Transaction } = require('../../transaction')
 const { attach, describeIsolation, holdTransaction, intercept } = require('./client')
 
 const FIND_SEAL = "SELECT FROM pg_catalog.pg_cursors WHERE name = 'payonce_transaction'"
@@ -57,7 +58,15 @@ class PrismaSession {
 /** @type {(prisma: any, Session?: typeof PrismaSession) => Layer} */
 const joinEngine = (prisma, Session = PrismaSession) => ({
   begin: async (lifetime) => new Session(prisma._originalClient, await holdTransaction(prisma, lifetime)),
-  call: async ({ text }) => (await outsideTransaction(async () => prisma.$queryRawUnsafe(text)))[0],
+  // Only a transaction limits the wait for Prisma's pool.
+  async call (step, timeout) {
+    let row
+    await new Session(prisma._originalClient, await holdTransaction(prisma, timeout + FINISH_TIMEOUT)).end(async (call) => {
+      row = await call(step)
+      return false
+    })
+    return row
+  },
   join: async (session) => attach(new Transaction(session, prisma._originalClient), /** @type {PrismaSession} */ (session).held)
 })
 

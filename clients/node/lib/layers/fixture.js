@@ -1,0 +1,63 @@
+'use strict'
+// Joins the open transaction that a test passes in place of the application's client, and rolls back afterwards.
+// The handler's statements reach that transaction by themselves, so the guard only adds a savepoint and its own calls.
+/** @import { Source } from '../connection' */
+/** @import { Layer } from '../transaction' */
+
+const { EventEmitter } = require('node:events')
+const { ACTIVE_TRANSACTION } = require('../connection')
+const { Transaction } = require('../transaction')
+const { createLayer } = require('./pg')
+const { isUnderTest } = require('./session')
+
+const PRISMA_MARKS = ['prisma.client.transaction.scope_context', 'prisma.client.transaction.id'].map((name) => Symbol.for(name))
+
+/** Makes one of Prisma's interactive transactions look like a pg client. */
+class PrismaConnection extends EventEmitter {
+  #tx
+
+  /** @param {any} tx */
+  constructor (tx) {
+    super()
+    this.#tx = tx
+  }
+
+  /** @param {string | { text: string, values?: unknown[] }} config @param {unknown[]} [parameters] */
+  async query (config, parameters) {
+    const { text, values = [] } = typeof config === 'string' ? { text: config, values: parameters } : config
+    if (text === 'BEGIN') {
+      this.emit('notice', { code: ACTIVE_TRANSACTION }) // Prisma would hide PostgreSQL's own warning
+      return { rows: [] }
+    }
+    const rows = await this.#tx.$queryRawUnsafe(text, ...values).catch((/** @type {any} */ error) => {
+      throw Object.assign(error, { severity: 'ERROR', code: error.meta?.driverAdapterError?.cause?.originalCode ?? error.meta?.code })
+    })
+    return { rows: rows.map((/** @type {any} */ row) => row.body ? { ...row, body: Buffer.from(row.body) } : row) }
+  }
+}
+
+/** @type {(value: any) => (() => Promise<any>) | undefined} */
+function findConnection (value) {
+  if (value?.isTransaction === true && value.client?.driverName === 'pg') return () => value.client.acquireConnection()
+  if (PRISMA_MARKS.some((mark) => ['object', 'string'].includes(typeof value?.[mark])) && value._activeProvider === 'postgresql') return async () => new PrismaConnection(value)
+  const client = value?.session?.client ?? value // Drizzle's transaction, or its database on one client
+  return typeof client?.connectionParameters?.port === 'number' ? async () => client : undefined
+}
+
+/**
+ * Outside a test, requests must not share a connection.
+ * @type {(value: unknown) => boolean}
+ */
+const isFixture = (value) => isUnderTest() && findConnection(value) !== undefined
+
+/** @type {(value: any) => Layer} */
+function joinFixture (value) {
+  const acquire = /** @type {Source['acquire']} */ (findConnection(value))
+  return {
+    ...createLayer({ acquire, release () {}, isFull: () => false, isClosed: () => true }, null),
+    findSchema: () => value._engineConfig?.adapter?.options?.schema,
+    join: async (session) => Object.assign(new Transaction(session, null), { tx: value, used: true })
+  }
+}
+
+module.exports = { isFixture, joinFixture }
