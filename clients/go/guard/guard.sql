@@ -2852,7 +2852,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    IF (p_ticket ~ '^00[0-9a-f]{30}(00([0-9a-f]{2})*)?$') IS NOT TRUE THEN
+    IF (p_ticket ~ '^00[0-9a-f]{30}(00([0-9a-f]{2})*){0,1}$') IS NOT TRUE THEN
         RAISE EXCEPTION 'p_ticket must be the ticket that enter_request returned' USING ERRCODE = 'IK017';
     END IF;
     RETURN to_timestamp(('x' || left(p_ticket, 16))::bit(64)::bigint / 1000000::double precision);
