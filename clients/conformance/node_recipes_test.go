@@ -69,8 +69,15 @@ func TestNodePrismaRecipe(t *testing.T) {
 	p := newLinkedProject(t, "clients/conformance/migrations/prisma")
 	// Naming the native engines keeps Prisma from downloading them. The configuration selects the WebAssembly build.
 	p.env = append(p.env, "PRISMA_SCHEMA_ENGINE_BINARY=/bin/false", "PRISMA_QUERY_ENGINE_LIBRARY=/bin/false", "CHECKPOINT_DISABLE=1")
+	// That build runs scripts through the driver adapter, which splits them at every semicolon. The native engine sends them whole.
 	p.write("prisma.config.ts", `import { PrismaPg } from '@prisma/adapter-pg'
-		export default { experimental: { adapter: true }, engine: 'js', adapter: async () => new PrismaPg({ connectionString: process.env.DATABASE_URL }) }`)
+		class WholeScripts extends PrismaPg {
+			async connect () {
+				const adapter = await super.connect()
+				return Object.assign(adapter, { executeScript: async (script) => { await adapter.underlyingDriver().query(script) } })
+			}
+		}
+		export default { experimental: { adapter: true }, engine: 'js', adapter: async () => new WholeScripts({ connectionString: process.env.DATABASE_URL }) }`)
 	p.write("prisma/schema.prisma", "datasource db {\n  provider = \"postgresql\"\n  url = env(\"DATABASE_URL\")\n}\n")
 	recipe := p.readBlock(nodeReadme, "# Prisma")
 	const deploy = "npx --no prisma migrate deploy\n"

@@ -33,6 +33,7 @@ function planPools ({ pool, settingsFrom, ...config }, claimTimeout) {
 
 /** @implements {api.Guard} */
 class Guard {
+  /** @type {() => GuardPool} */
   #openPool
   /** Two pools, so that long transactions cannot starve durable claims. */
   #claims
