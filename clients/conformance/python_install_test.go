@@ -34,6 +34,12 @@ func TestInstallPython(t *testing.T) {
 	checkPythonMigrations(p)
 }
 
+// The README's migrations and its advice on tests run with Django's commands and runner, and with Alembic.
+func TestPythonProjects(t *testing.T) {
+	t.Parallel()
+	runPythonTests(t, "python -m unittest project_cases.py")
+}
+
 func checkFastAPIExamples(t *testing.T, p *project) {
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -72,11 +78,12 @@ func checkDjangoExamples(t *testing.T, p *project) {
 		options = psycopg.conninfo.conninfo_to_dict(os.environ["DATABASE_URL"])
 		DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}}
 		INSTALLED_APPS += ["shop"]
-		MIDDLEWARE += ["payonce.django.Middleware"]
+		MIDDLEWARE += ["shop.middleware.choose_tenant", "payonce.django.Middleware"]
 		END`)
 	p.write("web/shop/views.py", views)
+	p.write("web/shop/middleware.py", readFile(t, "../python/tests/project/shop/middleware.py"))
 	p.write("web/shop/models.py", "from django.db import models\nclass Order(models.Model):\n    reference = models.TextField()\n")
-	p.write("web/shop/migrations/0001_guard.py", p.readBlock("docs/sql.md", "# Django"))
+	p.write("web/shop/migrations/0001_guard.py", p.readBlock(pythonReadme, "InstallGuard"))
 	p.write("web/config/urls.py", `from django.urls import path
 from shop import views
 urlpatterns = [path("plain", views.create_order), path("rest", views.OrderView.as_view())]`)
@@ -100,25 +107,19 @@ class OrderTest(TransactionTestCase):
 	require.Contains(t, p.run("cd web; python manage.py makemigrations; python manage.py test --no-input 2>&1"), "Ran 1 test")
 }
 
+// checkPythonMigrations compares what the README's migrations install with the package's own command.
 func checkPythonMigrations(p *project) {
 	p.write("alembic.ini", "[alembic]\nscript_location = changes\n")
-	p.write("changes/versions/1.py", p.readBlock("docs/sql.md", "# Alembic")+"revision, down_revision = '1', None\n")
+	p.write("changes/versions/1.py", p.readBlock(pythonReadme, "install_guard")+"revision, down_revision = '1', None\n")
 	p.write("changes/env.py", `import os, sqlalchemy
 from alembic import context
 with sqlalchemy.create_engine("postgresql+psycopg:" + os.environ["DATABASE_URL"].split(":", 1)[1]).begin() as conn:
     context.configure(connection=conn)
     context.run_migrations()`)
 	p.checkRecipe("python -m alembic upgrade head")
-
-	p.write("store/migrations/__init__.py", "")
-	p.write("store/migrations/0001_guard.py", p.readBlock("docs/sql.md", "# Django"))
-	p.write("settings.py", `import os, psycopg
-options = psycopg.conninfo.conninfo_to_dict(os.environ["DATABASE_URL"])
-DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}}
-INSTALLED_APPS = ["store"]`)
-	p.checkRecipe(`export DJANGO_SETTINGS_MODULE=settings; python -m django migrate; python -c '
+	p.checkRecipe(`cd web; python manage.py migrate; python manage.py shell -c '
 import payonce
 from django.db import connection, transaction
 with transaction.atomic():
-    assert [payonce.once_sync(connection, "jobs", "1") for _ in "ab"] == [True, False]'`)
+    assert payonce.once_sync(connection, "jobs", "1") and not payonce.once_sync(connection, "jobs", "1")'`)
 }

@@ -82,6 +82,12 @@ func TestPythonPackage(t *testing.T) {
 	runPythonTests(t, "python -m unittest test_*.py django_cases.py")
 }
 
+// The README's text runs with django-tenants and pytest. The nightly tests add the other tools.
+func TestPythonTenantsAndPytest(t *testing.T) {
+	t.Parallel()
+	runPythonTests(t, "python -m unittest project_cases.py -k django_tenants -k pytest")
+}
+
 // A program for a released package runs on that package and then on today's, with today's SQL and the same keys.
 func TestReleasedPython(t *testing.T) {
 	t.Parallel()

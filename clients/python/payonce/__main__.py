@@ -1,4 +1,4 @@
-"""Prints or installs the guard's SQL."""
+"""Prints, installs or checks the guard's SQL."""
 
 import argparse
 import asyncio
@@ -6,12 +6,12 @@ import os
 import sys
 
 from ._contract import sql
-from ._drivers import install
+from ._database import Database
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m payonce", description=__doc__)
-    parser.add_argument("command", choices=["sql", "install"])
+    parser.add_argument("command", choices=["sql", "install", "check"])
     parser.add_argument("--database-url", default=os.environ.get("DATABASE_URL"), help="default: $DATABASE_URL")
     parser.add_argument("--schema", default="guard", help="default: guard")
     args = parser.parse_args()
@@ -19,9 +19,10 @@ def main() -> None:
         if args.command == "sql":
             sys.stdout.write(sql(args.schema))
         elif args.database_url:
-            asyncio.run(install(args.database_url, args.schema))
+            database = Database(args.database_url, args.schema, claim_timeout=60)
+            asyncio.run(database.install() if args.command == "install" else database.check())
         else:
-            parser.error("install needs --database-url or DATABASE_URL")
+            parser.error(f"{args.command} needs --database-url or DATABASE_URL")
     except Exception as error:
         sys.exit(f"payonce: {error}")
 

@@ -1,6 +1,7 @@
 """One attempt at a request, from its claim to its stored response. PostgreSQL makes the decisions."""
 
 import asyncio
+import inspect
 import json
 import os
 import uuid
@@ -13,11 +14,12 @@ from typing import Any, get_args
 
 from ._claim import Claim
 from ._contract import CONTRACT
-from ._database import CANCEL_TIMEOUT, CLAIM_TIMEOUT, FINISH_TIMEOUT, Database, spawn
-from ._errors import BusyError, is_key_locked, is_transient, log, report_failure
+from ._database import CANCEL_TIMEOUT, FINISH_TIMEOUT, Database, spawn
+from ._errors import BusyError, is_key_locked, is_sql_missing, is_transient, log, report_failure
 from ._http import Request, Response, Result, build_problem, build_response
 from ._internals import has_internals
 from ._lock import KeyLock
+from ._scope import join_scope, warn_about_tenants
 from ._transaction import Call, Row
 
 _ERROR = Response(500, {}, b"")
@@ -37,14 +39,18 @@ class Options:
     classify: Callable[[Response], Result | None] | None = None
     store_408: bool = False
     durable_claim: bool = False
+    fingerprint: Any = "raw"
 
     def __post_init__(self) -> None:
         if not (0 < self.lease <= 86400 and self.lease <= self.ttl <= 3650 * 86400):
             raise ValueError("lease must be above 0 and at most a day; ttl at least the lease and at most 3650 days")
         if not (self.key is None or callable(self.key) or hasattr(self.key, "dependency")):
             raise TypeError("key must be a function of the request")
-        if not (self.classify is None or callable(self.classify)):
-            raise TypeError("classify must be a function of the response")
+        if not (self.fingerprint in ("raw", "json") or callable(self.fingerprint) or hasattr(self.fingerprint, "dependency")):
+            raise TypeError('fingerprint must be "raw", "json" or a function of the request')
+        if not (self.classify is None or callable(self.classify)) or inspect.iscoroutinefunction(self.classify):
+            raise TypeError("classify must be a synchronous function of the response")
+        self.store = (self.store,) if isinstance(self.store, str) else tuple(self.store)
 
     @cached_property
     def stored_names(self) -> dict[str, str]:
@@ -64,24 +70,33 @@ class Transaction(ABC):
     """The transaction that the handler writes in. There is one subclass for each kind of data layer.
 
     With a durable claim or without a key, it runs from start to commit or rollback. Otherwise it has the key's lock,
-    and runs from enter to a successful commit or to end.
+    and runs from enter to a successful commit or to end. A subclass that cannot have the lock leaves enter, undo and end alone.
     """
+
+    tenant_evidence = ""
+    """What shows that the application has tenants, once enter or read_schema has run."""
 
     @abstractmethod
     def was_used(self) -> bool:
         """Reports whether the handler worked in it. Otherwise its work went elsewhere, and a rollback proves nothing."""
 
-    @abstractmethod
+    def note_translation(self, translation: str) -> None:
+        self.tenant_evidence = translation and "schema_translate_map"
+
+    async def read_schema(self, database: Database) -> str | None:
+        """Returns the schema that the handler will work in, before a durable claim. It leaves no snapshot behind."""
+        return None
+
     async def enter(self, claim: Claim, lock: KeyLock) -> Row | None:
         """Like start, and takes the lock. Returns the row of enter_request, or None if this data layer needs a durable claim."""
+        return None
 
-    @abstractmethod
-    async def undo(self) -> None:
+    async def undo(self) -> None:  # noqa: B027
         """Rolls the handler's work back, and keeps the lock. It may be called again."""
 
-    @abstractmethod
     async def end(self, store: Call) -> Row | None:
         """Commits store without the handler's work, and gives the connection back. None means that store must be repeated."""
+        return None
 
     @abstractmethod
     async def start(self, claim: Claim) -> None:
@@ -104,29 +119,33 @@ class Attempt:
     def __init__(self, options: Options, transaction: Transaction | None) -> None:
         self.claim = Claim(recovered=False)
         self.transaction = transaction
-        self.raised = False
+        self.raised = self.has_key = False
         self._options, self._database = options, options.database
         self._is_open = self._must_confirm = False
         self._lock: KeyLock | None = None
         self._holder: Row = ()
         self._identity: Row = ()
         self._accept_encoding = ""
+        self._schema: str | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._extending: asyncio.Task[Any] | None = None
 
-    async def begin(self, scope: str, key: str, request: Request) -> Response | None:
-        """Claims the key, or returns what to send instead of running the handler."""
-        claim, statements = self.claim, self._database.statements
+    async def begin(self, parts: Sequence[str], key: str, request: Request) -> Response | None:
+        """Claims the key in the scope with these parts, or returns what to send instead of running the handler."""
+        claim, statements, scope, hashes = self.claim, self._database.statements, join_scope(parts), request.hashes
         self._accept_encoding = request.accept_encoding
-        hashes = request.hash_body()
         try:
-            row = await self._lock_key(scope, key, request.target, hashes)
-            row = row or await self._database.run(self._claim_key(scope, key, request.target, hashes))
+            if not (row := await self._lock_key(scope, key, request.target, hashes)):
+                self._schema = await self.transaction.read_schema(self._database) if self.transaction else None
+                row = await self._database.run(self._claim_key(scope, key, request.target, hashes))
         except Exception as error:
-            return build_problem(report_failure(error))
+            problem = await self._database.run(self._database.find_problem()) if is_sql_missing(error) else None
+            return build_problem(report_failure(problem or error))
+        if len(parts) == 1 and self.transaction and self.transaction.tenant_evidence:
+            warn_about_tenants(self.transaction.tenant_evidence)
         if row[0] != "claimed":
             return build_response(row, self._accept_encoding)
-        claim.key = key
+        claim.key, self.has_key = key, True
         if self._lock:
             claim.recovered, claim.downstream_key = row[5:7]
             claim._hold, claim._record_commit = self._lock.build_record(False), self._lock.build_record(True)
@@ -140,6 +159,12 @@ class Attempt:
     async def begin_unguarded(self) -> Response | None:
         self.claim.key, self.claim.downstream_key = "", str(uuid.uuid4())
         return await self._start_transaction()
+
+    async def begin_stand_in(self, key: object) -> Response | None:
+        """Runs like a request without a key. The claim has a key wherever a real one would."""
+        refusal = await self.begin_unguarded()
+        self.claim.key = str(key or ("" if self._options.optional else uuid.uuid4()))
+        return refusal
 
     async def _start_transaction(self) -> Response | None:
         if not self.transaction:
@@ -171,9 +196,10 @@ class Attempt:
             await asyncio.sleep(0.5)  # until a blocked claim has reached its lock timeout
             await self._database.try_call("cancel", (scope, key, token), CANCEL_TIMEOUT)
 
-        args = (scope, key, target, *hashes, token, options.recovers, bool(self.transaction), options.lease, options.ttl)
+        args = (scope, key, target, *hashes, token, options.recovers, bool(self.transaction), options.lease, options.ttl, self._schema)
+        timeout = self._database.claim_timeout
         try:
-            row = await self._database.call("open", args, CLAIM_TIMEOUT, lambda: unanswered.append(asyncio.current_task()))
+            row = await self._database.call("open_request", args, timeout, lambda: unanswered.append(asyncio.current_task()))
             unanswered = unanswered[:-1] if row[0] == "conflict" else []
         except Exception as error:
             if is_key_locked(error) or not (is_transient(error) or isinstance(error, BusyError)):
@@ -190,7 +216,7 @@ class Attempt:
     def _schedule_extension(self, args: Row, left: int) -> None:
         def extend() -> None:
             if not self._extending or self._extending.done():
-                self._extending = spawn(self._database.try_call("extend_request", args, CLAIM_TIMEOUT))
+                self._extending = spawn(self._database.try_call("extend_request", args, self._database.claim_timeout))
             self._schedule_extension(args, left - 1)
 
         if left:
@@ -227,7 +253,7 @@ class Attempt:
         if self.transaction and self._is_open and is_success and not self.claim._lost:
             return await self._commit(self.transaction, response, result)
         await self._roll_back()
-        if not self.claim.key:
+        if not self.has_key:
             return None
         if self._lock and self._lock.was_bypassed:
             log.error("a handler ended its transaction directly on the driver, so an error leaves its idempotency key in doubt")
@@ -257,7 +283,7 @@ class Attempt:
 
     async def _commit(self, transaction: Transaction, response: Response, result: str) -> Response | None:
         self._is_open = False
-        close = self._build_call(response, result, "committing" if self._lock else "open") if self.claim.key else None
+        close = self._build_call(response, result, "committing" if self._lock else "open") if self.has_key else None
         try:
             commit = await transaction.commit(close)
         except Exception as error:
@@ -285,7 +311,7 @@ class Attempt:
             return build_problem("unconfirmed")
         if row[0] in accepted:
             return None
-        if row[0] in ("replay", "conflict"):
+        if row[0] in ("replay", "conflict", "other_schema"):
             return build_response(row, self._accept_encoding)
         log.error(
             "the handler's transaction did not commit. A function given as transaction= must commit on exit, and above"
@@ -307,7 +333,7 @@ class Attempt:
             self._timer.cancel()
         if self._extending:
             await self._extending
-        return await self._database.call("store" if self._lock else "close", args, FINISH_TIMEOUT)
+        return await self._database.call("store" if self._lock else "close_request", args, FINISH_TIMEOUT)
 
     def _build_call(self, response: Response, result: str, transaction: str) -> Call:
         options, names = self._options, self._options.stored_names
@@ -316,4 +342,5 @@ class Attempt:
         statements = self._database.statements
         if self._lock:
             return statements["store"], self._lock.build_store_args((*stored, options.store_408))
-        return statements["close"], (*self._holder, *self._identity, *stored, options.recovers, options.store_408, options.ttl)
+        settings = (options.recovers, options.store_408, options.ttl, self._schema)
+        return statements["close_request"], (*self._holder, *self._identity, *stored, *settings)

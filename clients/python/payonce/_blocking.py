@@ -4,6 +4,7 @@ import asyncio
 import os
 import threading
 from collections.abc import Coroutine
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from ._database import Database
@@ -25,6 +26,12 @@ class BlockingDatabase(Database):
     async def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Blocks the calling thread instead of suspending, so that drive can run its callers."""
         return asyncio.run_coroutine_threadsafe(work, _get_loop()).result()
+
+
+def run_apart(work: Coroutine[Any, Any, T]) -> T:
+    """Runs work in a thread and an event loop that end with it, so a server may fork afterwards."""
+    with ThreadPoolExecutor(1) as executor:
+        return executor.submit(asyncio.run, work).result()
 
 
 def drive(work: Coroutine[Any, Any, T]) -> T:

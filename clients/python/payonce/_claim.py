@@ -27,7 +27,7 @@ class Claim:
         self.released = False
         self.abandoned = False
         self._tx: Any = None
-        self._took_tx = self._lost = False
+        self._took_tx = self._was_held = self._lost = False
         self._hold: Call | None = None
         self._record_commit: Call | None = None
 
@@ -61,6 +61,7 @@ class Claim:
         self._require(not self._hold or check_sync(tx, *self._hold))
 
     def _require(self, held: bool) -> None:
+        self._was_held = True
         if not held:
             self._lost = True
             raise LeaseLostError("another attempt has taken over this idempotency key, or the transaction's snapshot predates the claim")

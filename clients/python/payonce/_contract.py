@@ -7,6 +7,13 @@ from importlib.resources import files
 from typing import Any
 
 CONTRACT: dict[str, Any] = json.loads(files("payonce").joinpath("contract.json").read_bytes())
+_OWN_STATEMENTS = {
+    # Like enter, with the schema that another transaction has read, and a suffix. A NULL suffix compares no schema.
+    "enter_under": CONTRACT["statements"]["enter"].removesuffix(")")
+    + ", coalesce($8::text, pg_catalog.current_schema()::text, '') || $9::text)",
+    "first_schema": "SELECT coalesce((SELECT name FROM pg_catalog.unnest($1::text[]) WITH ORDINALITY AS path (name, place)"
+    " JOIN pg_catalog.pg_namespace ON nspname = name ORDER BY place LIMIT 1), '')",
+}
 
 
 def sql(schema: str = "guard") -> str:
@@ -14,12 +21,21 @@ def sql(schema: str = "guard") -> str:
     return _rename_schema(files("payonce").joinpath("guard.sql").read_text("utf-8"), schema)
 
 
+def build_uninstall(schema: str) -> str:
+    return f"DROP SCHEMA IF EXISTS {_check_schema(schema)} CASCADE"
+
+
 @cache
 def get_statements(schema: str) -> dict[str, str]:
-    return {name: _rename_schema(text, schema) for name, text in CONTRACT["statements"].items()}
+    return {name: _rename_schema(text, schema) for name, text in (CONTRACT["statements"] | _OWN_STATEMENTS).items()}
+
+
+def _check_schema(schema: str) -> str:
+    if not re.fullmatch(r"(?!pg_)[a-z_][a-z0-9_]{0,62}", schema):
+        raise ValueError(f"invalid schema {schema!r}: use lowercase letters, digits and underscores")
+    return schema
 
 
 def _rename_schema(text: str, schema: str) -> str:
-    if not re.fullmatch(r"(?!pg_)[a-z_][a-z0-9_]{0,62}", schema):
-        raise ValueError(f"invalid schema {schema!r}: use lowercase letters, digits and underscores")
+    _check_schema(schema)
     return re.sub(CONTRACT["schema_pattern"], lambda found: found[0].replace("guard", schema), text)

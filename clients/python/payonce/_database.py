@@ -2,16 +2,16 @@
 
 import asyncio
 import inspect
+import re
 from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
-from functools import partial
 from time import monotonic
 from typing import Any
 
-from ._contract import CONTRACT, get_statements
-from ._drivers import Connect, choose_driver
-from ._errors import UnconfirmedError, is_key_locked, is_transient, log
+from ._contract import CONTRACT, get_statements, sql
+from ._drivers import Connect, Connection, choose_driver
+from ._errors import SetupError, UnconfirmedError, is_key_locked, is_sql_missing, is_transient, log, require_postgresql
 from ._pool import POOL_TIMEOUT, Pool
 from ._transaction import Row, T, fetch, run_in_loop
 
@@ -85,6 +85,9 @@ class SuppliedPool:
         async with (pool.acquire if self._is_asyncpg else pool.connection)(timeout=POOL_TIMEOUT) as conn:
             yield conn
 
+    def is_open(self) -> bool:
+        return bool(getattr(self._pool, "_initialized", True) if self._is_asyncpg else not self._pool.closed)
+
     @asynccontextmanager
     async def begin(self) -> AsyncIterator[Any]:
         async with self._connect() as conn, conn.transaction():
@@ -138,22 +141,39 @@ class Connector:
 class Database:
     """Connections that open on first use, in the event loop that serves requests."""
 
-    def __init__(self, source: Any, schema: str, size: int = 10) -> None:
+    def __init__(self, source: Any, schema: str, size: int = 10, claim_timeout: float = CLAIM_TIMEOUT) -> None:
         if size < 1:
             raise ValueError("pool_size must be at least 1")
-        self.statements = get_statements(schema)
+        if not 0 < claim_timeout <= 3600:
+            raise ValueError("claim_timeout must be above 0 and at most an hour")
+        self.statements, self.claim_timeout = get_statements(schema), claim_timeout
         self.supplied: SuppliedPool | None = None
-        self._size = size
+        self._schema, self._size, self._vendor = schema, size, "postgresql"
         self._pools: dict[asyncio.AbstractEventLoop, Pool] = {}
+        self._diagnosis: tuple[float, SetupError | None] = (float("-inf"), None)
         if hasattr(source, "render_as_string"):  # SQLAlchemy's URL
             source = source.render_as_string(hide_password=False)
         if isinstance(source, Connector):
-            self._connect = source.connect
+            self._open = source.connect
         elif isinstance(source, str) and source:
-            driver, url = choose_driver(source)
-            self._connect = partial(driver.connect, url)
+            if scheme := re.match(r"(\w+)(?:\+\w+)?://", source):
+                self._vendor = scheme[1]
+            with suppress(SetupError):  # tests on another database need no driver
+                require_postgresql(self._vendor)
+                driver, url = choose_driver(source)
+                self._open = lambda: driver.connect(url)
         else:
             self.supplied = SuppliedPool(source)
+
+    def check_vendor(self) -> None:
+        require_postgresql(self._vendor)
+
+    def require_access(self) -> None:
+        """Raises if the calling thread must not use this database."""
+
+    async def _connect(self) -> Connection:
+        require_postgresql(self._vendor)
+        return await self._open()
 
     async def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Runs work in the event loop that has the connections. For ASGI that is the server's."""
@@ -169,6 +189,75 @@ class Database:
     async def close(self) -> None:
         if pool := self._pools.pop(asyncio.get_running_loop(), None):
             pool.close()
+
+    def has_pools(self) -> bool:
+        return bool(self._pools)
+
+    def close_everywhere(self) -> None:
+        """Closes the pools of all event loops. Any thread may call it."""
+        pools, self._pools = self._pools, {}
+        for loop, pool in pools.items():
+            with suppress(RuntimeError):  # the loop has been closed
+                if loop.is_running():
+                    loop.call_soon_threadsafe(pool.close)
+                else:
+                    pool.close()
+
+    async def _fetch_alone(self, statement: str) -> Row:
+        """Commits a statement on a connection that closes afterwards. Only a SELECT returns a row."""
+        if self.supplied:
+            async with self.supplied.begin() as tx:
+                return await fetch(tx, statement, ())
+        connection = await self._connect()
+        try:
+            if statement.startswith("SELECT"):
+                return await connection.fetch(statement, ())
+            await connection.run_script(statement)
+            return ()
+        finally:
+            connection.close()
+
+    async def install(self) -> None:
+        await self._fetch_alone(sql(self._schema))
+        self._diagnosis = (float("-inf"), None)
+
+    async def check(self) -> None:
+        """Raises SetupError, or the driver's error if the database cannot be asked."""
+        installed, needed = 0, CONTRACT["guard_version"]
+        try:
+            installed = (await asyncio.wait_for(self._fetch_alone(self.statements["version"]), self.claim_timeout))[0]
+        except asyncio.TimeoutError:
+            raise TimeoutError(f"the database did not respond within {self.claim_timeout:g} s") from None
+        except Exception as error:
+            if not is_sql_missing(error):
+                raise
+        if installed < needed:
+            message = CONTRACT["messages"]["old_sql" if installed else "no_sql"]
+            raise SetupError(message.format(installed=installed, needed=needed, schema=self._schema))
+
+    async def find_problem(self) -> SetupError | None:
+        """Like check, but it never raises, and asks the database at most every few seconds."""
+        asked_at, problem = self._diagnosis
+        if monotonic() - asked_at > FINISH_TIMEOUT:
+            self._diagnosis, problem = (monotonic(), problem), None
+            try:
+                await self.check()
+            except SetupError as error:
+                problem = error
+            except Exception as error:
+                log.info("could not check the version of the guard's SQL: %s", error)
+            self._diagnosis = (monotonic() if problem else float("-inf"), problem)
+        return problem
+
+    async def reset(self, install: bool) -> None:
+        if install and await self.find_problem():
+            await self.install()
+        # An open transaction of the test may have locked a key, and would never let the DELETE finish.
+        try:
+            await self._fetch_alone(f"DO $$ BEGIN SET LOCAL lock_timeout = '{FINISH_TIMEOUT:g}s'; {self.statements['reset']}; END $$")
+        except Exception:
+            await self.check()
+            raise
 
     async def call(self, name: str, args: Sequence[object], timeout: float, on_send: Callable[[], None] = lambda: None) -> Row:
         """Runs and commits one statement, retrying transient errors until the timeout. A wait for a busy pool is extra."""

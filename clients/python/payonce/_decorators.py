@@ -17,8 +17,3 @@ def check_handler(handler: Handler) -> None:
         if getattr(layer, "__globals__", {}).get("__name__") in _AUTHORIZERS:
             raise TypeError(f"a replay would skip the authorization of {handler.__name__}: put @guard.route below that decorator")
         layer = getattr(layer, "__wrapped__", None)
-
-
-def require_scope(scope: object) -> None:
-    if not scope:
-        raise TypeError("scope is required: it keeps one caller's responses from another")

@@ -8,7 +8,7 @@ from importlib.util import find_spec
 from typing import Any
 from urllib.parse import quote, unquote, urlencode
 
-from ._contract import CONTRACT, sql
+from ._contract import CONTRACT
 from ._transaction import Row, to_placeholders
 from ._wire import AsyncpgWire, PsycopgWire, Wire
 
@@ -40,6 +40,9 @@ class Connection(ABC):
     @abstractmethod
     async def fetch(self, statement: str, args: Sequence[object]) -> Row:
         """Returns the only row of a statement, in one round trip."""
+
+    async def run_script(self, script: str) -> None:
+        await self.raw.execute(script)
 
     @abstractmethod
     async def begin(self, script: str) -> None:
@@ -203,12 +206,3 @@ def _translate_url(url: str, dropped: Sequence[str]) -> str:
         elif unquote(name) not in dropped:
             kept.append(parameter)
     return "?".join(filter(None, (address, "&".join(kept))))
-
-
-async def install(url: str, schema: str) -> None:
-    driver, url = choose_driver(url)
-    connection = await driver.connect(url)
-    try:
-        await connection.raw.execute(sql(schema))
-    finally:
-        await connection.raw.close()

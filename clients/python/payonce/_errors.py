@@ -19,6 +19,15 @@ class BusyError(Exception):
     """The database works, but every connection of a pool stayed in use."""
 
 
+class SetupError(Exception):
+    """The database is not PostgreSQL, or its guard's SQL is missing or older than this package needs."""
+
+
+def require_postgresql(vendor: str) -> None:
+    if vendor not in ("postgresql", "postgres"):
+        raise SetupError(CONTRACT["messages"]["not_postgresql"].format(database=vendor) + ": payonce.testing.stand_in()")
+
+
 def is_named(error: BaseException, *names: str) -> bool:
     """Matches classes by name, because each driver is optional."""
     return any(kind.__name__ in names for kind in type(error).__mro__)
@@ -26,6 +35,11 @@ def is_named(error: BaseException, *names: str) -> bool:
 
 def _get_sqlstate(error: BaseException) -> str | None:
     return getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
+
+
+def is_sql_missing(error: BaseException) -> bool:
+    """Reports whether a schema or a function does not exist. SQLAlchemy and Django wrap the driver's error."""
+    return _get_sqlstate(error) in ("3F000", "42883") or bool(error.__cause__ and is_sql_missing(error.__cause__))
 
 
 @contextmanager
@@ -61,8 +75,11 @@ def report_failure(error: Exception) -> str:
     if isinstance(error, BusyError):
         log.error("the handler did not run: %s", error)
         return "busy"
+    if isinstance(error, SetupError):
+        log.error("the handler did not run: %s", error)
+        return "failed"
     if is_transient(error):
         log.error("the database is unavailable, so the handler did not run: %s", error)
         return "unavailable"
-    log.error("the handler did not run; check the guard's options and that `python -m payonce install` has run", exc_info=error)
+    log.error("the handler did not run; check the guard's options and its database role", exc_info=error)
     return "failed"

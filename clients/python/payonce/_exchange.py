@@ -3,7 +3,8 @@
 import asyncio
 import inspect
 from collections import deque
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 from urllib.parse import quote
 
@@ -11,9 +12,11 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from . import _http
+from . import _http, _switch
 from ._attempt import Attempt, Options, Transaction
-from ._http import BODY_ERRORS, RefusedError, check_key, check_scope, join_headers, parse_key_header
+from ._fingerprint import canonicalize_json, hash_body, serialize_fingerprint
+from ._http import RefusedError, check_key, join_headers, parse_key_header, refuse_body_errors
+from ._scope import check_scope
 from ._transaction import run_in_loop, shield
 
 
@@ -32,34 +35,35 @@ class Exchange:
         self._held: list[Message] = []
 
     async def begin(
-        self, options: Options, request: Request, owner: object, key: object = None, transaction: Transaction | None = None,
+        self, options: Options, request: Request, owner: Sequence[object], injected: Mapping[str, object] | None = None,
+        transaction: Transaction | None = None,
     ) -> Response | None:
-        """Claims the request's key, or returns what to send instead of running the handler. key is the value of a key dependency."""
+        """Claims the request's key, or returns what to send instead of running the handler.
+
+        owner has the value of each part of the scope, and injected that of each option that is a dependency.
+        """
         if "idempotency_claim" in request.scope:
             raise RuntimeError("this request is guarded twice")
-        headers = join_headers((name.decode("latin-1"), value.decode("latin-1")) for name, value in request.scope["headers"])
-        attempt, length = Attempt(options, transaction), int(request.headers.get("content-length", 0))
+        attempt, injected, key = Attempt(options, transaction), injected or {}, None
         try:
-            if not options.optional:
-                check_scope(owner)
-            if options.key is None:
-                key = parse_key_header(request.headers.getlist("idempotency-key"))
-            elif callable(options.key):
-                await self._read_body(length, options.limit)
-                key = await _call_key_function(options.key, request)
-            if key is None and options.optional:
-                start = attempt.begin_unguarded()
+            if _switch.is_on:
+                with suppress(RefusedError):
+                    key = await self._read_key(options, request, injected)
+                start = attempt.begin_stand_in(key)
             else:
-                scope, key, body = check_scope(owner), check_key(key), await self._read_body(length, options.limit)
-                compared = _http.Request(_read_target(request), headers.get("content-type", ""), headers.get("accept-encoding", ""), body)
-                start = attempt.begin(scope, key, compared)
+                parts = None if options.optional else check_scope(owner)
+                key = await self._read_key(options, request, injected)
+                if key is None and options.optional:
+                    start = attempt.begin_unguarded()
+                else:
+                    start = attempt.begin(parts or check_scope(owner), check_key(key), await self._describe(options, request, injected))
         except RefusedError as error:
             return _to_starlette(error.to_response())
         with shield():
             if refusal := await start:
                 return _to_starlette(refusal)
         request.scope["idempotency_claim"] = attempt.claim
-        if key is not None or transaction:
+        if key is not None or transaction or _switch.is_on:
             self.attempt = attempt
             if self._has_given_up:  # the request was cancelled while a worker thread claimed its key
                 attempt.claim.release()
@@ -70,7 +74,29 @@ class Exchange:
             request.scope["extensions"] = {name: value for name, value in extensions.items() if not name.startswith("http.response.")}
         return None
 
-    async def _read_body(self, length: int, limit: int) -> bytes:
+    async def _read_key(self, options: Options, request: Request, injected: Mapping[str, object]) -> object:
+        if options.key is None:
+            return parse_key_header(request.headers.getlist("idempotency-key"))
+        if "key" in injected:
+            return injected["key"]
+        await self._read_body(request, options.limit)
+        with refuse_body_errors("key"):
+            return await call_with_request(options.key, request)
+
+    async def _describe(self, options: Options, request: Request, injected: Mapping[str, object]) -> _http.Request:
+        headers = join_headers((name.decode("latin-1"), value.decode("latin-1")) for name, value in request.scope["headers"])
+        body = await self._read_body(request, options.limit)
+        if isinstance(options.fingerprint, str):
+            form = canonicalize_json(body) if options.fingerprint == "json" else None
+        else:
+            with refuse_body_errors("fingerprint"):
+                value = injected["fingerprint"] if "fingerprint" in injected else await call_with_request(options.fingerprint, request)
+            form = serialize_fingerprint(value)
+        hashes = hash_body(body, headers.get("content-type", ""), form)
+        return _http.Request(_read_target(request), hashes, headers.get("accept-encoding", ""))
+
+    async def _read_body(self, request: Request, limit: int) -> bytes:
+        length = int(request.headers.get("content-length", 0))
         if length > limit:
             raise RefusedError("body_too_large")
         await self.receive_body(limit)
@@ -190,15 +216,14 @@ async def call_with_request(function: Any, request: Request) -> Any:
     return await run_in_loop(call()) if callable(function) else function
 
 
-async def _call_key_function(function: Any, request: Request) -> object:
-    try:
-        return await call_with_request(function, request)
-    except BODY_ERRORS as error:
-        raise _http.refuse_key(error) from error
-
-
 def _to_starlette(response: _http.Response) -> Response:
-    return Response(response.body, response.status, response.headers)
+    converted = Response(response.body, response.status, response.headers)
+    if "set-cookie" in converted.headers:
+        del converted.headers["set-cookie"]
+        for name, value in response.list_headers():
+            if name.lower() == "set-cookie":
+                converted.headers.append(name, value)
+    return converted
 
 
 def _read_target(request: Request) -> str:

@@ -6,17 +6,16 @@ from typing import Any
 
 from fastapi import BackgroundTasks, Depends, Header, Request
 
-_REQUIRED = "A unique value for this operation, such as a UUID. Send the same value when you retry."
-_OPTIONAL = _REQUIRED + " Without it, a retry repeats the operation."
+from ._attempt import Options
+from ._http import SAFE_METHODS
+from ._openapi import HEADER, PROBLEM_NAME, build_problem_schema, describe_key, describe_operation
+from ._routes import list_own_routes
 
 
 def build_signature(
-    signature: Signature, claims: list[str], dependencies: dict[str, Any], header: str | None, is_transactional: bool,
+    signature: Signature, claims: list[str], dependencies: dict[str, Any], options: Options, is_transactional: bool,
 ) -> tuple[Signature, dict[str, str]]:
-    """Replaces the handler's Claim parameters with what the guard needs. Also returns the parameter's name for each dependency.
-
-    header is "required", "optional", or None if the key comes from elsewhere.
-    """
+    """Replaces the handler's Claim parameters with what the guard needs. Also returns the parameter's name for each dependency."""
 
     async def collect(**values: Any) -> dict[str, Any]:
         return values
@@ -31,9 +30,8 @@ def build_signature(
             raise
 
     needs = [_declare("request", Request), _declare("tasks", BackgroundTasks)]
-    if header:
-        description = _REQUIRED if header == "required" else _OPTIONAL
-        needs.append(_declare("idempotency_key", str, Header(None, alias="Idempotency-Key", description=description)))
+    if not options.key:  # it is declared optional so that the guard reports its absence, with 400
+        needs.append(_declare("idempotency_key", str, Header(None, alias=HEADER, description=describe_key(options))))
     collector = collect_and_watch if is_transactional else collect
     vars(collector)["__signature__"] = Signature(needs)
     parameters = [parameter for name, parameter in signature.parameters.items() if name not in claims]
@@ -56,17 +54,20 @@ def _declares(parameter: Parameter, dependency: Any) -> bool:
     return bool(dependency.use_cache) and any(type(marker) is type(dependency) and vars(marker) == vars(dependency) for marker in markers)
 
 
-def require_header_in_openapi(app: Any) -> None:
-    """The header is declared optional only so that the guard reports its absence, with 400."""
+def describe_in_openapi(app: Any) -> None:
+    """Completes the app's document. Call it again after the application may have replaced app.openapi."""
     generate = app.openapi
 
     def openapi() -> Any:
-        schema = generate()
-        for path in schema.get("paths", {}).values():
-            for method in ("post", "put", "patch", "delete"):
-                for parameter in path.get(method, {}).get("parameters", ()):
-                    if parameter.get("description") == _REQUIRED:
-                        parameter["required"] = True
-        return schema
+        document = generate()
+        for route in list_own_routes(app.router):
+            options = getattr(getattr(route, "endpoint", None), "_payonce_options", None)
+            operations = document.get("paths", {}).get(route.path_format, {}) if options else {}
+            for method, operation in operations.items():
+                if options and method.upper() in set(route.methods or ()).difference(SAFE_METHODS):
+                    describe_operation(operation, options)
+                    document.setdefault("components", {}).setdefault("schemas", {})[PROBLEM_NAME] = build_problem_schema()
+        return document
 
-    app.openapi = openapi
+    if getattr(generate, "__code__", None) is not openapi.__code__:
+        app.openapi = openapi

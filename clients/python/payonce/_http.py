@@ -1,11 +1,10 @@
 """Keys, fingerprints, replays and problem responses, in no framework's types."""
 
-import hashlib
 import json
 import re
 import zlib
-from collections.abc import Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, Literal
 from uuid import UUID
@@ -15,8 +14,10 @@ from ._errors import log
 from ._transaction import Row
 
 SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
-# What a key function raises when the body lacks the expected shape. Other exceptions are the framework's to handle.
-BODY_ERRORS = (ValueError, LookupError, TypeError, AttributeError)
+# What a key or fingerprint function raises when the body lacks the expected shape. Other exceptions are the framework's to handle.
+_BODY_ERRORS = (ValueError, LookupError, TypeError, AttributeError)
+# A date in Expires also has a comma, but no cookie's name follows that one.
+_COOKIE_SEPARATOR = re.compile(r", (?=[^\s;,=]+=)")
 Result = Literal["success", "failure", "no_effect", "unknown"]
 
 
@@ -33,23 +34,22 @@ class Response:
         is_compressed = self.headers.get("content-encoding") in ("gzip", "deflate")
         return json.loads(_decompress(self.body) if is_compressed else self.body)
 
+    def list_headers(self) -> list[tuple[str, str]]:
+        """Returns the headers as they are sent, with one for each cookie."""
+        return [
+            (name, line) for name, value in self.headers.items()
+            for line in (_COOKIE_SEPARATOR.split(value) if name.lower() == "set-cookie" else [value])
+        ]
+
 
 @dataclass
 class Request:
     """What the guard compares between a request and its retries."""
 
     target: str
-    content_type: str
+    hashes: tuple[bytes, bytes]
+    """The hash of its body, and one that an earlier comparison may have stored."""
     accept_encoding: str
-    body: bytes
-
-    def hash_body(self) -> tuple[bytes, bytes]:
-        """Returns the hash without the multipart boundary, which changes on a retry, and with it."""
-        raw = hashlib.sha256(self.body).digest()
-        found = re.match(r'multipart/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))', self.content_type, re.IGNORECASE)
-        if not found:
-            return raw, raw
-        return hashlib.sha256(self.body.replace(b"--" + (found[1] or found[2]).encode("latin-1"), b"--")).digest(), raw
 
 
 class RefusedError(Exception):
@@ -70,6 +70,8 @@ def build_problem(name: str) -> Response:
 def build_response(row: Row, accept_encoding: str) -> Response:
     """Maps an outcome to its replay or problem."""
     outcome, status, headers, body = row[:4]
+    if outcome == "other_schema":
+        log.error(CONTRACT["messages"]["other_schema"])
     if outcome != "replay":
         return build_problem(outcome)
     headers, body = json.loads(headers), body or b""
@@ -111,24 +113,20 @@ def parse_key_header(values: Sequence[str]) -> str | None:
 def check_key(key: object) -> str:
     if key is None:
         raise RefusedError("key_missing")
-    if not _is_identifier(key) or not re.fullmatch(r"[ -~]{1,255}", str(key)):
+    if not is_identifier(key) or not re.fullmatch(r"[ -~]{1,255}", str(key)):
         raise RefusedError("key_invalid")
     return str(key)
 
 
-def refuse_key(error: Exception) -> RefusedError:
-    """Turns one of BODY_ERRORS into a problem. Its message is not logged, because it may quote the body."""
-    log.warning("the key function raised %s, so the request is refused", type(error).__name__)
-    return RefusedError("key_invalid")
+@contextmanager
+def refuse_body_errors(option: str) -> Iterator[None]:
+    """Goes around the function of that option. An error's message is not logged, because it may quote the body."""
+    try:
+        yield
+    except _BODY_ERRORS as error:
+        log.warning("the %s function raised %s, so the request is refused", option, type(error).__name__)
+        raise RefusedError("key_invalid") from error
 
 
-def check_scope(owner: object) -> str:
-    is_empty = owner is None or owner == ""
-    if is_empty or not _is_identifier(owner):
-        log.error("scope must be a str, int or UUID that identifies the caller; got %r", owner if is_empty else type(owner))
-        raise RefusedError("scope_missing" if is_empty else "failed")
-    return str(owner)
-
-
-def _is_identifier(value: object) -> bool:
+def is_identifier(value: object) -> bool:
     return isinstance(value, str | int | UUID) and not isinstance(value, bool)

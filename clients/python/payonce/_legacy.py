@@ -11,7 +11,7 @@ from ._attempt import Options
 from ._database import Database
 from ._errors import log
 from ._exchange import Exchange, call_with_request
-from ._guard import close_on_shutdown
+from ._guard import call_before
 from ._http import SAFE_METHODS
 
 
@@ -26,12 +26,12 @@ class IdempotencyGuard:
         limit: int = 1 << 20, store: Sequence[str] = (), schema: str = "guard",
     ) -> None:
         self.app, self.scope = app, scope
-        self._options = Options(Database(pool, schema), bool(recovers), float(lease), float(ttl), limit, tuple(store), store_408=True)
+        self._options = Options(Database(pool, schema), bool(recovers), float(lease), float(ttl), limit, store, store_408=True)
         self._warned = False
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "lifespan":
-            send = close_on_shutdown(send, self._options.database.close)
+            send = call_before(send, "lifespan.shutdown.", self._options.database.close)
         if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
             return await self.app(scope, receive, send)
         request = Request(scope)
@@ -42,7 +42,7 @@ class IdempotencyGuard:
                 log.warning("a request without a scope is not guarded; payonce.Guard rejects such requests")
             return await self.app(scope, receive, send)
         exchange = Exchange(scope, receive, send, self._options.limit)
-        refusal = await exchange.begin(self._options, request, owner)
+        refusal = await exchange.begin(self._options, request, [owner])
         return await exchange.run(refusal or self.app, lambda: not self._may_commit_later(scope))
 
     def _may_commit_later(self, scope: Scope) -> bool:

@@ -40,6 +40,10 @@ class KeyLock:
         self.has_standby = self._is_sealed = False
         self.is_in_the_way = False
         """The handler tried something that only a durable claim allows."""
+        self.schema: str | None = None
+        """The handler's schema, if the search path is not set yet when the lock is taken."""
+        self.schema_suffix = ""
+        """What else chooses the handler's tables."""
         self._statements, self._lease, self._ticket = statements, lease, ""
         self._key, self._request, self._settings = (scope, key), (target, hashes[0]), (hashes[1], lease, ttl)
 
@@ -50,7 +54,10 @@ class KeyLock:
         The application may commit those writes whatever the response is, so it needs a durable claim.
         is_nested: the transaction belongs to a test. It is never ended, and the caller has a savepoint of its own.
         """
-        enter = (self._statements["enter"], (*self._key, *self._request, *self._settings))
+        args = (*self._key, *self._request, *self._settings)
+        enter: Call = (self._statements["enter"], args)
+        if self.schema is not None or self.schema_suffix:
+            enter = (self._statements["enter_under"], (*args, self.schema, self.schema_suffix))
         self.is_alone = wire.is_idle()
         self._is_sealed = bool(following)
         condition = "" if self.is_alone or is_nested or self._is_sealed else _UNLESS_WRITTEN
@@ -60,7 +67,9 @@ class KeyLock:
             return row
         await wire.rollback()
         if self.has_standby:  # a replay needs a confirmed commit, which must not include the application's writes
-            row = await wire.fetch(enter)
+            # The rollback may have undone the search path, so only the first call could compare the schema.
+            again = await wire.fetch((self._statements["enter_under"], (*args, None, None)))
+            row = row if again[0] == "replay" else again
             if not await wire.commit():
                 raise UnconfirmedError("the wait for a synchronous standby was cancelled")
         return ("conflict", *row[1:]) if row[0] == "claimed" else row

@@ -16,7 +16,8 @@ import anyio
 
 from ._attempt import Commit, Transaction
 from ._claim import Claim
-from ._database import CLAIM_TIMEOUT, FINISH_TIMEOUT, Database, SuppliedPool
+from ._contract import CONTRACT
+from ._database import FINISH_TIMEOUT, Database, SuppliedPool
 from ._drivers import Asyncpg, Connection
 from ._errors import is_key_locked, is_transient, report_full_pool
 from ._holder import SEAL, UNSEAL, Committer, DriverHolder, Holder, RollbackError
@@ -68,8 +69,8 @@ def _define_asyncpg_loan() -> type[_Loan]:
     return type("_Loan", (_Loan, import_module("asyncpg.connection")._ConnectionProxy), {})
 
 
-async def _retry(begin: Callable[[], Awaitable[T]]) -> T:
-    deadline, pause = monotonic() + CLAIM_TIMEOUT, 0.001
+async def _retry(begin: Callable[[], Awaitable[T]], timeout: float) -> T:
+    deadline, pause = monotonic() + timeout, 0.001
     while True:
         try:
             return await begin()
@@ -82,6 +83,7 @@ async def _retry(begin: Callable[[], Awaitable[T]]) -> T:
 
 class _OpenedTransaction(Transaction):
     _claim: Claim
+    _timeout: float
     _holder: Holder | None = None
 
     @abstractmethod
@@ -104,11 +106,11 @@ class _OpenedTransaction(Transaction):
         return self._claim._took_tx
 
     async def start(self, claim: Claim) -> None:
-        await _retry(self._begin)
+        await _retry(self._begin, self._timeout)
         self._claim, claim.tx = claim, self._lend()
 
     async def enter(self, claim: Claim, lock: KeyLock) -> Row | None:
-        row = await _retry(lambda: self._enter(lock))
+        row = await _retry(lambda: self._enter(lock), self._timeout)
         if row and row[0] == "claimed":
             self._claim, claim.tx = claim, self._lend()
         return row
@@ -137,7 +139,11 @@ class PooledTransaction(_OpenedTransaction):
     _connection: Connection
 
     def __init__(self, database: Database) -> None:
-        self._pool = database.get_pool()
+        self._pool, self._timeout = database.get_pool(), database.claim_timeout
+
+    async def read_schema(self, database: Database) -> str:
+        """Both of the guard's pools have the same settings."""
+        return str((await database.call("current_schema", (), self._timeout))[0])
 
     async def _begin(self) -> None:
         await self._pool.reserve()
@@ -150,14 +156,15 @@ class PooledTransaction(_OpenedTransaction):
 
     async def _enter(self, lock: KeyLock) -> Row | None:
         await self._pool.reserve()
-        with anyio.move_on_after(FINISH_TIMEOUT):  # longer than a claim's, because cancelling costs the connection
+        timeout = max(FINISH_TIMEOUT, self._timeout)  # longer than a claim's, because cancelling costs the connection
+        with anyio.move_on_after(timeout):
             self._connection = await self._pool.take()
             if not has_internals():  # the first connection has only now imported its driver
                 self._pool.put(self._connection)
                 return None
             self._holder = DriverHolder(self._connection.open_wire(), Committer.GUARD, lock, self._put_back)
             return await self._holder.take()
-        raise TimeoutError(f"the database did not respond within {FINISH_TIMEOUT:g} s")
+        raise TimeoutError(f"the database did not respond within {timeout:g} s")
 
     async def _put_back(self, error: BaseException | None) -> None:
         try:
@@ -219,8 +226,26 @@ def _is_own_transaction(tx: Any) -> bool:
 
 
 class ManagedTransaction(_OpenedTransaction):
-    def __init__(self, manager: Manager) -> None:
-        self._manager, self._exit = manager, AsyncExitStack()
+    def __init__(self, manager: Manager, claim_timeout: float) -> None:
+        self._manager, self._timeout, self._exit = manager, claim_timeout, AsyncExitStack()
+
+    async def read_schema(self, database: Database) -> str:
+        return await _retry(self._read_schema, self._timeout)
+
+    async def _read_schema(self) -> str:
+        """Takes a transaction of its own, because the handler's must begin after the claim."""
+        await self._open()
+        try:
+            with report_full_pool():
+                if not hasattr(self._tx, "scalar"):
+                    return str((await fetch(self._tx, CONTRACT["statements"]["current_schema"], ()))[0])
+                from ._watched import read_managed_schema
+
+                name, translation = await read_managed_schema(self._tx)
+        finally:
+            await self._leave(RollbackError())
+        self.note_translation(translation)
+        return name + translation
 
     async def _open(self) -> None:
         with report_full_pool():
@@ -248,7 +273,9 @@ class ManagedTransaction(_OpenedTransaction):
         self._holder = self._choose_holder(lock)
         if self._holder:
             with report_full_pool():
-                return await self._holder.take()
+                row = await self._holder.take()
+            self.note_translation(lock.schema_suffix)
+            return row
         self._manager.can_lock = False
         await self._leave(RollbackError())
         return None

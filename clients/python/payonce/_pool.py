@@ -5,6 +5,8 @@ after a restart, and report a full pool and a dead server with the same error.
 """
 
 import asyncio
+from collections.abc import AsyncGenerator
+from contextlib import suppress
 from time import monotonic
 
 from ._drivers import Connect, Connection
@@ -23,6 +25,16 @@ class Pool:
         self._idle: list[Connection] = []
         self._returned_at = float("-inf")
         self._closed = False
+        self._closer = self._close_with_loop()
+        with suppress(StopIteration):
+            self._closer.asend(None).send(None)
+
+    async def _close_with_loop(self) -> AsyncGenerator[None, None]:
+        """A loop that shuts down closes its generators. Nothing else tells a test client's pool, or a mounted app's, that it has ended."""
+        try:
+            yield
+        finally:
+            self.close()
 
     async def reserve(self, patience: float | None = None) -> None:
         """Waits for the right to a connection. Call take next.

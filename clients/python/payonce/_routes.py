@@ -14,11 +14,16 @@ from anyio.lowlevel import RunVar
 _thread_gate: RunVar[anyio.Semaphore] = RunVar("payonce_thread_gate")
 
 
-def list_routes(router: Any) -> Iterator[Any]:
-    """Yields the routes of a router, its included routers and its mounted apps."""
+def list_own_routes(router: Any) -> Iterator[Any]:
+    """Yields the routes of a router and its included routers."""
     # Since 0.137, FastAPI does not copy the routes of an included router.
     expand = getattr(import_module("fastapi.routing"), "iter_route_contexts", iter) if find_spec("fastapi") else iter
-    for route in expand(getattr(router, "routes", None) or ()):
+    yield from expand(getattr(router, "routes", None) or ())
+
+
+def list_routes(router: Any) -> Iterator[Any]:
+    """Also yields the routes of mounted apps."""
+    for route in list_own_routes(router):
         yield route
         yield from list_routes(route)
 

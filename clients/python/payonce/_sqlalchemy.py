@@ -1,5 +1,6 @@
 """Joins the SQLAlchemy session that the application already has for the request."""
 
+import copy
 import re
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -7,14 +8,18 @@ from typing import Any
 
 from sqlalchemy import event
 from sqlalchemy.engine import Connection
+from sqlalchemy.exc import InvalidRequestError
 from sqlalchemy.orm import Session
 
+from . import _switch
 from ._attempt import Commit, Transaction
 from ._claim import Claim
-from ._errors import log, report_full_pool
+from ._database import Database
+from ._errors import log, report_full_pool, require_postgresql
 from ._holder import SEAL
 from ._internals import has_internals
 from ._lock import KeyLock
+from ._schema import choose_schema, describe_translation, read_schema, read_search_path
 from ._transaction import Call, Row, T, fetch_sync, refuse_transaction_end, unwrap_session
 from ._watched import (
     AutocommitError,
@@ -52,9 +57,51 @@ class SessionTransaction(Transaction):
     def was_used(self) -> bool:
         return self._is_used
 
-    def _join(self, claim: Claim) -> None:
+    def _require_session(self) -> None:
         if not isinstance(self._session, Session):
-            raise TypeError(f"transaction= must provide a SQLAlchemy session, not {type(self._session).__name__}")
+            raise TypeError(f"transaction= must provide a SQLAlchemy session, not {type(self._session).__name__}; {_switch.HINT}")
+
+    async def read_schema(self, database: Database) -> str:
+        self._require_session()
+        found, translation = await self._run(self._find_schema)
+        self.note_translation(translation)
+        return await choose_schema(database, found) + translation
+
+    def _find_schema(self) -> tuple[str | list[str], str]:
+        session = self._session
+        require_postgresql(session.get_bind().dialect.name)
+        if not session.in_transaction():
+            return self._try_transaction()
+        with report_full_pool():
+            connection = session.connection()
+        return read_search_path(connection), describe_translation(session, connection)
+
+    def _try_transaction(self) -> tuple[str, str]:
+        """Returns the schema and the translation of a transaction like the handler's, which the application's listeners have seen begin.
+
+        A copy of the session has it. The handler may want to begin its own, and a rollback would expire the session's objects.
+        """
+        session, bind = self._session, self._session.get_bind()
+        trial = copy.copy(session)
+        vars(trial).update(dispatch=session.dispatch, info=dict(session.info), autobegin=True)
+        vars(trial).update(_transaction=None, _nested_transaction=None, _trans_context_manager=None)
+        with ExitStack() as stack:
+            if isinstance(bind, Connection) and bind.in_transaction():  # it is a test's
+                savepoint = bind.begin_nested()
+                stack.callback(lambda: savepoint.rollback() if savepoint.is_active else None)
+            stack.callback(lambda: (root := trial.get_transaction()) and root.close())
+            with report_full_pool():
+                connection = trial.connection()
+            return read_schema(connection), describe_translation(session, connection)
+
+    def _has_begin_listeners(self) -> bool:
+        """Applications set a tenant's search path in these events, which come only after the guard has taken its lock."""
+        session = self._session
+        has_own = any(getattr(listener, "__module__", "") != __name__ for listener in session.dispatch.after_begin)
+        return has_own or bool(session.bind.dispatch.begin)
+
+    def _join(self, claim: Claim) -> None:
+        self._require_session()
         self._claim, claim.tx = claim, self._given
         self._pending_before, self._is_nested = self._list_pending(), has_internals() and is_nested(self._session)
 
@@ -74,7 +121,11 @@ class SessionTransaction(Transaction):
         session = self._session
         try:
             connection = find_connection(session)
+            if not connection and self._has_begin_listeners():
+                lock.schema, lock.schema_suffix = self._try_transaction()
             self._entered = self._watch(connection) if connection else self._connect()
+            lock.schema_suffix = lock.schema_suffix or describe_translation(session, self._entered.connection)
+            self.note_translation(lock.schema_suffix)
             if connection:
                 self._note_connection(None, connection)
             row = self._entered.take(lock)
@@ -155,7 +206,7 @@ class SessionTransaction(Transaction):
 
     def _seal_unrecorded_commit(self, connection: Any) -> None:
         """Makes PostgreSQL refuse a commit that bypasses the session. An exception here would skip the rollback."""
-        if not self._may_commit:
+        if not self._may_commit and connection.dialect.name == "postgresql":
             connection.exec_driver_sql(SEAL[0])
 
     def _note_connection(self, transaction: Any, connection: Any) -> None:
@@ -164,7 +215,10 @@ class SessionTransaction(Transaction):
         if self._entered:
             self._watch(connection).has_work = True
         else:
-            self._listen(connection)
+            try:
+                self._listen(connection)
+            except InvalidRequestError:  # SQLAlchemy 1.4 has no events for a connection of engine.execution_options(...)
+                self._watch(connection)
         if self._may_commit and not self._is_connected:  # a later before_commit listener has begun to work
             self._record_claim(connection)
         self._is_connected = True

@@ -13,8 +13,10 @@ from sqlalchemy.util import await_only, greenlet_spawn
 
 from ._attempt import Commit
 from ._blocking import drive
+from ._errors import require_postgresql
 from ._holder import SEAL, UNSEAL, Holder, Leave, RollbackError
 from ._lock import KeyLock, commit_result, find_isolation_level
+from ._schema import describe_translation, read_schema
 from ._transaction import Call, Row, T, run_in_loop, run_in_thread
 from ._wire import DRIVERS, AsyncpgWire, Wire, open_wire
 
@@ -40,7 +42,7 @@ class AutocommitError(TypeError):
 
 
 def refuse_autocommit(connection: Any) -> None:
-    if getattr(connection.connection, "autocommit", False):
+    if getattr(connection.connection, "autocommit", False) is True:  # SQLite's default is -1
         raise AutocommitError("transaction= needs a session with transactions, but its isolation level is AUTOCOMMIT")
 
 
@@ -64,7 +66,22 @@ def protect_outer_transaction(session: Any, connection: Any) -> None:
     """Gives a nested session a savepoint. In SQLAlchemy's default mode, its rollback would end the test's transaction."""
     entries = session.get_transaction()._connections
     if not entries[connection][2]:
+        # Python's SQLite driver begins only before a write. Releasing a savepoint that came first would commit.
+        if connection.dialect.name == "sqlite" and not connection.connection.driver_connection.in_transaction:
+            connection.exec_driver_sql("BEGIN")
         entries[connection] = entries[connection.engine] = (connection, connection.begin_nested(), True, False)
+
+
+async def read_managed_schema(tx: Any) -> tuple[str, str]:
+    """Returns the current schema and the translation of a session or connection that a context manager opened."""
+    plain = getattr(tx, "sync_session", None) or getattr(tx, "sync_connection", None) or tx
+
+    def read() -> tuple[str, str]:
+        connection = plain.connection() if isinstance(plain, Session) else plain
+        require_postgresql(connection.dialect.name)
+        return read_schema(connection), describe_translation(plain, connection)
+
+    return await run_sync(plain is not tx, read)
 
 
 class _AdaptedAsyncpgWire(AsyncpgWire):
@@ -254,6 +271,7 @@ class ManagedHolder(Holder):
             protect_outer_transaction(self._tx, connection)
         else:
             connection, nested = self._tx, self._tx.in_nested_transaction()
+        self._lock.schema_suffix = describe_translation(self._tx, connection)
         self._transaction = connection.get_transaction() or connection.begin()
         self._watched = WatchedConnection(connection, nested)
         try:

@@ -5,7 +5,7 @@ import unittest
 import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 import django
 from django.conf import settings
@@ -13,9 +13,11 @@ from django.contrib.auth.decorators import login_required, permission_required
 from django.core.exceptions import ImproperlyConfigured
 from django.db import connection, transaction
 from django.http import HttpRequest, HttpResponse, StreamingHttpResponse
-from django.test import Client, TestCase, TransactionTestCase, override_settings
+from django.test import Client, RequestFactory, TestCase, TransactionTestCase, override_settings
 from django.urls import clear_url_caches, path
+from payonce import SetupError
 from payonce.django import Guard, get_claim
+from payonce.testing import reset, stand_in
 from psycopg.conninfo import conninfo_to_dict
 from support import RETRYABLE, URL, admin, count_connections, count_keys, count_writes, create_role, is_free, summarize
 
@@ -30,9 +32,10 @@ django.setup()
 
 from rest_framework.decorators import api_view  # noqa: E402
 from rest_framework.response import Response  # noqa: E402
+from rest_framework.test import APIRequestFactory  # noqa: E402
 from rest_framework.views import APIView  # noqa: E402
 
-guard = Guard()
+guard = Guard(claim_timeout=120)
 urlpatterns: list[Any] = []
 
 
@@ -211,8 +214,102 @@ class UsersTestCase(ViewCase):
             self.assertEqual(count_keys(self.key) + count_keys("declined-" + self.key), 0)
 
     def test_transaction_test_case_deletes_its_keys(self) -> None:
-        delete = "DELETE FROM guard.idempotency_keys"
-        self.run_twice(TransactionTestCase, available_apps=[], setUp=lambda _: connection.cursor().execute(delete))
+        self.run_twice(TransactionTestCase, available_apps=[], setUp=lambda _: reset(guard))
+
+    def test_test_case_deletes_its_durable_claims(self) -> None:
+        self.durable_claim = True
+        self.run_twice(TestCase, setUp=lambda _: reset(guard))
+
+
+class OptionsTest(ViewCase):
+    def test_cookies_are_replayed(self) -> None:
+        def check_out(request: HttpRequest) -> HttpResponse:
+            response = HttpResponse(headers={"Set-Cookie": "cart=0; Path=/old; Priority=High"})
+            for name in ("cart", "guest"):
+                response.set_cookie(name, "a, b=c", expires="Wed, 21 Oct 2099 07:28:00 GMT", samesite="Lax", httponly=True)
+            return response
+
+        self.serve(check_out, store=["Set-Cookie"])
+        first, replay = (Client().post("/", HTTP_IDEMPOTENCY_KEY=self.key) for _ in range(2))
+        sent = [first["Set-Cookie"], *(cookie.OutputString() for cookie in first.cookies.values())]
+        self.assertEqual([cookie.output(header="").strip() for cookie in replay.cookies.values()], sent)
+        self.assertEqual((replay["Idempotency-Replayed"], replay.cookies["guest"].value), ("true", "a, b=c"))
+
+    def test_fingerprints(self) -> None:
+        def post(body: str) -> int:
+            return Client().post("/", body, content_type="application/json", HTTP_IDEMPOTENCY_KEY=self.key).status_code
+
+        self.serve(lambda request: HttpResponse(), fingerprint="json")
+        self.assertEqual([post(body) for body in ('{"a":1,"b":2}', '{"b": 2.0, "a": 1}', '{"a":1,"b":3}')], [200, 200, 422])
+        self.key += "-form"
+        self.serve(lambda request: HttpResponse(), fingerprint=lambda request: request.POST)
+        summaries = [self.post(a=1, b=[1, 2]), self.post(b=[1, 2], a=1), self.post(a=1, b=[3, 2])]
+        self.assertEqual(summaries, ["200", "200 replay", "422 key_reused"])
+        self.serve(lambda request: HttpResponse(), fingerprint=lambda request: request.POST["missing"])
+        self.expect("400 idempotency_key_invalid", writes=1)
+
+    def test_replay_has_the_data_of_rest_framework(self) -> None:
+        self.serve(lambda request: Response({"id": 7}), outer=api_view(["POST"]))
+        self.assertEqual([Client().post("/", HTTP_IDEMPOTENCY_KEY=self.key).data for _ in range(2)], [{"id": 7}] * 2)
+        self.assertEqual(Client().post("/").data["code"], "idempotency_key_missing")
+        self.assertFalse(hasattr(Client(SERVER_NAME="shop.test").post("/", HTTP_IDEMPOTENCY_KEY=self.key), "data"))
+
+    def test_durable_claim_takes_no_snapshot(self) -> None:
+        def repeat_reads(view: Any) -> Any:
+            return transaction.atomic(lambda request: connection.cursor().execute(choose) and view(request))
+
+        choose = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
+        self.serve(lambda request: HttpResponse(), outer=repeat_reads, durable_claim=True)
+        self.expect("200", "200 replay", writes=1)
+
+    def test_asynchronous_functions_are_refused(self) -> None:
+        async def read(request: HttpRequest) -> None: ...
+
+        for option in ("scope", "key", "fingerprint"):
+            self.assertRaisesRegex(TypeError, "synchronous", guard.route, **{"scope": "shop", option: read})
+
+    def test_missing_sql_is_named(self) -> None:
+        missing = Guard(schema="missing", claim_timeout=120)
+        self.assertRaisesRegex(SetupError, "the schema missing does not have", missing.check)
+        guard.check()
+        for has_transaction in (True, False):
+            urlpatterns[:] = [path("", missing.route(scope="shop", transaction=has_transaction)(lambda request: HttpResponse()))]
+            clear_url_caches()
+            with self.assertLogs("payonce") as logs:
+                self.expect("500 internal_error", writes=0)
+            self.assertIn("the handler did not run: the schema missing does not have", logs.output[-1])
+
+
+class StandInTest(ViewCase):
+    def test_direct_call_names_the_stand_in(self) -> None:
+        self.serve(lambda request: HttpResponse(), optional=True)
+        for request in (RequestFactory().post("/"), Mock()):
+            self.assertRaisesRegex((ImproperlyConfigured, TypeError), r"payonce\.testing", urlpatterns[0].callback, request)
+
+    @stand_in()
+    def test_direct_calls_commit_or_roll_back(self) -> None:
+        request = RequestFactory().post("/", HTTP_IDEMPOTENCY_KEY="k")
+        self.serve(lambda request: HttpResponse(get_claim(request).key))
+        self.assertEqual([urlpatterns[0].callback(request).content for _ in range(2)], [b"k", b"k"])
+        self.serve(lambda request: HttpResponse(status=402))
+        self.assertEqual(urlpatterns[0].callback(Mock()).status_code, 402)
+        self.serve(lambda request: 1 / 0)
+        self.assertRaises(ZeroDivisionError, urlpatterns[0].callback, request)
+        self.assertEqual((count_writes(self.key), connection.in_atomic_block), (2, False))
+
+    @stand_in()
+    def test_direct_call_of_rest_framework_is_classified(self) -> None:
+        for result in ("success", "failure"):
+            self.serve(lambda request: Response(request.data), api_view(["POST"]), classify=lambda response: response.json()["result"])
+            self.assertEqual(urlpatterns[0].callback(APIRequestFactory().post("/", {"result": result}, format="json")).status_code, 200)
+        self.assertEqual(count_writes(self.key), 1)
+
+    @stand_in()
+    def test_requests_are_not_deduplicated(self) -> None:
+        self.serve(lambda request: HttpResponse(status=int(request.POST["status"])))
+        self.assertEqual([self.post(status=status) for status in (201, 201, 402)], ["201", "201", "402"])
+        self.assertEqual(Client().post("/", {"status": 201}).status_code, 201)
+        self.assertEqual((count_writes(self.key), count_keys(self.key)), (3, 0))
 
 
 class CredentialsTest(ViewCase):
@@ -222,8 +319,7 @@ class CredentialsTest(ViewCase):
         self.addCleanup(guard.close)
         for _ in range(2):
             with create_role() as role, patch.dict(connection.settings_dict, USER=role, PASSWORD=role):
-                with patch("payonce._attempt.CLAIM_TIMEOUT", 120):  # the guard keeps its pool for this server name
-                    response = Client(SERVER_NAME="shop.test").post("/", HTTP_IDEMPOTENCY_KEY=role)
+                response = Client(SERVER_NAME="shop.test").post("/", HTTP_IDEMPOTENCY_KEY=role)  # the guard keeps its pool for this name
                 self.assertEqual((response.status_code, count_connections(role)), (200, 1))
 
 

@@ -3,11 +3,14 @@
 import asyncio
 import logging
 import os
+import re
 import unittest
 import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 
 import payonce
 import psycopg
@@ -20,9 +23,26 @@ admin = psycopg.connect(URL, autocommit=True)
 admin.execute("CREATE TABLE IF NOT EXISTS writes (id serial PRIMARY KEY, key text)")
 
 
-def with_driver(driver: str) -> str:
+def with_driver(driver: str, url: str = URL) -> str:
     """Returns the URL as SQLAlchemy takes it."""
-    return f"postgresql+{driver}:" + URL.split(":", 1)[1].replace("sslmode=", "ssl=" if driver == "asyncpg" else "sslmode=")
+    return f"postgresql+{driver}:" + url.split(":", 1)[1].replace("sslmode=", "ssl=" if driver == "asyncpg" else "sslmode=")
+
+
+def read_example(text: str) -> str:
+    """Returns the first code block of the README that contains text."""
+    blocks = re.findall(r"```\w+\n(.*?)```", (Path(__file__).parent.parent / "README.md").read_text("utf-8"), re.DOTALL)
+    return next(block for block in blocks if text in block)
+
+
+@contextmanager
+def create_database(owner: str = "DEFAULT") -> Iterator[str]:
+    """Yields the URL of an empty database. Dropping it fails if a connection remains."""
+    name = "empty_" + uuid.uuid4().hex
+    admin.execute(f"CREATE DATABASE {name} OWNER {owner}")
+    try:
+        yield re.sub(r"/\w+(?=\?|$)", "/" + name, URL, count=1)
+    finally:
+        admin.execute(f"DROP DATABASE {name}")
 
 
 def count_writes(key: str) -> int:
@@ -86,7 +106,12 @@ class AppTest(unittest.IsolatedAsyncioTestCase):
     def route(self, **options: Any) -> Any:
         return lambda handler: self.app.post("/", status_code=201)(self.guard.route(**{"scope": "shop", **options})(handler))
 
-    async def post_once(self, key: str | None = None, body: bytes = b"{}") -> str:
+    async def start_app(self) -> None:
+        """Runs the app's startup and shutdown."""
+        events = [{"type": "lifespan.startup"}, {"type": "lifespan.shutdown"}]
+        await self.app({"type": "lifespan"}, AsyncMock(side_effect=events), AsyncMock())
+
+    async def post_once(self, key: str | None = None, body: bytes = b"{}", **given: str) -> str:
         sent, unread = [], [{"type": "http.request", "body": body}]
 
         async def receive() -> Any:
@@ -96,18 +121,20 @@ class AppTest(unittest.IsolatedAsyncioTestCase):
             sent.append(message)
 
         headers = [] if key == "" else [(b"idempotency-key", (key or self.key).encode())]
+        headers += [(name.replace("_", "-").encode(), value.encode()) for name, value in given.items()]
         self.error = None
         try:
             await self.app({"type": "http", "method": "POST", "path": "/", "query_string": b"", "headers": headers}, receive, send)
         except Exception as error:  # Starlette raises it again after its response
             self.error = error
+        self.headers = [(name.decode(), value.decode()) for name, value in sent[0]["headers"]]
         self.body = b"".join(message["body"] for message in sent[1:])
         return summarize(sent[0]["status"], (b"idempotency-replayed", b"true") in sent[0]["headers"], self.body)
 
-    async def post(self, key: str | None = None, body: bytes = b"{}") -> str:
+    async def post(self, key: str | None = None, body: bytes = b"{}", **headers: str) -> str:
         """Retries as a client should: on a busy machine any claim may time out."""
         for _ in range(600):
-            summary = await self.post_once(key, body)
+            summary = await self.post_once(key, body, **headers)
             if not any(code.decode() in summary for code in RETRYABLE):
                 break
             await asyncio.sleep(0.1)

@@ -1,5 +1,6 @@
 """Options, startup checks and error handling of the FastAPI and Starlette guard."""
 
+import uuid
 from typing import Any
 from unittest.mock import AsyncMock
 
@@ -18,7 +19,7 @@ from starlette.middleware.errors import ServerErrorMiddleware
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
-from support import URL, AppTest
+from support import URL, AppTest, read_example
 
 
 async def read_request_no(request: Request) -> Any:
@@ -104,8 +105,7 @@ class APITest(AppTest):
         self.app.build_middleware_stack = lambda: stacks.append(build()) or stacks[0]
         self.app.exception_handler(Exception)(lambda request, error: Response(status_code=402))
         self.route()(fail)
-        events = [{"type": "lifespan.startup"}, {"type": "lifespan.shutdown"}]
-        await self.app({"type": "lifespan"}, AsyncMock(side_effect=events), AsyncMock())
+        await self.start_app()
         await self.expect("402", "402 replay")
         self.assertIsInstance(stacks[0], ServerErrorMiddleware)
 
@@ -127,14 +127,33 @@ class APITest(AppTest):
         state["allowed"] = False
         await self.expect("403")
 
-    def test_openapi(self) -> None:
-        for path, options in {"/": {}, "/optional": {"optional": True}, "/body": {"key": read_request_no}}.items():
-            self.app.post(path)(self.guard.route(scope="shop", **options)(lambda: None))
-        self.app.post("/login")(lambda: None)
-        paths = self.app.openapi()["paths"].items()
-        found = {path: [(p["in"], p["name"], p["required"]) for p in item["post"].get("parameters", ())] for path, item in paths}
-        header = ("header", "Idempotency-Key")
-        self.assertEqual(found, {"/": [(*header, True)], "/optional": [(*header, False)], "/body": [], "/login": []})
+    async def test_cookies_are_replayed_one_by_one(self) -> None:
+        def list_headers() -> list[tuple[str, str]]:
+            return [(name, value) for name, value in self.headers if name in ("set-cookie", "content-disposition")]
+
+        def check_out(response: Response) -> None:
+            response.headers["Content-Disposition"] = 'attachment; filename="a, b=c.txt"'
+            for name in ("cart", "guest"):
+                response.set_cookie(name, "a, b=c", expires="Wed, 21 Oct 2099 07:28:00 GMT")
+
+        for store in (["Set-Cookie"], "set-cookie"):
+            self.start()
+            self.route(store=store)(check_out)
+            await self.expect("201")
+            first = list_headers()
+            await self.expect("201 replay")
+            self.assertEqual((len(first), list_headers()), (3, first))
+
+    async def test_cors_settings_of_the_readme(self) -> None:
+        exec(read_example("CORSMiddleware"), {"app": self.app})
+        self.route()(lambda: None)
+        for key, summary in (("", "400 idempotency_key_missing"), (None, "201"), (None, "201 replay")):
+            await self.expect(summary, key=key, origin="https://shop.example")
+            self.assertEqual(dict(self.headers)["access-control-expose-headers"], "Idempotency-Replayed, Retry-After")
+        asked = [(b"origin", b"https://shop.example"), (b"access-control-request-method", b"POST")]
+        asked.append((b"access-control-request-headers", b"idempotency-key"))
+        await self.app({"type": "http", "method": "OPTIONS", "path": "/", "headers": asked}, AsyncMock(), send := AsyncMock())
+        self.assertEqual(send.call_args_list[0].args[0]["status"], 200)
 
     async def test_object_is_no_scope(self) -> None:
         self.route(scope=Depends(lambda: object()))(fail)
@@ -164,10 +183,12 @@ class APITest(AppTest):
             self.assertRaisesRegex(TypeError, "needs a pool", payonce.IdempotencyGuard, None, pool=object.__new__(kind), scope="shop")
         self.assertRaises(TypeError, payonce.IdempotencyGuard, None, pool=URL)
         self.assertRaises(TypeError, self.guard.route, scope=None)
-        for option in ("key", "classify", "transaction"):
+        for option in ("key", "classify", "transaction", "fingerprint"):
             self.assertRaisesRegex(TypeError, option, self.guard.route, scope="shop", **{option: "text"})
         self.assertRaises(ValueError, self.guard.route, scope="shop", lease=0)
         self.assertRaises(ValueError, payonce.Guard, URL, pool_size=0)
+        self.assertRaises(ValueError, payonce.Guard, URL, claim_timeout=0)
+        self.assertRaisesRegex(TypeError, "synchronous", self.guard.route, scope="shop", classify=read_request_no)
         self.assertRaisesRegex(TypeError, "async def", self.guard.route(scope="shop", transaction=True), lambda: None)
         self.assertRaises(ValueError, payonce.sql, "a; b")
 
@@ -177,6 +198,13 @@ class APITest(AppTest):
         with self.assertRaises(asyncpg.NoActiveSQLTransactionError):
             await payonce.once(conn, "queue", self.key)
         self.assertRaises(TypeError, payonce.once_sync, conn, "queue", self.key)
+
+    async def test_once_takes_integers_and_uuids(self) -> None:
+        conn = await asyncpg.connect(URL)
+        self.addAsyncCleanup(conn.close)
+        async with conn.transaction():
+            results = [await payonce.once(conn, *names) for names in ((7, uuid.UUID(self.key)), ("7", self.key))]
+        self.assertEqual(results, [True, False])
 
     def test_once_sync(self) -> None:
         with psycopg.connect(URL, row_factory=dict_row) as conn:

@@ -77,6 +77,7 @@ class PsycopgTest(AppTest):
         self.assertIn("without using the guard's transaction", "".join(logs.output))
 
     async def test_stale_connections_are_replaced(self, transaction: Any = True) -> None:
+        self.start(with_driver(self.driver), claim_timeout=120)
         pids, full = set(), asyncio.Event()
 
         @self.route(transaction=transaction)
@@ -88,11 +89,10 @@ class PsycopgTest(AppTest):
 
         await asyncio.gather(*(self.post(f"{self.key}-{n}") for n in range(5)))
         admin.execute("SELECT pg_terminate_backend(pid, 60000) FROM unnest(%s::int[]) AS pid", [list(pids)])
-        with patch("payonce._attempt.CLAIM_TIMEOUT", 120), patch("payonce._opened.CLAIM_TIMEOUT", 120):
-            self.assertEqual(await self.post_once(), "201")
+        self.assertEqual(await self.post_once(), "201")
 
     async def test_full_pool_is_busy(self) -> None:
-        self.start(with_driver(self.driver), pool_size=1)
+        self.start(with_driver(self.driver), pool_size=1, claim_timeout=120)
         entered, resume = asyncio.Event(), asyncio.Event()
 
         @self.route(transaction=True)
@@ -102,7 +102,7 @@ class PsycopgTest(AppTest):
 
         first = asyncio.create_task(self.post("first-" + self.key))
         await entered.wait()
-        with patch("payonce._pool.POOL_TIMEOUT", 0.1), patch("payonce._attempt.CLAIM_TIMEOUT", 120):
+        with patch("payonce._pool.POOL_TIMEOUT", 0.1):
             self.assertEqual(await self.post_once(), "503 server_busy")
         resume.set()
         self.assertEqual(await first, "201")

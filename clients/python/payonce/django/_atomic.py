@@ -6,12 +6,19 @@ from typing import Any
 
 from django.db import connections, transaction
 
-from ._attempt import Commit, Transaction
-from ._blocking import drive
-from ._claim import Claim
-from ._lock import KeyLock, commit_result, find_isolation_level
-from ._transaction import Call, Row, fetch_sync, refuse_transaction_end
-from ._wire import Wire, open_wire
+from .._attempt import Commit, Transaction
+from .._blocking import drive
+from .._claim import Claim
+from .._database import Database
+from .._errors import require_postgresql
+from .._lock import KeyLock, commit_result, find_isolation_level
+from .._schema import choose_schema, read_schema, read_search_path
+from .._transaction import Call, Row, fetch_sync, refuse_transaction_end
+from .._wire import Wire, open_wire
+
+
+def has_tenants(connection: object) -> bool:
+    return hasattr(connection, "set_tenant")
 
 
 class AtomicTransaction(Transaction):
@@ -34,7 +41,19 @@ class AtomicTransaction(Transaction):
     def was_used(self) -> bool:
         return self._is_used
 
+    async def read_schema(self, database: Database) -> str:
+        connection = self._connection
+        require_postgresql(connection.vendor)
+        return await choose_schema(database, (read_schema if connection.get_autocommit() else read_search_path)(connection))
+
+    def _forget_search_path(self) -> None:
+        """The guard's rollback may have undone a SET that django-tenants would not repeat."""
+        connection: Any = self._connection
+        if has_tenants(connection):
+            connection.set_tenant(connection.tenant, connection.include_public_schema)
+
     async def start(self, claim: Claim) -> None:
+        self._claim = claim
         self._open_block(claim, has_savepoint=self._is_nested)
 
     def _open_block(self, claim: Claim, has_savepoint: bool) -> None:
@@ -49,13 +68,17 @@ class AtomicTransaction(Transaction):
         if connection.vendor != "postgresql":
             return False
         if self._is_nested:
-            return any(block._from_testcase for block in connection.atomic_blocks)
+            return self._is_in_test_case()
         return bool(connection.commit_on_exit if connection.in_atomic_block else connection.get_autocommit())
+
+    def _is_in_test_case(self) -> bool:
+        return any(getattr(block, "_from_testcase", False) for block in getattr(self._connection, "atomic_blocks", ()))
 
     async def enter(self, claim: Claim, lock: KeyLock) -> Row | None:
         if not self._can_lock():
             return None
         connection: Any = self._connection
+        connection.cursor().close()  # django-tenants sets the search path only when a cursor opens
         # Blocks around the view end before this one. Releasing their savepoints would release the guard's too.
         savepoints = connection.savepoint_ids[self._outer_depth :]
         connection.savepoint_ids[self._outer_depth :] = [None] * len(savepoints)
@@ -94,6 +117,7 @@ class AtomicTransaction(Transaction):
         """Shows Django the rollback of the request's work. Inside a test's transaction, it also makes that rollback."""
         connection = self._connection
         connection.needs_rollback = False
+        self._forget_search_path()
         del connection.run_on_commit[self._test_hooks :]
         if self._test_savepoint:
             connection.savepoint_rollback(self._test_savepoint)
@@ -147,6 +171,8 @@ class AtomicTransaction(Transaction):
         if self._lock and close:
             return await self._commit_locked(close)
         with self._block:
+            if self._is_in_test_case() and not (self._claim._was_held or transaction.get_rollback(self._using)):
+                return Commit.NEEDLESS  # a retry looks on the guard's connection, which would not see a response in the test's transaction
             if transaction.get_rollback(self._using) or (close and fetch_sync(self._connection, *close)[0] != "completed"):
                 transaction.set_rollback(True, self._using)
                 return Commit.FAILED

@@ -1,0 +1,44 @@
+"""The functions of an Alembic revision that installs or upgrades the guard's SQL. They do nothing on other databases."""
+
+from collections.abc import Callable
+
+from alembic import op
+
+from ._contract import build_uninstall, sql
+
+__all__ = ["install_guard", "upgrade_guard"]
+
+Step = Callable[[], None]
+
+
+def install_guard(schema: str = "guard") -> tuple[Step, Step]:
+    """Returns upgrade and downgrade for the first revision. The downgrade drops the schema, with every key."""
+    return _build_steps(sql(schema), build_uninstall(schema))
+
+
+def upgrade_guard(schema: str = "guard") -> tuple[Step, Step]:
+    """Returns upgrade and downgrade for a later revision. The downgrade keeps the newer SQL, which older packages can use."""
+    return _build_steps(sql(schema), None)
+
+
+def _build_steps(forward: str, backward: str | None) -> tuple[Step, Step]:
+    """Alembic logs the names of these functions."""
+
+    def upgrade() -> None:
+        _execute(forward)
+
+    def downgrade() -> None:
+        if backward:
+            _execute(backward)
+
+    return upgrade, downgrade
+
+
+def _execute(statement: str) -> None:
+    context = op.get_context()
+    if context.dialect.name != "postgresql":
+        return
+    if context.as_sql:  # op.execute would print each percent sign twice
+        context.impl.static_output(statement.rstrip().removesuffix(";") + ";")
+    else:
+        op.execute(statement)

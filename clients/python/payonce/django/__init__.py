@@ -1,0 +1,304 @@
+"""The guard for Django and Django REST framework."""
+
+import functools
+import inspect
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any, TypeVar, cast
+from weakref import WeakSet
+
+from django.conf import settings
+from django.core import mail
+from django.core.exceptions import ImproperlyConfigured
+from django.db import DEFAULT_DB_ALIAS, connections
+from django.http import HttpRequest, HttpResponseBase
+from django.urls import get_resolver
+
+from .. import _switch
+from .._attempt import Attempt, Options
+from .._blocking import BlockingDatabase, drive, run_apart
+from .._claim import Claim
+from .._database import CLAIM_TIMEOUT, Database
+from .._decorators import Handler, check_handler
+from .._errors import SetupError, log, require_postgresql
+from .._http import SAFE_METHODS, RefusedError, Response, Result, check_key
+from .._scope import check_scope, list_parts, require_scope, warn_about_tenants
+from .._transaction import to_seconds
+from ._atomic import AtomicTransaction, has_tenants
+from ._database import DjangoDatabase
+from ._requests import describe_request, read_key, read_length
+from ._responses import add_data, buffer_response, convert_response, describe_response
+
+__all__ = ["Guard", "Middleware", "get_claim"]
+
+View = TypeVar("View", bound=Handler)
+_MIDDLEWARE = "payonce.django.Middleware"
+_MISSING_MIDDLEWARE = f'add "{_MIDDLEWARE}" at the end of MIDDLEWARE'
+_body_limits = {"with header": 0, "without header": 0}  # the largest of all routes
+_guards: "WeakSet[Guard]" = WeakSet()
+
+
+@dataclass
+class _Exchange:
+    """What the middleware and the guarded view share about one request."""
+
+    outer_blocks: dict[str, int]
+    """The databases that were in an atomic block before the middleware, with the number of their savepoints."""
+    claim: Claim | None = None
+    attempt: Attempt | None = None
+    guard: "Guard | None" = None
+    is_direct: bool = False
+    """A test has called the view without the middleware."""
+    is_answered: bool = False
+    """The guard has responded instead of the view."""
+
+
+def _open_exchange(request: Any, is_direct: bool = False) -> _Exchange:
+    databases = connections.all(initialized_only=True)
+    exchange = _Exchange({db.alias: len(getattr(db, "savepoint_ids", ())) for db in databases if db.in_atomic_block}, is_direct=is_direct)
+    if request is not None:
+        vars(getattr(request, "_request", request))["_payonce"] = exchange
+    return exchange
+
+
+def _is_under_test() -> bool:
+    """Django's runner and pytest-django both make this list, whichever client a test uses."""
+    return hasattr(mail, "outbox")
+
+
+def get_claim(request: Any) -> Claim:
+    """Returns the claim of a guarded request, Django's or REST framework's."""
+    exchange: _Exchange | None = getattr(request, "_payonce", None)
+    if not exchange or not exchange.claim:
+        raise RuntimeError("this request has no claim: only an unsafe method under @guard.route has one")
+    return exchange.claim
+
+
+class Middleware:
+    """Stores a guarded view's response after rendering and error handling. It goes last in MIDDLEWARE."""
+
+    def __init__(self, get_response: Callable[[HttpRequest], HttpResponseBase]) -> None:
+        self._get_response = get_response
+        _ = get_resolver().url_patterns  # imports the views, so that their limits are known and a wrong order fails now
+        for guard in list(_guards):
+            guard._check_at_startup()
+
+    def __call__(self, request: HttpRequest) -> HttpResponseBase:
+        if request.method in SAFE_METHODS:
+            return self._get_response(request)
+        exchange, is_test = _open_exchange(request), _is_under_test() or request.META.get("SERVER_NAME") == "testserver"
+        limit = _body_limits["with header" if "HTTP_IDEMPOTENCY_KEY" in request.META else "without header"]
+        if limit and read_length(request) <= limit:
+            with suppress(Exception):  # a guarded view reports it, and others may not need the body
+                _ = request.body  # before a parser consumes the stream
+        try:
+            response = self._get_response(request)
+            if exchange.attempt:
+                exchange.attempt.leave_handler(raised=getattr(response, "exception", False))  # REST framework's mark
+                recorded = buffer_response(response)
+                attempt, exchange.attempt = exchange.attempt, None
+                if other := drive(attempt.finish(recorded)):
+                    response, exchange.is_answered = convert_response(other), True
+            if exchange.is_answered and is_test:  # other middleware may take this attribute to mean that it can render again
+                add_data(response)
+            return response
+        finally:
+            if exchange.attempt:
+                exchange.attempt.leave_handler(raised=True)
+                drive(exchange.attempt.finish(None))
+            if exchange.guard and is_test:
+                exchange.guard.close()  # or the test runner could not drop its database
+
+    def process_exception(self, request: HttpRequest, exception: Exception) -> None:
+        """Sees what fails after the view: rendering, outer decorators, and the commit of ATOMIC_REQUESTS."""
+        exchange: _Exchange | None = getattr(request, "_payonce", None)
+        if exchange and exchange.attempt:
+            drive(exchange.attempt.abort())
+
+
+class Guard:
+    """Runs a view once per Idempotency-Key.
+
+    using names the entry of DATABASES that has the guard's schema. For durable claims, the guard opens up to pool_size
+    connections of its own to it, or to url if that is given. claim_timeout limits connecting and claiming on those.
+    """
+
+    def __init__(
+        self, url: str | None = None, *, using: str = DEFAULT_DB_ALIAS, schema: str = "guard", pool_size: int = 10,
+        claim_timeout: float | timedelta = CLAIM_TIMEOUT,
+    ) -> None:
+        given = (schema, pool_size, to_seconds(claim_timeout))
+        self._using, self._database = using, BlockingDatabase(url, *given) if url else DjangoDatabase(using, *given)
+        self._is_checked = self._has_transactions = self._has_constant_scope = False
+        _guards.add(self)
+
+    def check(self) -> None:
+        """Raises SetupError unless the database is PostgreSQL and has the SQL that this package needs. The middleware logs that."""
+        self._check_vendor()
+        run_apart(self._database.check())
+
+    def _check_vendor(self) -> None:
+        self._database.check_vendor()
+        if self._has_transactions:
+            require_postgresql(connections[self._using].vendor)
+
+    def _find_problem(self, may_connect: bool) -> str | None:
+        if _switch.is_on:
+            return None
+        try:
+            self._check_vendor()
+        except SetupError as error:
+            return str(error)
+        problem = run_apart(self._database.find_problem()) if may_connect else None
+        return str(problem) if problem else None
+
+    def _check_at_startup(self) -> None:
+        """An application may start before its database or its migration, so this never stops it."""
+        if self._is_checked:
+            return
+        self._is_checked = True
+        if problem := self._find_problem(may_connect=not _is_under_test()):  # a test may have no database of its own
+            log.error("%s", problem)
+        if self._has_constant_scope:
+            self._warn_about_tenants()
+
+    def _warn_about_tenants(self) -> None:
+        if self._using in connections and has_tenants(connections[self._using]):
+            warn_about_tenants("django-tenants")
+
+    def _list_databases(self) -> list[Database]:
+        return [self._database]
+
+    def close(self) -> None:
+        """Closes the guard's own connections. They open again when needed."""
+        if self._database.has_pools():
+            drive(self._database.run(self._database.close()))
+
+    def route(
+        self, *, scope: Any, transaction: bool = False, recovers: bool = False, durable_claim: bool = False,
+        lease: float | timedelta = 60, ttl: float | timedelta = 86400, limit: int = 1 << 20, store: Sequence[str] = (),
+        key: Callable[[Any], object] | None = None, optional: bool = False, classify: Callable[[Response], Result | None] | None = None,
+        fingerprint: str | Callable[[Any], object] = "raw",
+    ) -> Callable[[View], View]:
+        """Guards a view function, or a method such as post or create. It goes below every other decorator.
+
+        scope identifies the caller: a function of the request or a constant. Either may give a tuple, such as (tenant, user).
+        transaction commits the view's writes together with the response.
+        durable_claim commits the claim before that transaction, as recovers does. Otherwise the claim is a lock inside it.
+        key replaces the Idempotency-Key header: a function of the request that returns the key or None.
+        optional lets a request without a key run unguarded.
+        classify tells what a response means where its status does not.
+        fingerprint is what a retry must repeat of the body: "raw" bytes, the meaning of its "json", or the result of a function.
+        """
+        require_scope(scope)
+        if not isinstance(transaction, bool):
+            raise TypeError("transaction must be True or False")
+        scope = list_parts(scope)
+        if any(inspect.iscoroutinefunction(option) or hasattr(option, "dependency") for option in (*scope, key, fingerprint)):
+            raise TypeError("in Django, the functions for scope, key and fingerprint must be plain and synchronous")
+        self._has_transactions |= transaction
+        self._has_constant_scope |= len(scope) == 1 and not callable(scope[0])
+        options = Options(
+            self._database, bool(recovers), to_seconds(lease), to_seconds(ttl), limit, store, key, optional, classify,
+            durable_claim=bool(durable_claim), fingerprint=fingerprint,
+        )
+        for kind in _body_limits if key else ["with header"]:
+            _body_limits[kind] = max(_body_limits[kind], limit)
+
+        def decorate(view: View) -> View:
+            return cast(View, self._wrap(view, scope, transaction, options))
+
+        return decorate
+
+    def _wrap(self, view: Handler, scope: list[Any], is_transactional: bool, options: Options) -> Handler:
+        _check_view(view)
+
+        @functools.wraps(view)
+        def guarded(*args: Any, **kwargs: Any) -> Any:
+            request = _find_request((*args, kwargs.get("request")))
+            if request is not None and request.method in SAFE_METHODS:
+                return view(*args, **kwargs)
+            exchange = _find_exchange(request)
+            transaction = AtomicTransaction(self._using, exchange.outer_blocks.get(self._using)) if is_transactional else None
+            attempt, exchange.guard = Attempt(options, transaction), self
+            if _switch.is_on:
+                _begin_stand_in(attempt, options, request, self._using)
+            elif refusal := self._begin(attempt, options, request, scope):
+                exchange.is_answered = True
+                return convert_response(refusal)
+            exchange.claim, exchange.attempt = attempt.claim, attempt if attempt.has_key or attempt.transaction else None
+            try:
+                response = view(*args, **kwargs)
+                # REST framework would hide this error from process_exception.
+                if not (isinstance(response, HttpResponseBase) or exchange.is_direct):
+                    raise TypeError(f"the view returned {type(response).__name__}, not a response")
+            except BaseException:
+                drive(attempt.abort())
+                raise
+            attempt.leave_handler(raised=False)
+            if exchange.is_direct and drive(attempt.finish(describe_response(response))):
+                raise RuntimeError("the view's transaction did not commit; the logger payonce has the reason")
+            return response
+
+        vars(guarded)["_payonce_options"] = options
+        return guarded
+
+    def _begin(self, attempt: Attempt, options: Options, request: Any, scope: list[Any]) -> Response | None:
+        """Claims the request's key, or returns what to send instead of running the view."""
+        try:
+            key = read_key(options, request)
+            if key is None and options.optional:
+                return drive(attempt.begin_unguarded())
+            parts = check_scope([part(request) if callable(part) else part for part in scope])
+            if len(parts) == 1:
+                self._warn_about_tenants()
+            return drive(attempt.begin(parts, check_key(key), describe_request(options, request)))
+        except RefusedError as error:
+            return error.to_response()
+
+
+def _check_view(view: Handler) -> None:
+    check_handler(view)
+    if inspect.iscoroutinefunction(view):
+        raise TypeError("a guarded Django view must be synchronous")
+    if inspect.isclass(view) or hasattr(view, "view_class") or hasattr(view, "cls") or getattr(view, "__name__", "") == "dispatch":
+        raise TypeError("a replay would skip the view's permissions: put @guard.route below @api_view, or on a method such as post")
+    if settings.configured and _MIDDLEWARE not in settings.MIDDLEWARE:
+        raise ImproperlyConfigured(_MISSING_MIDDLEWARE)
+
+
+def _find_request(args: Iterable[Any]) -> Any:
+    for arg in args:
+        if isinstance(getattr(arg, "_request", arg), HttpRequest):
+            return arg
+    if _switch.is_on:  # the test may have passed a mock
+        return None
+    raise TypeError(f"a guarded view must be given Django's or REST framework's request; for a mock, {_switch.HINT}")
+
+
+def _find_exchange(request: Any) -> _Exchange:
+    exchange: _Exchange | None = getattr(request, "_payonce", None)
+    if exchange and not exchange.is_direct:
+        if exchange.claim:
+            raise RuntimeError("this request is guarded twice")
+        return exchange
+    if _switch.is_on:
+        return _open_exchange(request, is_direct=True)
+    if _MIDDLEWARE not in settings.MIDDLEWARE:
+        raise ImproperlyConfigured(_MISSING_MIDDLEWARE)
+    raise ImproperlyConfigured(f"this view is guarded, but was called directly, as with RequestFactory; {_switch.HINT}")
+
+
+def _begin_stand_in(attempt: Attempt, options: Options, request: Any, using: str) -> None:
+    key = None
+    with suppress(RefusedError):
+        key = None if request is None else read_key(options, request)
+    if attempt.transaction:
+        try:
+            connections[using].cursor().close()
+        except Exception:  # the test has no database, as under SimpleTestCase
+            attempt.transaction = None
+    if drive(attempt.begin_stand_in(key)):
+        raise RuntimeError("the view's transaction did not begin; the logger payonce has the reason")

@@ -1,0 +1,61 @@
+"""Reads a request's key, and what its retries must repeat. A request is Django's or REST framework's."""
+
+from typing import Any
+from urllib.parse import quote
+
+from django.core.exceptions import RequestDataTooBig
+from django.http import HttpRequest, UnreadablePostError
+
+from .. import _switch
+from .._attempt import Options
+from .._fingerprint import canonicalize_json, hash_body, serialize_fingerprint
+from .._http import RefusedError, Request, parse_key_header, refuse_body_errors
+
+
+def read_key(options: Options, request: Any) -> object:
+    plain: HttpRequest = getattr(request, "_request", request)
+    if not options.key:
+        return _read_key_header(plain)
+    if not _switch.is_on:  # in a direct call, a parser may have consumed the body
+        _read_body(plain, options.limit)
+    with refuse_body_errors("key"):
+        return options.key(request)
+
+
+def describe_request(options: Options, request: Any) -> Request:
+    plain: HttpRequest = getattr(request, "_request", request)
+    body = _read_body(plain, options.limit)
+    if callable(options.fingerprint):
+        with refuse_body_errors("fingerprint"):
+            value = options.fingerprint(request)
+        form = serialize_fingerprint(value)
+    else:
+        form = canonicalize_json(body) if options.fingerprint == "json" else None
+    target = "?".join(filter(None, (f"{plain.method} {quote(plain.path)}", plain.META.get("QUERY_STRING"))))
+    return Request(target, hash_body(body, plain.META.get("CONTENT_TYPE", ""), form), plain.META.get("HTTP_ACCEPT_ENCODING", ""))
+
+
+def _read_key_header(request: HttpRequest) -> str | None:
+    """WSGI joins repeated headers with commas, so only a quoted key can have one."""
+    value: str | None = request.META.get("HTTP_IDEMPOTENCY_KEY")
+    return None if value is None else parse_key_header([value] if value.startswith('"') else value.split(","))
+
+
+def read_length(request: HttpRequest) -> int:
+    try:
+        return int(request.META.get("CONTENT_LENGTH") or 0)
+    except ValueError:
+        return 0
+
+
+def _read_body(request: HttpRequest, limit: int) -> bytes:
+    try:
+        if read_length(request) > limit or len(request.body) > limit:
+            raise RefusedError("body_too_large")
+    except RequestDataTooBig as error:
+        raise RefusedError("body_too_large") from error
+    except UnreadablePostError as error:
+        raise RefusedError("body_malformed") from error
+    if len(request.body) < read_length(request):
+        raise RefusedError("body_malformed")
+    return request.body

@@ -1,0 +1,12 @@
+from types import SimpleNamespace
+from typing import Any
+
+
+def choose_tenant(get_response: Any) -> Any:
+    """Stands for django-tenants in the variants that lack it."""
+
+    def respond(request: Any) -> Any:
+        request.tenant = SimpleNamespace(pk=1)
+        return get_response(request)
+
+    return respond

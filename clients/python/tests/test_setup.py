@@ -1,0 +1,127 @@
+"""Checking the database, and leaving no connection to it."""
+
+import asyncio
+import subprocess
+import sys
+import uuid
+from collections.abc import Iterator
+from typing import Any
+
+import payonce
+import psycopg
+from fastapi import Depends
+from payonce._contract import CONTRACT
+from payonce.testing import reset, reset_async
+from psycopg.conninfo import make_conninfo
+from psycopg_pool import AsyncConnectionPool
+from sqlalchemy import create_engine
+from sqlalchemy.orm import Session
+from support import URL, AppTest, admin, count_keys, create_database, with_driver
+
+NEEDED = CONTRACT["guard_version"]
+
+
+async def handle() -> None: ...
+
+
+class CheckTest(AppTest):
+    async def expect_problem(self, database: Any, message: str, **options: Any) -> None:
+        """The app starts, and its startup, its requests and the explicit check name the same cause."""
+        for has_transaction in (False, True):
+            self.start(database, claim_timeout=120, **options)
+            self.route(transaction=has_transaction)(handle)
+            with self.assertLogs("payonce", "ERROR") as logs:
+                await self.start_app()
+                self.assertFalse(self.guard._database.has_pools())
+                await self.expect("500 internal_error")
+            self.assertEqual([message in line for line in logs.output], [True, True], logs.output)
+        with self.assertRaisesRegex(payonce.SetupError, message):
+            await self.guard.check()
+
+    async def test_missing_and_old_sql(self) -> None:
+        admin.execute("CREATE SCHEMA old; CREATE FUNCTION old.version() RETURNS int RETURN 3")
+        self.addCleanup(admin.execute, "DROP SCHEMA old CASCADE")
+        for driver in ("psycopg", "asyncpg"):
+            url = with_driver(driver)
+            await self.expect_problem(url, f"not have the guard's SQL, and this package needs version {NEEDED}", schema="missing")
+            await self.expect_problem(url, f"has version 3 of the guard's SQL, and this package needs version {NEEDED}", schema="old")
+
+    async def test_other_databases(self) -> None:
+        await self.expect_problem(create_engine("sqlite://"), "the database is sqlite")
+        await self.expect_problem("sqlite+aiosqlite:///shop.db", "the database is sqlite")
+
+    async def test_session_on_another_database(self) -> None:
+        def get_db() -> Iterator[Session]:
+            with Session(create_engine("sqlite://")) as session:
+                yield session
+
+        self.route(transaction=Depends(get_db))(handle)
+        with self.assertLogs("payonce", "ERROR") as logs:
+            await self.expect("500 internal_error")
+        self.assertRegex(logs.output[0], "the database is sqlite.*stand_in")
+        self.assertEqual(count_keys(self.key), 0)
+
+    async def test_app_starts_before_its_database(self) -> None:
+        self.start(make_conninfo(URL, dbname="not_created_yet"))
+        with self.assertNoLogs("payonce", "WARNING"):
+            await self.start_app()
+
+    async def test_claim_timeout_waits_for_a_sleeping_database(self) -> None:
+        awake = asyncio.Event()
+
+        async def wake_up() -> Any:
+            await awake.wait()
+            return await connect()
+
+        for timeout, summary in ((0.01, "503 database_unavailable"), (120, "201")):
+            self.start(claim_timeout=timeout)
+            self.route()(handle)
+            connect, self.guard._database._open = self.guard._database._open, wake_up
+            if summary == "201":
+                asyncio.get_running_loop().call_later(0.1, awake.set)
+            self.assertEqual(await self.post_once(), summary)
+
+    def test_owner_who_cannot_create_roles_installs(self) -> None:
+        role = "owner_" + uuid.uuid4().hex
+        admin.execute(f"CREATE ROLE {role} LOGIN NOCREATEROLE PASSWORD '{role}'")
+        self.addCleanup(admin.execute, f"DROP ROLE {role}")
+        with create_database(role) as url:
+            given = ["--database-url", make_conninfo(url, user=role, password=role)]
+            commands = [[sys.executable, "-m", "payonce", name, *given] for name in ("check", "install", "check")]
+            results = [subprocess.run(command, capture_output=True, text=True) for command in commands]
+        self.assertEqual([result.returncode for result in results], [1, 0, 0], results)
+
+
+class ResetTest(AppTest):
+    async def test_keys_and_connections_go(self) -> None:
+        for driver in ("psycopg", "asyncpg"):
+            with create_database() as url:
+                self.start(with_driver(driver, url), claim_timeout=120)
+                self.route(transaction=True, durable_claim=True)(handle)
+                self.assertRaises(payonce.SetupError, reset, self.guard)
+                for _ in range(2):
+                    reset(self.guard, install=True)
+                    await self.expect("201", "201 replay")
+                await reset_async(self.guard)
+
+    async def test_pool_of_the_application(self) -> None:
+        async with AsyncConnectionPool(URL, open=False, min_size=1) as pool:
+            self.start(pool)
+            self.route()(handle)
+            self.assertRaisesRegex(TypeError, "reset_async", reset, self.guard)
+            for _ in range(2):
+                await self.expect("201", "201 replay")
+                await reset_async(self.guard)
+            await self.guard.check()
+
+    async def test_connections_end_with_their_event_loop(self) -> None:
+        """A test client outside a with block has a loop for each request, and never shuts the app down."""
+        with create_database() as url:
+            with psycopg.connect(url) as connection:
+                connection.execute(payonce.sql())
+            for driver in ("psycopg", "asyncpg"):
+                self.start(with_driver(driver, url))
+                self.route()(handle)
+                self.assertEqual(await asyncio.to_thread(asyncio.run, self.post()), "201")
+            await self.guard.close()
+            await self.guard.close()
