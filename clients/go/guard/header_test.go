@@ -15,7 +15,7 @@ func TestJoinedCookiesSplitAgain(t *testing.T) {
 	for range 2000 {
 		cookies := make([]string, 1+random.IntN(4))
 		for i := range cookies {
-			cookie := http.Cookie{Name: []string{"a", "__Host-id"}[random.IntN(2)], Value: values[random.IntN(len(values))]}
+			cookie := http.Cookie{Name: []string{"a", "__Host-id"}[random.IntN(2)], Value: values[random.IntN(len(values))]} //nolint:gosec // never sent
 			if cookie.HttpOnly = random.IntN(2) == 0; random.IntN(2) == 0 {
 				cookie.Expires = time.Unix(random.Int64N(4e9), 0)
 			}

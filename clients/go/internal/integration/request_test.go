@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/payonce/payonce/clients/go/guard"
 )
@@ -47,11 +46,10 @@ func TestFingerprint(t *testing.T) {
 
 func TestCookiesAreReplayed(t *testing.T) {
 	f := newFixture(t)
-	expires := time.Date(2099, 10, 21, 0, 0, 0, 0, time.UTC)
 	headers := http.Header{
 		"Set-Cookie": {
-			(&http.Cookie{Name: "guest", Value: "1", Expires: expires}).String(),
-			(&http.Cookie{Name: "cart", Value: "a, b=2", Expires: expires, HttpOnly: true}).String(),
+			"guest=1; Expires=Wed, 21 Oct 2099 00:00:00 GMT",
+			`cart="a, b=2"; Expires=Wed, 21 Oct 2099 00:00:00 GMT; HttpOnly`,
 		},
 		"Content-Disposition": {`attachment; filename="a,b.txt"`},
 	}
