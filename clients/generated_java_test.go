@@ -27,6 +27,7 @@ func TestGeneratedJavaFiles(t *testing.T) {
 // formatJavaContract declares contract.json as constants, because the JDK has no JSON parser.
 func formatJavaContract(t *testing.T) string {
 	var contract struct {
+		Schema     string   `json:"schema_pattern"`
 		Transient  string   `json:"transient_sqlstates"`
 		Warnings   []string `json:"standby_warnings"`
 		Headers    []string `json:"stored_headers"`
@@ -52,6 +53,7 @@ func formatJavaContract(t *testing.T) string {
 	for _, name := range slices.Sorted(maps.Keys(contract.Messages)) {
 		declare("String %s_MESSAGE = %q", strings.ToUpper(name), contract.Messages[name])
 	}
+	declare("Pattern SCHEMA_PATTERN = Pattern.compile(%q)", contract.Schema)
 	declare("Pattern TRANSIENT = Pattern.compile(%q)", contract.Transient)
 	declare(`List<String> STANDBY_WARNINGS = List.of("%s")`, strings.Join(contract.Warnings, `", "`))
 	declare(`List<String> STORED_HEADERS = List.of("%s")`, strings.Join(contract.Headers, `", "`))
@@ -62,20 +64,20 @@ func formatJavaContract(t *testing.T) string {
 		entries = append(entries, fmt.Sprintf("\n        Map.entry(%q, new Problem(%v, %v, %q, %q, %q, %q))",
 			name, p["status"], p["retry_after"], p["code"], p["retry"], p["title"], p["detail"]))
 	}
-	declare("Map<String, Problem> PROBLEMS = Map.ofEntries(%s)", strings.Join(entries, ","))
+	constants.WriteString("    public static final Map<String, Problem> PROBLEMS = Map.ofEntries(" + strings.Join(entries, ",") + ");\n")
 	return `package io.github.payonce.guard;
 
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 
-/** Generated from clients/contract.json by "make generate". Do not edit. */
-final class Contract {
+/** Generated from clients/contract.json by "make generate". Do not edit. Adapters read its problems. */
+public final class Contract {
 ` + constants.String() + `
     private Contract() {
     }
 
-    record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
+    public record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
 }
 `
 }

@@ -2,6 +2,7 @@
 import jakarta.servlet.AsyncContext;
 import jakarta.servlet.Filter;
 import jakarta.servlet.FilterChain;
+import jakarta.servlet.FilterConfig;
 import jakarta.servlet.ReadListener;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.ServletInputStream;
@@ -22,11 +23,15 @@ import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
+import java.io.UncheckedIOException;
+import java.lang.reflect.Array;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
+import java.math.BigDecimal;
+import java.math.MathContext;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -40,19 +45,23 @@ import java.sql.SQLTransientConnectionException;
 import java.sql.SQLWarning;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -71,6 +80,8 @@ import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.InflaterInputStream;
@@ -106,20 +117,27 @@ public class IdempotencyGuard implements Filter {
     public boolean optional;
     /** If set, decides what a response means for its key. */
     public Classifier classify;
+    /** What a retry must repeat, besides the method, the path and the query. */
+    public Fingerprint fingerprint = Fingerprint.RAW;
+    /** The limit for connecting and claiming a key. Raise it for a database that sleeps. */
+    public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
 
     private final DataSource pool;
-    private final Function<HttpServletRequest, String> scope;
+    private final Function<HttpServletRequest, ?> scope;
     private final AtomicBoolean warned = new AtomicBoolean();
     private boolean legacy = true;
 
     /** Like scoped, but a null scope leaves a request unguarded and a 408 is stored. */
-    public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, String> scope) {
+    public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, ?> scope) {
         this.pool = pool;
         this.scope = Objects.requireNonNull(scope, "scope is required: it keeps one caller's responses from another");
     }
 
-    /** Returns a filter whose scope identifies the authenticated caller. A request without one is rejected. */
-    public static IdempotencyGuard scoped(DataSource pool, Function<HttpServletRequest, String> scope) {
+    /**
+     * Returns a filter whose scope identifies the authenticated caller: a string, a number, a UUID, or a list of these,
+     * such as a tenant and a user. A request without a scope, or with a missing part, is rejected.
+     */
+    public static IdempotencyGuard scoped(DataSource pool, Function<HttpServletRequest, ?> scope) {
         IdempotencyGuard guard = new IdempotencyGuard(pool, scope);
         guard.legacy = false;
         return guard;
@@ -130,6 +148,14 @@ public class IdempotencyGuard implements Filter {
         return new Guard(pool, schema).once(tx, owner, id, keep);
     }
 
+    /** With transaction, logs an error if the guard's SQL is missing or too old. The guard's own pool stays closed until it is needed. */
+    @Override
+    public void init(FilterConfig config) throws ServletException {
+        if (transaction != null && !GuardTesting.isStandInActive()) {
+            GuardSql.checkAtStartup(transaction, schema);
+        }
+    }
+
     @Override
     public void doFilter(ServletRequest in, ServletResponse out, FilterChain chain) throws IOException, ServletException {
         HttpServletRequest request = (HttpServletRequest) in;
@@ -137,7 +163,7 @@ public class IdempotencyGuard implements Filter {
             chain.doFilter(in, out);
             return;
         }
-        String owner = scope.apply(request);
+        Object owner = GuardTesting.isStandInActive() ? "" : scope.apply(request);
         if (owner == null && legacy) {
             if (!warned.getAndSet(true)) {
                 Guard.LOG.warning("a request without a scope is not guarded; IdempotencyGuard.scoped rejects such requests");
@@ -146,9 +172,10 @@ public class IdempotencyGuard implements Filter {
             return;
         }
         Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy, durableClaim);
-        Exchange exchange = new Exchange(new Guard(pool, schema), route, request, (HttpServletResponse) out);
+        Guard guard = new Guard(pool, schema, claimTimeout);
+        Exchange exchange = new Exchange(guard, route, request, (HttpServletResponse) out);
         try {
-            if (exchange.readBody() && open(exchange, owner)) {
+            if (exchange.readBody() && open(exchange, guard, Values.formatScope(owner))) {
                 runServlet(exchange, chain);
             }
             exchange.respond();
@@ -158,11 +185,11 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    private boolean open(Exchange exchange, String owner) {
+    private boolean open(Exchange exchange, Guard guard, String owner) {
         if (!legacy) {
             exchange.requireBody();
         }
-        return exchange.open(owner, key == null ? null : () -> key.apply(exchange.request()),
+        return exchange.open(guard, owner, key == null ? null : () -> key.apply(exchange.request()), fingerprint,
             transaction == null ? null : new JdbcTransaction(transaction));
     }
 
@@ -188,7 +215,8 @@ public class IdempotencyGuard implements Filter {
         volatile Connection connection;
         private boolean unused;
 
-        record Identity(String scope, String key, String target, byte[] hash) { }
+        /** previousHash is that of the body's bytes if the route has another fingerprint, so that older keys still replay. */
+        record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
 
         /** A response as it is stored. A null body is too large to store, and a null result lets the status decide. */
         record Ending(int status, String headers, byte[] body, Result result) {
@@ -255,12 +283,28 @@ public class IdempotencyGuard implements Filter {
                     return first.run();
                 } catch (SQLException e) {
                     endTransaction();
-                    backoff.pauseOrThrow(e, Guard.OPEN_TIMEOUT_MS);
+                    backoff.pauseOrThrow(e, guard.claimTimeoutMs);
                 } catch (RuntimeException e) {
                     endTransaction(); // A transaction that stays bound to this thread would swallow a later request's writes.
                     throw new SQLException(e.toString(), "XX000", e);
                 }
             }
+        }
+
+        /** Returns the schema in which the transaction will work, or null if there is no transaction. It leaves none open. */
+        final String findSchema() throws SQLException {
+            for (Backoff backoff = new Backoff(); transaction != null;) {
+                try {
+                    return transaction.inspect(this::readSchema);
+                } catch (SQLException e) {
+                    backoff.pauseOrThrow(e, Pools.isExhausted(e) ? 0 : guard.claimTimeoutMs);
+                }
+            }
+            return null;
+        }
+
+        final String readSchema(Connection db) throws SQLException {
+            return Guard.runWithTimeout(db, Guard.CLOSE_TIMEOUT_MS, () -> guard.query(db, Contract.CURRENT_SCHEMA)).text("name");
         }
 
         /** Commits and ends the transaction if the outcome of its last statement is completed. */
@@ -559,6 +603,168 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
+    /** Rewrites JSON in the form of RFC 8785. Stored keys are compared by that form, so it must never change. */
+    private static final class CanonicalJson {
+        private static final int MAX_DEPTH = 200;
+        /** Every IEEE double keeps this many significant digits. */
+        private static final MathContext EXACT = new MathContext(15);
+        private static final Pattern NUMBER = Pattern.compile("-?(0|[1-9]\\d*+)(?:\\.(\\d++))?(?:[eE][+-]?\\d++)?");
+        private static final String ESCAPED = "\"\\\b\f\n\r\t/";
+        private static final String ESCAPES = "\"\\bfnrt/";
+        private static final char REPLACEMENT = 0xFFFD;
+
+        private final String text;
+        private final Matcher number;
+        private int at;
+
+        private CanonicalJson(String text) {
+            this.text = text;
+            number = NUMBER.matcher(text);
+        }
+
+        /**
+         * Returns null unless every parser reads the same value from the body. Otherwise two amounts could share a form,
+         * because parsers drop duplicate names, round long numbers and replace invalid text.
+         */
+        static String format(byte[] body) {
+            CanonicalJson parser = new CanonicalJson(new String(body, StandardCharsets.UTF_8)); // Invalid bytes become U+FFFD.
+            try {
+                StringBuilder json = new StringBuilder();
+                parser.copyValue(json, 0);
+                parser.skipSpace();
+                return parser.at == parser.text.length() ? json.toString() : null;
+            } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
+                return null;
+            }
+        }
+
+        static String quote(String value) {
+            StringBuilder json = new StringBuilder("\"");
+            for (char c : value.toCharArray()) {
+                int escape = c == '/' ? -1 : ESCAPED.indexOf(c);
+                if (escape >= 0) {
+                    json.append('\\').append(ESCAPES.charAt(escape));
+                } else if (c < ' ') {
+                    json.append(c < 16 ? "\\u000" : "\\u00").append(Integer.toHexString(c));
+                } else {
+                    json.append(c);
+                }
+            }
+            return json.append('"').toString();
+        }
+
+        private void copyValue(StringBuilder json, int depth) {
+            require(depth <= MAX_DEPTH);
+            if (take('{')) {
+                copyObject(json, depth);
+            } else if (take('[')) {
+                copyArray(json, depth);
+            } else if (take('"')) {
+                json.append(quote(readString()));
+            } else {
+                json.append(readLiteral());
+            }
+        }
+
+        private void copyArray(StringBuilder json, int depth) {
+            json.append('[');
+            if (!take(']')) {
+                copyValue(json, depth + 1);
+                while (take(',')) {
+                    copyValue(json.append(','), depth + 1);
+                }
+                require(take(']'));
+            }
+            json.append(']');
+        }
+
+        private void copyObject(StringBuilder json, int depth) {
+            Map<String, StringBuilder> members = new TreeMap<>();
+            if (!take('}')) {
+                do {
+                    require(take('"'));
+                    StringBuilder value = new StringBuilder();
+                    require(members.put(readString(), value) == null && take(':'));
+                    copyValue(value, depth + 1);
+                } while (take(','));
+                require(take('}'));
+            }
+            String separator = "";
+            json.append('{');
+            for (Map.Entry<String, StringBuilder> member : members.entrySet()) {
+                json.append(separator).append(quote(member.getKey())).append(':').append(member.getValue());
+                separator = ",";
+            }
+            json.append('}');
+        }
+
+        private String readString() {
+            StringBuilder value = new StringBuilder();
+            while (text.charAt(at) != '"') {
+                char c = text.charAt(at++);
+                require(c >= ' ');
+                value.append(c == '\\' ? readEscape() : c);
+            }
+            at++;
+            require(value.codePoints().noneMatch(c -> c == REPLACEMENT || Character.getType(c) == Character.SURROGATE));
+            return value.toString();
+        }
+
+        private char readEscape() {
+            char kind = text.charAt(at++);
+            if (kind != 'u') {
+                return ESCAPED.charAt(ESCAPES.indexOf(kind));
+            }
+            at += 4;
+            return (char) HexFormat.fromHexDigits(text, at - 4, at);
+        }
+
+        private String readLiteral() {
+            for (String word : List.of("true", "false", "null")) {
+                if (text.startsWith(word, at)) {
+                    at += word.length();
+                    return word;
+                }
+            }
+            require(number.region(at, text.length()).lookingAt());
+            at = number.end();
+            String digits = (number.group(1) + (number.group(2) == null ? "" : number.group(2))).replaceFirst("^0++", "");
+            if (digits.isEmpty()) {
+                return "0";
+            }
+            require(digits.length() <= EXACT.getPrecision());
+            double value = Double.parseDouble(number.group());
+            require(Double.isFinite(value) && Math.abs(value) >= Double.MIN_NORMAL);
+            return formatNumber(new BigDecimal(value, EXACT).stripTrailingZeros());
+        }
+
+        /** Follows ECMAScript's Number.prototype.toString. */
+        private static String formatNumber(BigDecimal value) {
+            int exponent = value.precision() - value.scale() - 1;
+            return exponent > -7 && exponent < 21 ? value.toPlainString()
+                : value.scaleByPowerOfTen(-exponent).toPlainString() + (exponent < 0 ? "e" : "e+") + exponent;
+        }
+
+        private boolean take(char wanted) {
+            skipSpace();
+            boolean found = text.charAt(at) == wanted;
+            at += found ? 1 : 0;
+            return found;
+        }
+
+        private void skipSpace() {
+            while (at < text.length() && " \t\n\r".indexOf(text.charAt(at)) >= 0) {
+                at++;
+            }
+        }
+
+        private static void require(boolean condition) {
+            if (!condition) {
+                throw new IllegalArgumentException("not exact JSON");
+            }
+        }
+    }
+
     /** A handler's view of its idempotency key. */
     public static class Claim {
         /** The idempotency key, or null if it is optional and the request has none. */
@@ -581,12 +787,26 @@ public class IdempotencyGuard implements Filter {
             this.downstreamKey = key == null ? UUID.randomUUID().toString() : downstreamKey;
         }
 
+        /** Without the starter's argument resolver, as under MockMvc's standaloneSetup, Spring MVC creates a parameter through this constructor. */
+        private Claim() {
+            this(new StandInAttempt(null, null, null), null, false);
+            if (!GuardTesting.isStandInActive()) {
+                throw new IllegalStateException("no guard provides this Claim; in a test, use @WithStandInClaim or GuardTesting.startStandIn()");
+            }
+        }
+
         /** Returns the claim of a guarded request. */
         public static Claim of(ServletRequest request) {
             if (request.getAttribute(Claim.class.getName()) instanceof Claim claim) {
                 return claim;
             }
-            throw new IllegalStateException("this request is not guarded: add the filter IdempotencyGuard for its path, or @Idempotent");
+            if (GuardTesting.isStandInActive()) {
+                Claim standIn = GuardTesting.newClaim(request instanceof HttpServletRequest http ? http.getHeader("Idempotency-Key") : null);
+                request.setAttribute(Claim.class.getName(), standIn);
+                return standIn;
+            }
+            throw new IllegalStateException("this request is not guarded: add the filter IdempotencyGuard for its path, or @Idempotent; "
+                + "in a test, use GuardTesting.startStandIn()");
         }
 
         /** Declares that this attempt had no effect, so a retry runs the handler again. It does not undo {@link #abandon}. */
@@ -646,8 +866,8 @@ public class IdempotencyGuard implements Filter {
         Result classify(int status, Map<String, String> headers, byte[] body) throws Exception;
     }
 
-    /** Generated from clients/contract.json by "make generate". Do not edit. */
-    private static final class Contract {
+    /** Generated from clients/contract.json by "make generate". Do not edit. Adapters read its problems. */
+    public static final class Contract {
         static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
         static final String CLOSE = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
@@ -672,11 +892,12 @@ public class IdempotencyGuard implements Filter {
         static final String NOT_POSTGRESQL_MESSAGE = "the guard needs PostgreSQL, but the database is {database}; in tests, turn on the stand-in of the package's testing module";
         static final String OLD_SQL_MESSAGE = "the schema {schema} has version {installed} of the guard's SQL, and this package needs version {needed}; run the package's install command, or add a new migration that runs its SQL";
         static final String OTHER_SCHEMA_MESSAGE = "a key was refused because it was first used under another database schema (current_schema()); if each tenant has its own schema, add the tenant to the route's scope";
+        static final Pattern SCHEMA_PATTERN = Pattern.compile("\\bguard\\.[a-z_*%]|'guard'|\\b(?:[Ss]chema|SCHEMA) guard\\b");
         static final Pattern TRANSIENT = Pattern.compile("^(08|25006|40|53|55|57|IK010)");
         static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");
         static final List<String> STORED_HEADERS = List.of("Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range", "Last-Modified", "Location", "ETag", "Link", "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials", "Access-Control-Expose-Headers");
         static final String PROBLEM_BASE = "https://github.com/payonce/payonce/blob/main/docs/problems.md#";
-        static final Map<String, Problem> PROBLEMS = Map.ofEntries(
+        public static final Map<String, Problem> PROBLEMS = Map.ofEntries(
             Map.entry("body_malformed", new Problem(400, 0, "body_malformed", "changed_request", "The body is not what this call takes", "The body did not arrive completely.")),
             Map.entry("body_too_large", new Problem(413, 0, "body_too_large", "changed_request", "The body is larger than this call takes", "Send a smaller body.")),
             Map.entry("busy", new Problem(503, 1, "server_busy", "same_key", "Every database connection is in use, so nothing was begun", "Retry the same request with the same key.")),
@@ -695,7 +916,7 @@ public class IdempotencyGuard implements Filter {
         private Contract() {
         }
 
-        record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
+        public record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
     }
 
     /** An attempt whose claim commits on the guard's pool before the handler runs. A null key runs without a claim. */
@@ -717,6 +938,7 @@ public class IdempotencyGuard implements Filter {
         private int extensionsLeft = MAX_EXTENSIONS;
         private String fence;
         private boolean tookOver;
+        private Guard.Text schema;
 
         DurableAttempt(Guard guard, Route route, Transaction transaction, Identity id) {
             super(guard, route, transaction, id);
@@ -737,7 +959,7 @@ public class IdempotencyGuard implements Filter {
                     beginTransaction(() -> guard.query(connection, Contract.SEAL));
                 } catch (SQLException e) {
                     close(new Ending(503, "{}", new byte[0], Result.NO_EFFECT));
-                    return Guard.reportFailure(e);
+                    return guard.reportFailure(e);
                 }
             } else if (id.key() != null) {
                 long period = route.lease().toNanos() / 3;
@@ -774,21 +996,26 @@ public class IdempotencyGuard implements Filter {
             if (id.key() == null) {
                 return Row.withOutcome(transaction != null && ending.mayCommit() ? "failed" : "released");
             }
-            return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.CLOSE, listArguments(ending, describeRollback()));
+            return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.CLOSE_REQUEST, listArguments(ending, describeRollback()));
         }
 
         private Row claimKey() {
+            try {
+                schema = new Guard.Text(findSchema());
+            } catch (SQLException e) {
+                return guard.reportFailure(Pools.isExhausted(e) ? new Guard.PoolFullException(e) : e);
+            }
             byte[] token = new byte[16];
             RANDOM.nextBytes(token);
             AtomicInteger sent = new AtomicInteger();
             Row row;
             int responses;
             try {
-                row = guard.call(Guard.OPEN_TIMEOUT_MS, sent, Contract.OPEN, id.scope(), id.key(), id.target(), id.hash(), null, token,
-                    route.recovers(), transaction != null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl()));
+                row = guard.call(guard.claimTimeoutMs, sent, Contract.OPEN_REQUEST, id.scope(), id.key(), id.target(), id.hash(), id.previousHash(), token,
+                    route.recovers(), transaction != null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl()), schema);
                 responses = 1;
             } catch (SQLException e) {
-                row = Guard.reportFailure(e);
+                row = guard.reportFailure(e);
                 responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
             }
             if (!row.outcome().equals("claimed") && sent.get() > responses) {
@@ -805,12 +1032,12 @@ public class IdempotencyGuard implements Filter {
                 guard.query(connection, Contract.UNSEAL);
                 return Row.withOutcome("completed");
             }
-            return guard.query(connection, Contract.UNSEAL + "; " + Contract.CLOSE, listArguments(ending, "open"));
+            return guard.query(connection, Contract.UNSEAL + "; " + Contract.CLOSE_REQUEST, listArguments(ending, "open"));
         }
 
         private Object[] listArguments(Ending ending, String state) {
             return new Object[] {id.scope(), id.key(), fence, tookOver, id.target(), id.hash(), ending.status(), ending.headers(),
-                ending.body(), ending.formatResult(), state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl())};
+                ending.body(), ending.formatResult(), state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl()), schema};
         }
 
         private void extendLease() {
@@ -818,7 +1045,7 @@ public class IdempotencyGuard implements Filter {
             try {
                 if (extensionsLeft > 0) {
                     extensionsLeft--;
-                    guard.tryCall(Guard.OPEN_TIMEOUT_MS, Contract.EXTEND_REQUEST, id.scope(), id.key(), fence, Guard.toSeconds(route.lease()));
+                    guard.tryCall(guard.claimTimeoutMs, Contract.EXTEND_REQUEST, id.scope(), id.key(), fence, Guard.toSeconds(route.lease()));
                 }
             } finally {
                 extending.unlock();
@@ -892,11 +1119,19 @@ public class IdempotencyGuard implements Filter {
          * and a null transaction stores the response separately from the handler's rows.
          */
         public boolean open(String scope, Supplier<String> keySource, Transaction transaction) {
+            return open(guard, scope, keySource, Fingerprint.RAW, transaction);
+        }
+
+        /** Claims the key with a fingerprint, through a guard that the adapter has chosen for this request's database. */
+        public boolean open(Guard chosen, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
             List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
+            if (GuardTesting.isStandInActive()) {
+                return start(new StandInAttempt(chosen, transaction, keys.isEmpty() ? null : keys.get(0)));
+            }
             String key = null;
             if (!keys.isEmpty() || !route.optional()) {
                 if (scope == null || scope.isEmpty()) {
-                    Guard.LOG.severe("the scope is empty; does the guard run after authentication?");
+                    Guard.LOG.severe("the scope or one of its parts is empty; does the guard run after authentication?");
                     return reject("scope_missing");
                 }
                 if (keys.size() != 1) {
@@ -910,9 +1145,22 @@ public class IdempotencyGuard implements Filter {
                     throw new IllegalStateException("this request is guarded twice");
                 }
             }
+            return start(newAttempt(chosen, transaction, identify(scope, key, fingerprint)));
+        }
+
+        private Attempt.Identity identify(String scope, String key, Fingerprint fingerprint) {
             String query = request.getQueryString();
             String target = request.getMethod() + " " + request.getRequestURI() + (query == null || query.isEmpty() ? "" : "?" + query);
-            Attempt attempt = newAttempt(transaction, new Attempt.Identity(scope, key, target, content.hash()));
+            try {
+                Object selected = key == null ? null : fingerprint.select(request());
+                return selected == null ? new Attempt.Identity(scope, key, target, content.hash(), null)
+                    : new Attempt.Identity(scope, key, target, RequestContent.sha256(Values.encodeFingerprint(selected)), content.hash());
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+
+        private boolean start(Attempt attempt) {
             Row row = attempt.open();
             if (!row.outcome().equals("claimed")) {
                 substitute = row;
@@ -947,6 +1195,9 @@ public class IdempotencyGuard implements Filter {
             } else if (substitute.outcome().equals("replay")) {
                 Responses.sendReplay(request, response, substitute);
             } else {
+                if (substitute.outcome().equals("other_schema")) {
+                    Guard.LOG.severe(Contract.OTHER_SCHEMA_MESSAGE);
+                }
                 Responses.sendProblem(response, Contract.PROBLEMS.get(substitute.outcome()));
             }
         }
@@ -972,9 +1223,9 @@ public class IdempotencyGuard implements Filter {
             return buffered.isComplete();
         }
 
-        private Attempt newAttempt(Transaction transaction, Attempt.Identity id) {
+        private Attempt newAttempt(Guard chosen, Transaction transaction, Attempt.Identity id) {
             return transaction == null || id.key() == null || route.needsDurableClaim()
-                ? new DurableAttempt(guard, route, transaction, id) : new TransactionalAttempt(guard, route, transaction, id);
+                ? new DurableAttempt(chosen, route, transaction, id) : new TransactionalAttempt(chosen, route, transaction, id);
         }
 
         private Row close() {
@@ -1034,27 +1285,52 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
+    /** Selects what a retry must repeat, besides the method, the path and the query. */
+    @FunctionalInterface
+    public interface Fingerprint {
+        /** The bytes of the body. */
+        Fingerprint RAW = request -> null;
+        /** The meaning of a JSON body (RFC 8785). A body that parsers may read differently is compared by its bytes. */
+        Fingerprint JSON = request -> CanonicalJson.format(request.getInputStream().readAllBytes());
+
+        /** Returns bytes, a string, a number, a UUID, a list of strings, numbers, UUIDs and nulls, or null for {@link #RAW}. It may read the body. */
+        Object select(HttpServletRequest request) throws IOException;
+    }
+
     /** Calls the guard's SQL functions, which make every decision about a key. */
     public static final class Guard {
-        static final long OPEN_TIMEOUT_MS = 2000;
+        /** The default limit for connecting and claiming a key. */
+        public static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(2);
         static final long CLOSE_TIMEOUT_MS = 10_000;
         static final Logger LOG = Logger.getLogger(IdempotencyGuard.class.getName());
         private static final long BUSY_TIMEOUT_MS = 10_000;
         /** Statements in progress. Without any, a pool that gives no connection is not full: it cannot connect. */
         private static final AtomicInteger RUNNING = new AtomicInteger();
 
+        final long claimTimeoutMs;
         private final DataSource pool;
+        private final String schema;
         private final String qualifier;
 
         /** The pool must be reserved for the guard: a request that holds one of its connections could wait for a second. */
         public Guard(DataSource pool, String schema) {
+            this(pool, schema, CLAIM_TIMEOUT);
+        }
+
+        /** Makes a guard with another limit for connecting and claiming, for a database that sleeps. */
+        public Guard(DataSource pool, String schema, Duration claimTimeout) {
+            claimTimeoutMs = claimTimeout.toMillis();
+            if (claimTimeoutMs <= 0 || claimTimeoutMs > Integer.MAX_VALUE) {
+                throw new IllegalArgumentException("the claim timeout must be between 1 millisecond and 24 days");
+            }
             this.pool = pool;
+            this.schema = schema;
             qualifier = " \"" + schema.replace("\"", "\"\"") + "\".";
         }
 
         /** Returns true the first time a key is seen within keep. Do the work in the same transaction. */
         public boolean once(Connection tx, String scope, String key, Duration keep) throws SQLException {
-            return check(tx, Contract.ONCE, scope, key, toSeconds(keep));
+            return GuardTesting.isStandInActive() || check(tx, Contract.ONCE, scope, key, toSeconds(keep));
         }
 
         /** Throws the warning of a cancelled wait for a synchronous standby: a failover may lose that commit. */
@@ -1068,7 +1344,7 @@ public class IdempotencyGuard implements Filter {
 
         /** Throws if the transaction has failed or ended. The driver would report its commit as a success. */
         public static void requireCommittable(Connection tx) throws SQLException {
-            if (!PgDriver.readTransactionState(tx).equals("OPEN")) {
+            if (PgDriver.isPostgres(tx) && !PgDriver.readTransactionState(tx).equals("OPEN")) {
                 throw new SQLException("the transaction failed or ended before its commit", "25P02");
             }
         }
@@ -1106,11 +1382,14 @@ public class IdempotencyGuard implements Filter {
 
         /** Sends one or more statements in one round trip, and returns the first row, if there is one. */
         Row query(Connection db, String sql, Object... arguments) throws SQLException {
+            PgDriver.requirePostgres(db);
             try (PreparedStatement statement = db.prepareStatement(sql.replace(" guard.", qualifier))) {
                 PgDriver.prepareIfDirect(db, statement);
                 for (int i = 0; i < arguments.length; i++) {
                     if (arguments[i] == null) {
-                        statement.setBytes(i + 1, null); // Only bytea is ever null. An untyped null costs a round trip.
+                        statement.setBytes(i + 1, null); // An untyped null costs a round trip.
+                    } else if (arguments[i] instanceof Text text) {
+                        statement.setString(i + 1, text.value());
                     } else {
                         statement.setObject(i + 1, arguments[i]);
                     }
@@ -1131,7 +1410,7 @@ public class IdempotencyGuard implements Filter {
         }
 
         /** Logs why a handler did not run, and returns the problem to send. */
-        static Row reportFailure(SQLException e) {
+        Row reportFailure(SQLException e) {
             if (isKeyLocked(e)) {
                 return Row.withOutcome("conflict");
             }
@@ -1139,12 +1418,12 @@ public class IdempotencyGuard implements Filter {
                 LOG.severe("the handler did not run; the connection pool is full: " + e.getCause());
                 return Row.withOutcome("busy");
             }
-            LOG.severe("the handler did not run; "
-                + (isTransient(e) ? "the database is unavailable: " : "check the options and that guard.sql has run: ") + e);
+            LOG.severe("the handler did not run; " + (isTransient(e) ? "the database is unavailable: " + e : explain(e)));
             return Row.withOutcome(isTransient(e) ? "unavailable" : "failed");
         }
 
         static Row runWithTimeout(Connection db, long timeoutMs, Call call) throws SQLException {
+            PgDriver.requirePostgres(db);
             int previous = db.getNetworkTimeout();
             db.setNetworkTimeout(Pools.WORKERS, (int) timeoutMs);
             try {
@@ -1164,6 +1443,17 @@ public class IdempotencyGuard implements Filter {
             return time.toMillis() / 1000.0;
         }
 
+        private String explain(SQLException error) {
+            if (GuardSql.isMissing(error)) {
+                try {
+                    GuardSql.checkVersion(pool, schema);
+                } catch (SQLException e) {
+                    return e.getMessage() + "; " + error;
+                }
+            }
+            return error instanceof GuardSql.SetupException ? error.getMessage() : "check the options and that guard.sql has run: " + error;
+        }
+
         private Connection borrow(long timeoutMs) throws SQLException {
             boolean wasInUse = RUNNING.get() > 0;
             try {
@@ -1173,7 +1463,7 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        private Row commit(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
+        Row commit(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
             db.setAutoCommit(true);
             RUNNING.incrementAndGet();
             try {
@@ -1195,6 +1485,9 @@ public class IdempotencyGuard implements Filter {
             return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
         }
 
+        /** An argument of type text that may be null. Any other null is sent as bytea. */
+        record Text(String value) { }
+
         interface Call {
             Row run() throws SQLException;
         }
@@ -1204,6 +1497,170 @@ public class IdempotencyGuard implements Filter {
 
             PoolFullException(SQLException cause) {
                 super("the connection pool is full", cause);
+            }
+        }
+    }
+
+    /** Installs the guard's SQL, and checks that it is as new as this package needs. */
+    public static final class GuardSql {
+        private static final String RESOURCE = "/META-INF/payonce/guard.sql";
+        private static final String NO_SCHEMA = "3F000";
+        private static final String NO_FUNCTION = "42883";
+        private static final long CHECK_TIMEOUT_MS = 10_000;
+
+        private GuardSql() {
+        }
+
+        /** Installs or upgrades the SQL in a schema, usually "guard". It does nothing on another database, so one migration also suits tests on H2. */
+        public static void install(Connection db, String schema) throws SQLException {
+            if (PgDriver.isPostgres(db)) {
+                try (Statement statement = db.createStatement()) {
+                    statement.setEscapeProcessing(false);
+                    statement.execute(readScript(schema));
+                }
+            }
+        }
+
+        /** Installs the SQL and commits, unless it is new enough. An older instance can therefore still start after an upgrade. */
+        public static void installIfOutdated(DataSource database, String schema) throws SQLException {
+            try {
+                checkVersion(database, schema);
+            } catch (SetupException e) {
+                try (Connection db = database.getConnection()) {
+                    db.setAutoCommit(true);
+                    install(db, schema);
+                }
+            }
+        }
+
+        /** Returns the script that {@link #install} runs. It is one statement. */
+        public static String readScript(String schema) {
+            if (!schema.matches("(?!pg_)[a-z_][a-z0-9_]{0,62}")) {
+                throw new IllegalArgumentException("invalid schema '" + schema + "': use lowercase letters, digits and underscores");
+            }
+            try (InputStream script = GuardSql.class.getResourceAsStream(RESOURCE)) {
+                if (script == null) {
+                    throw new IllegalStateException("the class path has no " + RESOURCE + ": copy clients/guard.sql there");
+                }
+                return Contract.SCHEMA_PATTERN.matcher(new String(script.readAllBytes(), StandardCharsets.UTF_8))
+                    .replaceAll(found -> Matcher.quoteReplacement(found.group().replace("guard", schema)));
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+
+        /** Throws if the database is not PostgreSQL, or if the SQL is missing or too old. The message names both versions. */
+        public static void checkVersion(DataSource database, String schema) throws SQLException {
+            String message = Contract.OLD_SQL_MESSAGE;
+            int installed = 0;
+            try (Connection db = Pools.borrow(database, CHECK_TIMEOUT_MS)) {
+                Row row = Guard.runWithTimeout(db, CHECK_TIMEOUT_MS, () -> new Guard(database, schema).query(db, Contract.VERSION));
+                installed = (Integer) row.columns().get("version");
+            } catch (SQLException e) {
+                if (!isMissing(e)) {
+                    throw e;
+                }
+                message = Contract.NO_SQL_MESSAGE;
+            }
+            if (installed < Contract.GUARD_VERSION) {
+                throw new SetupException(message.replace("{installed}", Integer.toString(installed))
+                    .replace("{needed}", Integer.toString(Contract.GUARD_VERSION)).replace("{schema}", schema));
+            }
+        }
+
+        /**
+         * Logs what {@link #checkVersion} throws, because an application may start before its database or its migration.
+         * Returns the error if the database is not PostgreSQL, which no migration cures.
+         */
+        public static Optional<SQLException> checkAtStartup(DataSource database, String schema) {
+            try {
+                checkVersion(database, schema);
+            } catch (SetupException e) {
+                if (!GuardTesting.isStandInActive()) {
+                    Guard.LOG.severe(e.getMessage());
+                }
+                return e instanceof OtherDatabaseException ? Optional.of(e) : Optional.empty();
+            } catch (SQLException | RuntimeException e) {
+                Guard.LOG.warning("could not check the version of the guard's SQL: " + e);
+            }
+            return Optional.empty();
+        }
+
+        static boolean isMissing(SQLException error) {
+            return NO_SCHEMA.equals(error.getSQLState()) || NO_FUNCTION.equals(error.getSQLState());
+        }
+
+        /** An error whose message says what the operator has to do. */
+        static class SetupException extends SQLException {
+            private static final long serialVersionUID = 1;
+
+            SetupException(String message) {
+                super(message, "0A000");
+            }
+        }
+
+        static final class OtherDatabaseException extends SetupException {
+            private static final long serialVersionUID = 1;
+
+            OtherDatabaseException(String product) {
+                super(Contract.NOT_POSTGRESQL_MESSAGE.replace("{database}", product));
+            }
+        }
+    }
+
+    /** For an application's tests: a stand-in for the guard, and a reset of its keys. Production code must not call this class. */
+    public static final class GuardTesting {
+        private static final Set<StandIn> ACTIVE = ConcurrentHashMap.newKeySet();
+
+        private GuardTesting() {
+        }
+
+        /**
+         * Until the result is closed, every guarded handler of this process runs with a stand-in claim, with or without a key,
+         * and once returns true. Nothing is de-duplicated. A route's transaction still commits only with a success.
+         */
+        public static StandIn startStandIn() {
+            StandIn standIn = new StandIn();
+            ACTIVE.add(standIn);
+            return standIn;
+        }
+
+        public static boolean isStandInActive() {
+            return !ACTIVE.isEmpty();
+        }
+
+        /** Returns a claim to pass to a handler that a test calls directly. The key may be null. */
+        public static Claim newClaim(String key) {
+            return newClaim(key, false, null);
+        }
+
+        /** Returns such a claim with values for its field recovered and its method tx. */
+        public static Claim newClaim(String key, boolean recovered, Connection tx) {
+            StandInAttempt attempt = new StandInAttempt(null, null, key);
+            attempt.connection = tx;
+            return attempt.newClaim(recovered);
+        }
+
+        /** Returns NO_EFFECT after the claim's release, UNKNOWN after its abandon, and otherwise null. */
+        public static Result readDeclaredResult(Claim claim) {
+            return claim.declared;
+        }
+
+        /** Deletes every key and stored response. It needs the account that owns the schema. */
+        public static void resetKeys(DataSource owner, String schema) throws SQLException {
+            try (Connection db = owner.getConnection()) {
+                new Guard(owner, schema).commit(db, Guard.CLOSE_TIMEOUT_MS, Contract.RESET);
+            }
+        }
+
+        /** One use of the stand-in. */
+        public static final class StandIn implements AutoCloseable {
+            private StandIn() {
+            }
+
+            @Override
+            public void close() {
+                ACTIVE.remove(this);
             }
         }
     }
@@ -1269,6 +1726,17 @@ public class IdempotencyGuard implements Filter {
         }
 
         @Override
+        public String inspect(Inspection query) throws SQLException {
+            try (Connection db = pool.getConnection()) {
+                String result = query.read(db);
+                if (!db.getAutoCommit()) {
+                    db.rollback();
+                }
+                return result;
+            }
+        }
+
+        @Override
         public void attach(Claim claim) {
             owner = claim;
         }
@@ -1312,6 +1780,16 @@ public class IdempotencyGuard implements Filter {
         private PgDriver() {
         }
 
+        static boolean isPostgres(Connection db) throws SQLException {
+            return GET_PID != null && db.isWrapperFor(GET_PID.getDeclaringClass()) || "PostgreSQL".equals(db.getMetaData().getDatabaseProductName());
+        }
+
+        static void requirePostgres(Connection db) throws SQLException {
+            if (!isPostgres(db)) {
+                throw new GuardSql.OtherDatabaseException(db.getMetaData().getDatabaseProductName());
+            }
+        }
+
         /** Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. */
         static void prepareIfDirect(Connection db, Statement statement) throws SQLException {
             requireDriver();
@@ -1320,6 +1798,7 @@ public class IdempotencyGuard implements Filter {
 
         /** Returns IDLE, OPEN or FAILED, without a round trip. */
         static String readTransactionState(Connection db) throws SQLException {
+            requirePostgres(db);
             requireDriver();
             return invoke(GET_STATE, db.unwrap(GET_STATE.getDeclaringClass())).toString();
         }
@@ -1495,7 +1974,7 @@ public class IdempotencyGuard implements Filter {
             return size <= limit;
         }
 
-        private static byte[] sha256(byte[] bytes) {
+        static byte[] sha256(byte[] bytes) {
             try {
                 return MessageDigest.getInstance("SHA-256").digest(bytes);
             } catch (NoSuchAlgorithmException e) {
@@ -1511,6 +1990,8 @@ public class IdempotencyGuard implements Filter {
          * has returned, so a replay calls sendError again.
          */
         static final String ERROR_PAGE = "Payonce-Error-Page";
+        /** Stored cookies are joined with commas. The comma of an Expires date is not followed by a name and an equals sign. */
+        private static final Pattern NEXT_COOKIE = Pattern.compile(", (?=[^ ;,=]++=)");
         private static final Pattern JSON_VALUE = Pattern.compile("\"((?:[^\"\\\\]++|\\\\.)*+)\"(\\s*:)?|[\\w.+-]+");
         private static final Pattern JSON_ESCAPE = Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|(.))");
 
@@ -1542,6 +2023,8 @@ public class IdempotencyGuard implements Filter {
                 String value = header.getValue();
                 if (name.equals("Content-Encoding") && value.matches("gzip|deflate") && !accepted.matches("(.*,)?" + value + "(;q=[0.]*[1-9].*|,.*)?")) {
                     body = value.equals("gzip") ? new GZIPInputStream(body) : new InflaterInputStream(body);
+                } else if (name.equalsIgnoreCase("Set-Cookie")) {
+                    NEXT_COOKIE.splitAsStream(value).forEach(cookie -> response.addHeader(name, cookie));
                 } else if (!name.startsWith("Access-Control-") || !response.containsHeader(name)) {
                     response.setHeader(name, value);
                 }
@@ -1590,15 +2073,7 @@ public class IdempotencyGuard implements Filter {
         }
 
         private static String quote(String text) {
-            StringBuilder json = new StringBuilder("\"");
-            for (char c : text.toCharArray()) {
-                if (c >= ' ' && c != '"' && c != '\\') {
-                    json.append(c);
-                } else if (c != 0) { // PostgreSQL cannot store U+0000 in JSON.
-                    json.append("\\u%04x".formatted((int) c));
-                }
-            }
-            return json.append('"').toString();
+            return CanonicalJson.quote(text.replace("\0", "")); // PostgreSQL cannot store U+0000 in JSON.
         }
     }
 
@@ -1647,6 +2122,51 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
+    /** An attempt in a test. It has no key in any database, and only commits or rolls back the application's transaction. */
+    private static final class StandInAttempt extends Attempt {
+        StandInAttempt(Guard guard, Transaction transaction, String key) {
+            super(guard, null, transaction, new Identity(null, key, null, null, null));
+        }
+
+        Claim newClaim(boolean recovered) {
+            return new Claim(this, UUID.randomUUID().toString(), recovered);
+        }
+
+        @Override
+        Row open() {
+            claim = newClaim(false);
+            Row claimed = Row.withOutcome("claimed");
+            try {
+                return transaction == null ? claimed : beginTransaction(() -> claimed);
+            } catch (SQLException e) {
+                return guard.reportFailure(e);
+            }
+        }
+
+        @Override
+        void rollBack() {
+            endTransaction();
+        }
+
+        @Override
+        boolean hold(Connection own) {
+            return true;
+        }
+
+        @Override
+        boolean recordEffects() {
+            return true;
+        }
+
+        @Override
+        Row store(Ending ending) {
+            Row completed = Row.withOutcome("completed");
+            boolean failed = connection != null && ending.mayCommit() && !commitTransaction(() -> completed);
+            endTransaction();
+            return failed ? Row.withOutcome("failed") : completed;
+        }
+    }
+
     /** The application's transaction, in which the guard stores the response. Adapters implement it for one request. */
     public interface Transaction {
         /**
@@ -1687,11 +2207,26 @@ public class IdempotencyGuard implements Filter {
             connection.commit();
             Guard.requireConfirmed(connection.getWarnings());
         }
+
+        /**
+         * Runs a query on a connection that is set up like the one from {@link #begin}, and leaves no transaction open.
+         * The guard reads the tenant's schema in this way before a durable claim. Null means that the schema is unknown.
+         */
+        default String inspect(Inspection query) throws SQLException {
+            return null;
+        }
+
+        /** A query for {@link #inspect}. */
+        interface Inspection {
+            String read(Connection connection) throws SQLException;
+        }
     }
 
     /** An attempt whose claim is a lock in the application's transaction, so that a success needs no other commit or connection. */
     private static final class TransactionalAttempt extends Attempt {
         private static final String ENTER = Contract.ENTER + "; SAVEPOINT payonce_handler; " + Contract.SEAL;
+        /** The last parameter's default is the schema of the connection, which is not the tenant's on the guard's pool. */
+        private static final String ENTER_IN_SCHEMA = Contract.ENTER.replace("?)", "?, ?)");
         /** Removes the handler's rows and the seal. The key stays locked. */
         private static final String UNDO = "ROLLBACK TO SAVEPOINT payonce_handler; ";
         private static final String STORE_SUCCESS = Contract.UNSEAL + "; " + Contract.STORE;
@@ -1719,12 +2254,12 @@ public class IdempotencyGuard implements Filter {
                     claim = new Claim(this, row.text("downstream_key"), row.is("recovered"));
                     transaction.attach(claim);
                 } else if (row.is("confirm")) {
-                    row = commitWithoutHandler(UNDO, Contract.ENTER, listEnterArguments());
+                    row = confirmReplay();
                     return row.outcome().equals("claimed") ? Row.withOutcome("conflict") : row;
                 }
                 return row;
             } catch (SQLException e) {
-                return Guard.reportFailure(e);
+                return guard.reportFailure(e);
             } finally {
                 if (claim == null) {
                     endTransaction();
@@ -1812,6 +2347,13 @@ public class IdempotencyGuard implements Filter {
             claim.requireHeld(guard.check(db, Contract.RECORD_CLAIM, listRecordArguments(true)));
         }
 
+        private Row confirmReplay() throws SQLException {
+            if (!hasEarlierWork) {
+                return commitWithoutHandler(UNDO, Contract.ENTER, listEnterArguments());
+            }
+            return commitWithoutHandler(UNDO, ENTER_IN_SCHEMA, Stream.concat(Arrays.stream(listEnterArguments()), Stream.of(readSchema(connection))).toArray());
+        }
+
         private Row storeSuccess(Ending ending) throws SQLException {
             return transaction.allowsCommitStatement()
                 ? guard.query(connection, STORE_SUCCESS + "; COMMIT", listStoreArguments(ending, "committing"))
@@ -1847,17 +2389,60 @@ public class IdempotencyGuard implements Filter {
         }
 
         private Object[] listEnterArguments() {
-            return new Object[] {id.scope(), id.key(), id.target(), id.hash(), null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
+            return new Object[] {id.scope(), id.key(), id.target(), id.hash(), id.previousHash(), Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
         }
 
         private Object[] listRecordArguments(boolean hasEffects) {
-            return new Object[] {id.scope(), id.key(), ticket, id.target(), id.hash(), hasEffects, null,
+            return new Object[] {id.scope(), id.key(), ticket, id.target(), id.hash(), hasEffects, id.previousHash(),
                 Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
         }
 
         private Object[] listStoreArguments(Ending ending, String state) {
             return new Object[] {id.scope(), id.key(), ticket, id.target(), id.hash(), ending.status(), ending.headers(), ending.body(),
-                ending.formatResult(), state, route.store408(), null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
+                ending.formatResult(), state, route.store408(), id.previousHash(), Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
+        }
+    }
+
+    /** Turns an application's values into what the guard stores, for adapters. Stored keys depend on these forms. */
+    public static final class Values {
+        private Values() {
+        }
+
+        /** Returns null for null. The text of any other object may differ between retries, or be the same for all callers. */
+        public static String formatText(Object value) {
+            if (value == null || value instanceof CharSequence || value instanceof Number || value instanceof UUID) {
+                return value == null ? null : value.toString();
+            }
+            throw new IllegalStateException("a scope, key or fingerprint needs a string, a number or a UUID, not a " + value.getClass().getName());
+        }
+
+        /** Returns the parts of a list or an array as text. Any other value is one part. */
+        public static List<String> listParts(Object value) {
+            if (value instanceof List<?> parts) {
+                return parts.stream().map(Values::formatText).toList();
+            }
+            boolean isArray = value != null && value.getClass().isArray() && !(value instanceof byte[]);
+            return IntStream.range(0, isArray ? Array.getLength(value) : 1).mapToObj(i -> formatText(isArray ? Array.get(value, i) : value)).toList();
+        }
+
+        /** Returns one part as it is, several as a JSON array, and "" if a part is missing. */
+        public static String formatScope(Object scope) {
+            List<String> parts = listParts(scope);
+            if (parts.isEmpty() || parts.stream().anyMatch(part -> part == null || part.isEmpty())) {
+                return "";
+            }
+            return parts.size() == 1 ? parts.get(0) : formatArray(parts);
+        }
+
+        static byte[] encodeFingerprint(Object value) {
+            if (value instanceof byte[] bytes) {
+                return bytes;
+            }
+            return (value instanceof List || value.getClass().isArray() ? formatArray(listParts(value)) : formatText(value)).getBytes(StandardCharsets.UTF_8);
+        }
+
+        private static String formatArray(List<String> parts) {
+            return parts.stream().map(part -> part == null ? "null" : CanonicalJson.quote(part)).collect(Collectors.joining(",", "[", "]"));
         }
     }
 }

@@ -20,9 +20,12 @@ resolve() {
         org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath
 }
 resolve servlet 3.5.16 servlet
-resolve boot4-jpa 4.2.1 spring,jpa
-resolve boot3-mybatis 3.5.16 spring,mybatis
-resolve boot3.0-jdbc 3.0.13 spring
+resolve boot4-jpa 4.2.1 spring,security,jpa
+resolve boot3-mybatis 3.5.16 spring,security,mybatis
+resolve boot3.0-jdbc 3.0.13 spring,security
+resolve library 3.0.13 spring,optional
+resolve boot4-junit 4.2.1 spring,jpa,junit,junit-boot4
+resolve boot3-junit 3.5.16 spring,jpa,junit,junit-boot3
 resolve checkstyle 3.5.16 checkstyle
 
 # A build without sources fetches the plugins and libraries that the install test needs.

@@ -239,7 +239,7 @@ public class App {
         Function<HttpServletRequest, String> scope = request -> path.equals("/unscoped") ? null : request.getHeader("Authorization");
         IdempotencyGuard guard = LEGACY ? new IdempotencyGuard(pool, scope) : IdempotencyGuard.scoped(pool, scope);
         guard.schema = System.getenv("SCHEMA");
-        filter(path, guard);
+        filter(path, path.equals("/one-connection") ? guard::doFilter : guard); // Its init would open a second pool of the application.
         serve(path, handler);
         return guard;
     }

@@ -21,15 +21,22 @@ func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error)
 	if !isSpring {
 		return BuildServletApp(ctx, root, dir, "examples/middleware/servlet/IdempotencyGuard.java", "clients/conformance/apps/App.java")
 	}
-	// Like the jars, the library is compiled against the oldest Spring Boot, whichever runs it.
-	if _, err := compileJava(ctx, root, dir, "boot3.0-jdbc", "clients/java/*/src/main/java/io/github/payonce/*/*.java"); err != nil {
-		return nil, err
-	}
 	const app = "clients/conformance/frameworks/spring/"
 	_, layer, _ := strings.Cut(stack, "-")
-	path, err := compileJava(ctx, root, dir, stack, app+"shop/*.java", app+layer+"/*.java", "clients/conformance/released/java/format4/*.java")
-	path += ":" + root + "/clients/java/spring-boot-starter/src/main/resources:" + root + "/" + app + "resources"
-	return formatJavaCommand(dir, path, "shop.ShopApplication"), err
+	return BuildSpringApp(ctx, root, dir, stack, "shop.ShopApplication", app+"resources",
+		app+"shop/*.java", app+layer+"/*.java", "clients/conformance/released/java/format4/*.java")
+}
+
+// BuildSpringApp compiles the starter and sources for one of the class paths of install-needs.sh, and returns the command
+// of the main class. resources is a folder of the repository.
+func BuildSpringApp(ctx context.Context, root, dir, stack, class, resources string, sources ...string) ([]string, error) {
+	// Like the jars, the library is compiled against the oldest Spring Boot, whichever runs it.
+	if _, err := compileJava(ctx, root, dir, "library", "clients/java/*/src/main/java/io/github/payonce/*/*.java"); err != nil {
+		return nil, err
+	}
+	path, err := compileJava(ctx, root, dir, stack, sources...)
+	path += ":" + root + "/clients/java/spring-boot-starter/src/main/resources:" + root + "/" + resources
+	return formatJavaCommand(dir, path, class), err
 }
 
 // BuildServletApp compiles sources with a main class App for Tomcat, and returns its command.

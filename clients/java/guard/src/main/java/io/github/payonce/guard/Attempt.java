@@ -16,7 +16,8 @@ abstract class Attempt {
     volatile Connection connection;
     private boolean unused;
 
-    record Identity(String scope, String key, String target, byte[] hash) { }
+    /** previousHash is that of the body's bytes if the route has another fingerprint, so that older keys still replay. */
+    record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
 
     /** A response as it is stored. A null body is too large to store, and a null result lets the status decide. */
     record Ending(int status, String headers, byte[] body, Result result) {
@@ -83,12 +84,28 @@ abstract class Attempt {
                 return first.run();
             } catch (SQLException e) {
                 endTransaction();
-                backoff.pauseOrThrow(e, Guard.OPEN_TIMEOUT_MS);
+                backoff.pauseOrThrow(e, guard.claimTimeoutMs);
             } catch (RuntimeException e) {
                 endTransaction(); // A transaction that stays bound to this thread would swallow a later request's writes.
                 throw new SQLException(e.toString(), "XX000", e);
             }
         }
+    }
+
+    /** Returns the schema in which the transaction will work, or null if there is no transaction. It leaves none open. */
+    final String findSchema() throws SQLException {
+        for (Backoff backoff = new Backoff(); transaction != null;) {
+            try {
+                return transaction.inspect(this::readSchema);
+            } catch (SQLException e) {
+                backoff.pauseOrThrow(e, Pools.isExhausted(e) ? 0 : guard.claimTimeoutMs);
+            }
+        }
+        return null;
+    }
+
+    final String readSchema(Connection db) throws SQLException {
+        return Guard.runWithTimeout(db, Guard.CLOSE_TIMEOUT_MS, () -> guard.query(db, Contract.CURRENT_SCHEMA)).text("name");
     }
 
     /** Commits and ends the transaction if the outcome of its last statement is completed. */

@@ -1,6 +1,7 @@
 package io.github.payonce.guard;
 
 import jakarta.servlet.ServletRequest;
+import jakarta.servlet.http.HttpServletRequest;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Objects;
@@ -28,12 +29,26 @@ public class Claim {
         this.downstreamKey = key == null ? UUID.randomUUID().toString() : downstreamKey;
     }
 
+    /** Without the starter's argument resolver, as under MockMvc's standaloneSetup, Spring MVC creates a parameter through this constructor. */
+    private Claim() {
+        this(new StandInAttempt(null, null, null), null, false);
+        if (!GuardTesting.isStandInActive()) {
+            throw new IllegalStateException("no guard provides this Claim; in a test, use @WithStandInClaim or GuardTesting.startStandIn()");
+        }
+    }
+
     /** Returns the claim of a guarded request. */
     public static Claim of(ServletRequest request) {
         if (request.getAttribute(Claim.class.getName()) instanceof Claim claim) {
             return claim;
         }
-        throw new IllegalStateException("this request is not guarded: add the filter IdempotencyGuard for its path, or @Idempotent");
+        if (GuardTesting.isStandInActive()) {
+            Claim standIn = GuardTesting.newClaim(request instanceof HttpServletRequest http ? http.getHeader("Idempotency-Key") : null);
+            request.setAttribute(Claim.class.getName(), standIn);
+            return standIn;
+        }
+        throw new IllegalStateException("this request is not guarded: add the filter IdempotencyGuard for its path, or @Idempotent; "
+            + "in a test, use GuardTesting.startStandIn()");
     }
 
     /** Declares that this attempt had no effect, so a retry runs the handler again. It does not undo {@link #abandon}. */

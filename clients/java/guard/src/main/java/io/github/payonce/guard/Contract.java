@@ -4,8 +4,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 
-/** Generated from clients/contract.json by "make generate". Do not edit. */
-final class Contract {
+/** Generated from clients/contract.json by "make generate". Do not edit. Adapters read its problems. */
+public final class Contract {
     static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
     static final String CLOSE = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
     static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
@@ -30,11 +30,12 @@ final class Contract {
     static final String NOT_POSTGRESQL_MESSAGE = "the guard needs PostgreSQL, but the database is {database}; in tests, turn on the stand-in of the package's testing module";
     static final String OLD_SQL_MESSAGE = "the schema {schema} has version {installed} of the guard's SQL, and this package needs version {needed}; run the package's install command, or add a new migration that runs its SQL";
     static final String OTHER_SCHEMA_MESSAGE = "a key was refused because it was first used under another database schema (current_schema()); if each tenant has its own schema, add the tenant to the route's scope";
+    static final Pattern SCHEMA_PATTERN = Pattern.compile("\\bguard\\.[a-z_*%]|'guard'|\\b(?:[Ss]chema|SCHEMA) guard\\b");
     static final Pattern TRANSIENT = Pattern.compile("^(08|25006|40|53|55|57|IK010)");
     static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");
     static final List<String> STORED_HEADERS = List.of("Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range", "Last-Modified", "Location", "ETag", "Link", "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials", "Access-Control-Expose-Headers");
     static final String PROBLEM_BASE = "https://github.com/payonce/payonce/blob/main/docs/problems.md#";
-    static final Map<String, Problem> PROBLEMS = Map.ofEntries(
+    public static final Map<String, Problem> PROBLEMS = Map.ofEntries(
         Map.entry("body_malformed", new Problem(400, 0, "body_malformed", "changed_request", "The body is not what this call takes", "The body did not arrive completely.")),
         Map.entry("body_too_large", new Problem(413, 0, "body_too_large", "changed_request", "The body is larger than this call takes", "Send a smaller body.")),
         Map.entry("busy", new Problem(503, 1, "server_busy", "same_key", "Every database connection is in use, so nothing was begun", "Retry the same request with the same key.")),
@@ -53,5 +54,5 @@ final class Contract {
     private Contract() {
     }
 
-    record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
+    public record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
 }

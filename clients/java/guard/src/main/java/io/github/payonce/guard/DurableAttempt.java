@@ -31,6 +31,7 @@ final class DurableAttempt extends Attempt {
     private int extensionsLeft = MAX_EXTENSIONS;
     private String fence;
     private boolean tookOver;
+    private Guard.Text schema;
 
     DurableAttempt(Guard guard, Route route, Transaction transaction, Identity id) {
         super(guard, route, transaction, id);
@@ -51,7 +52,7 @@ final class DurableAttempt extends Attempt {
                 beginTransaction(() -> guard.query(connection, Contract.SEAL));
             } catch (SQLException e) {
                 close(new Ending(503, "{}", new byte[0], Result.NO_EFFECT));
-                return Guard.reportFailure(e);
+                return guard.reportFailure(e);
             }
         } else if (id.key() != null) {
             long period = route.lease().toNanos() / 3;
@@ -88,21 +89,26 @@ final class DurableAttempt extends Attempt {
         if (id.key() == null) {
             return Row.withOutcome(transaction != null && ending.mayCommit() ? "failed" : "released");
         }
-        return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.CLOSE, listArguments(ending, describeRollback()));
+        return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.CLOSE_REQUEST, listArguments(ending, describeRollback()));
     }
 
     private Row claimKey() {
+        try {
+            schema = new Guard.Text(findSchema());
+        } catch (SQLException e) {
+            return guard.reportFailure(Pools.isExhausted(e) ? new Guard.PoolFullException(e) : e);
+        }
         byte[] token = new byte[16];
         RANDOM.nextBytes(token);
         AtomicInteger sent = new AtomicInteger();
         Row row;
         int responses;
         try {
-            row = guard.call(Guard.OPEN_TIMEOUT_MS, sent, Contract.OPEN, id.scope(), id.key(), id.target(), id.hash(), null, token,
-                route.recovers(), transaction != null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl()));
+            row = guard.call(guard.claimTimeoutMs, sent, Contract.OPEN_REQUEST, id.scope(), id.key(), id.target(), id.hash(), id.previousHash(), token,
+                route.recovers(), transaction != null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl()), schema);
             responses = 1;
         } catch (SQLException e) {
-            row = Guard.reportFailure(e);
+            row = guard.reportFailure(e);
             responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
         }
         if (!row.outcome().equals("claimed") && sent.get() > responses) {
@@ -119,12 +125,12 @@ final class DurableAttempt extends Attempt {
             guard.query(connection, Contract.UNSEAL);
             return Row.withOutcome("completed");
         }
-        return guard.query(connection, Contract.UNSEAL + "; " + Contract.CLOSE, listArguments(ending, "open"));
+        return guard.query(connection, Contract.UNSEAL + "; " + Contract.CLOSE_REQUEST, listArguments(ending, "open"));
     }
 
     private Object[] listArguments(Ending ending, String state) {
         return new Object[] {id.scope(), id.key(), fence, tookOver, id.target(), id.hash(), ending.status(), ending.headers(),
-            ending.body(), ending.formatResult(), state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl())};
+            ending.body(), ending.formatResult(), state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl()), schema};
     }
 
     private void extendLease() {
@@ -132,7 +138,7 @@ final class DurableAttempt extends Attempt {
         try {
             if (extensionsLeft > 0) {
                 extensionsLeft--;
-                guard.tryCall(Guard.OPEN_TIMEOUT_MS, Contract.EXTEND_REQUEST, id.scope(), id.key(), fence, Guard.toSeconds(route.lease()));
+                guard.tryCall(guard.claimTimeoutMs, Contract.EXTEND_REQUEST, id.scope(), id.key(), fence, Guard.toSeconds(route.lease()));
             }
         } finally {
             extending.unlock();

@@ -4,6 +4,7 @@ import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -70,11 +71,19 @@ public final class Exchange {
      * and a null transaction stores the response separately from the handler's rows.
      */
     public boolean open(String scope, Supplier<String> keySource, Transaction transaction) {
+        return open(guard, scope, keySource, Fingerprint.RAW, transaction);
+    }
+
+    /** Claims the key with a fingerprint, through a guard that the adapter has chosen for this request's database. */
+    public boolean open(Guard chosen, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
         List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
+        if (GuardTesting.isStandInActive()) {
+            return start(new StandInAttempt(chosen, transaction, keys.isEmpty() ? null : keys.get(0)));
+        }
         String key = null;
         if (!keys.isEmpty() || !route.optional()) {
             if (scope == null || scope.isEmpty()) {
-                Guard.LOG.severe("the scope is empty; does the guard run after authentication?");
+                Guard.LOG.severe("the scope or one of its parts is empty; does the guard run after authentication?");
                 return reject("scope_missing");
             }
             if (keys.size() != 1) {
@@ -88,9 +97,22 @@ public final class Exchange {
                 throw new IllegalStateException("this request is guarded twice");
             }
         }
+        return start(newAttempt(chosen, transaction, identify(scope, key, fingerprint)));
+    }
+
+    private Attempt.Identity identify(String scope, String key, Fingerprint fingerprint) {
         String query = request.getQueryString();
         String target = request.getMethod() + " " + request.getRequestURI() + (query == null || query.isEmpty() ? "" : "?" + query);
-        Attempt attempt = newAttempt(transaction, new Attempt.Identity(scope, key, target, content.hash()));
+        try {
+            Object selected = key == null ? null : fingerprint.select(request());
+            return selected == null ? new Attempt.Identity(scope, key, target, content.hash(), null)
+                : new Attempt.Identity(scope, key, target, RequestContent.sha256(Values.encodeFingerprint(selected)), content.hash());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private boolean start(Attempt attempt) {
         Row row = attempt.open();
         if (!row.outcome().equals("claimed")) {
             substitute = row;
@@ -125,6 +147,9 @@ public final class Exchange {
         } else if (substitute.outcome().equals("replay")) {
             Responses.sendReplay(request, response, substitute);
         } else {
+            if (substitute.outcome().equals("other_schema")) {
+                Guard.LOG.severe(Contract.OTHER_SCHEMA_MESSAGE);
+            }
             Responses.sendProblem(response, Contract.PROBLEMS.get(substitute.outcome()));
         }
     }
@@ -150,9 +175,9 @@ public final class Exchange {
         return buffered.isComplete();
     }
 
-    private Attempt newAttempt(Transaction transaction, Attempt.Identity id) {
+    private Attempt newAttempt(Guard chosen, Transaction transaction, Attempt.Identity id) {
         return transaction == null || id.key() == null || route.needsDurableClaim()
-            ? new DurableAttempt(guard, route, transaction, id) : new TransactionalAttempt(guard, route, transaction, id);
+            ? new DurableAttempt(chosen, route, transaction, id) : new TransactionalAttempt(chosen, route, transaction, id);
     }
 
     private Row close() {

@@ -16,25 +16,38 @@ import javax.sql.DataSource;
 
 /** Calls the guard's SQL functions, which make every decision about a key. */
 public final class Guard {
-    static final long OPEN_TIMEOUT_MS = 2000;
+    /** The default limit for connecting and claiming a key. */
+    public static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(2);
     static final long CLOSE_TIMEOUT_MS = 10_000;
     static final Logger LOG = Logger.getLogger(IdempotencyGuard.class.getName());
     private static final long BUSY_TIMEOUT_MS = 10_000;
     /** Statements in progress. Without any, a pool that gives no connection is not full: it cannot connect. */
     private static final AtomicInteger RUNNING = new AtomicInteger();
 
+    final long claimTimeoutMs;
     private final DataSource pool;
+    private final String schema;
     private final String qualifier;
 
     /** The pool must be reserved for the guard: a request that holds one of its connections could wait for a second. */
     public Guard(DataSource pool, String schema) {
+        this(pool, schema, CLAIM_TIMEOUT);
+    }
+
+    /** Makes a guard with another limit for connecting and claiming, for a database that sleeps. */
+    public Guard(DataSource pool, String schema, Duration claimTimeout) {
+        claimTimeoutMs = claimTimeout.toMillis();
+        if (claimTimeoutMs <= 0 || claimTimeoutMs > Integer.MAX_VALUE) {
+            throw new IllegalArgumentException("the claim timeout must be between 1 millisecond and 24 days");
+        }
         this.pool = pool;
+        this.schema = schema;
         qualifier = " \"" + schema.replace("\"", "\"\"") + "\".";
     }
 
     /** Returns true the first time a key is seen within keep. Do the work in the same transaction. */
     public boolean once(Connection tx, String scope, String key, Duration keep) throws SQLException {
-        return check(tx, Contract.ONCE, scope, key, toSeconds(keep));
+        return GuardTesting.isStandInActive() || check(tx, Contract.ONCE, scope, key, toSeconds(keep));
     }
 
     /** Throws the warning of a cancelled wait for a synchronous standby: a failover may lose that commit. */
@@ -48,7 +61,7 @@ public final class Guard {
 
     /** Throws if the transaction has failed or ended. The driver would report its commit as a success. */
     public static void requireCommittable(Connection tx) throws SQLException {
-        if (!PgDriver.readTransactionState(tx).equals("OPEN")) {
+        if (PgDriver.isPostgres(tx) && !PgDriver.readTransactionState(tx).equals("OPEN")) {
             throw new SQLException("the transaction failed or ended before its commit", "25P02");
         }
     }
@@ -86,11 +99,14 @@ public final class Guard {
 
     /** Sends one or more statements in one round trip, and returns the first row, if there is one. */
     Row query(Connection db, String sql, Object... arguments) throws SQLException {
+        PgDriver.requirePostgres(db);
         try (PreparedStatement statement = db.prepareStatement(sql.replace(" guard.", qualifier))) {
             PgDriver.prepareIfDirect(db, statement);
             for (int i = 0; i < arguments.length; i++) {
                 if (arguments[i] == null) {
-                    statement.setBytes(i + 1, null); // Only bytea is ever null. An untyped null costs a round trip.
+                    statement.setBytes(i + 1, null); // An untyped null costs a round trip.
+                } else if (arguments[i] instanceof Text text) {
+                    statement.setString(i + 1, text.value());
                 } else {
                     statement.setObject(i + 1, arguments[i]);
                 }
@@ -111,7 +127,7 @@ public final class Guard {
     }
 
     /** Logs why a handler did not run, and returns the problem to send. */
-    static Row reportFailure(SQLException e) {
+    Row reportFailure(SQLException e) {
         if (isKeyLocked(e)) {
             return Row.withOutcome("conflict");
         }
@@ -119,12 +135,12 @@ public final class Guard {
             LOG.severe("the handler did not run; the connection pool is full: " + e.getCause());
             return Row.withOutcome("busy");
         }
-        LOG.severe("the handler did not run; "
-            + (isTransient(e) ? "the database is unavailable: " : "check the options and that guard.sql has run: ") + e);
+        LOG.severe("the handler did not run; " + (isTransient(e) ? "the database is unavailable: " + e : explain(e)));
         return Row.withOutcome(isTransient(e) ? "unavailable" : "failed");
     }
 
     static Row runWithTimeout(Connection db, long timeoutMs, Call call) throws SQLException {
+        PgDriver.requirePostgres(db);
         int previous = db.getNetworkTimeout();
         db.setNetworkTimeout(Pools.WORKERS, (int) timeoutMs);
         try {
@@ -144,6 +160,17 @@ public final class Guard {
         return time.toMillis() / 1000.0;
     }
 
+    private String explain(SQLException error) {
+        if (GuardSql.isMissing(error)) {
+            try {
+                GuardSql.checkVersion(pool, schema);
+            } catch (SQLException e) {
+                return e.getMessage() + "; " + error;
+            }
+        }
+        return error instanceof GuardSql.SetupException ? error.getMessage() : "check the options and that guard.sql has run: " + error;
+    }
+
     private Connection borrow(long timeoutMs) throws SQLException {
         boolean wasInUse = RUNNING.get() > 0;
         try {
@@ -153,7 +180,7 @@ public final class Guard {
         }
     }
 
-    private Row commit(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
+    Row commit(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
         db.setAutoCommit(true);
         RUNNING.incrementAndGet();
         try {
@@ -174,6 +201,9 @@ public final class Guard {
     private static boolean isKeyLocked(SQLException e) {
         return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
     }
+
+    /** An argument of type text that may be null. Any other null is sent as bytea. */
+    record Text(String value) { }
 
     interface Call {
         Row run() throws SQLException;

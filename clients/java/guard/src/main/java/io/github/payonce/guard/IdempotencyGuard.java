@@ -2,6 +2,7 @@ package io.github.payonce.guard;
 
 import jakarta.servlet.Filter;
 import jakarta.servlet.FilterChain;
+import jakarta.servlet.FilterConfig;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.ServletRequest;
 import jakarta.servlet.ServletResponse;
@@ -48,20 +49,27 @@ public class IdempotencyGuard implements Filter {
     public boolean optional;
     /** If set, decides what a response means for its key. */
     public Classifier classify;
+    /** What a retry must repeat, besides the method, the path and the query. */
+    public Fingerprint fingerprint = Fingerprint.RAW;
+    /** The limit for connecting and claiming a key. Raise it for a database that sleeps. */
+    public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
 
     private final DataSource pool;
-    private final Function<HttpServletRequest, String> scope;
+    private final Function<HttpServletRequest, ?> scope;
     private final AtomicBoolean warned = new AtomicBoolean();
     private boolean legacy = true;
 
     /** Like scoped, but a null scope leaves a request unguarded and a 408 is stored. */
-    public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, String> scope) {
+    public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, ?> scope) {
         this.pool = pool;
         this.scope = Objects.requireNonNull(scope, "scope is required: it keeps one caller's responses from another");
     }
 
-    /** Returns a filter whose scope identifies the authenticated caller. A request without one is rejected. */
-    public static IdempotencyGuard scoped(DataSource pool, Function<HttpServletRequest, String> scope) {
+    /**
+     * Returns a filter whose scope identifies the authenticated caller: a string, a number, a UUID, or a list of these,
+     * such as a tenant and a user. A request without a scope, or with a missing part, is rejected.
+     */
+    public static IdempotencyGuard scoped(DataSource pool, Function<HttpServletRequest, ?> scope) {
         IdempotencyGuard guard = new IdempotencyGuard(pool, scope);
         guard.legacy = false;
         return guard;
@@ -72,6 +80,14 @@ public class IdempotencyGuard implements Filter {
         return new Guard(pool, schema).once(tx, owner, id, keep);
     }
 
+    /** With transaction, logs an error if the guard's SQL is missing or too old. The guard's own pool stays closed until it is needed. */
+    @Override
+    public void init(FilterConfig config) throws ServletException {
+        if (transaction != null && !GuardTesting.isStandInActive()) {
+            GuardSql.checkAtStartup(transaction, schema);
+        }
+    }
+
     @Override
     public void doFilter(ServletRequest in, ServletResponse out, FilterChain chain) throws IOException, ServletException {
         HttpServletRequest request = (HttpServletRequest) in;
@@ -79,7 +95,7 @@ public class IdempotencyGuard implements Filter {
             chain.doFilter(in, out);
             return;
         }
-        String owner = scope.apply(request);
+        Object owner = GuardTesting.isStandInActive() ? "" : scope.apply(request);
         if (owner == null && legacy) {
             if (!warned.getAndSet(true)) {
                 Guard.LOG.warning("a request without a scope is not guarded; IdempotencyGuard.scoped rejects such requests");
@@ -88,9 +104,10 @@ public class IdempotencyGuard implements Filter {
             return;
         }
         Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy, durableClaim);
-        Exchange exchange = new Exchange(new Guard(pool, schema), route, request, (HttpServletResponse) out);
+        Guard guard = new Guard(pool, schema, claimTimeout);
+        Exchange exchange = new Exchange(guard, route, request, (HttpServletResponse) out);
         try {
-            if (exchange.readBody() && open(exchange, owner)) {
+            if (exchange.readBody() && open(exchange, guard, Values.formatScope(owner))) {
                 runServlet(exchange, chain);
             }
             exchange.respond();
@@ -100,11 +117,11 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    private boolean open(Exchange exchange, String owner) {
+    private boolean open(Exchange exchange, Guard guard, String owner) {
         if (!legacy) {
             exchange.requireBody();
         }
-        return exchange.open(owner, key == null ? null : () -> key.apply(exchange.request()),
+        return exchange.open(guard, owner, key == null ? null : () -> key.apply(exchange.request()), fingerprint,
             transaction == null ? null : new JdbcTransaction(transaction));
     }
 

@@ -30,6 +30,17 @@ final class JdbcTransaction implements Transaction {
     }
 
     @Override
+    public String inspect(Inspection query) throws SQLException {
+        try (Connection db = pool.getConnection()) {
+            String result = query.read(db);
+            if (!db.getAutoCommit()) {
+                db.rollback();
+            }
+            return result;
+        }
+    }
+
+    @Override
     public void attach(Claim claim) {
         owner = claim;
     }

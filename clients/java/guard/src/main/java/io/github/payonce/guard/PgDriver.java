@@ -19,6 +19,16 @@ final class PgDriver {
     private PgDriver() {
     }
 
+    static boolean isPostgres(Connection db) throws SQLException {
+        return GET_PID != null && db.isWrapperFor(GET_PID.getDeclaringClass()) || "PostgreSQL".equals(db.getMetaData().getDatabaseProductName());
+    }
+
+    static void requirePostgres(Connection db) throws SQLException {
+        if (!isPostgres(db)) {
+            throw new GuardSql.OtherDatabaseException(db.getMetaData().getDatabaseProductName());
+        }
+    }
+
     /** Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. */
     static void prepareIfDirect(Connection db, Statement statement) throws SQLException {
         requireDriver();
@@ -27,6 +37,7 @@ final class PgDriver {
 
     /** Returns IDLE, OPEN or FAILED, without a round trip. */
     static String readTransactionState(Connection db) throws SQLException {
+        requirePostgres(db);
         requireDriver();
         return invoke(GET_STATE, db.unwrap(GET_STATE.getDeclaringClass())).toString();
     }

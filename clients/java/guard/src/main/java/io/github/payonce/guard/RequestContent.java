@@ -61,7 +61,7 @@ record RequestContent(byte[] body, byte[] hash, boolean consumed) {
         return size <= limit;
     }
 
-    private static byte[] sha256(byte[] bytes) {
+    static byte[] sha256(byte[] bytes) {
         try {
             return MessageDigest.getInstance("SHA-256").digest(bytes);
         } catch (NoSuchAlgorithmException e) {

@@ -22,6 +22,8 @@ final class Responses {
      * has returned, so a replay calls sendError again.
      */
     static final String ERROR_PAGE = "Payonce-Error-Page";
+    /** Stored cookies are joined with commas. The comma of an Expires date is not followed by a name and an equals sign. */
+    private static final Pattern NEXT_COOKIE = Pattern.compile(", (?=[^ ;,=]++=)");
     private static final Pattern JSON_VALUE = Pattern.compile("\"((?:[^\"\\\\]++|\\\\.)*+)\"(\\s*:)?|[\\w.+-]+");
     private static final Pattern JSON_ESCAPE = Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|(.))");
 
@@ -53,6 +55,8 @@ final class Responses {
             String value = header.getValue();
             if (name.equals("Content-Encoding") && value.matches("gzip|deflate") && !accepted.matches("(.*,)?" + value + "(;q=[0.]*[1-9].*|,.*)?")) {
                 body = value.equals("gzip") ? new GZIPInputStream(body) : new InflaterInputStream(body);
+            } else if (name.equalsIgnoreCase("Set-Cookie")) {
+                NEXT_COOKIE.splitAsStream(value).forEach(cookie -> response.addHeader(name, cookie));
             } else if (!name.startsWith("Access-Control-") || !response.containsHeader(name)) {
                 response.setHeader(name, value);
             }
@@ -101,14 +105,6 @@ final class Responses {
     }
 
     private static String quote(String text) {
-        StringBuilder json = new StringBuilder("\"");
-        for (char c : text.toCharArray()) {
-            if (c >= ' ' && c != '"' && c != '\\') {
-                json.append(c);
-            } else if (c != 0) { // PostgreSQL cannot store U+0000 in JSON.
-                json.append("\\u%04x".formatted((int) c));
-            }
-        }
-        return json.append('"').toString();
+        return CanonicalJson.quote(text.replace("\0", "")); // PostgreSQL cannot store U+0000 in JSON.
     }
 }

@@ -43,4 +43,17 @@ public interface Transaction {
         connection.commit();
         Guard.requireConfirmed(connection.getWarnings());
     }
+
+    /**
+     * Runs a query on a connection that is set up like the one from {@link #begin}, and leaves no transaction open.
+     * The guard reads the tenant's schema in this way before a durable claim. Null means that the schema is unknown.
+     */
+    default String inspect(Inspection query) throws SQLException {
+        return null;
+    }
+
+    /** A query for {@link #inspect}. */
+    interface Inspection {
+        String read(Connection connection) throws SQLException;
+    }
 }

@@ -2,11 +2,15 @@ package io.github.payonce.guard;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Arrays;
 import java.util.logging.Level;
+import java.util.stream.Stream;
 
 /** An attempt whose claim is a lock in the application's transaction, so that a success needs no other commit or connection. */
 final class TransactionalAttempt extends Attempt {
     private static final String ENTER = Contract.ENTER + "; SAVEPOINT payonce_handler; " + Contract.SEAL;
+    /** The last parameter's default is the schema of the connection, which is not the tenant's on the guard's pool. */
+    private static final String ENTER_IN_SCHEMA = Contract.ENTER.replace("?)", "?, ?)");
     /** Removes the handler's rows and the seal. The key stays locked. */
     private static final String UNDO = "ROLLBACK TO SAVEPOINT payonce_handler; ";
     private static final String STORE_SUCCESS = Contract.UNSEAL + "; " + Contract.STORE;
@@ -34,12 +38,12 @@ final class TransactionalAttempt extends Attempt {
                 claim = new Claim(this, row.text("downstream_key"), row.is("recovered"));
                 transaction.attach(claim);
             } else if (row.is("confirm")) {
-                row = commitWithoutHandler(UNDO, Contract.ENTER, listEnterArguments());
+                row = confirmReplay();
                 return row.outcome().equals("claimed") ? Row.withOutcome("conflict") : row;
             }
             return row;
         } catch (SQLException e) {
-            return Guard.reportFailure(e);
+            return guard.reportFailure(e);
         } finally {
             if (claim == null) {
                 endTransaction();
@@ -127,6 +131,13 @@ final class TransactionalAttempt extends Attempt {
         claim.requireHeld(guard.check(db, Contract.RECORD_CLAIM, listRecordArguments(true)));
     }
 
+    private Row confirmReplay() throws SQLException {
+        if (!hasEarlierWork) {
+            return commitWithoutHandler(UNDO, Contract.ENTER, listEnterArguments());
+        }
+        return commitWithoutHandler(UNDO, ENTER_IN_SCHEMA, Stream.concat(Arrays.stream(listEnterArguments()), Stream.of(readSchema(connection))).toArray());
+    }
+
     private Row storeSuccess(Ending ending) throws SQLException {
         return transaction.allowsCommitStatement()
             ? guard.query(connection, STORE_SUCCESS + "; COMMIT", listStoreArguments(ending, "committing"))
@@ -162,16 +173,16 @@ final class TransactionalAttempt extends Attempt {
     }
 
     private Object[] listEnterArguments() {
-        return new Object[] {id.scope(), id.key(), id.target(), id.hash(), null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
+        return new Object[] {id.scope(), id.key(), id.target(), id.hash(), id.previousHash(), Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
     }
 
     private Object[] listRecordArguments(boolean hasEffects) {
-        return new Object[] {id.scope(), id.key(), ticket, id.target(), id.hash(), hasEffects, null,
+        return new Object[] {id.scope(), id.key(), ticket, id.target(), id.hash(), hasEffects, id.previousHash(),
             Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
     }
 
     private Object[] listStoreArguments(Ending ending, String state) {
         return new Object[] {id.scope(), id.key(), ticket, id.target(), id.hash(), ending.status(), ending.headers(), ending.body(),
-            ending.formatResult(), state, route.store408(), null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
+            ending.formatResult(), state, route.store408(), id.previousHash(), Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
     }
 }

@@ -1,8 +1,10 @@
 package io.github.payonce.spring;
 
-import com.zaxxer.hikari.HikariDataSource;
 import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.Guard;
+import io.github.payonce.guard.GuardSql;
+import io.github.payonce.guard.GuardTesting;
+import java.sql.SQLException;
 import java.time.Duration;
 import javax.sql.DataSource;
 import org.springframework.beans.factory.DisposableBean;
@@ -10,24 +12,21 @@ import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.Assert;
 
 /** The guard's calls for the current Spring transaction, whether JdbcTemplate, MyBatis or JPA works in it. */
 public class GuardTemplate implements DisposableBean {
     private static final Duration DEFAULT_TTL = Duration.ofDays(30);
-    private static final long CONNECTION_TIMEOUT_MS = 2000;
 
+    /** Null in an application without one, where only the stand-in works. */
     private final DataSource dataSource;
     private final PayonceProperties properties;
-    private final JdbcTemplate jdbc;
-    /** Not a bean, because a second DataSource bean turns off Spring Boot's own. It starts at its first use. */
-    private final HikariDataSource claims = new HikariDataSource();
-    private final Guard guard;
+    private final ClaimPools pools;
 
     GuardTemplate(DataSource dataSource, PayonceProperties properties) {
         this.dataSource = dataSource;
         this.properties = properties;
-        jdbc = new JdbcTemplate(dataSource);
-        guard = new Guard(claims, properties.schema());
+        pools = new ClaimPools(dataSource, properties);
     }
 
     /** Returns true the first time a key is seen within 30 days. Do the work in the same transaction. */
@@ -37,7 +36,7 @@ public class GuardTemplate implements DisposableBean {
 
     /** Returns true the first time a key is seen within ttl. Do the work in the same transaction. */
     public boolean once(String scope, String key, Duration ttl) {
-        return runInTransaction(connection -> guard.once(connection, scope, key, ttl));
+        return runInTransaction(connection -> newGuard(dataSource).once(connection, scope, key, ttl));
     }
 
     /** Fences the current transaction: throws if another attempt has the key, or blocks takeovers until it ends. */
@@ -48,46 +47,44 @@ public class GuardTemplate implements DisposableBean {
         });
     }
 
-    @Override
-    public void destroy() {
-        claims.close();
+    /** Throws if the database is not PostgreSQL, or if the guard's SQL is missing or too old. The starter only logs that at startup. */
+    public void checkVersion() {
+        try {
+            GuardSql.checkVersion(dataSource == null || pools.hasOwnAddress() || pools.isRouting() ? pools.find(false) : dataSource, schema());
+        } catch (SQLException e) {
+            throw new IllegalStateException(e.getMessage(), e);
+        }
     }
 
-    Guard guard() {
-        return guard;
+    @Override
+    public void destroy() {
+        pools.close();
+    }
+
+    Guard newGuard(DataSource pool) {
+        return new Guard(pool, schema(), properties.claimTimeout());
     }
 
     DataSource dataSource() {
         return dataSource;
     }
 
-    /** Durable claims need their own pool: with open-in-view, a request may already hold one of the application's connections. */
-    void configureClaimPool() {
-        if (properties.url() != null) {
-            claims.setJdbcUrl(properties.url());
-            claims.setUsername(properties.username());
-            claims.setPassword(properties.password());
-        } else {
-            UnpooledDataSource source = new UnpooledDataSource(dataSource);
-            source.findPool().copyStateTo(claims);
-            claims.setDataSource(source);
-            claims.setDataSourceClassName(null);
-            claims.setUsername(null); // Otherwise HikariCP would pass the copied account to the source.
-            claims.setMetricsTrackerFactory(null);
-        }
-        claims.setPoolName("payonce");
-        claims.setMaximumPoolSize(properties.poolSize());
-        claims.setMinimumIdle(1);
-        claims.setConnectionTimeout(CONNECTION_TIMEOUT_MS);
-        claims.setValidationTimeout(CONNECTION_TIMEOUT_MS / 2);
-        claims.setInitializationFailTimeout(-1);
-        claims.setAutoCommit(true);
+    ClaimPools pools() {
+        return pools;
+    }
+
+    String schema() {
+        return properties.schema();
     }
 
     private boolean runInTransaction(ConnectionCallback<Boolean> call) {
+        if (GuardTesting.isStandInActive()) {
+            return true;
+        }
+        Assert.state(dataSource != null, ClaimPools.NO_DATA_SOURCE);
         if (!TransactionSynchronizationManager.isActualTransactionActive() || !TransactionSynchronizationManager.hasResource(dataSource)) {
             throw new IllegalTransactionStateException("this call needs a transaction: call it from a @Transactional method");
         }
-        return Boolean.TRUE.equals(jdbc.execute(call));
+        return Boolean.TRUE.equals(new JdbcTemplate(dataSource).execute(call));
     }
 }

@@ -2,8 +2,9 @@ package io.github.payonce.spring;
 
 import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.Exchange;
+import io.github.payonce.guard.GuardTesting;
 import jakarta.servlet.http.HttpServletRequest;
-import java.lang.reflect.Method;
+import javax.sql.DataSource;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.web.context.request.RequestAttributes;
 import org.springframework.web.context.request.RequestContextHolder;
@@ -23,12 +24,10 @@ final class GuardedCall {
         this.exchange = exchange;
     }
 
-    static GuardedCall findCurrent(Method method) {
+    /** Returns null unless the handler adapter is running on this thread. */
+    static GuardedCall findCurrent() {
         RequestAttributes request = RequestContextHolder.getRequestAttributes();
-        if (request != null && request.getAttribute(ATTRIBUTE, RequestAttributes.SCOPE_REQUEST) instanceof GuardedCall call) {
-            return call;
-        }
-        throw new IllegalStateException("the @Idempotent method " + method + " was not called as a Spring MVC handler, so it cannot be guarded");
+        return request != null && request.getAttribute(ATTRIBUTE, RequestAttributes.SCOPE_REQUEST) instanceof GuardedCall call ? call : null;
     }
 
     boolean isClaimed() {
@@ -49,8 +48,11 @@ final class GuardedCall {
         }
         HttpServletRequest request = exchange.request();
         Object[] arguments = invocation.getArguments();
-        SpringTransaction transaction = route.newTransaction();
-        claimed = exchange.open(route.findScope(request, arguments), route.findKey(request, arguments), transaction);
+        boolean isStandIn = GuardTesting.isStandInActive();
+        DataSource pool = isStandIn ? null : route.findPool();
+        SpringTransaction transaction = route.newTransaction(pool);
+        claimed = exchange.open(route.newGuard(pool), isStandIn ? null : route.findScope(request, arguments), route.findKey(request, arguments),
+            route.findFingerprint(arguments), transaction);
         reached = true;
         if (!claimed) {
             throw new SkippedException();

@@ -1,15 +1,24 @@
 package io.github.payonce.spring;
 
 import io.github.payonce.guard.Classifier;
+import io.github.payonce.guard.Fingerprint;
+import io.github.payonce.guard.Guard;
 import io.github.payonce.guard.Route;
+import io.github.payonce.guard.Values;
 import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletRequestWrapper;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Objects;
-import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import javax.sql.DataSource;
+import org.apache.commons.logging.LogFactory;
+import org.springframework.beans.BeanUtils;
 import org.springframework.beans.BeanWrapper;
 import org.springframework.beans.BeanWrapperImpl;
 import org.springframework.boot.convert.DurationStyle;
@@ -31,67 +40,125 @@ import org.springframework.web.method.HandlerMethod;
 /** The {@link Idempotent} annotation of one handler, resolved and validated at startup. */
 final class GuardedRoute {
     private final ApplicationContext context;
+    private final GuardTemplate template;
+    private final Tenants tenants;
     private final DataSource dataSource;
     private final Route options;
     private final List<String> parameters;
     private final SpelExpression scope;
     private final SpelExpression key;
+    private final Function<Object[], Fingerprint> fingerprint;
+    private final AtomicBoolean warned = new AtomicBoolean();
     private final PlatformTransactionManager manager;
     private final DefaultTransactionDefinition definition = new DefaultTransactionDefinition();
     /** Shared between requests, because it caches its look-ups. */
     private final ReflectivePropertyAccessor accessor = new ReflectivePropertyAccessor();
 
-    GuardedRoute(HandlerMethod handler, ApplicationContext context, DataSource dataSource) {
+    GuardedRoute(HandlerMethod handler, ApplicationContext context, GuardTemplate template, Tenants tenants) {
         this.context = context;
-        this.dataSource = dataSource;
+        this.template = template;
+        this.tenants = tenants;
+        dataSource = template.dataSource();
         Idempotent annotation = Objects.requireNonNull(handler.getMethodAnnotation(Idempotent.class));
         String[] names = new DefaultParameterNameDiscoverer().getParameterNames(handler.getMethod());
         parameters = names == null ? List.of() : List.of(names);
         scope = parseExpression(annotation.scope());
         key = annotation.key().isEmpty() ? null : parseExpression(annotation.key());
+        fingerprint = parseFingerprint(annotation.fingerprint());
         options = new Route(annotation.recovers(), annotation.optional(), parseDuration(annotation.lease()), parseDuration(annotation.ttl()),
             annotation.limit(), List.of(annotation.store()), findClassifier(annotation.classify()), false, annotation.durableClaim());
         Assert.state(options.lease().compareTo(options.ttl()) <= 0, "the lease is longer than the ttl");
         Assert.state(annotation.transaction() || annotation.isolation() == Isolation.DEFAULT, "isolation needs transaction = true");
-        manager = annotation.transaction() ? findManager() : null;
+        Assert.state(dataSource != null || !annotation.transaction() || !template.pools().hasOwnAddress(), "transaction needs a DataSource");
+        manager = annotation.transaction() && dataSource != null ? findManager() : null;
         definition.setName(handler.toString());
         definition.setIsolationLevel(annotation.isolation().value());
         // Joining an outer transaction would report a commit that has not happened.
         definition.setPropagationBehavior(DefaultTransactionDefinition.PROPAGATION_REQUIRES_NEW);
+        if (annotation.scope().equals("remoteUser")) {
+            warnOfSharedScope(); // Any other expression shows its parts in the first request.
+        }
     }
 
     Route options() {
         return options;
     }
 
-    SpringTransaction newTransaction() {
+    boolean hasTransaction() {
+        return manager != null;
+    }
+
+    /** Returns the guard's pool for the current request. */
+    DataSource findPool() {
+        return template.pools().find(hasTransaction());
+    }
+
+    /** In a transactional test, a durable claim is made in the test's transaction, so that it rolls back with the route's rows. */
+    Guard newGuard(DataSource pool) {
+        return template.newGuard(hasTransaction() && options.needsDurableClaim() && NestedTestTransaction.isInTest(dataSource)
+            ? NestedTestTransaction.lendConnection(dataSource) : pool);
+    }
+
+    /** The pool is null for the stand-in. */
+    SpringTransaction newTransaction(DataSource pool) {
         if (manager == null) {
             return null;
         }
-        return !options.needsDurableClaim() && NestedTestTransaction.isInTest(dataSource)
-            ? new NestedTestTransaction(manager, dataSource) : new SpringTransaction(manager, definition, dataSource);
+        if (NestedTestTransaction.isInTest(dataSource)) {
+            return new NestedTestTransaction(manager, dataSource);
+        }
+        return new SpringTransaction(manager, definition, dataSource) {
+            @Override
+            void check(Connection connection) throws SQLException {
+                if (pool != null) {
+                    tenants.requireSameDatabase(connection, pool);
+                }
+            }
+        };
     }
 
     String findScope(HttpServletRequest request, Object[] arguments) {
-        return evaluate(scope, request, arguments);
+        List<String> parts = Values.listParts(evaluate(scope, request, arguments));
+        if (parts.size() == 1) {
+            warnOfSharedScope();
+        }
+        return Values.formatScope(parts);
     }
 
     Supplier<String> findKey(HttpServletRequest request, Object[] arguments) {
-        return key == null ? null : () -> evaluate(key, request, arguments);
+        return key == null ? null : () -> Values.formatText(evaluate(key, request, arguments));
     }
 
-    private String evaluate(SpelExpression expression, HttpServletRequest request, Object[] arguments) {
+    Fingerprint findFingerprint(Object[] arguments) {
+        return fingerprint.apply(arguments);
+    }
+
+    private void warnOfSharedScope() {
+        if (tenants.sign() != null && !warned.getAndSet(true)) {
+            LogFactory.getLog(Idempotent.class).warn("the application uses " + tenants.sign() + ", but the scope of " + definition.getName()
+                + " has one part; if users of two tenants can have the same ID, add the tenant, as in scope = \"{@tenants.current(), remoteUser}\"");
+        }
+    }
+
+    private Function<Object[], Fingerprint> parseFingerprint(String text) {
+        if (text.equals("raw") || text.equals("json")) {
+            Fingerprint named = text.equals("raw") ? Fingerprint.RAW : Fingerprint.JSON;
+            return arguments -> named;
+        }
+        Assert.state(!text.matches("\\w*") || BeanUtils.getPropertyDescriptor(HttpServletRequestWrapper.class, text) != null,
+            "the fingerprint '" + text + "' is not raw, json or an expression");
+        SpelExpression expression = parseExpression(text);
+        return arguments -> request -> evaluate(expression, request, arguments);
+    }
+
+    private Object evaluate(SpelExpression expression, HttpServletRequest request, Object[] arguments) {
         StandardEvaluationContext variables = new StandardEvaluationContext(request);
         variables.setPropertyAccessors(List.of(accessor));
         variables.setBeanResolver(new BeanFactoryResolver(context));
         for (int i = 0; i < parameters.size(); i++) {
             variables.setVariable(parameters.get(i), arguments[i]);
         }
-        Object value = expression.getValue(variables);
-        // The text of any other object may differ between retries, or be the same for all callers.
-        Assert.state(value == null || value instanceof CharSequence || value instanceof Number || value instanceof UUID,
-            () -> "the expression " + expression.getExpressionString() + " must give a string, a number or a UUID");
-        return value == null ? null : value.toString();
+        return expression.getValue(variables);
     }
 
     private SpelExpression parseExpression(String text) {

@@ -18,11 +18,17 @@ import org.springframework.transaction.annotation.Isolation;
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
 @Retention(RetentionPolicy.RUNTIME)
 public @interface Idempotent {
-    /** An expression for the caller's stable ID. Callers who share a scope can get each other's responses. */
+    /**
+     * An expression for the caller's stable ID, or for a list of parts, such as <code>{&#64;tenants.current(), remoteUser}</code>.
+     * Callers who share a scope can get each other's responses.
+     */
     String scope() default "remoteUser";
 
     /** An expression for the key, instead of the Idempotency-Key header. */
     String key() default "";
+
+    /** What a retry must repeat besides the method, path and query: "raw" (the body's bytes), "json" (its meaning), or an expression. */
+    String fingerprint() default "raw";
 
     /** A request without a key runs unguarded instead of being rejected. */
     boolean optional() default false;

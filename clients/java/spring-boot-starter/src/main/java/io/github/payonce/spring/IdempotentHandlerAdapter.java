@@ -38,18 +38,23 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, Ordered, SmartIn
 
     @Override
     public void afterSingletonsInstantiated() {
+        Tenants tenants = new Tenants(context, template.pools());
         for (HandlerMethod handler : RouteChecks.findGuardedHandlers(context)) {
             try {
-                routes.put(handler.getMethod(), new GuardedRoute(handler, context, template.dataSource()));
+                routes.put(handler.getMethod(), new GuardedRoute(handler, context, template, tenants));
             } catch (RuntimeException e) {
                 throw new IllegalStateException("cannot guard " + handler + ": " + e.getMessage(), e);
             }
         }
         if (!routes.isEmpty()) {
-            template.configureClaimPool();
+            template.pools().checkAtStartup(routes.values().stream().anyMatch(GuardedRoute::hasTransaction));
             delegate = context.getBeanProvider(RequestMappingHandlerAdapter.class).orderedStream().findFirst().orElseThrow();
             resolvers = context.getBeanProvider(HandlerExceptionResolver.class).orderedStream().toList();
         }
+    }
+
+    GuardedRoute findRoute(Method method) {
+        return routes.get(method);
     }
 
     @Override
@@ -71,7 +76,7 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, Ordered, SmartIn
     @Override
     public ModelAndView handle(HttpServletRequest request, HttpServletResponse response, Object handler) throws Exception {
         GuardedRoute route = routes.get(((HandlerMethod) handler).getMethod());
-        Exchange exchange = new Exchange(template.guard(), route.options(), request, response);
+        Exchange exchange = new Exchange(null, route.options(), request, response); // GuardedCall chooses the guard.
         try {
             ModelAndView errorView = exchange.readBody() ? runHandler(route, exchange, handler) : null;
             if (errorView == null) {

@@ -1,17 +1,46 @@
 package io.github.payonce.spring;
 
+import io.github.payonce.guard.Claim;
+import io.github.payonce.guard.GuardTesting;
+import java.lang.reflect.Method;
+import java.util.List;
+import java.util.function.Function;
 import org.aopalliance.intercept.MethodInterceptor;
+import org.aopalliance.intercept.MethodInvocation;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.aop.framework.autoproxy.AbstractBeanFactoryAwareAdvisingPostProcessor;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
 
 /** Appends the guard to a controller's advice, so that it runs after method security and the application's aspects, whatever their order. */
 final class IdempotentPostProcessor extends AbstractBeanFactoryAwareAdvisingPostProcessor {
-    static final MethodInterceptor ADVICE = invocation -> GuardedCall.findCurrent(invocation.getMethod()).invoke(invocation);
     private static final long serialVersionUID = 1;
 
-    IdempotentPostProcessor() {
-        advisor = new DefaultPointcutAdvisor(new AnnotationMatchingPointcut(null, Idempotent.class, true), ADVICE);
+    IdempotentPostProcessor(Advice advice) {
+        advisor = new DefaultPointcutAdvisor(new AnnotationMatchingPointcut(null, Idempotent.class, true), advice);
         setProxyTargetClass(true);
+    }
+
+    /** routes returns null for a method without a route. isSlice marks a test of Spring MVC alone, which has no guard. */
+    record Advice(Function<Method, GuardedRoute> routes, boolean isSlice) implements MethodInterceptor {
+        @Override
+        public Object invoke(MethodInvocation invocation) throws Throwable {
+            GuardedCall call = GuardedCall.findCurrent();
+            if (call != null) {
+                return call.invoke(invocation);
+            }
+            Method method = invocation.getMethod();
+            if (GuardTesting.isStandInActive()) {
+                return StandInCall.invoke(invocation, routes.apply(method));
+            }
+            String cause = "the @Idempotent method " + method
+                + (isSlice ? " is not guarded in a test slice" : " was called directly or under standaloneSetup, so it cannot be guarded")
+                + "; in a test, use @WithStandInClaim";
+            if (!isSlice || List.of(method.getParameterTypes()).contains(Claim.class)) {
+                throw new IllegalStateException(cause);
+            }
+            LogFactory.getLog(Idempotent.class).warn(cause);
+            return invocation.proceed();
+        }
     }
 }

@@ -6,6 +6,10 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Savepoint;
 import javax.sql.DataSource;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -32,6 +36,14 @@ final class NestedTestTransaction extends SpringTransaction {
     static boolean isInTest(DataSource dataSource) {
         return IS_ACTIVE != null && TransactionSynchronizationManager.isActualTransactionActive()
             && TransactionSynchronizationManager.hasResource(dataSource) && Boolean.TRUE.equals(ReflectionUtils.invokeMethod(IS_ACTIVE, null));
+    }
+
+    /** Returns the test's connection as a pool for the guard, which can neither commit nor close it. */
+    static DataSource lendConnection(DataSource dataSource) {
+        ProxyFactory lent = new ProxyFactory(Connection.class, (MethodInterceptor) call ->
+            call.getMethod().getName().equals("setAutoCommit") ? null : call.proceed());
+        lent.setTarget(DataSourceUtils.getConnection(dataSource));
+        return new SingleConnectionDataSource((Connection) lent.getProxy(), true);
     }
 
     @Override
@@ -69,7 +81,7 @@ final class NestedTestTransaction extends SpringTransaction {
     public void close() throws SQLException {
         if (savepoint != null) {
             connection.rollback(savepoint);
-            commitConnection(connection);
+            savepoint = null; // HSQLDB cannot release it any more.
         }
         if (!committed) {
             for (Object holder : TransactionSynchronizationManager.getResourceMap().values()) {

@@ -1,8 +1,12 @@
 package io.github.payonce.spring;
 
 import javax.sql.DataSource;
+import org.springframework.beans.factory.InitializingBean;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -19,13 +23,22 @@ public class PayonceAutoConfiguration {
     /** Unconditional, so that an annotated method fails, and does not run unguarded, where Spring MVC is absent. */
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static IdempotentPostProcessor payoncePostProcessor() {
-        return new IdempotentPostProcessor();
+    static IdempotentPostProcessor payoncePostProcessor(ObjectProvider<IdempotentHandlerAdapter> adapter) {
+        return new IdempotentPostProcessor(new IdempotentPostProcessor.Advice(
+            method -> adapter.stream().findAny().map(found -> found.findRoute(method)).orElse(null), false));
     }
 
     @Bean
-    GuardTemplate payonceGuardTemplate(DataSource dataSource, PayonceProperties properties) {
-        return new GuardTemplate(dataSource, properties);
+    GuardTemplate payonceGuardTemplate(ObjectProvider<DataSource> dataSource, PayonceProperties properties) {
+        return new GuardTemplate(dataSource.getIfAvailable(), properties);
+    }
+
+    /** For applications that use spring.sql.init, whose parser changes the guard's script. */
+    @Bean
+    @Lazy(false)
+    @ConditionalOnProperty(name = "payonce.initialize-schema", havingValue = "true")
+    InitializingBean payonceSchemaInitializer(GuardTemplate template) {
+        return template.pools()::install;
     }
 
     @Configuration(proxyBeanMethods = false)
@@ -40,6 +53,15 @@ public class PayonceAutoConfiguration {
         @Bean
         WebMvcConfigurer payonceClaimParameter() {
             return new ClaimParameter();
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = "org.springdoc.core.customizers.GlobalOperationCustomizer")
+    static class Springdoc {
+        @Bean
+        OpenApiCustomizer payonceOpenApiCustomizer() {
+            return new OpenApiCustomizer();
         }
     }
 }

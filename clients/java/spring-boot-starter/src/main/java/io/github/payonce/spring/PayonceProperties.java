@@ -1,7 +1,13 @@
 package io.github.payonce.spring;
 
+import io.github.payonce.guard.Guard;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.boot.convert.DurationUnit;
+import org.springframework.util.Assert;
 
 /**
  * The settings under {@code payonce}.
@@ -11,10 +17,23 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param url the JDBC URL of the application's database; needed only if the application's pool is not HikariCP
  * @param username the account for that URL
  * @param password the password for that URL
+ * @param claimTimeout the limit for connecting and claiming a key; raise it for a database that sleeps
  */
 @ConfigurationProperties("payonce")
 public record PayonceProperties(@DefaultValue("guard") String schema, @DefaultValue("10") int poolSize,
-        String url, String username, String password) {
+        String url, String username, String password, @DurationUnit(ChronoUnit.SECONDS) Duration claimTimeout) {
+    /** Applies the default claim timeout. HikariCP accepts no shorter one, because half of it is for validating a connection. */
+    @ConstructorBinding
+    public PayonceProperties {
+        claimTimeout = claimTimeout == null ? Guard.CLAIM_TIMEOUT : claimTimeout;
+        Assert.isTrue(claimTimeout.toMillis() >= 500 && claimTimeout.toHours() < 24, "payonce.claim-timeout must be between 500ms and a day");
+    }
+
+    /** Makes the settings with the default claim timeout. */
+    public PayonceProperties(String schema, int poolSize, String url, String username, String password) {
+        this(schema, poolSize, url, username, password, null);
+    }
+
     @Override
     public String toString() {
         return "PayonceProperties[schema=" + schema + ", poolSize=" + poolSize + "]"; // The URL may hold a password too.

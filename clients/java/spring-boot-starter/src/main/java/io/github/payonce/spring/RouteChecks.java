@@ -88,7 +88,7 @@ final class RouteChecks {
         require((handler.getMethod().getModifiers() & (Modifier.PRIVATE | Modifier.FINAL | Modifier.STATIC)) == 0,
             handler, "Spring cannot intercept a private, final or static method");
         require(handler.createWithResolvedBean().getBean() instanceof Advised proxy
-            && Arrays.stream(proxy.getAdvisors()).anyMatch(advisor -> advisor.getAdvice() == IdempotentPostProcessor.ADVICE),
+            && Arrays.stream(proxy.getAdvisors()).anyMatch(advisor -> advisor.getAdvice() instanceof IdempotentPostProcessor.Advice),
             handler, "its controller must be a singleton bean that Spring can proxy");
         CONFLICTS.forEach((annotation, reason) -> {
             for (var element : List.of(handler.getMethod(), handler.getBeanType())) {

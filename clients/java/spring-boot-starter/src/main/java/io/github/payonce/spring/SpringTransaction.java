@@ -9,6 +9,7 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import javax.sql.DataSource;
 import org.springframework.core.Ordered;
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.CannotCreateTransactionException;
 import org.springframework.transaction.PlatformTransactionManager;
@@ -16,6 +17,7 @@ import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /** The outermost Spring transaction of a request. Transactional services, JdbcTemplate, MyBatis and JPA join it. */
 class SpringTransaction implements Transaction {
@@ -55,11 +57,35 @@ class SpringTransaction implements Transaction {
             if (status.isNewTransaction()) {
                 TransactionSynchronizationManager.registerSynchronization(new Listener());
             }
+            check(connection);
             return connection;
-        } catch (RuntimeException e) {
+        } catch (SQLException | RuntimeException e) {
             close();
             throw toSqlException(e);
         }
+    }
+
+    /**
+     * Only the transaction manager reaches the connection of Hibernate's tenant. With open-in-view, a rollback would detach the request's
+     * entities and a commit would flush them, unless the transaction is read-only. Otherwise it is not, because that may choose a replica.
+     */
+    @Override
+    public String inspect(Inspection query) throws SQLException {
+        TransactionTemplate brief = new TransactionTemplate(manager);
+        brief.setPropagationBehavior(definition.getPropagationBehavior());
+        brief.setReadOnly(!TransactionSynchronizationManager.getResourceMap().isEmpty());
+        try {
+            return brief.execute(unused -> new JdbcTemplate(dataSource).execute((Connection db) -> {
+                check(db);
+                return query.read(db);
+            }));
+        } catch (RuntimeException e) {
+            throw toSqlException(e);
+        }
+    }
+
+    /** Throws if the guard cannot protect work on this connection. */
+    void check(Connection db) throws SQLException {
     }
 
     @Override
@@ -135,7 +161,7 @@ class SpringTransaction implements Transaction {
         }
     }
 
-    private static SQLException toSqlException(RuntimeException error) {
+    private static SQLException toSqlException(Exception error) {
         for (Throwable cause = error; cause != null; cause = cause.getCause()) {
             if (cause instanceof SQLException sql) {
                 return new SQLException(error.getMessage(), sql.getSQLState(), error);

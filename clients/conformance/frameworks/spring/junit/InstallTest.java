@@ -1,0 +1,180 @@
+package adoption;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.zaxxer.hikari.HikariDataSource;
+import io.github.payonce.guard.Guard;
+import io.github.payonce.guard.GuardSql;
+import io.github.payonce.spring.GuardTemplate;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import javax.sql.DataSource;
+import liquibase.Liquibase;
+import liquibase.Scope;
+import liquibase.changelog.FastCheckService;
+import liquibase.database.jvm.JdbcConnection;
+import liquibase.resource.DirectoryResourceAccessor;
+import org.flywaydb.core.Flyway;
+import org.flywaydb.core.api.configuration.FluentConfiguration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.test.context.runner.WebApplicationContextRunner;
+import org.springframework.core.io.ClassPathResource;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+
+/** Runs the README's recipes. */
+class InstallTest {
+    private static final String FUNCTIONS = "SELECT proname || md5(prosrc) FROM pg_proc WHERE pronamespace = to_regnamespace('guard') ORDER BY 1";
+
+    @Test
+    void installsForAnOwnerWhoCannotCreateRoles() throws SQLException {
+        Database database = Database.createEmpty();
+        database.jdbc().execute("ALTER ROLE payonce_app RENAME TO former_app");
+        database.jdbc().execute("CREATE ROLE tenant LOGIN PASSWORD 'tenant'; ALTER DATABASE " + database.name() + " OWNER TO tenant");
+        DataSource owner = new DriverManagerDataSource(database.url(), "tenant", "tenant");
+        try (Connection db = owner.getConnection()) {
+            GuardSql.install(db, "keys");
+            assertThatThrownBy(() -> GuardSql.install(db, "a; b")).hasMessageContaining("invalid schema");
+            db.setAutoCommit(false);
+            assertThat(new Guard(owner, "keys").once(db, "events", "1", Duration.ofDays(1))).isTrue();
+        }
+        GuardSql.checkVersion(owner, "keys");
+    }
+
+    @Test
+    void migratesWithFlyway(@TempDir Path later) throws Exception {
+        Database database = Database.createEmpty();
+        FluentConfiguration flyway = Flyway.configure().dataSource(database.source()).locations("classpath:db/migration", "filesystem:" + later);
+        assertThat(flyway.load().migrate().migrationsExecuted).isOne();
+        assertThat(flyway.load().migrate().migrationsExecuted).isZero();
+        assertInstalled(database);
+        Files.writeString(later.resolve("V3__Remove_payonce.sql"), "DROP SCHEMA IF EXISTS guard CASCADE");
+        flyway.load().migrate();
+        assertThat(database.jdbc().queryForList(FUNCTIONS)).isEmpty();
+        assertThat(flyway.dataSource("jdbc:h2:mem:flyway", "", "").load().migrate().migrationsExecuted).isEqualTo(2);
+    }
+
+    @Test
+    void migratesWithLiquibase(@TempDir Path folder) throws Exception {
+        Database database = Database.createEmpty();
+        String recipe = new ClassPathResource("changelog.yaml").getContentAsString(StandardCharsets.UTF_8);
+        Path script = Files.createDirectories(folder.resolve("META-INF/payonce")).resolve("guard.sql");
+        Files.writeString(folder.resolve("changelog.yaml"), recipe);
+        Files.writeString(script, Database.readReleasedScript());
+        runLiquibase(database.source(), folder, 0);
+        Files.writeString(script, GuardSql.readScript("guard"));
+        runLiquibase(database.source(), folder, 0);
+        assertThatThrownBy(() -> GuardSql.checkVersion(database.source(), "guard")).hasMessageContaining("add a new migration");
+        Files.writeString(folder.resolve("changelog.yaml"), recipe + recipe.substring(recipe.indexOf('\n'))
+            .replace("install-payonce", "upgrade-payonce").replaceAll("rollback: .*", "rollback: empty"));
+        runLiquibase(database.source(), folder, 0);
+        runLiquibase(database.source(), folder, 1);
+        assertInstalled(database);
+        runLiquibase(database.source(), folder, 1);
+        assertThat(database.jdbc().queryForList(FUNCTIONS)).isEmpty();
+        runLiquibase(new DriverManagerDataSource("jdbc:h2:mem:liquibase"), folder, 0);
+    }
+
+    @Test
+    void isInstalledBeforeTheCheckAtStartup() throws Exception {
+        List<String> setting = new ClassPathResource("install.properties").getContentAsString(StandardCharsets.UTF_8).lines().toList();
+        List<String> liquibase = List.of("spring.liquibase.enabled=true", "spring.liquibase.change-log=classpath:changelog.yaml");
+        for (List<String> tool : List.of(setting, liquibase, List.of("spring.flyway.enabled=true"))) {
+            Database database = Database.createEmpty();
+            for (int start = 0; start < (tool == setting ? 2 : 1); start++) {
+                Application.prepare(OrdersInMemory.class, database.listProperties("spring.datasource")).withPropertyValues(tool.toArray(String[]::new))
+                    .run(context -> {
+                        new Client(context).expect("/orders", UUID.randomUUID().toString(), "tea", "201", "201 replay");
+                        assertThat(Logs.take()).doesNotContain("guard's SQL");
+                    });
+            }
+        }
+    }
+
+    @Test
+    void namesBothVersionsAndRecoversWithoutARestart() {
+        Database database = Database.createEmpty();
+        Application.prepare(OrdersInMemory.class, database.listProperties("spring.datasource"))
+            .withPropertyValues("spring.datasource.hikari.maximum-pool-size=1").run(context -> {
+                Client client = new Client(context);
+                GuardTemplate guard = context.getBean(GuardTemplate.class);
+                assertThat(Logs.take()).containsPattern("schema guard does not have the guard's SQL, and this package needs version \\d+");
+                database.awaitConnections(1);
+                client.expect("/orders", "k", "tea", "500 internal_error");
+                assertThat(Logs.take()).contains("does not have the guard's SQL");
+
+                database.jdbc().execute(Database.readReleasedScript());
+                String old = "has version " + database.jdbc().queryForObject("SELECT guard.version()", Integer.class) + " of the guard's SQL";
+                assertThatThrownBy(guard::checkVersion).hasMessageContaining(old);
+                for (String path : List.of("/orders", "/charges")) {
+                    client.expect(path, "k", "tea", "500 internal_error");
+                    assertThat(Logs.take()).contains(old);
+                }
+
+                database.jdbc().execute(GuardSql.readScript("guard"));
+                guard.checkVersion();
+                client.expect("/charges", "k", "tea", "201");
+                guard.destroy(); // The context closes it a second time.
+            });
+        Database.ADMIN.jdbc().execute("DROP DATABASE " + database.name());
+    }
+
+    @Test
+    void startsBeforeItsDatabase() {
+        Database later = new Database("later");
+        Application.prepare(OrdersInMemory.class, later.listProperties("spring.datasource")).run(context -> {
+            assertThat(Logs.take()).contains("could not check the version");
+            Database.ADMIN.jdbc().execute("CREATE DATABASE later");
+            later.jdbc().execute(GuardSql.readScript("guard"));
+            new Client(context).expect("/charges", "k", "tea", "201");
+        });
+    }
+
+    @Test
+    void waitsForASleepingDatabase() {
+        try (HikariDataSource pool = new HikariDataSource()) {
+            AtomicBoolean asleep = new AtomicBoolean();
+            pool.setMaximumPoolSize(1);
+            pool.setDataSource(new DelegatingDataSource(Database.createWithGuard().source()) {
+                @Override
+                public Connection getConnection() throws SQLException {
+                    LockSupport.parkNanos(asleep.get() ? Guard.CLAIM_TIMEOUT.plusMillis(500).toNanos() : 0);
+                    return super.getConnection();
+                }
+            });
+            WebApplicationContextRunner application = Application.prepare(OrdersInMemory.class).withBean(DataSource.class, () -> pool);
+            application.withPropertyValues("payonce.claim-timeout=1m").run(context -> {
+                asleep.set(true);
+                new Client(context).expect("/charges", "k", "tea", "201");
+            });
+            application.withPropertyValues("payonce.claim-timeout=0").run(context -> assertThat(context).getFailure().rootCause()
+                .hasMessageContaining("payonce.claim-timeout"));
+        }
+    }
+
+    private static void assertInstalled(Database database) {
+        assertThat(database.jdbc().queryForList(FUNCTIONS)).isNotEmpty().isEqualTo(Database.createWithGuard().jdbc().queryForList(FUNCTIONS));
+    }
+
+    /** Applies the change log, or rolls back the given number of change sets. */
+    private static void runLiquibase(DataSource database, Path folder, int rollbacks) throws Exception {
+        Scope.getCurrentScope().getSingleton(FastCheckService.class).clearCache(); // It assumes that a change log never changes in one process.
+        try (Liquibase liquibase = new Liquibase("changelog.yaml", new DirectoryResourceAccessor(folder), new JdbcConnection(database.getConnection()))) {
+            if (rollbacks == 0) {
+                liquibase.update("");
+            } else {
+                liquibase.rollback(rollbacks, "");
+            }
+        }
+    }
+}

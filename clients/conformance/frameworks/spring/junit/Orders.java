@@ -1,0 +1,5 @@
+package adoption;
+
+interface Orders {
+    void add(String item);
+}

@@ -1,0 +1,13 @@
+package adoption;
+
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import org.springframework.boot.webmvc.test.autoconfigure.WebMvcTest;
+import org.springframework.context.annotation.Import;
+
+/** Hides that Spring Boot 4 has moved WebMvcTest to another package. */
+@Retention(RetentionPolicy.RUNTIME)
+@WebMvcTest
+@Import({OrdersController.class, OrdersInMemory.class})
+@interface OrdersSlice {
+}

@@ -1,0 +1,173 @@
+package io.github.payonce.guard;
+
+import java.math.BigDecimal;
+import java.math.MathContext;
+import java.nio.charset.StandardCharsets;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Rewrites JSON in the form of RFC 8785. Stored keys are compared by that form, so it must never change. */
+final class CanonicalJson {
+    private static final int MAX_DEPTH = 200;
+    /** Every IEEE double keeps this many significant digits. */
+    private static final MathContext EXACT = new MathContext(15);
+    private static final Pattern NUMBER = Pattern.compile("-?(0|[1-9]\\d*+)(?:\\.(\\d++))?(?:[eE][+-]?\\d++)?");
+    private static final String ESCAPED = "\"\\\b\f\n\r\t/";
+    private static final String ESCAPES = "\"\\bfnrt/";
+    private static final char REPLACEMENT = 0xFFFD;
+
+    private final String text;
+    private final Matcher number;
+    private int at;
+
+    private CanonicalJson(String text) {
+        this.text = text;
+        number = NUMBER.matcher(text);
+    }
+
+    /**
+     * Returns null unless every parser reads the same value from the body. Otherwise two amounts could share a form,
+     * because parsers drop duplicate names, round long numbers and replace invalid text.
+     */
+    static String format(byte[] body) {
+        CanonicalJson parser = new CanonicalJson(new String(body, StandardCharsets.UTF_8)); // Invalid bytes become U+FFFD.
+        try {
+            StringBuilder json = new StringBuilder();
+            parser.copyValue(json, 0);
+            parser.skipSpace();
+            return parser.at == parser.text.length() ? json.toString() : null;
+        } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
+            return null;
+        }
+    }
+
+    static String quote(String value) {
+        StringBuilder json = new StringBuilder("\"");
+        for (char c : value.toCharArray()) {
+            int escape = c == '/' ? -1 : ESCAPED.indexOf(c);
+            if (escape >= 0) {
+                json.append('\\').append(ESCAPES.charAt(escape));
+            } else if (c < ' ') {
+                json.append(c < 16 ? "\\u000" : "\\u00").append(Integer.toHexString(c));
+            } else {
+                json.append(c);
+            }
+        }
+        return json.append('"').toString();
+    }
+
+    private void copyValue(StringBuilder json, int depth) {
+        require(depth <= MAX_DEPTH);
+        if (take('{')) {
+            copyObject(json, depth);
+        } else if (take('[')) {
+            copyArray(json, depth);
+        } else if (take('"')) {
+            json.append(quote(readString()));
+        } else {
+            json.append(readLiteral());
+        }
+    }
+
+    private void copyArray(StringBuilder json, int depth) {
+        json.append('[');
+        if (!take(']')) {
+            copyValue(json, depth + 1);
+            while (take(',')) {
+                copyValue(json.append(','), depth + 1);
+            }
+            require(take(']'));
+        }
+        json.append(']');
+    }
+
+    private void copyObject(StringBuilder json, int depth) {
+        Map<String, StringBuilder> members = new TreeMap<>();
+        if (!take('}')) {
+            do {
+                require(take('"'));
+                StringBuilder value = new StringBuilder();
+                require(members.put(readString(), value) == null && take(':'));
+                copyValue(value, depth + 1);
+            } while (take(','));
+            require(take('}'));
+        }
+        String separator = "";
+        json.append('{');
+        for (Map.Entry<String, StringBuilder> member : members.entrySet()) {
+            json.append(separator).append(quote(member.getKey())).append(':').append(member.getValue());
+            separator = ",";
+        }
+        json.append('}');
+    }
+
+    private String readString() {
+        StringBuilder value = new StringBuilder();
+        while (text.charAt(at) != '"') {
+            char c = text.charAt(at++);
+            require(c >= ' ');
+            value.append(c == '\\' ? readEscape() : c);
+        }
+        at++;
+        require(value.codePoints().noneMatch(c -> c == REPLACEMENT || Character.getType(c) == Character.SURROGATE));
+        return value.toString();
+    }
+
+    private char readEscape() {
+        char kind = text.charAt(at++);
+        if (kind != 'u') {
+            return ESCAPED.charAt(ESCAPES.indexOf(kind));
+        }
+        at += 4;
+        return (char) HexFormat.fromHexDigits(text, at - 4, at);
+    }
+
+    private String readLiteral() {
+        for (String word : List.of("true", "false", "null")) {
+            if (text.startsWith(word, at)) {
+                at += word.length();
+                return word;
+            }
+        }
+        require(number.region(at, text.length()).lookingAt());
+        at = number.end();
+        String digits = (number.group(1) + (number.group(2) == null ? "" : number.group(2))).replaceFirst("^0++", "");
+        if (digits.isEmpty()) {
+            return "0";
+        }
+        require(digits.length() <= EXACT.getPrecision());
+        double value = Double.parseDouble(number.group());
+        require(Double.isFinite(value) && Math.abs(value) >= Double.MIN_NORMAL);
+        return formatNumber(new BigDecimal(value, EXACT).stripTrailingZeros());
+    }
+
+    /** Follows ECMAScript's Number.prototype.toString. */
+    private static String formatNumber(BigDecimal value) {
+        int exponent = value.precision() - value.scale() - 1;
+        return exponent > -7 && exponent < 21 ? value.toPlainString()
+            : value.scaleByPowerOfTen(-exponent).toPlainString() + (exponent < 0 ? "e" : "e+") + exponent;
+    }
+
+    private boolean take(char wanted) {
+        skipSpace();
+        boolean found = text.charAt(at) == wanted;
+        at += found ? 1 : 0;
+        return found;
+    }
+
+    private void skipSpace() {
+        while (at < text.length() && " \t\n\r".indexOf(text.charAt(at)) >= 0) {
+            at++;
+        }
+    }
+
+    private static void require(boolean condition) {
+        if (!condition) {
+            throw new IllegalArgumentException("not exact JSON");
+        }
+    }
+}

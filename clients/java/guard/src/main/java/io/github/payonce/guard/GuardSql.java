@@ -1,0 +1,119 @@
+package io.github.payonce.guard;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import javax.sql.DataSource;
+
+/** Installs the guard's SQL, and checks that it is as new as this package needs. */
+public final class GuardSql {
+    private static final String RESOURCE = "/META-INF/payonce/guard.sql";
+    private static final String NO_SCHEMA = "3F000";
+    private static final String NO_FUNCTION = "42883";
+    private static final long CHECK_TIMEOUT_MS = 10_000;
+
+    private GuardSql() {
+    }
+
+    /** Installs or upgrades the SQL in a schema, usually "guard". It does nothing on another database, so one migration also suits tests on H2. */
+    public static void install(Connection db, String schema) throws SQLException {
+        if (PgDriver.isPostgres(db)) {
+            try (Statement statement = db.createStatement()) {
+                statement.setEscapeProcessing(false);
+                statement.execute(readScript(schema));
+            }
+        }
+    }
+
+    /** Installs the SQL and commits, unless it is new enough. An older instance can therefore still start after an upgrade. */
+    public static void installIfOutdated(DataSource database, String schema) throws SQLException {
+        try {
+            checkVersion(database, schema);
+        } catch (SetupException e) {
+            try (Connection db = database.getConnection()) {
+                db.setAutoCommit(true);
+                install(db, schema);
+            }
+        }
+    }
+
+    /** Returns the script that {@link #install} runs. It is one statement. */
+    public static String readScript(String schema) {
+        if (!schema.matches("(?!pg_)[a-z_][a-z0-9_]{0,62}")) {
+            throw new IllegalArgumentException("invalid schema '" + schema + "': use lowercase letters, digits and underscores");
+        }
+        try (InputStream script = GuardSql.class.getResourceAsStream(RESOURCE)) {
+            if (script == null) {
+                throw new IllegalStateException("the class path has no " + RESOURCE + ": copy clients/guard.sql there");
+            }
+            return Contract.SCHEMA_PATTERN.matcher(new String(script.readAllBytes(), StandardCharsets.UTF_8))
+                .replaceAll(found -> Matcher.quoteReplacement(found.group().replace("guard", schema)));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Throws if the database is not PostgreSQL, or if the SQL is missing or too old. The message names both versions. */
+    public static void checkVersion(DataSource database, String schema) throws SQLException {
+        String message = Contract.OLD_SQL_MESSAGE;
+        int installed = 0;
+        try (Connection db = Pools.borrow(database, CHECK_TIMEOUT_MS)) {
+            Row row = Guard.runWithTimeout(db, CHECK_TIMEOUT_MS, () -> new Guard(database, schema).query(db, Contract.VERSION));
+            installed = (Integer) row.columns().get("version");
+        } catch (SQLException e) {
+            if (!isMissing(e)) {
+                throw e;
+            }
+            message = Contract.NO_SQL_MESSAGE;
+        }
+        if (installed < Contract.GUARD_VERSION) {
+            throw new SetupException(message.replace("{installed}", Integer.toString(installed))
+                .replace("{needed}", Integer.toString(Contract.GUARD_VERSION)).replace("{schema}", schema));
+        }
+    }
+
+    /**
+     * Logs what {@link #checkVersion} throws, because an application may start before its database or its migration.
+     * Returns the error if the database is not PostgreSQL, which no migration cures.
+     */
+    public static Optional<SQLException> checkAtStartup(DataSource database, String schema) {
+        try {
+            checkVersion(database, schema);
+        } catch (SetupException e) {
+            if (!GuardTesting.isStandInActive()) {
+                Guard.LOG.severe(e.getMessage());
+            }
+            return e instanceof OtherDatabaseException ? Optional.of(e) : Optional.empty();
+        } catch (SQLException | RuntimeException e) {
+            Guard.LOG.warning("could not check the version of the guard's SQL: " + e);
+        }
+        return Optional.empty();
+    }
+
+    static boolean isMissing(SQLException error) {
+        return NO_SCHEMA.equals(error.getSQLState()) || NO_FUNCTION.equals(error.getSQLState());
+    }
+
+    /** An error whose message says what the operator has to do. */
+    static class SetupException extends SQLException {
+        private static final long serialVersionUID = 1;
+
+        SetupException(String message) {
+            super(message, "0A000");
+        }
+    }
+
+    static final class OtherDatabaseException extends SetupException {
+        private static final long serialVersionUID = 1;
+
+        OtherDatabaseException(String product) {
+            super(Contract.NOT_POSTGRESQL_MESSAGE.replace("{database}", product));
+        }
+    }
+}

@@ -1,0 +1,64 @@
+package io.github.payonce.guard;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import javax.sql.DataSource;
+
+/** For an application's tests: a stand-in for the guard, and a reset of its keys. Production code must not call this class. */
+public final class GuardTesting {
+    private static final Set<StandIn> ACTIVE = ConcurrentHashMap.newKeySet();
+
+    private GuardTesting() {
+    }
+
+    /**
+     * Until the result is closed, every guarded handler of this process runs with a stand-in claim, with or without a key,
+     * and once returns true. Nothing is de-duplicated. A route's transaction still commits only with a success.
+     */
+    public static StandIn startStandIn() {
+        StandIn standIn = new StandIn();
+        ACTIVE.add(standIn);
+        return standIn;
+    }
+
+    public static boolean isStandInActive() {
+        return !ACTIVE.isEmpty();
+    }
+
+    /** Returns a claim to pass to a handler that a test calls directly. The key may be null. */
+    public static Claim newClaim(String key) {
+        return newClaim(key, false, null);
+    }
+
+    /** Returns such a claim with values for its field recovered and its method tx. */
+    public static Claim newClaim(String key, boolean recovered, Connection tx) {
+        StandInAttempt attempt = new StandInAttempt(null, null, key);
+        attempt.connection = tx;
+        return attempt.newClaim(recovered);
+    }
+
+    /** Returns NO_EFFECT after the claim's release, UNKNOWN after its abandon, and otherwise null. */
+    public static Result readDeclaredResult(Claim claim) {
+        return claim.declared;
+    }
+
+    /** Deletes every key and stored response. It needs the account that owns the schema. */
+    public static void resetKeys(DataSource owner, String schema) throws SQLException {
+        try (Connection db = owner.getConnection()) {
+            new Guard(owner, schema).commit(db, Guard.CLOSE_TIMEOUT_MS, Contract.RESET);
+        }
+    }
+
+    /** One use of the stand-in. */
+    public static final class StandIn implements AutoCloseable {
+        private StandIn() {
+        }
+
+        @Override
+        public void close() {
+            ACTIVE.remove(this);
+        }
+    }
+}

@@ -1,0 +1,195 @@
+package io.github.payonce.spring;
+
+import com.zaxxer.hikari.HikariDataSource;
+import io.github.payonce.guard.GuardSql;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
+import javax.sql.DataSource;
+import org.springframework.boot.jdbc.DataSourceUnwrapper;
+import org.springframework.jdbc.datasource.AbstractDataSource;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
+import org.springframework.util.Assert;
+
+/**
+ * The guard's own pools. Durable claims need one: with open-in-view, a request may already hold one of the application's connections.
+ * They are not beans, because a second DataSource bean turns off Spring Boot's own. Each starts at its first use.
+ */
+final class ClaimPools {
+    static final String NO_DATA_SOURCE = "the application has no DataSource; in a test, use @WithStandInClaim";
+
+    private final DataSource application;
+    private final PayonceProperties properties;
+    private final AbstractRoutingDataSource routing;
+    /** By the application's pool that each one copies. A routing DataSource has several. */
+    private final Map<DataSource, HikariDataSource> copies = new ConcurrentHashMap<>();
+    private final HikariDataSource configured;
+    /** Replaces the copy if the application's database cannot hold keys, so that the guard connects nowhere. */
+    private DataSource refusal;
+    private volatile boolean closed;
+
+    ClaimPools(DataSource application, PayonceProperties properties) {
+        this.application = application;
+        this.properties = properties;
+        routing = application == null ? null : DataSourceUnwrapper.unwrap(application, AbstractRoutingDataSource.class);
+        refusal = application == null ? new RefusingDataSource(new SQLException(NO_DATA_SOURCE, "0A000")) : null;
+        configured = properties.url() == null ? null : openConfigured();
+    }
+
+    /** Logs what would make requests fail, and throws if the guard cannot make a pool. */
+    void checkAtStartup(boolean hasTransactions) {
+        if (configured != null) {
+            GuardSql.checkAtStartup(newConfiguredSource(), properties.schema());
+            if (!hasTransactions) {
+                return;
+            }
+        }
+        if (routing != null) {
+            Assert.state(configured != null || routing.getResolvedDataSources().values().stream().allMatch(target -> findHikari(target) != null),
+                "a target of the routing DataSource is not HikariCP; if all targets are one database, set payonce.url, payonce.username and payonce.password");
+            if (routing.getResolvedDefaultDataSource() != null) {
+                GuardSql.checkAtStartup(routing.getResolvedDefaultDataSource(), properties.schema());
+            }
+        } else {
+            GuardSql.checkAtStartup(application == null ? refusal : application, properties.schema())
+                .ifPresent(error -> refusal = new RefusingDataSource(error));
+            find(hasTransactions);
+        }
+    }
+
+    /** Installs or upgrades the SQL in every database that holds keys. */
+    void install() throws SQLException {
+        Collection<DataSource> databases = configured != null ? List.of(newConfiguredSource())
+            : routing != null ? routing.getResolvedDataSources().values() : Stream.ofNullable(application).toList();
+        for (DataSource database : databases) {
+            GuardSql.installIfOutdated(database, properties.schema());
+        }
+    }
+
+    boolean hasOwnAddress() {
+        return configured != null;
+    }
+
+    boolean isRouting() {
+        return routing != null;
+    }
+
+    /** Returns the pool for the current request. A route with a transaction keeps its keys in that transaction's database. */
+    DataSource find(boolean transactional) {
+        if (refusal != null && (transactional || configured == null)) {
+            return refusal;
+        }
+        if (routing == null) {
+            return configured == null ? findCopy(application) : configured;
+        }
+        HikariDataSource target = transactional || configured == null ? findHikari(routing) : null;
+        Assert.state(target != null || configured != null, "the routing DataSource has no HikariCP pool for this request");
+        return target == null ? configured : findCopy(target);
+    }
+
+    /** Closes the idle connections, and keeps none open from now on. */
+    void closeIdleConnections() {
+        copies.values().forEach(ClaimPools::closeIdleConnections);
+        if (configured != null) {
+            closeIdleConnections(configured);
+        }
+    }
+
+    void close() {
+        closed = true;
+        copies.values().forEach(HikariDataSource::close);
+        if (configured != null) {
+            configured.close();
+        }
+    }
+
+    private DataSource findCopy(DataSource source) {
+        HikariDataSource copy = copies.get(source);
+        if (copy == null) {
+            copies.forEach((original, stale) -> { // The application may close the pool of a tenant that has left.
+                if (original instanceof HikariDataSource pool && pool.isClosed() && copies.remove(original, stale)) {
+                    stale.close();
+                }
+            });
+            copy = copies.computeIfAbsent(source, this::openCopy);
+            if (closed) {
+                copy.close();
+            }
+        }
+        return copy;
+    }
+
+    private DataSource newConfiguredSource() {
+        return new DriverManagerDataSource(properties.url(), properties.username(), properties.password());
+    }
+
+    private HikariDataSource openConfigured() {
+        HikariDataSource pool = new HikariDataSource();
+        pool.setJdbcUrl(properties.url());
+        pool.setUsername(properties.username());
+        pool.setPassword(properties.password());
+        return configure(pool);
+    }
+
+    private HikariDataSource openCopy(DataSource original) {
+        HikariDataSource pool = new HikariDataSource();
+        UnpooledDataSource source = new UnpooledDataSource(original);
+        source.findPool().copyStateTo(pool);
+        pool.setDataSource(source);
+        pool.setDataSourceClassName(null);
+        pool.setUsername(null); // Otherwise HikariCP would pass the copied account to the source.
+        pool.setMetricsTrackerFactory(null);
+        return configure(pool);
+    }
+
+    private HikariDataSource configure(HikariDataSource pool) {
+        long timeoutMs = properties.claimTimeout().toMillis();
+        pool.setPoolName(copies.isEmpty() && configured == null ? "payonce" : "payonce-" + Integer.toHexString(System.identityHashCode(pool)));
+        pool.setMaximumPoolSize(properties.poolSize());
+        pool.setMinimumIdle(1);
+        pool.setConnectionTimeout(timeoutMs);
+        pool.setValidationTimeout(timeoutMs / 2);
+        pool.setInitializationFailTimeout(-1);
+        pool.setAutoCommit(true);
+        return pool;
+    }
+
+    private static void closeIdleConnections(HikariDataSource pool) {
+        pool.setMinimumIdle(0);
+        if (pool.isRunning()) {
+            pool.getHikariPoolMXBean().softEvictConnections();
+        }
+    }
+
+    /** A routing DataSource unwraps its current target. */
+    private static HikariDataSource findHikari(DataSource source) {
+        try {
+            return source.isWrapperFor(HikariDataSource.class) ? source.unwrap(HikariDataSource.class) : null;
+        } catch (SQLException e) {
+            return null;
+        }
+    }
+
+    private static final class RefusingDataSource extends AbstractDataSource {
+        private final SQLException reason;
+
+        RefusingDataSource(SQLException reason) {
+            this.reason = reason;
+        }
+
+        @Override
+        public Connection getConnection() throws SQLException {
+            throw reason;
+        }
+
+        @Override
+        public Connection getConnection(String username, String password) throws SQLException {
+            throw reason;
+        }
+    }
+}

@@ -1,0 +1,31 @@
+package io.github.payonce.spring;
+
+import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Role;
+import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
+
+/** The starter's part in a {@code @WebMvcTest}, which has no database. Only Spring Boot's test support imports it. */
+@AutoConfiguration(after = PayonceAutoConfiguration.class)
+@ConditionalOnMissingBean(IdempotentPostProcessor.class)
+class SliceAutoConfiguration {
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static IdempotentPostProcessor payonceSlicePostProcessor() {
+        return new IdempotentPostProcessor(new IdempotentPostProcessor.Advice(method -> null, true));
+    }
+
+    @Bean
+    WebMvcConfigurer payonceSliceClaimParameter() {
+        return new ClaimParameter();
+    }
+
+    /** For controllers that call once or hold. A test's own mock takes its place. */
+    @Bean
+    @ConditionalOnMissingBean
+    GuardTemplate payonceSliceGuardTemplate() {
+        return new GuardTemplate(null, new PayonceProperties("guard", 1, null, null, null));
+    }
+}

@@ -1,0 +1,65 @@
+package io.github.payonce.spring;
+
+import io.github.payonce.guard.Claim;
+import io.github.payonce.guard.GuardTesting;
+import org.aopalliance.intercept.MethodInvocation;
+import org.springframework.http.ResponseEntity;
+import org.springframework.web.context.request.RequestContextHolder;
+import org.springframework.web.context.request.ServletRequestAttributes;
+import org.springframework.web.servlet.HandlerMapping;
+
+/** A test's call of a guarded method that bypasses the handler adapter: in a slice, under standaloneSetup, or directly. */
+final class StandInCall {
+    private static final ThreadLocal<Claim> RUNNING = new ThreadLocal<>();
+
+    private StandInCall() {
+    }
+
+    /** The route is null in a slice, which has no transactions. */
+    static Object invoke(MethodInvocation invocation, GuardedRoute route) throws Throwable {
+        if (RUNNING.get() != null) {
+            return invocation.proceed(); // One guarded method calls another, under the same claim.
+        }
+        ServletRequestAttributes current = RequestContextHolder.getRequestAttributes() instanceof ServletRequestAttributes found ? found : null;
+        SpringTransaction transaction = route == null ? null : route.newTransaction(null);
+        try {
+            Claim standIn = GuardTesting.newClaim(current == null ? null : current.getRequest().getHeader("Idempotency-Key"), false,
+                transaction == null ? null : transaction.begin(null));
+            boolean isHandler = current != null && current.getRequest().getAttribute(HandlerMapping.BEST_MATCHING_HANDLER_ATTRIBUTE) != null;
+            Claim claim = passClaim(invocation, standIn, !isHandler);
+            RUNNING.set(claim);
+            if (current != null) {
+                current.getRequest().setAttribute(Claim.class.getName(), claim);
+            }
+            if (transaction == null) {
+                return invocation.proceed();
+            }
+            transaction.attach(claim);
+            Object result = invocation.proceed();
+            if (GuardTesting.readDeclaredResult(claim) == null && !(result instanceof ResponseEntity<?> entity && entity.getStatusCode().isError())) {
+                transaction.flush();
+                transaction.commit();
+            }
+            return result;
+        } finally {
+            RUNNING.remove();
+            if (transaction != null) {
+                transaction.close();
+            }
+        }
+    }
+
+    /** Returns the claim that the method gets. One that the test has passed stays, but not the keyless one that Spring MVC creates. */
+    private static Claim passClaim(MethodInvocation invocation, Claim standIn, boolean isDirect) {
+        Claim claim = standIn;
+        Object[] arguments = invocation.getArguments();
+        Class<?>[] types = invocation.getMethod().getParameterTypes();
+        for (int i = 0; i < types.length; i++) {
+            if (types[i] == Claim.class) {
+                claim = arguments[i] instanceof Claim own && (isDirect || own.key != null) ? own : standIn;
+                arguments[i] = claim;
+            }
+        }
+        return claim;
+    }
+}
