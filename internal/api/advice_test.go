@@ -13,6 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/operator/timeline"
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
@@ -37,6 +38,8 @@ func (p *purchase) expectActions(want ...string) (texts string) {
 	for _, c := range p.readOrder().Cases {
 		if advice := c.Describe(i18n.Locale{}); c.ResolvedAt == nil {
 			shown, texts = append(shown, c.Kind+" "+string(advice.Action)), texts+advice.Happened+" "+advice.ToDo+"\n"
+		} else {
+			require.Empty(p.t, advice.Action, "a closed case asks for nothing")
 		}
 	}
 	require.ElementsMatch(p.t, want, shown, texts)
@@ -231,6 +234,18 @@ func TestRecordedRepaymentHidesNoRefundAtTheProvider(t *testing.T) {
 	require.NoError(t, p.simulator.RefundInWalletDashboard("alipay", "order1", 300))
 	p.deliver(p.takeWebhooks())
 	p.expectOrder("refunded", 600)
+}
+
+func TestRefundAfterTheRefundPeriodIsRepaidInAnotherWay(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, walletMethods, func(t *testing.T, p *purchase) {
+		p.complete()
+		p.age(370 * 24 * time.Hour)
+		p.expect(p.refund("k1", "r1"), http.StatusPaymentRequired)
+		require.Contains(t, timeline.Next(i18n.Locale{}, p.readOrder()), "repay in another way")
+		require.Equal(t, "r1", p.recordRepayment("transfer-1", 300).RefundID)
+		require.NotContains(t, timeline.Next(i18n.Locale{}, p.readOrder()), "repay")
+	})
 }
 
 func TestRepaymentWaitsForARefundInDoubt(t *testing.T) {

@@ -21,6 +21,8 @@ type Case struct {
 	Detail map[string]any
 	// State is nil if the order is unknown, and for advice as of the case's opening.
 	State *State
+	// Resolved withdraws the advice, so that an old case or a late webhook prompts no second refund.
+	Resolved bool
 }
 
 // Advice explains a case to an operator.
@@ -422,6 +424,9 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	text := textOf(c, action)
 	if revised, ok := revisedSteps[action]; ok {
 		text.todo = revised
+	}
+	if c.Resolved {
+		action, text.todo = "", i18n.Text{"Nothing. This case is closed already.", "无需处理，本事项已关闭。"}
 	}
 	c.State.addFacts(locale, c, facts)
 	result := Advice{

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"time"
 
@@ -36,7 +37,18 @@ type Case struct {
 func (c Case) Describe(locale i18n.Locale) casetext.Advice {
 	return casetext.Describe(locale, casetext.Case{
 		Kind: c.Kind, OrderID: c.OrderID, Currency: c.Currency, Provider: c.Provider, Detail: c.Detail, State: c.State,
+		Resolved: c.ResolvedAt != nil,
 	})
+}
+
+// MarshalJSON adds the action of the case's present advice.
+func (c Case) MarshalJSON() ([]byte, error) {
+	type fields Case
+	return json.Marshal(struct {
+		fields
+
+		Action casetext.Action `json:"action,omitempty"`
+	}{fields(c), c.Describe(i18n.Locale{}).Action})
 }
 
 // CaseFilter selects cases. An empty field matches all.

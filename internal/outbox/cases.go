@@ -32,9 +32,6 @@ type openedCase struct {
 	Chinese casetext.Advice `json:"zh"`
 }
 
-// alreadyResolved replaces the advice of a resolved case, so that a late webhook does not prompt a second refund.
-var alreadyResolved = i18n.Text{"Nothing. This case is closed already.", "无需处理，本事项已关闭。"}
-
 // mayChange follows advice that repays the buyer or frees stock, because a person may read the webhook days later.
 var mayChange = i18n.Text{" Read this case in payonce again before you act: its advice changes with the order.", "操作前请在 payonce 中重新查看本事项：处理办法会随订单状态变化。"}
 
@@ -53,12 +50,9 @@ func addAdvice(facts json.RawMessage) (json.RawMessage, error) {
 	if c.State != nil && c.State.Action == casetext.RefundExtra {
 		c.State.Action = casetext.RefundAtProvider // the reader may have no console, and so no button
 	}
-	about := casetext.Case{Kind: c.Kind, OrderID: c.OrderID, Currency: c.Currency, Provider: c.Provider, Detail: c.Detail, State: c.State}
+	about := casetext.Case{Kind: c.Kind, OrderID: c.OrderID, Currency: c.Currency, Provider: c.Provider, Detail: c.Detail, State: c.State, Resolved: c.ResolvedAt != nil}
 	for language, advice := range map[i18n.Language]*casetext.Advice{i18n.English: &c.English, i18n.Chinese: &c.Chinese} {
 		*advice = casetext.Describe(i18n.Locale{Language: language}, about)
-		if c.ResolvedAt != nil {
-			advice.Action, advice.ToDo = "", alreadyResolved[language]
-		}
 		if advice.Action.IsIrreversible() {
 			advice.ToDo += mayChange[language]
 		}

@@ -2,11 +2,13 @@
 package timeline
 
 import (
+	"slices"
 	"time"
 
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/providers"
 )
 
 // Mood selects the color of a line.
@@ -83,6 +85,10 @@ var (
 	doRetry = i18n.Text{
 		"The buyer can try again in your shop, with another card or in another way.", "买家可在店铺中重新付款，或更换银行卡、付款方式。",
 	}
+	doRepay = i18n.Text{
+		"The provider cannot make the last refund. If the buyer is still owed it, repay in another way, such as by bank transfer, and record that on this order.",
+		"支付渠道无法完成最近一笔退款。如仍应退给买家，请改用银行转账等方式，并在本订单中登记线下退款。",
+	}
 	doOrder = i18n.Text{"If the buyer still wants it, a new order is needed.", "如买家仍需购买，请重新下单。"}
 )
 
@@ -129,8 +135,22 @@ func Next(v i18n.Locale, order operator.Order) string {
 	todo := doNothing
 	if order.PaidChargeID == nil {
 		_, todo = describer{v, order}.unpaid()
+	} else if isRefundImpossible(order) {
+		todo = doRepay
 	}
 	return v.Format(todo, nil)
+}
+
+// isRefundImpossible reports whether the provider has refused the order's latest refund for good. A client that was told so
+// gets no case. A case has the advice in all other situations, also after it is closed.
+func isRefundImpossible(order operator.Order) bool {
+	if len(order.Refunds) == 0 {
+		return false
+	}
+	last := order.Refunds[len(order.Refunds)-1]
+	_, final := providers.Describe(last.Provider).FinalRefundFailure(orEmpty(last.FailureCode))
+	return final && last.Status == "failed" && last.ChargeID == orEmpty(order.PaidChargeID) && last.Amount <= order.Refundable &&
+		!slices.ContainsFunc(order.Cases, func(c operator.Case) bool { return c.Detail["refund_id"] == last.RefundID })
 }
 
 func orEmpty(text *string) string {

@@ -111,7 +111,8 @@ func (w *world) addShopActions(a actions) {
 		a.addIf(open, "charge", o.String(), func(r *rand.Rand) { w.chargeBy(o, pick(r, w.methods...)) })
 		a.addIf(!open, "charge a finished order", o.String(), func(r *rand.Rand) { w.chargeBy(o, pick(r, w.methods...)) })
 		a.addIf(open && o.created, "cancel", o.String(), func(*rand.Rand) { w.cancel(o) })
-		a.addIf(o.view.payment != nil && o.shop.refunds < 3, "refund", o.String(), func(r *rand.Rand) { w.refund(o, r) })
+		refunded := w.singleRefund && slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.op == opRefund })
+		a.addIf(o.view.payment != nil && o.shop.refunds < 3 && !refunded, "refund", o.String(), func(r *rand.Rand) { w.refund(o, r) })
 	}
 	for _, i := range w.intents {
 		a.addIf(i.canRetry(), "retry", i.name, func(r *rand.Rand) { w.retry(i, chance(r, 0.3)) })

@@ -22,7 +22,7 @@ func (s setup) withBackOffice(seed uint64) setup {
 	}
 	s.faults, s.faultRate = append(s.faults[:1], "pending", "pending", "pending"), pick(r, 0.3, 0.6)
 	s.holdRate, s.loseWebhooks, s.losesCommits = pick(r, 0, 0, 0.3), chance(r, 0.1), s.losesCommits && chance(r, 0.3)
-	s.neighbor, s.listed = false, nil
+	s.neighbor, s.listed, s.singleRefund = false, nil, chance(r, 0.5)
 	s.plans = []orderPlan{{items: chance(r, 0.7), lifetime: pick(r, 0, 40*time.Minute, 7*day)}}
 	for kind, weight := range map[string]int{
 		"charge": 3, "pay": 12, "refund": 6, "end refund": 10, "follow advice": 8, "wait": 2, "deliver webhook": 6, "hesitate": 0,

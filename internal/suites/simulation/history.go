@@ -99,6 +99,9 @@ func (l *lab) run(h history) result {
 			w.deliverOutboxes()
 		}
 		w.disarmFaults()
+		if w.backOffice {
+			w.checkOpenAdvice()
+		}
 	}
 	w.step = stepsPerHistory + 1
 	w.settle()

@@ -80,7 +80,7 @@ func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 			"a dispute's advice drops a failed refund", "describe_case_state", "'refunded', v_sums.refunded",
 			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, v_sums.refunded)", "harmful_advice/no_refund_to_prove", 1,
 		},
-		{"a pending dashboard refund counts", "apply_refund_event", "v_match.outcome <> 'unknown_refund'", "true OR true", "harmful_advice/repaid_already", 1},
+		{"a pending dashboard refund counts", "apply_refund_event", "v_match.outcome <> 'unknown_refund'", "true", "harmful_advice/repaid_already", 1},
 		{"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 1},
 		{"a voucher is not stuck", "decide_attempt", "evidence.submitted IS TRUE", "false", "harmful_advice/payment_can_arrive", 1},
 	} {

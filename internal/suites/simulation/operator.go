@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/casetext"
-	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
@@ -68,6 +67,12 @@ func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 	if k.trade == nil {
 		return
 	}
+	// Where payonce has not been told, only the look at the provider's portal, which the advice asks for, prevents the harm.
+	if harm := w.checkAdvice(k); harm != "" {
+		w.notef("the portal shows that the advice is wrong: %s", harm)
+		w.count("advice corrected by the portal:", harm)
+		return
+	}
 	switch k.action {
 	case casetext.RefundAgain, casetext.CompareRefunds:
 		w.refundAgain(k, r)
@@ -75,37 +80,15 @@ func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 		w.refundExtra(k)
 	case casetext.DeliverOrRefund:
 		w.refundOrder(k, r)
-	case casetext.Contest, casetext.ContestOrAccept:
-		w.respondToDispute(k, r)
-	case casetext.Close:
-		if !w.isMisled(k, k.trade.left() > 0, "still_owed") {
-			w.closeCase(k)
+	case casetext.ContestOrAccept:
+		if w.backOffice && chance(r, 0.5) {
+			w.act("operator", k.trade, "dispute_lost")
 		}
+	case casetext.Close:
+		w.closeCase(k)
 	case casetext.AwaitRetry, casetext.AwaitRefund, casetext.AwaitDispute, casetext.AwaitFunds, casetext.EndCharge,
-		casetext.StopDelivery, casetext.Investigate: // These move no money.
+		casetext.Contest, casetext.StopDelivery, casetext.Investigate: // These move no money.
 	}
-}
-
-// isMisled takes whether obeying would be wrong by the provider's ledger, and returns it. That is a violation if payonce
-// has been told everything (invariant 8). Otherwise only the look at the provider's portal, which the advice asks for, prevents it.
-func (w *world) isMisled(k task, wrong bool, why string) bool {
-	switch {
-	case !wrong:
-	case w.isReported(k.trade):
-		w.violateOrderf(k.trade.order, "harmful_advice/"+why, "case %s says %s, but of %s %d is refunded, %v pending, %d disputed and %d transferred",
-			k.Kind, k.action, k.trade.name, k.trade.Refunded, k.trade.PendingRefunds, k.trade.Disputed, k.trade.transferred)
-	default:
-		w.notef("the portal shows what payonce has not been told")
-		w.count("advice corrected by the portal:", why)
-	}
-	return wrong
-}
-
-// isReported reports whether payonce has been told of everything that happened to a payment.
-func (w *world) isReported(t *trade) bool {
-	silent := t.Provider != stripe && (t.staffRefunded || slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == t.order && i.overdue > 0 }))
-	return !silent && !w.hasLostCommits(t.order) &&
-		!slices.ContainsFunc(w.webhooks, func(h *webhook) bool { return h.TradeNo == t.TradeNo && !h.acknowledged })
 }
 
 func (w *world) readOrder(k task) operator.Order {
@@ -131,8 +114,6 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 		if replaced && w.isReported(t) {
 			w.closeCase(k)
 		}
-		return
-	case w.isMisled(k, exceeds, "more_than_paid") || w.isMisled(k, replaced, "repaid_already"):
 		return
 	}
 	// No provider knows of a transfer, so lost commits would lose its record for good.
@@ -172,7 +153,7 @@ func (w *world) refundExtra(k task) {
 		w.violateOrderf(t.order, "harmful_advice/"+k.Kind, "the case says to refund %s, which pays %s", t.name, t.order)
 	}
 	switch {
-	case k.Kind != "paid_twice" && w.isMisled(k, t.left() <= 0, "more_than_paid"), t.left() <= 0:
+	case t.left() <= 0:
 	case k.action == casetext.RefundExtra && t.left() == price:
 		outcome, _, err := k.desk().RefundExtra(w.t.Context(), k.Case, k.State.Returned, "operator")
 		require.NoError(w.t, err)
@@ -185,20 +166,8 @@ func (w *world) refundExtra(k task) {
 // refundOrder sometimes refunds an order that cannot be delivered, or that looks like fraud.
 func (w *world) refundOrder(k task, r *rand.Rand) {
 	o := k.trade.order
-	if !w.isMisled(k, k.trade.left() <= 0, "more_than_paid") && k.trade == o.view.payment && w.findRefund(o, price) == nil && w.backOffice && chance(r, 0.5) {
+	if k.trade == o.view.payment && w.findRefund(o, price) == nil && w.backOffice && chance(r, 0.5) {
 		w.begin(&intent{name: w.newName(opRefund), op: opRefund, order: o, amount: price, body: map[string]any{"order_id": o.id, "amount": price}})
-	}
-}
-
-// respondToDispute sometimes accepts the loss, if the advice offers that.
-func (w *world) respondToDispute(k task, r *rand.Rand) {
-	t := k.trade
-	repaid := t.Paid-t.Disputed > t.left()
-	if k.action == casetext.Contest {
-		unresolved := slices.ContainsFunc(w.readOrder(k).Refunds, func(m operator.Movement) bool { return m.Status == "processing" || m.Status == "in_doubt" })
-		w.isMisled(k, !repaid && !unresolved, "no_refund_to_prove")
-	} else if !w.isMisled(k, repaid, "refunded_dispute_accepted") && w.backOffice && chance(r, 0.5) {
-		w.act("operator", t, "dispute_lost")
 	}
 }
 
@@ -218,7 +187,7 @@ func (w *world) endCharge(k task, reported *reportedCase) {
 	w.notef("the operator ends the charge: %s", outcome)
 	o := w.findOrder(k.shop, k.OrderID)
 	if outcome == operator.ChargeEnded && slices.ContainsFunc(o.trades, (*trade).awaitsFunds) {
-		w.violateOrderf(o, "harmful_advice/payment_can_arrive", "the charge of %s was ended at %s, and its money can still arrive", o, clock.Now().Format(time.DateTime))
+		w.violateOrderf(o, "harmful_advice/payment_can_arrive", "the charge of %s was ended, and its money can still arrive", o)
 	}
 }
 

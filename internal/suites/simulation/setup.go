@@ -75,6 +75,8 @@ type setup struct {
 	autoRefund          bool
 	// backOffice is set by withBackOffice.
 	backOffice bool
+	// singleRefund lets a shop refund an order only once, so that no other refund explains the advice.
+	singleRefund bool
 	// neighbor adds a second installation with the same accounts and order ids.
 	neighbor, prefixes bool
 	// listed are further merchants of the first installation, also with the same accounts and order ids.

@@ -10,11 +10,12 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_now     timestamptz := clock_timestamp();
-    v_charge  payments.movements;
-    v_case    payments.cases;
-    v_sums    record;
-    v_is_gone boolean;
+    c_recovery CONSTANT interval := interval '35 days'; -- For so long, a statement can reveal a lost payment.
+    v_now      timestamptz := clock_timestamp();
+    v_charge   payments.movements;
+    v_case     payments.cases;
+    v_sums     record;
+    v_is_gone  boolean;
 BEGIN
     SELECT * INTO STRICT v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_charge_id;
     FOR v_case IN
@@ -35,18 +36,18 @@ BEGIN
         ELSIF v_case.kind = 'unverified_payment' THEN
             PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id = p_charge_id;
             CONTINUE WHEN FOUND;
+        ELSIF v_case.kind = 'refunded_at_provider' AND v_sums.refunded = 0 THEN
+            -- The refund that the provider reported has failed, and has a case of its own.
+            PERFORM 1 FROM payments.movements AS m
+              WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
+                AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE;
+            v_is_gone := FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' THEN
-            v_is_gone := CASE
-                -- The refund that the provider reported has failed, and has a case of its own.
-                WHEN v_sums.refunded = 0 THEN EXISTS (
-                    SELECT 1 FROM payments.movements AS m
-                     WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
-                       AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE)
-                -- The order says that everything is refunded, and its shop cannot have been told to deliver.
-                ELSE v_sums.final - v_sums.lost >= v_charge.amount
-                     AND NOT EXISTS (SELECT 1 FROM payments.recoveries AS r WHERE r.detected_at >= least(v_charge.created_at, v_case.opened_at - interval '35 days'))
-                     AND NOT EXISTS (SELECT 1 FROM payments.outbox AS e
-                                      WHERE e.merchant = p_merchant AND e.order_id = v_charge.order_id AND e.kind = 'order_confirmation') END;
+            -- The case stays if the shop was told to deliver, or may have been told in commits that are lost.
+            PERFORM 1 FROM payments.outbox AS e WHERE e.merchant = p_merchant AND e.order_id = v_charge.order_id AND e.kind = 'order_confirmation';
+            CONTINUE WHEN FOUND;
+            PERFORM 1 FROM payments.recoveries AS r WHERE r.detected_at >= least(v_charge.created_at, v_case.opened_at - c_recovery);
+            v_is_gone := NOT FOUND AND v_sums.final - v_sums.lost >= v_charge.amount;
         END IF;
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN

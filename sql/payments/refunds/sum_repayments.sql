@@ -16,7 +16,6 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_amounts     bigint[];
     v_has_dispute boolean;
     v_charged     bigint;
 BEGIN
@@ -24,22 +23,27 @@ BEGIN
            coalesce(sum(m.amount) FILTER (WHERE m.kind = 'dispute' AND m.status <> 'failed'), 0)::bigint,
            coalesce(sum(m.amount) FILTER (WHERE m.kind = 'dispute' AND m.status = 'succeeded'), 0)::bigint,
            coalesce(sum(m.amount) FILTER (WHERE m.status = 'succeeded'), 0)::bigint,
-           bool_or(m.kind = 'refund' AND m.status IN ('processing', 'in_doubt')) IS TRUE, bool_or(m.kind = 'dispute') IS TRUE,
-           coalesce(array_agg(m.amount::bigint) FILTER (WHERE m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual'), '{}')
-      INTO refunded, disputed, lost, final, running, v_has_dispute, v_amounts
+           bool_or(m.kind = 'refund' AND m.status IN ('processing', 'in_doubt')) IS TRUE, bool_or(m.kind = 'dispute') IS TRUE
+      INTO refunded, disputed, lost, final, running, v_has_dispute
       FROM payments.movements AS m
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id;
 
     -- Some repayments are known only from a statement, as a case. They still count after a person has closed it. A line's
-    -- amount is negative, and its reversal's positive. A refund of the same amount may be that line's, recorded since.
-    SELECT greatest(-sum(l.amount) FILTER (WHERE c.kind = 'unknown_refund' AND abs(l.amount) <> ALL (v_amounts)), 0)::bigint,
+    -- amount is negative, and its reversal's positive.
+    SELECT greatest(-sum(l.amount) FILTER (WHERE c.kind = 'unknown_refund'), 0)::bigint,
            greatest(-sum(l.amount) FILTER (WHERE c.kind = 'disputed' AND NOT v_has_dispute), 0)::bigint
       INTO unrecorded, v_charged
       FROM payments.cases AS c, LATERAL (SELECT (c.detail ->> 'amount')::bigint) AS l (amount)
      WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.kind IN ('unknown_refund', 'disputed')
        AND (c.resolved_at IS NULL OR c.resolved_by IS NOT NULL)
        AND (c.detail ->> 'provider', c.detail ->> 'currency') = (p_charge.provider, p_charge.currency)
-       AND (c.detail ->> 'trade_no' = p_charge.trade_no OR c.detail ->> 'number' = p_charge.number);
+       AND (c.detail ->> 'trade_no' = p_charge.trade_no OR c.detail ->> 'number' = p_charge.number)
+       -- The line's refund may have been recorded since, while the case waits for the next review of the statements.
+       AND NOT EXISTS (SELECT 1 FROM payments.movements AS m
+                        WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
+                          AND (c.kind = 'unknown_refund' AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual'
+                               AND (m.movement_id = c.charge_id OR c.detail ->> 'refund_no' IN (m.number, m.trade_no)
+                                    OR m.origin = 'external' AND m.amount >= abs(l.amount) AND m.created_at > c.opened_at)) IS TRUE);
     refunded := refunded + unrecorded;
     disputed := disputed + v_charged;
     refundable := CASE WHEN disputed > 0 THEN 0::bigint ELSE greatest(p_charge.amount - refunded, 0) END;

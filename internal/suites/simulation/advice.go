@@ -1,0 +1,67 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"slices"
+
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/operator"
+)
+
+// checkOpenAdvice runs after every step, because an operator could read any open case now (invariant 8).
+func (w *world) checkOpenAdvice() {
+	for _, in := range w.installations {
+		for _, s := range in.shops {
+			s.inbox = slices.DeleteFunc(s.inbox, func(c *reportedCase) bool {
+				k, open := w.readTask(s, c)
+				if open && k.trade != nil {
+					w.checkAdvice(k)
+				}
+				return !open
+			})
+		}
+	}
+}
+
+// checkAdvice returns the harm that obeying a case would do, if any. That is a violation if payonce has been told everything.
+func (w *world) checkAdvice(k task) string {
+	t, harm := k.trade, w.findHarm(k)
+	if harm != "" && w.isReported(t) {
+		w.violateOrderf(t.order, "harmful_advice/"+harm, "case %s says %s, but of %s %d is refunded, %v pending, %d disputed and %d transferred",
+			k.Kind, k.action, t.name, t.Refunded, t.PendingRefunds, t.Disputed, t.transferred)
+	}
+	return harm
+}
+
+// findHarm compares an action with the provider's ledger.
+func (w *world) findHarm(k task) string {
+	t, i := k.trade, w.findRefund(k.trade.order, k.amount)
+	isRefunded := t.Paid-t.Disputed > t.left()
+	// A statement's second payment has no charge, so payonce hears of none of its refunds.
+	refundsTheRest := k.Kind != "paid_twice" && slices.Contains([]casetext.Action{
+		casetext.RefundExtra, casetext.RefundAtProvider, casetext.ComparePayments, casetext.DeliverOrRefund,
+	}, k.action)
+	switch {
+	case k.action == casetext.RefundAgain && k.amount > t.left(), refundsTheRest && t.left() <= 0:
+		return "more_than_paid"
+	case k.action == casetext.RefundAgain && i != nil && i.isPaid(t):
+		return "repaid_already"
+	case k.action == casetext.ContestOrAccept && isRefunded:
+		return "refunded_dispute_accepted"
+	case k.action == casetext.Contest && !isRefunded && !slices.ContainsFunc(w.readOrder(k).Refunds, hasNoResult):
+		return "no_refund_to_prove"
+	case k.action == casetext.Close && t.left() > 0:
+		return "still_owed"
+	}
+	return ""
+}
+
+func hasNoResult(m operator.Movement) bool { return m.Status == "processing" || m.Status == "in_doubt" }
+
+// isReported reports whether payonce has been told of everything that happened to a payment.
+func (w *world) isReported(t *trade) bool {
+	silent := t.Provider != stripe && (t.staffRefunded || slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == t.order && i.overdue > 0 }))
+	return !silent && !w.hasLostCommits(t.order) &&
+		!slices.ContainsFunc(w.webhooks, func(h *webhook) bool { return h.TradeNo == t.TradeNo && !h.acknowledged })
+}
