@@ -153,6 +153,7 @@ var (
 		"payments.operator_movements(text,text,text,text,timestamp with time zone,timestamp with time zone,jsonb,integer,jsonb)",
 		"payments.operator_search(text,text,integer)", "payments.operator_summaries(timestamp with time zone[],text)",
 		"payments.operator_end_charge(text,text,text,text,text,boolean)",
+		"payments.operator_record_repayment(text,text,text,bigint,text,text)", "payments.operator_reverse_repayment(text,text,text,text,text)",
 		"payments.operator_refund_extra(text,bigint,bigint,text)", "payments.operator_resolve_case(bigint,text,text)", "payments.operator_refund(text,text,text,text,text)",
 		"payments.advance_counters()", "payments.set_stock(text,bigint)", "payments.create_api_key(bytea,text,text,text)",
 		"payments.list_api_keys(text)", "payments.revoke_api_key(text)",

@@ -25,7 +25,7 @@ BEGIN
                     WHEN p.proargnames[1] IN ('p_merchant', 'p_scope', 'p_owner') THEN p.proargnames[1] END AS argument
           FROM pg_proc AS p
          WHERE p.pronamespace = 'payments'::regnamespace AND has_function_privilege('payonce_app', p.oid, 'EXECUTE')
-            OR p.pronamespace IN ('guard'::regnamespace, 'payments'::regnamespace) AND p.proname IN ('operator_take', 'operator_resend_event', 'operator_refund_extra')
+            OR p.pronamespace IN ('guard'::regnamespace, 'payments'::regnamespace) AND p.proname IN ('operator_take', 'operator_resend_event', 'operator_refund_extra', 'operator_record_repayment', 'operator_reverse_repayment')
     LOOP
         CONTINUE WHEN v_function.argument IS NULL;
         PERFORM create_distributed_function(v_function.signature, v_function.argument, colocate_with => 'payments.orders');

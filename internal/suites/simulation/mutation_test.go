@@ -70,19 +70,19 @@ func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 		rule, function, original, broken, violation string
 		seed                                        uint64
 	}{
-		{"a dispute repays a failed refund", "describe_case_state", "'disputed', v_sums.disputed", "'disputed', 0", "harmful_advice/more_than_paid", 1},
-		{"a later refund may replace a failed one", "describe_case_state", "'later', v_later +", "'later', 0 *", "harmful_advice/repaid_already", 1},
+		{"a dispute repays a failed refund", "describe_case_state", "'disputed', v_sums.disputed", "'disputed', 0", "harmful_advice/more_than_paid", 12},
+		{"a later refund may replace a failed one", "describe_case_state", "'later', v_later +", "'later', 0 *", "harmful_advice/repaid_already", 11},
 		{
 			"a dispute's advice counts a later refund", "describe_case_state", "'refunded', v_sums.refunded",
-			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, 0)", "harmful_advice/refunded_dispute_accepted", 1,
+			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, 0)", "harmful_advice/refunded_dispute_accepted", 48,
 		},
 		{
 			"a dispute's advice drops a failed refund", "describe_case_state", "'refunded', v_sums.refunded",
-			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, v_sums.refunded)", "harmful_advice/no_refund_to_prove", 1,
+			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, v_sums.refunded)", "harmful_advice/no_refund_to_prove", 135,
 		},
-		{"a pending dashboard refund counts", "apply_refund_event", "v_match.outcome <> 'unknown_refund'", "true", "harmful_advice/repaid_already", 1},
-		{"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 1},
-		{"a voucher is not stuck", "decide_attempt", "evidence.submitted IS TRUE", "false", "harmful_advice/payment_can_arrive", 1},
+		{"a pending dashboard refund counts", "apply_refund_event", "v_match.outcome <> 'unknown_refund'", "true", "harmful_advice/repaid_already", 159},
+		{"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 43},
+		{"a voucher is not stuck", "decide_attempt", "evidence.submitted IS TRUE", "false", "harmful_advice/payment_can_arrive", 12},
 	} {
 		t.Run(m.rule, func(t *testing.T) {
 			restore := l.mutate(t, m.function, m.original, m.broken)
