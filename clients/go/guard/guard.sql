@@ -2367,7 +2367,7 @@ CREATE OR REPLACE FUNCTION guard.check_replay(
 )
 RETURNS guard.result
 LANGUAGE plpgsql
-VOLATILE
+STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
@@ -2717,7 +2717,7 @@ CREATE OR REPLACE FUNCTION guard.find_downstream_key(
 )
 RETURNS text
 LANGUAGE plpgsql
-VOLATILE
+STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off

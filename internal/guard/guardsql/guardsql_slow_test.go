@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-func TestInstallWithoutTheRightsSaysWhatToDo(t *testing.T) {
+func TestInstallWithFewRights(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t)
 	db := server.Empty(t)
@@ -22,15 +22,20 @@ func TestInstallWithoutTheRightsSaysWhatToDo(t *testing.T) {
 	output, err := psql(t, plain, current(t))
 	require.Error(t, err)
 	require.Contains(t, output, "permission denied for database")
+	require.False(t, hasGuard(t, conn), "an install is all or nothing")
 
 	exec1(t, conn, `DO $do$ BEGIN EXECUTE format('GRANT CREATE ON DATABASE %I TO plain', current_database()); END $do$`)
-	output, err = psql(t, plain, current(t))
-	require.Error(t, err)
-	require.Contains(t, output, "role payonce_app does not exist and plain may not create it")
-	require.Contains(t, output, "CREATE ROLE payonce_app NOLOGIN;")
-	require.False(t, hasGuard(t, conn), "an install is all or nothing")
+
+	// A managed database often has one role, which may not create others.
+	for _, options := range []Options{{}, {NoTransaction: true}, {Role: "plain"}} {
+		install(t, plain, printed(t, options))
+		output, err = psql(t, plain, `SELECT outcome FROM guard.enter_request('s', 'k', 'POST /', sha256(''));
+			SELECT guard.once('s', 'k'); DELETE FROM guard.idempotency_keys`)
+		require.NoError(t, err, output)
+		require.Contains(t, output, "claimed")
+	}
 
 	exec1(t, conn, "CREATE ROLE payonce_app NOLOGIN")
 	install(t, plain, current(t))
-	require.True(t, hasGuard(t, conn))
+	exec1(t, conn, "SET ROLE payonce_app; SELECT guard.once('s', 'k')")
 }

@@ -47,24 +47,3 @@ func TestInstallForARole(t *testing.T) {
 		})
 	}
 }
-
-// A managed database often has one role, which owns the database and may not create roles.
-func TestInstallWithoutCreateRole(t *testing.T) {
-	t.Parallel()
-	server := pgtest.Server(t)
-	admin := server.Empty(t).Conn(t)
-	exec1(t, admin, `CREATE ROLE team LOGIN PASSWORD 'team'`)
-	for name, options := range map[string]Options{"psql": {}, "migration": {NoTransaction: true}, "own role": {Role: "team"}} {
-		db := server.Empty(t)
-		exec1(t, db.Conn(t), `DO $do$ BEGIN EXECUTE format('ALTER DATABASE %I OWNER TO team', current_database()); END $do$`)
-		install(t, role{"team"}.in(db), printed(t, options))
-		install(t, role{"team"}.in(db), printed(t, options))
-		output, err := psql(t, role{"team"}.in(db), `SELECT outcome FROM guard.enter_request('s', 'k', 'POST /', sha256(''));
-			SELECT guard.once('s', 'k'); DELETE FROM guard.idempotency_keys`)
-		require.NoError(t, err, "%s: %s", name, output)
-		require.Contains(t, output, "claimed", name)
-	}
-	var exists bool
-	require.NoError(t, admin.QueryRow(t.Context(), `SELECT to_regrole('payonce_app') IS NOT NULL`).Scan(&exists))
-	require.False(t, exists)
-}

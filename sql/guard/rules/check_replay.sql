@@ -8,7 +8,7 @@ CREATE OR REPLACE FUNCTION guard.check_replay(
 )
 RETURNS guard.result
 LANGUAGE plpgsql
-VOLATILE
+STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
