@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/operator/orderlist"
 )
 
 // recoverCall is one run of payonce recover.
@@ -54,7 +56,7 @@ Exit code: 0 done, 1 failed, 2 not confirmed, or --wait ran out.`,
 	c.merchantsFlag(flags)
 	c.prefixFlag(flags)
 	flags.StringVar(&c.sinceText, "since", "", "open a window for commits lost after this time: 2026-01-02T15:04:05Z, or 2h for two hours ago")
-	flags.StringVar(&c.ordersFile, "orders", "", "look up the order IDs in this file: a list, a JSON array or a table with a column order_id, up to 64 MiB")
+	flags.StringVar(&c.ordersFile, "orders", "", "look up the order IDs in this file: a list, JSON or a table with a column order_id, up to 64 MiB")
 	flags.StringVar(&c.merchant, "merchant", "", "the merchant of --orders, if there are several")
 	flags.BoolVar(&c.dryRun, "dry-run", false, "list what the providers' event lists and --orders would add, and record none of it")
 	flags.DurationVar(&c.wait, "wait", 0, "show progress until all queued orders are checked and all lists are read, for at most this long")
@@ -86,11 +88,21 @@ func (c *recoverCall) readInput() (err error) {
 		}
 	}
 	if c.ordersFile != "" {
-		if c.orderIDs, c.warnings, err = readOrderIDs(c.ordersFile); err != nil {
+		if err = c.readOrders(); err != nil {
 			return fmt.Errorf("--orders: %w", err)
 		}
 	}
 	return nil
+}
+
+func (c *recoverCall) readOrders() error {
+	file, err := os.Open(c.ordersFile)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+	c.orderIDs, c.warnings, err = orderlist.Read(file)
+	return err
 }
 
 func (c *recoverCall) run(cmd *cobra.Command, desk *operator.Desk) error {
@@ -134,7 +146,9 @@ func (c *recoverCall) chooseMerchant(ctx context.Context, desk *operator.Desk) e
 // warnOfOrderIDs keeps an operator from concluding that nothing was lost after looking up the wrong column.
 func (c *recoverCall) warnOfOrderIDs(cmd *cobra.Command, desk *operator.Desk) error {
 	recent, err := desk.ListRecentOrderIDs(cmd.Context(), c.merchant)
-	if len(recent) > 0 && !resembleAny(c.orderIDs, recent) {
+	if err == nil && len(recent) == 0 {
+		c.warnings = append(c.warnings, fmt.Sprintf("the merchant has no orders to compare the file with; check that its IDs look like %q", c.orderIDs[0]))
+	} else if len(recent) > 0 && !orderlist.ResembleAny(c.orderIDs, recent) {
 		c.warnings = append(c.warnings, fmt.Sprintf("no ID in the file looks like this merchant's order IDs: it has %q, and a recent order is %q",
 			c.orderIDs[0], recent[0]))
 	}

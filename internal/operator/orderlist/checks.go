@@ -1,0 +1,61 @@
+package orderlist
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// spreadsheetDigits is how many digits of a number a spreadsheet keeps.
+const spreadsheetDigits = 15
+
+var scientific = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
+
+// checkRounding refuses numbers that have been through a spreadsheet: 2.02612E+15, or long ones that all
+// end in zeros. One in ten IDs ends in a zero by chance, so a few zeros only get a warning.
+func checkRounding(ids []string) (warnings []string, err error) {
+	const advice = "export the file again with that column formatted as text"
+	zeros, example, intact := 0, "", false
+	for _, id := range ids {
+		switch {
+		case scientific.MatchString(id):
+			return nil, fmt.Errorf("a spreadsheet has rounded the ID %s: %s", id, advice)
+		case len(id) <= spreadsheetDigits || strings.Trim(id, "0123456789") != "":
+		case strings.Trim(id[spreadsheetDigits:], "0") == "":
+			zeros, example = zeros+len(id)-spreadsheetDigits, id
+		default:
+			intact = true
+		}
+	}
+	switch {
+	case intact || zeros == 0:
+		return nil, nil
+	case zeros >= 6:
+		return nil, fmt.Errorf("a spreadsheet has rounded IDs such as %s to %d digits: %s", example, spreadsheetDigits, advice)
+	}
+	return []string{fmt.Sprintf("a spreadsheet may have rounded the ID %s; if so, %s", example, advice)}, nil
+}
+
+var (
+	alphanumericRun = regexp.MustCompile(`[0-9]*[A-Za-z][0-9A-Za-z]*`)
+	digitRun        = regexp.MustCompile(`[0-9]+`)
+)
+
+// ResembleAny reports whether an ID has the form of a known one: the same runs of letters, digits and punctuation, and about its length.
+func ResembleAny(ids, known []string) bool {
+	type form struct {
+		runs   string
+		length int
+	}
+	runsOf := func(id string) string {
+		return digitRun.ReplaceAllString(alphanumericRun.ReplaceAllString(id, "a"), "0")
+	}
+	forms := map[form]bool{}
+	for _, id := range known {
+		for length := len(id) - 2; length <= len(id)+2; length++ {
+			forms[form{runsOf(id), length}] = true
+		}
+	}
+	return slices.ContainsFunc(ids, func(id string) bool { return forms[form{runsOf(id), len(id)}] })
+}

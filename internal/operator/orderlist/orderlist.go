@@ -1,0 +1,108 @@
+// Package orderlist reads the order IDs that a shop exports for a recovery: a list, a table or JSON.
+//
+// A missed ID hides a lost payment, whereas a needless one costs a few queries. So where a file is ambiguous, the
+// result has every reading and a warning, and a file that may hide an ID is refused.
+package orderlist
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/simplifiedchinese"
+
+	"github.com/payonce/payonce/internal/config/textfile"
+)
+
+const maxFile = 64 << 20
+
+// orderColumns are the names of a column or a JSON member with order IDs, without case and punctuation.
+var orderColumns = []string{
+	"orderid", "orderids", "outtradeno", "merchantorderno", "merchantorderid", "商户订单号", "商家订单号", "orderno", "ordernumber", "invoiceno",
+	"订单号", "订单编号",
+}
+
+var punctuation = regexp.MustCompile(`[^\pL\d]`)
+
+func isOrderColumn(name string) bool {
+	return slices.Contains(orderColumns, strings.ToLower(punctuation.ReplaceAllString(name, "")))
+}
+
+// Read returns the distinct order IDs of a file, sorted.
+func Read(file io.Reader) (ids, warnings []string, err error) {
+	text, err := readText(file)
+	if err != nil {
+		return nil, nil, err
+	}
+	found := &collector{ids: map[string]bool{}, warned: map[string]bool{}}
+	if looksLikeJSON(text) {
+		err = found.readJSON(text)
+	} else {
+		err = found.readTable(strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n"))
+	}
+	if err != nil || len(found.ids) == 0 {
+		return nil, nil, cmp.Or(err, errors.New("the file has no order ID"))
+	}
+	ids = slices.Sorted(maps.Keys(found.ids))
+	rounding, err := checkRounding(ids)
+	return ids, append(found.warnings, rounding...), err
+}
+
+func readText(file io.Reader) (string, error) {
+	content, err := io.ReadAll(io.LimitReader(file, maxFile+1))
+	if err != nil || len(content) > maxFile {
+		return "", cmp.Or(err, errors.New("the file is larger than 64 MiB: split it"))
+	}
+	if content, err = textfile.Decode(content); err != nil {
+		return "", err
+	}
+	if bytes.ContainsRune(content, 0) {
+		return "", errors.New("this is not a text file: save a workbook as CSV, with the order IDs formatted as text")
+	}
+	if !utf8.Valid(content) { // IDs are ASCII, so this only matters for a Chinese header
+		return simplifiedchinese.GB18030.NewDecoder().String(string(content))
+	}
+	return string(content), nil
+}
+
+// collector gathers the IDs of a file, and the first warning of each kind.
+type collector struct {
+	ids      map[string]bool
+	warnings []string
+	warned   map[string]bool
+}
+
+func (c *collector) warn(format string, args ...any) {
+	if !c.warned[format] {
+		c.warned[format], c.warnings = true, append(c.warnings, fmt.Sprintf(format, args...))
+	}
+}
+
+// add adds every reading of some cells, and returns the distinct ones.
+func (c *collector) add(cells ...string) []string {
+	var readings []string
+	for _, cell := range cells {
+		readings = append(readings, listReadings(cell)...)
+	}
+	for _, id := range readings {
+		c.ids[id] = true
+	}
+	slices.Sort(readings)
+	return slices.Compact(readings)
+}
+
+// addCell adds a cell that should be one ID, and reports whether it has any.
+func (c *collector) addCell(cell string) bool {
+	readings := c.add(cell)
+	if len(readings) > 1 {
+		c.warn("values such as %.70q can be read in several ways, and each is looked up: %.70q", cell, readings[:min(len(readings), 4)])
+	}
+	return len(readings) > 0
+}

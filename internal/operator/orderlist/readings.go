@@ -1,0 +1,69 @@
+package orderlist
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+const maxIDLength = 64
+
+func isOrderID(text string) bool {
+	return text != "" && len(text) <= maxIDLength && !strings.ContainsFunc(text, isForeign)
+}
+
+func isForeign(r rune) bool { return r < ' ' || r > '~' }
+
+var (
+	// formattedNumber is a whole number with thousands separators, or with zeros as decimals.
+	formattedNumber = regexp.MustCompile(`^(?:(\d{1,3}(?:(?:[,.' ]\d{2})*[,.' ]\d{3})+)|(\d+))(?:[.,]0{1,2})?$`)
+	spacedNumber    = regexp.MustCompile(`\b\d{1,3}( \d{3})+\b`)
+	notDigit        = regexp.MustCompile(`\D`)
+)
+
+// listReadings returns the IDs that a cell may stand for. An ID may contain any printable ASCII character, so the
+// cell itself is one of them. The others are its words, also without a label, a number sign or a number's formatting.
+func listReadings(cell string) []string {
+	cell = unquoteCell(cell)
+	if isOrderID(cell) && !strings.ContainsFunc(cell, func(r rune) bool { return !isAlphanumeric(r) && r != '-' && r != '_' }) {
+		return []string{cell}
+	}
+	cell = unquoteCell(strings.Map(func(r rune) rune {
+		if unicode.Is(unicode.Cf, r) { // invisible
+			return -1
+		}
+		return r
+	}, norm.NFKC.String(cell)))
+	parts := append(spacedNumber.FindAllString(cell, -1), cell)
+	// Each round cuts finer, so that the comma in "100,200 paid" stays in one reading.
+	for _, cuts := range []string{" ", " |;\"'`()[]{}<>", " |;\"'`()[]{}<>,:="} {
+		parts = append(parts, strings.FieldsFunc(cell, func(r rune) bool { return isForeign(r) || strings.ContainsRune(cuts, r) })...)
+	}
+	var readings []string
+	for _, part := range parts {
+		bare := strings.TrimRight(strings.TrimLeft(part, "#"), ".,")
+		readings = append(readings, part, bare)
+		if number := formattedNumber.FindStringSubmatch(bare); number != nil {
+			readings = append(readings, notDigit.ReplaceAllString(number[1]+number[2], ""))
+		}
+	}
+	return slices.DeleteFunc(readings, func(id string) bool { return !isOrderID(id) || !strings.ContainsFunc(id, isAlphanumeric) && id != cell })
+}
+
+func isAlphanumeric(r rune) bool {
+	return !isForeign(r) && (unicode.IsLetter(r) || unicode.IsDigit(r))
+}
+
+// unquoteCell removes what keeps a spreadsheet from reading a cell as a number: ="1", `1, '1 or a tab.
+func unquoteCell(cell string) string {
+	cell = strings.TrimSpace(cell)
+	for _, quotes := range [][2]string{{`="`, `"`}, {"'", "'"}, {"`", ""}} {
+		if rest, found := strings.CutPrefix(cell, quotes[0]); found {
+			return strings.TrimSpace(strings.TrimSuffix(rest, quotes[1]))
+		}
+	}
+	return cell
+}
