@@ -166,7 +166,7 @@ func parse(text []byte) (Config, error) {
 	strict.KnownFields(true)
 	var known *Config
 	if err := strict.Decode(&known); err != nil && !errors.Is(err, io.EOF) {
-		return Config{}, fmt.Errorf("read the routes file: %w", err)
+		return Config{}, fmt.Errorf("read the routes file: %w", textfile.ExplainYAML(text, err))
 	}
 	if known == nil {
 		// A failed deployment can leave an empty file. Using the defaults would change the scopes, so retries would pay

@@ -2,6 +2,7 @@ package statements
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -103,6 +104,8 @@ func (r Row) checkEntry(e *Entry) error {
 		switch {
 		case isScientific(id.text), (id.field == TradeField || id.field == IDField) && isRounded(id.text):
 			return i18n.Errorf(i18n.Text{"%s: %.60q %w", "%s：%.60q %w"}, r.name(id.field), id.text, errShortened)
+		case (id.field == TradeField || id.field == IDField) && IsFormattedNumber(id.text):
+			return i18n.Errorf(i18n.Text{"%s: %.60q %w", "%s：%.60q %w"}, r.name(id.field), id.text, errReformatted)
 		case utf8.RuneCountInString(id.text) > maxID, strings.ContainsRune(id.text, 0):
 			return i18n.Errorf(i18n.Text{"%s: %.60q is not an ID", "%s：%.60q 不是有效的编号"}, r.name(id.field), id.text)
 		}
@@ -118,6 +121,18 @@ const digits = "0123456789"
 func isScientific(number string) bool {
 	mantissa, exponent, found := strings.Cut(number, "+")
 	return found && strings.EqualFold(strings.TrimLeft(mantissa, digits+".,"), "E") && strings.Trim(exponent, digits) == ""
+}
+
+var errReformatted = i18n.Errorf(i18n.Text{
+	"is an ID that a spreadsheet reformatted as a number: take the provider's own file, or import this column as text",
+	"是被电子表格软件按数字重新格式化的编号：请使用渠道的原始文件，或将该列按文本导入",
+})
+
+var formattedNumber = regexp.MustCompile(`^(\d{4,}[.,]0+|\d{1,3}([,.'’ \x{a0}\x{202f}]\d{2,3})*[,.'’ \x{a0}\x{202f}]\d{3}([.,]0+)?)$`)
+
+// IsFormattedNumber recognizes a whole number that a spreadsheet shows as 15000001.0 or 15,000,001.
+func IsFormattedNumber(text string) bool {
+	return strings.ContainsAny(text, ",.'’ \u00a0\u202f") && formattedNumber.MatchString(text)
 }
 
 // isRounded recognizes a long number of which a spreadsheet kept 15 digits. Ten zeros

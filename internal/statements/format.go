@@ -113,6 +113,17 @@ type header struct {
 	titles, names []string
 }
 
+// findColumn returns the index of a name, or -1. People write reporting_category as Reporting Category too.
+func (h *header) findColumn(wanted string) int {
+	return slices.IndexFunc(h.names, func(name string) bool {
+		for want := wanted; ; name, want = name[1:], want[1:] {
+			if name, want = strings.TrimLeft(name, "_-"), strings.TrimLeft(want, "_-"); name == "" || want == "" || name[0] != want[0] {
+				return name == want
+			}
+		}
+	})
+}
+
 // matchHeader finds the format that has these column names. Without one, the error
 // names the column that a format lacks, if it lacks only one.
 func matchHeader(formats []*Format, cells []string) (*header, error) {
@@ -133,7 +144,7 @@ func matchHeader(formats []*Format, cells []string) (*header, error) {
 		for f := range fields {
 			h.at[f] = -1
 			for _, name := range format.Columns[f] {
-				if h.at[f] = slices.Index(names, name); h.at[f] >= 0 {
+				if h.at[f] = h.findColumn(name); h.at[f] >= 0 {
 					break
 				}
 			}

@@ -305,3 +305,33 @@ func TestTimeOfDayFormattedAsANumber(t *testing.T) {
 	_, err := describe(strings.ReplaceAll(installments(79), "100000", "250000"))
 	require.ErrorContains(t, err, `"250000" is not a time of day`)
 }
+
+func TestHeadersInTitleCase(t *testing.T) {
+	t.Parallel()
+	for content, want := range map[string]string{
+		"Balance Transaction Id,Payout Id,Effective At,Currency,Gross,Fee,Reporting Category\ntxn_1,po_1,2026-12-18,usd,78.05,0.00,payout\n": "12-18 payout -78.05 USD net -78.05 USD",
+		"balance_transaction_id,created,currency,gross,fee,Reporting Category\ntxn_1,2026-12-18,usd,40.00,1.46,charge\n":                     "12-18 payment 40.00 USD net 38.54 USD",
+		"Created,Created UTC,Currency,Gross,Fee,reporting-category\n2026-12-17 19:00,2026-12-18 03:00,usd,40.00,1.46,charge\n":               "12-18 payment 40.00 USD net 38.54 USD",
+	} {
+		got, err := describe(content)
+		require.NoError(t, err, content)
+		require.Equal(t, []string{want}, got, content)
+	}
+}
+
+func TestAReformattedTransactionIDIsQuoted(t *testing.T) {
+	t.Parallel()
+	for _, file := range []struct{ content, id string }{
+		{record2C2P(67, "2=1 3=H 18=890 21=26.7 30=862.231") + record2C2P(67, "18=890 21=26.7 30=862.231 44=VI 45=15000001"), "15000001"},
+		{installments(79), "15000011"}, {wechat, "`420002"},
+	} {
+		for _, form := range []string{"15000001.0", "15000001,00", "15,000,001", "15.000.001", "15 000 001", "15\u202f000\u202f001", "15'000'001", "1,50,00,001"} {
+			cell := `"` + form + `"`
+			if file.content == wechat {
+				cell = "`" + form
+			}
+			_, err := describe(strings.Replace(file.content, file.id, cell, 1))
+			require.ErrorContains(t, err, strconv.Quote(form)+" is an ID that a spreadsheet reformatted as a number")
+		}
+	}
+}

@@ -24,7 +24,7 @@ type Row struct {
 func (r Row) Has(f Field) bool { return r.at[f] >= 0 }
 
 // HasColumn reports whether the file has a column of this normalized name.
-func (r Row) HasColumn(name string) bool { return slices.Contains(r.names, name) }
+func (r Row) HasColumn(name string) bool { return r.findColumn(name) >= 0 }
 
 // Text returns a field's cell, or "" if the file has none.
 func (r Row) Text(f Field) string { return r.Cell(r.at[f] + 1) }

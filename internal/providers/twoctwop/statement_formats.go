@@ -75,18 +75,22 @@ func readDetailRecord(r statements.Row, e *statements.Entry, tally *statements.T
 }
 
 var (
-	// An ID in scientific notation is recognized here so that the reader can name the damage.
 	transactionID = regexp.MustCompile(`^(0*[1-9]\d*|\d[.,]\d+[eE]\+\d+)$`)
 	schemeCode    = regexp.MustCompile(`^[A-Za-z]`)
 )
 
+// isTransactionID also accepts an ID that a spreadsheet has changed, so that the reader can name the damage.
+func isTransactionID(cell string) bool {
+	return transactionID.MatchString(cell) || statements.IsFormattedNumber(cell)
+}
+
 // findTransactionID tells the two layouts apart by content, because their widths vary
 // with the version. Where the plain layout has the card scheme, the other has a number.
 func findTransactionID(r statements.Row) string {
-	if id := r.Cell(ippTransactionColumn); transactionID.MatchString(id) && !schemeCode.MatchString(r.Cell(schemeColumn)) {
+	if id := r.Cell(ippTransactionColumn); isTransactionID(id) && !schemeCode.MatchString(r.Cell(schemeColumn)) {
 		return id
 	}
-	if id := r.Cell(transactionColumn); transactionID.MatchString(id) {
+	if id := r.Cell(transactionColumn); isTransactionID(id) {
 		return id
 	}
 	return ""

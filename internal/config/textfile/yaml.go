@@ -1,0 +1,48 @@
+package textfile
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+var (
+	yamlComment = regexp.MustCompile(`(^|\s)#.*`)
+	tabIndent   = regexp.MustCompile(`^ *\t\s*\S`)
+)
+
+// ExplainYAML puts the likely cause in front of a parser's error, if the text has something that copying from a web page
+// or typing with an input method leaves behind. Most of these cannot be seen in an editor.
+func ExplainYAML(text []byte, err error) error {
+	n := 0
+	for line := range strings.Lines(string(text)) {
+		n++
+		if cause := findYAMLFault(yamlComment.ReplaceAllString(line, "")); cause != "" {
+			return fmt.Errorf("line %d %s (%w)", n, cause, err)
+		}
+	}
+	return err
+}
+
+func findYAMLFault(line string) string {
+	switch {
+	case strings.HasPrefix(strings.TrimSpace(line), "```"):
+		return "is a Markdown fence: remove the lines with ```"
+	case tabIndent.MatchString(line):
+		return "is indented with a tab: use plain spaces"
+	}
+	for _, r := range line {
+		switch {
+		case r == '\u00a0' || r == '\u202f':
+			return fmt.Sprintf("has a non-breaking space (%U): use a plain space", r)
+		case r > unicode.MaxASCII && unicode.IsSpace(r):
+			return fmt.Sprintf("has a special space (%U): use a plain space", r)
+		case unicode.Is(unicode.Cf, r):
+			return fmt.Sprintf("has an invisible character (%U): type the line again", r)
+		case strings.ContainsRune("：，“”‘’–—", r):
+			return fmt.Sprintf("has the character %c (%U): use its ASCII form", r, r)
+		}
+	}
+	return ""
+}
