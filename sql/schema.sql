@@ -758,6 +758,8 @@ CREATE TABLE payments.statement_lines (
     case_key uuid,
     -- When the line triggered a status query.
     queried_at timestamp with time zone,
+    -- The highest fee that was agreed, in the unit of fee. Null unless overcharged, and for lines that version 0.4.0 or earlier imported.
+    agreed_fee bigint,
     CONSTRAINT statement_lines_pkey PRIMARY KEY (day, provider, line_id)
 );
 CREATE INDEX statement_lines_differences ON payments.statement_lines USING btree (provider, day) WHERE difference IS NOT NULL;

@@ -20,7 +20,7 @@ import (
 	"github.com/payonce/payonce/internal/server"
 )
 
-const feesUsage = "the highest fees that were agreed, such as alipay=0.6%,stripe=2.9%+0.30; a payment that cost more becomes a case"
+const feesUsage = "the highest fees that were agreed, by provider, currency and card country, such as alipay=0.6%,stripe/USD=4.4%+0.30,stripe/USD/US=2.9%+0.30; a payment that cost more becomes a case"
 
 // booksFlags are the flags of the commands that import.
 func (s *settings) booksFlags(flags *pflag.FlagSet) {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -115,6 +116,10 @@ func importStatement(cmd *cobra.Command, books *reconciliation.Books, name strin
 		result.Status, message = "duplicate", fmt.Sprintf("%s compared. Import %d already has this file.", lines, imported.ID)
 	case imported.Changed > 0:
 		message += fmt.Sprintf(" Lines that override earlier amounts: %d.", imported.Changed)
+	}
+	if imported.Shift != 0 {
+		cmd.PrintErrf("Warning: %s was cut in another time zone than %s, so %s stays incomplete. Export it in %[2]s, or with one more day at each end.\n",
+			sanitize(name), imported.Format.Zone, imported.PartialDay.Format(time.DateOnly))
 	}
 	return result, fmt.Sprintf("%s: %s %s, %s", sanitize(name), result.Provider, result.Report, message), nil
 }

@@ -126,9 +126,10 @@ func printDifferences(out io.Writer, report reconciliation.Report) error {
 	_, _ = fmt.Fprintf(out, "Lines that differ: %d%s\n\n", report.DifferenceCount, more)
 	var rows [][]string
 	for _, d := range report.Differences {
+		statement, expected := d.Compared()
 		rows = append(rows, []string{
-			d.Title(i18n.English), d.Day.Format(time.DateOnly), accountLabel(d.Provider, d.Account), d.OrderID, d.TradeNo, money.Format(d.Amount, d.Currency) + " " + d.Currency,
-			money.Format(d.Known, d.Currency), d.ToDo(i18n.Locale{}),
+			d.Title(i18n.English), d.Day.Format(time.DateOnly), accountLabel(d.Provider, d.Account), d.OrderID, d.TradeNo, statement + " " + d.Currency,
+			orDash(expected), d.ToDo(i18n.Locale{}),
 		})
 	}
 	return printSection(out, "DIFFERENCE\tDAY\tPROVIDER\tORDER\tTRANSACTION\tSTATEMENT\tEXPECTED\tWHAT TO DO", rows)

@@ -13,6 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/statementtest"
 )
 
 // wechatBill has a payment that nobody here knows, and another program's.
@@ -38,7 +39,7 @@ func TestStatementImport(t *testing.T) {
 		require.Regexp(t, `(?s)Asia/Shanghai.*payments +1 +10.00\nfees +0.06\nother programs +1 +1.00\n.*net +10.934\ndifference +10.00\n`, run("show", "2025-11-18"))
 		require.Regexp(t, `(?m)^Paid, but not recorded here +2025-11-18 +wechat +tea-1 +420001 +10.00 CNY +0.00 +Look at the order`, run("show", "2025-11-18"))
 	}
-	require.Contains(t, run("show", "2025-11-18", "--format", "csv"), "2025-11-18,wechat,Asia/Shanghai,CNY,payments,,,,,1,10.00,,\r\n")
+	require.Contains(t, run("show", "2025-11-18", "--format", "csv"), "2025-11-18,wechat,Asia/Shanghai,CNY,payments,,,,,1,10.00,,,,\r\n")
 	require.Contains(t, run("show", "2025-11-18", "--format", "json"), `"difference":"10.00"`)
 	log := run("log", "--from", "2025-11-18", "--to", "2025-11-18")
 	require.Equal(t, log, run("log", "2025-11"))
@@ -132,5 +133,26 @@ func TestDownloadsAreNamedAsInImports(t *testing.T) {
 	sheet := runForOutput(t, pgtest.New(t).URL, "statement --csv --day "+time.Now().AddDate(0, 0, -5).Format(time.DateOnly))
 	for _, report := range []string{"alipay,,trade bill,", "alipay,,account bill,", "wechat,,trade bill,", "wechat,,fund flow bill,"} {
 		require.Contains(t, sheet, report)
+	}
+}
+
+func TestStatementNamesBothFeesAndAShiftedDay(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	s := statementtest.NewShop(t, db)
+	s.Pay("stripe", "tea1", 1990, statementtest.Noon, true)
+	s.Commit()
+	path := filepath.Join(t.TempDir(), "november.csv")
+	require.NoError(t, os.WriteFile(path, []byte("balance_transaction_id,created,currency,gross,fee,reporting_category,payment_intent_id\ntxn_1,"+
+		statementtest.Noon.UTC().Add(8*time.Hour).Format(time.DateTime)+",usd,19.90,1.18,charge,"+s.Query("SELECT trade_no FROM payments.movements")[0]+"\n"), 0o600))
+	for _, step := range [][2]string{
+		{"statement import " + path + " --day 2025-11 --fees stripe=2.9%+0.30", "another time zone than UTC, so 2025-11-30 stays incomplete"},
+		{"statement show 2025-11", `Fee higher than agreed .* 1\.18 USD +0\.88 `},
+		{"statement show 2025-11 --format json", `"agreed_fee":"0.88".*"fee":"1.18"`},
+		{"cases list", `US\$1\.18 instead of US\$0\.88`},
+	} {
+		text, code := command(t, "", append(strings.Fields(step[0]), "--database-url", db.URL)...)
+		require.Zero(t, code, text)
+		require.Regexp(t, step[1], text)
 	}
 }

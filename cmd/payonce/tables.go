@@ -109,6 +109,9 @@ func printCases(cmd *cobra.Command, cases []operator.Case, limit int) error {
 	return list[operator.Case]{"cases", "first", "CASE\tORDER\tOPENED\tRESPOND BY\tWHAT HAPPENED\tWHAT TO DO\tMERCHANT", func(c operator.Case) []string {
 		advice := adviceOn(c)
 		todo := advice.ToDo
+		if c.Kind == "unexpected_fee" { // only this text has the two fees
+			advice.Title = advice.Happened
+		}
 		if c.ResolvedAt != nil {
 			todo = "Nothing: resolved " + at(*c.ResolvedAt)
 		}

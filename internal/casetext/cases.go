@@ -10,6 +10,7 @@ import (
 
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/statements"
 )
 
 // Case is the input of Describe.
@@ -332,10 +333,24 @@ var cases = map[string]advice{
 	"unexpected_fee": {
 		i18n.Text{"Fee higher than agreed", "手续费高于约定"},
 		i18n.Text{
-			"By its statement[ of {day}], {provider} kept a higher fee on this payment than you agreed on.",
-			"{provider}[ {day}]的账单显示，该笔付款的手续费高于约定费率。",
+			"By its statement[ of {day}], {provider} kept a higher fee on this payment[ of {amount}] than you agreed on[: {fee}][ instead of {agreed_fee}].",
+			"{provider}[ {day}]的账单显示，该笔付款[（{amount}）]的手续费高于约定费率[：实收{fee}][，约定{agreed_fee}]。",
 		},
-		i18n.Text{"Ask {provider} for the reason.", "请向{provider}询问原因。"},
+		i18n.Text{
+			"Ask {provider} for the reason. If your contract has another rate for this card or currency, have it added to the fee schedule (--fees), and close this case.",
+			"请向{provider}询问原因。若合同对该卡种或币种另有费率，请让技术人员将其加入费率表（--fees），再关闭本事项。",
+		},
+	},
+	"unexpected_fee/lines": {
+		i18n.Text{"Fee higher than agreed", "手续费高于约定"},
+		i18n.Text{
+			"By its statement of {day}, {provider} kept a higher fee on {lines} payments than you agreed on.",
+			"{provider}{day}的账单显示，有{lines}笔付款的手续费高于约定费率。",
+		},
+		i18n.Text{
+			"The statement report lists both fees of each. Compare --fees with your contract, and ask {provider} if they agree.",
+			"对账报表列出了每笔的实收和约定手续费。请核对 --fees 与合同；若两者一致，请向{provider}询问原因。",
+		},
 	},
 	"/lines": {
 		i18n.Text{"Statement does not fit", "账单不匹配"},
@@ -388,6 +403,8 @@ func (c Case) provider() string {
 
 func textOf(c Case, action Action) advice {
 	switch {
+	case c.fact("lines") != "" && c.Kind == "unexpected_fee":
+		return cases["unexpected_fee/lines"]
 	case c.fact("lines") != "":
 		return cases["/lines"]
 	case action == Contest:
@@ -412,6 +429,7 @@ func Describe(locale i18n.Locale, c Case) Advice {
 		"trade_no": c.fact("trade_no"), "amount": formatAmount(locale, c, "amount"), "known": formatAmount(locale, c, "known"), "refunded": formatAmount(locale, c, "refunded"),
 		"reason": explainDispute(locale, c.fact("reason")), "why": ExplainRefundFailure(locale, c.fact("provider"), c.fact("failure_code"), ""),
 	}
+	facts["fee"], facts["agreed_fee"] = formatFee(c, "fee"), formatFee(c, "agreed_fee")
 	facts["amount_or_money"] = either(facts["amount"], i18n.Text{"the money", "款项"}[locale.Language])
 	if day, err := time.Parse(time.DateOnly, c.fact("day")); err == nil {
 		facts["day"] = i18n.Locale{Language: locale.Language, Now: locale.Now}.Day(day) // the provider's day must not shift with the user's time zone
@@ -453,4 +471,13 @@ func formatAmount(locale i18n.Locale, c Case, name string) string {
 		return ""
 	}
 	return locale.Money(max(amount, -amount), either(c.fact("currency"), c.Currency))
+}
+
+// formatFee formats a fee of the detail, which is a decimal text in major units.
+func formatFee(c Case, name string) string {
+	fee, err := statements.ParseAmount(c.fact(name))
+	if err != nil || c.fact(name) == "" {
+		return ""
+	}
+	return fee.Display(either(c.fact("currency"), c.Currency))
 }

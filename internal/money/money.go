@@ -64,6 +64,11 @@ func (m Money) String() string {
 	if err != nil {
 		return fmt.Sprintf("%d minor units %s", m.Amount, m.Currency)
 	}
+	return Display(decimal, m.Currency)
+}
+
+// Display writes a decimal number such as -1234.5 for people, with thousands separators and the currency's sign.
+func Display(decimal, currency string) string {
 	digits, negative := strings.CutPrefix(decimal, "-")
 	whole, cents, hasCents := strings.Cut(digits, ".")
 	for at := len(whole) - 3; at > 0; at -= 3 {
@@ -72,9 +77,9 @@ func (m Money) String() string {
 	if hasCents {
 		whole += "." + cents
 	}
-	sign, known := signs[m.Currency]
+	sign, known := signs[currency]
 	if !known {
-		sign = m.Currency + " "
+		sign = currency + " "
 	}
 	if negative {
 		sign = "-" + sign

@@ -22,6 +22,7 @@ type Books struct {
 	DB interface {
 		Begin(ctx context.Context) (pgx.Tx, error)
 		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	}
 	// Account is a listed merchant's name. If it is empty, imports go to the accounts of
 	// the environment, and reports cover all accounts.

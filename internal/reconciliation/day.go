@@ -120,6 +120,8 @@ type Difference struct {
 	Number, TradeNo, RefundNo, Currency        string
 	// Amount is the statement's, Known is payonce's.
 	Amount, Known int64
+	// Fee and AgreedFee are nil unless the fee is what differs. Earlier versions did not store AgreedFee.
+	Fee, AgreedFee *statements.Amount
 	// ResolvedBy and Reason are empty unless a person resolved its case.
 	ResolvedBy, Reason string
 }
@@ -135,9 +137,26 @@ func (b *Books) forEachDifference(ctx context.Context, first, last time.Time, ea
 	return forEach(ctx, b, each, `
 SELECT l.day, l.provider, l.account, l.difference AS kind, coalesce(l.merchant, '') AS merchant, l.number, l.trade_no,
        CASE WHEN l.mirrored THEN '' ELSE l.order_id END AS order_id,
-       l.refund_no, l.currency, l.amount, coalesce(l.known, 0) AS known, coalesce(d.resolved_by, '') AS resolved_by, coalesce(d.reason, '') AS reason
+       l.refund_no, l.currency, l.amount, coalesce(l.known, 0) AS known, l.agreed_fee, CASE l.difference WHEN 'unexpected_fee' THEN l.fee END AS fee,
+       coalesce(d.resolved_by, '') AS resolved_by, coalesce(d.reason, '') AS reason
   FROM payments.statement_list_differences(p_first => $1::date, p_last => $2::date, p_account => nullif($3::text, '')) AS d,
        LATERAL (SELECT (d.line).*) AS l`, first, last, b.Account)
+}
+
+// Compared returns what the statement has and what was expected, as decimal numbers: the two fees, or else the two amounts.
+// expected is empty if it is not known.
+func (d Difference) Compared() (statement, expected string) {
+	if d.Fee != nil {
+		return d.formatFee(d.Fee), d.formatFee(d.AgreedFee)
+	}
+	return money.Format(d.Amount, d.Currency), money.Format(d.Known, d.Currency)
+}
+
+func (d Difference) formatFee(fee *statements.Amount) string {
+	if fee == nil {
+		return ""
+	}
+	return fee.Text(d.Currency)
 }
 
 // ToDo says what to do about the difference, or how it was resolved.

@@ -127,11 +127,17 @@ func (r Report) WriteJSON(out io.Writer) (err error) {
 		})
 	}
 	for _, d := range r.Differences {
-		write("difference", d.Provider, d.Account, object{
+		row := object{
 			"day": d.Day.Format(time.DateOnly), "kind": d.Kind, "order_id": d.OrderID, "number": d.Number, "trade_no": d.TradeNo,
 			"refund_no": d.RefundNo, "currency": d.Currency, "statement": money.Format(d.Amount, d.Currency),
 			"payonce": money.Format(d.Known, d.Currency), "to_do": d.ToDo(i18n.Locale{}), "resolved": d.ResolvedBy != "",
-		})
+		}
+		for name, fee := range map[string]*statements.Amount{"fee": d.Fee, "agreed_fee": d.AgreedFee} {
+			if fee != nil {
+				row[name] = d.formatFee(fee)
+			}
+		}
+		write("difference", d.Provider, d.Account, row)
 	}
 	return err
 }
@@ -139,10 +145,11 @@ func (r Report) WriteJSON(out io.Writer) (err error) {
 // WriteCSV writes each sum, finding and difference as a row of one table.
 func (r Report) WriteCSV(out io.Writer) error {
 	sheet, err := csvexport.New(out,
-		"day", "provider", "time zone", "currency", "what", "order", "number", "trade number", "what to do", "lines", "statement", "payonce", "account")
-	write := func(account string, texts []string, lines, statement, known string) {
+		"day", "provider", "time zone", "currency", "what", "order", "number", "trade number", "what to do", "lines", "statement", "payonce", "account",
+		"fee", "agreed fee")
+	write := func(account string, texts []string, lines, statement, known string, fees ...string) {
 		if err == nil {
-			err = sheet.Row(texts, lines, statement, known, csvexport.Text(account))
+			err = sheet.Row(texts, slices.Concat([]string{lines, statement, known, csvexport.Text(account)}, append(fees, "", "")[:2])...)
 		}
 	}
 	figure := func(when, prefix string, of Day, f Figure) {
@@ -182,7 +189,7 @@ func (r Report) WriteCSV(out io.Writer) error {
 	}
 	for _, d := range r.Differences {
 		write(d.Account, []string{d.Day.Format(time.DateOnly), d.Provider, "", d.Currency, d.Kind, d.OrderID, d.Number, d.TradeNo, d.ToDo(i18n.Locale{})},
-			"1", money.Format(d.Amount, d.Currency), money.Format(d.Known, d.Currency))
+			"1", money.Format(d.Amount, d.Currency), money.Format(d.Known, d.Currency), d.formatFee(d.Fee), d.formatFee(d.AgreedFee))
 	}
 	return cmp.Or(err, sheet.End())
 }

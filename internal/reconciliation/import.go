@@ -57,6 +57,10 @@ type Imported struct {
 	Changed int64
 	// LastDay is the last day of its lines or its period.
 	LastDay time.Time
+	// Shift is not zero if the file was cut in another time zone. It is positive if the file ends before its declared
+	// period does, and negative if it begins late. PartialDay is the day that therefore stays incomplete.
+	Shift      time.Duration
+	PartialDay time.Time
 }
 
 // RefusedError means that a file or a request cannot be used. Its text is for the user.
@@ -136,6 +140,10 @@ func (b *Books) importOpened(ctx context.Context, file File, opened *statements.
 	if err != nil {
 		return result, RefusedError{err}
 	}
+	if result.Shift, err = b.measureShift(ctx, file, opened, lookedUp); err != nil {
+		return result, err
+	}
+	result.PartialDay = record.dropShiftedDay(file.Period, result.Shift)
 	err = b.write(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		outcome, err := record.begin(ctx, tx)
 		if err != nil {

@@ -59,6 +59,7 @@ type lineBatch struct {
 	Tax           []int64       `sql:"p_tax,bigint[]"`
 	Withheld      []int64       `sql:"p_withheld,bigint[]"`
 	Balance       []pgtype.Int8 `sql:"p_balance,bigint[]"`
+	AgreedFee     []pgtype.Int8 `sql:"p_agreed_fee,bigint[]"`
 }
 
 var storeLines = postgres.Named[lineBatch]("SELECT payments.statement_store(...)")
@@ -140,7 +141,9 @@ func (w *lineWriter) add(ctx context.Context, e statements.Entry) error {
 	b.Detail = append(b.Detail, e.Detail)
 	b.Mirrored = append(b.Mirrored, isMirrored(e))
 	b.Repeated = append(b.Repeated, repeated)
-	b.Overcharged = append(b.Overcharged, e.Kind == statements.Payment && e.Amount > 0 && w.books.Terms.exceeded(e))
+	agreed, overcharged := w.books.Terms.findExceeded(e)
+	b.Overcharged = append(b.Overcharged, overcharged)
+	b.AgreedFee = append(b.AgreedFee, pgtype.Int8{Int64: int64(agreed), Valid: overcharged})
 	b.Currency = append(b.Currency, e.Currency)
 	b.Amount = append(b.Amount, amount)
 	b.Coupon = append(b.Coupon, coupon)

@@ -23,9 +23,9 @@ var errUnmatchable = i18n.Errorf(i18n.Text{"matching needs the columns", "对账
 
 // identity is what a line is about. It has no amounts: those of the file are the ones to check.
 type identity struct {
-	kind                                                    statements.Kind
-	number, tradeNo, refundNo, refundTradeNo, mark, orderID string
-	hasMark                                                 bool
+	kind                                                                 statements.Kind
+	number, tradeNo, refundNo, refundTradeNo, mark, orderID, cardCountry string
+	hasMark                                                              bool
 }
 
 // identities has the lines of a file by their own IDs. A nil value is a line that the provider has not listed.
@@ -37,6 +37,7 @@ func (all identities) complete(e statements.Entry) (statements.Entry, error) {
 	case found != nil:
 		e.Kind, e.Number, e.TradeNo, e.RefundNo, e.RefundTradeNo = found.kind, found.number, found.tradeNo, found.refundNo, found.refundTradeNo
 		e.Mark, e.HasMark, e.OrderID, e.MissingColumns = found.mark, found.hasMark, found.orderID, nil
+		e.CardCountry = cmp.Or(e.CardCountry, found.cardCountry)
 	case wanted && e.MissingColumns != nil:
 		return e, i18n.Errorf(i18n.Text{
 			"the configured account has no transaction %.60q on that day: the file may be of another account or of a sandbox",
@@ -83,6 +84,7 @@ func lookUpLines(ctx context.Context, adapter psp.Statements, file *statements.F
 				all[strings.Clone(e.ID)] = &identity{
 					kind: e.Kind, number: strings.Clone(e.Number), tradeNo: strings.Clone(e.TradeNo), refundNo: strings.Clone(e.RefundNo),
 					refundTradeNo: strings.Clone(e.RefundTradeNo), mark: strings.Clone(e.Mark), orderID: strings.Clone(e.OrderID), hasMark: e.HasMark,
+					cardCountry: strings.Clone(e.CardCountry),
 				}
 			}
 			return nil

@@ -2,14 +2,18 @@ package reconciliation
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// Terms is the fee schedule: the highest agreed fee for each provider.
-type Terms map[string]term
+// Terms is the fee schedule: the highest agreed fee for each kind of payment.
+type Terms map[termScope]term
+
+// termScope selects payments. An empty currency or country stands for all that have no term of their own.
+type termScope struct{ provider, currency, country string }
 
 // term is a rate, in millionths of the amount, plus a fixed fee for each payment.
 type term struct {
@@ -17,36 +21,70 @@ type term struct {
 	fixed statements.Amount
 }
 
-// ParseTerms reads terms such as alipay=0.6%,stripe=2.9%+0.30.
+var scopeSyntax = regexp.MustCompile(`^([^/]*)(?:/([a-z]{3}))?(?:/([a-z]{2}))?$`)
+
+// ParseTerms reads terms such as alipay=0.6%,stripe/USD=4.4%+0.30,stripe/USD/US=2.9%+0.30. After the provider may come a
+// currency, and the country that issued the card.
 func ParseTerms(text string) (Terms, error) {
 	terms := Terms{}
 	for each := range strings.SplitSeq(text, ",") {
 		if each = strings.TrimSpace(each); each == "" {
 			continue
 		}
-		provider, fee, _ := strings.Cut(each, "=")
+		selector, fee, _ := strings.Cut(each, "=")
 		part, fixed, _ := strings.Cut(fee, "+")
 		percent, hasPercent := strings.CutSuffix(strings.TrimSpace(part), "%")
 		rate, errRate := statements.ParseAmount(percent)
 		sum, errSum := statements.ParseAmount(fixed)
-		if !hasPercent || errRate != nil || errSum != nil || rate < 0 || sum < 0 || percent == "" {
-			return nil, fmt.Errorf("%q is not a fee: write it as alipay=0.6%% or stripe=2.9%%+0.30", each)
+		names := scopeSyntax.FindStringSubmatch(strings.ToLower(strings.TrimSpace(selector)))
+		if names == nil || !hasPercent || errRate != nil || errSum != nil || rate < 0 || sum < 0 || percent == "" {
+			return nil, fmt.Errorf("%q is not a fee: write it as alipay=0.6%%, stripe/USD=4.4%%+0.30 or, for cards of one country, stripe/USD/US=2.9%%+0.30", each)
 		}
-		terms[strings.TrimSpace(provider)] = term{part: int64(rate) / 10, fixed: sum}
+		scope := termScope{names[1], strings.ToUpper(names[2]), strings.ToUpper(names[3])}
+		if scope.currency != "" {
+			if _, err := sum.Minor(scope.currency); err != nil {
+				return nil, fmt.Errorf("%q is not a fee: %w", each, err)
+			}
+		}
+		terms[scope] = term{part: int64(rate) / 10, fixed: sum}
 	}
 	return terms, nil
 }
 
-// exceeded reports whether a payment's fee is above the agreed one by more than the rounding of the fee and
-// its tax.
-func (t Terms) exceeded(e statements.Entry) bool {
-	agreed, known := t[e.Format.Provider]
-	if !known || e.SettledCurrency != e.Currency {
-		return false
+// findExceeded returns the agreed fee of a payment whose own is higher by more than the rounding of the fee and its tax.
+func (t Terms) findExceeded(e statements.Entry) (agreed statements.Amount, exceeded bool) {
+	if len(t) == 0 || e.Kind != statements.Payment || e.Amount <= 0 || e.SettledCurrency != e.Currency {
+		return 0, false
 	}
 	unit, err := statements.FromMinor(money.Money{Amount: 1, Currency: e.Currency})
-	const million = 1_000_000
-	// The quotient and remainder are multiplied separately to avoid overflow.
-	limit := e.Amount/million*statements.Amount(agreed.part) + e.Amount%million*statements.Amount(agreed.part)/million + agreed.fixed
-	return err == nil && e.Fee > limit+2*unit
+	if err != nil {
+		return 0, false
+	}
+	agreed, known := t.computeFee(e, e.CardCountry, unit)
+	if e.CardCountry == "" { // it may be a card of any country
+		for scope := range t {
+			if fee, ok := t.computeFee(e, scope.country, unit); ok {
+				agreed = max(agreed, fee)
+			}
+		}
+	}
+	return (agreed + unit/2) / unit * unit, known && e.Fee > agreed+2*unit
+}
+
+// computeFee applies the most specific term. A currency counts for more than a country, because it gives the fixed fee its meaning.
+func (t Terms) computeFee(e statements.Entry, country string, unit statements.Amount) (statements.Amount, bool) {
+	for _, currency := range []string{e.Currency, ""} {
+		for _, country := range []string{country, ""} {
+			agreed, found := t[termScope{e.Format.Provider, currency, country}]
+			if !found {
+				continue
+			}
+			const million = 1_000_000
+			// The quotient and remainder are multiplied separately to avoid overflow.
+			part := e.Amount/million*statements.Amount(agreed.part) + e.Amount%million*statements.Amount(agreed.part)/million
+			// A fixed fee of 0.30 was not agreed for yen.
+			return part + agreed.fixed, agreed.fixed%unit == 0
+		}
+	}
+	return 0, false
 }

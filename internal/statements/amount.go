@@ -43,6 +43,9 @@ func (a Amount) Text(currency string) string {
 	return sign + major + "." + minor
 }
 
+// Display writes the amount for people, with thousands separators and the currency's sign.
+func (a Amount) Display(currency string) string { return money.Display(a.Text(currency), currency) }
+
 // Minor converts the amount to minor units. It fails on a fraction of a minor unit.
 func (a Amount) Minor(currency string) (int64, error) {
 	unit, err := FromMinor(money.Money{Amount: 1, Currency: currency})

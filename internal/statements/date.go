@@ -114,8 +114,8 @@ func spelledOut(text string, zone *time.Location) (time.Time, bool) {
 }
 
 // time reads when a row happened, in the provider's time zone.
-func (r Row) time() (time.Time, error) {
-	text := r.Text(TimeField)
+func (r Row) time(f Field) (time.Time, error) {
+	text := r.Text(f)
 	if at, found := spelledOut(text, r.format.Zone); found {
 		text = strings.TrimSuffix(at.Format(time.DateTime), " 00:00:00")
 	}

@@ -32,6 +32,12 @@ type Entry struct {
 	Kind   Kind
 	// At is in the provider's time zone.
 	At time.Time
+	// ExportOffset is how far the zone of the merchant's export is ahead of the provider's, if the line shows it.
+	// ZoneUnknown means that At may be in that zone instead.
+	ExportOffset time.Duration
+	ZoneUnknown  bool
+	// CardCountry is the ISO 3166 code of the country that issued the card, if the line has it.
+	CardCountry string
 	// ID is the provider's ID of the line itself, if it has one.
 	ID string
 	// Number is the merchant's reference of the payment, and TradeNo the provider's ID.
@@ -66,7 +72,7 @@ type Entry struct {
 
 // readEntry fills in the plain fields and lets the format complete them.
 func (r Row) readEntry(tally *Tally) (Entry, error) {
-	at, err := r.time()
+	at, err := r.time(TimeField)
 	if err != nil {
 		return Entry{}, err
 	}
@@ -85,6 +91,12 @@ func (r Row) readEntry(tally *Tally) (Entry, error) {
 		Currency: currency, Amount: r.Amount(AmountField), SettledCurrency: currency, Settled: r.Amount(AmountField),
 		Fee: r.Amount(FeeField), Tax: r.Amount(TaxField), Withheld: r.Amount(WithheldField),
 		Balance: r.Amount(BalanceField), HasBalance: r.Text(BalanceField) != "", Account: r.Text(AccountField),
+		CardCountry: strings.ToUpper(r.Text(CardCountryField)),
+	}
+	if r.Has(LocalTimeField) && r.at[LocalTimeField] != r.at[TimeField] {
+		if local, err := r.time(LocalTimeField); err == nil { // it is only a hint
+			e.ExportOffset = local.Sub(at)
+		}
 	}
 	if err := r.format.Entry(r, &e, tally); err != nil {
 		return e, err

@@ -29,6 +29,9 @@ const (
 	SourceField
 	MarkField
 	OrderField
+	CardCountryField
+	// LocalTimeField repeats the time in the zone that the merchant chose for the export.
+	LocalTimeField
 	AmountField
 	PaidField
 	RefundedField

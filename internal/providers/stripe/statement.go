@@ -25,7 +25,7 @@ func (p *Provider) StatementReports() []string { return []string{"balance_transa
 var statementColumns = []string{
 	"balance_transaction_id", "created_utc", "currency", "gross", "fee", "net", "reporting_category", "source_id", "charge_id",
 	"payment_intent_id", "payment_metadata[" + metaOrder + "]", "payment_metadata[" + metaCharge + "]", "refund_metadata[" + metaRefund + "]",
-	"customer_facing_amount", "customer_facing_currency", feeTaxColumn,
+	"customer_facing_amount", "customer_facing_currency", feeTaxColumn, "card_country",
 }
 
 // Statement implements psp.Statements: it writes the day's balance transactions, by
@@ -103,16 +103,16 @@ func statementRow(t *sdk.BalanceTransaction) []string {
 	return []string{
 		t.ID, time.Unix(t.Created, 0).UTC().Format(time.DateTime), string(t.Currency), majorText(t.Amount, t.Currency),
 		majorText(t.Fee, t.Currency), majorText(t.Net, t.Currency), string(t.ReportingCategory), of.id, of.charge, of.intent,
-		of.order, of.mark, of.refund, customerAmount, customerCurrency, majorText(tax, t.Currency),
+		of.order, of.mark, of.refund, customerAmount, customerCurrency, majorText(tax, t.Currency), of.cardCountry,
 	}
 }
 
 // origin is what a balance transaction came from. amount is positive, in the currency
 // that the buyer paid in, which may be another than the balance's.
 type origin struct {
-	id, charge, intent, order, mark, refund string
-	amount                                  int64
-	currency                                sdk.Currency
+	id, charge, intent, order, mark, refund, cardCountry string
+	amount                                               int64
+	currency                                             sdk.Currency
 }
 
 func originOf(source *sdk.BalanceTransactionSource) origin {
@@ -123,6 +123,9 @@ func originOf(source *sdk.BalanceTransactionSource) origin {
 	case source.Charge != nil:
 		charge, intent = source.Charge, source.Charge.PaymentIntent
 		of.amount, of.currency = charge.Amount, charge.Currency
+		if details := charge.PaymentMethodDetails; details != nil && details.Card != nil {
+			of.cardCountry = details.Card.Country
+		}
 	case source.Refund != nil:
 		charge, intent = source.Refund.Charge, source.Refund.PaymentIntent
 		of.amount, of.currency, of.refund = source.Refund.Amount, source.Refund.Currency, source.Refund.Metadata[metaRefund]

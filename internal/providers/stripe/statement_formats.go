@@ -25,6 +25,8 @@ var (
 var statementFormats = []*statements.Format{
 	newReportFormat("balance change from activity", statements.WholeDays, readTransaction, map[statements.Field][]string{
 		statements.TimeField:         {"created_utc", "created"},
+		statements.LocalTimeField:    {"created"},
+		statements.CardCountryField:  {"card_country"},
 		statements.TradeField:        {"payment_intent_id"},
 		statements.SourceField:       {"source_id", "refund_id"},
 		statements.OrderField:        {"payment_metadata[" + metaOrder + "]"},
@@ -119,9 +121,10 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 			e.Amount = -e.Amount
 		}
 	}
-	// The most important first. The column "created" is in a time zone that the file does not name.
+	e.ZoneUnknown = !r.HasColumn("created_utc") // the file does not name the zone of the column "created"
+	// The most important first.
 	e.Detail = 1
-	for _, present := range []bool{r.HasColumn("created_utc"), r.Has(statements.PaidField), e.HasMark, r.Has(statements.TradeField), r.Has(statements.TaxField)} {
+	for _, present := range []bool{!e.ZoneUnknown, r.Has(statements.PaidField), e.HasMark, r.Has(statements.TradeField), r.Has(statements.TaxField)} {
 		if e.Detail *= 2; present {
 			e.Detail++
 		}

@@ -20,14 +20,15 @@ func TestStatementOfAnotherCurrency(t *testing.T) {
 		`{"id":"txn_2","amount":-2160,"fee":0,"net":-2160,"currency":"usd","created":1797300000,"reporting_category":"refund","source":{"id":"re_1",
 			"object":"refund","amount":2000,"currency":"eur","charge":"ch_1","payment_intent":{"id":"pi_1","metadata":{"order_id":"tea-1"}},"metadata":{"refund_id":"rf-1"}}}`,
 		`{"id":"txn_1","amount":10800,"fee":343,"net":10457,"currency":"usd","created":1797290000,"reporting_category":"charge","source":{"id":"ch_1",
-			"object":"charge","amount":10000,"currency":"eur","payment_intent":{"id":"pi_1","metadata":{"order_id":"tea-1","charge_id":"ch_9"}}}}`,
+			"object":"charge","amount":10000,"currency":"eur","payment_method_details":{"card":{"country":"DE"}},
+			"payment_intent":{"id":"pi_1","metadata":{"order_id":"tea-1","charge_id":"ch_9"}}}}`,
 	)}})
 	var file bytes.Buffer
 	require.NoError(t, s.provider.Statement(t.Context(), "", time.Date(2026, 12, 15, 0, 0, 0, 0, time.UTC), &file))
 	lines := strings.Split(strings.TrimSpace(file.String()), "\n")
 	require.Equal(t, []string{
-		"txn_2,2026-12-15 02:00:00,usd,-21.60,0.00,-21.60,refund,re_1,ch_1,pi_1,tea-1,,rf-1,-20.00,eur,0.00",
-		"txn_1,2026-12-14 23:13:20,usd,108.00,3.43,104.57,charge,ch_1,ch_1,pi_1,tea-1,ch_9,,100.00,eur,0.00",
+		"txn_2,2026-12-15 02:00:00,usd,-21.60,0.00,-21.60,refund,re_1,ch_1,pi_1,tea-1,,rf-1,-20.00,eur,0.00,",
+		"txn_1,2026-12-14 23:13:20,usd,108.00,3.43,104.57,charge,ch_1,ch_1,pi_1,tea-1,ch_9,,100.00,eur,0.00,DE",
 	}, lines[1:])
 	asked := s.requests()[0].form
 	require.Equal(t, "1797292800 1797379200", asked.Get("created[gte]")+" "+asked.Get("created[lt]"))

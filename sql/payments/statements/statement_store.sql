@@ -28,7 +28,8 @@ CREATE OR REPLACE FUNCTION payments.statement_store(
     p_fee             bigint[],
     p_tax             bigint[],
     p_withheld        bigint[],
-    p_balance         bigint[]
+    p_balance         bigint[],
+    p_agreed_fee      bigint[] DEFAULT NULL
 )
 RETURNS void
 LANGUAGE plpgsql
@@ -64,7 +65,7 @@ BEGIN
     INSERT INTO payments.statement_lines (
         import_id, provider, account, in_force, merchant, movement_id, known, difference,
         day, line_id, line_key, kind, at, number, trade_no, refund_no, refund_trade_no, order_id, mark, ours, detail, mirrored,
-        repeated, overcharged, currency, amount, coupon, fee_in, settled, fee, tax, withheld, balance)
+        repeated, overcharged, currency, amount, coupon, fee_in, settled, fee, tax, withheld, balance, agreed_fee)
     SELECT p_import_id, p_provider, p_account,
            -- statement_elect decides between several versions.
            (SELECT true FROM payments.statement_lines AS v WHERE v.line_key = l.line_key LIMIT 1) IS NULL,
@@ -75,15 +76,15 @@ BEGIN
            l.day, l.line_id, l.line_key, l.kind, l.at, l.number, l.trade_no, l.refund_no, l.refund_trade_no, CASE WHEN x.equal THEN c.order_id ELSE l.order_id END,
            l.mark,
            l.ours, l.detail, l.mirrored, l.repeated, l.overcharged, l.currency, l.amount, l.coupon, l.fee_in, l.settled,
-           l.fee, l.tax, l.withheld, l.balance
+           l.fee, l.tax, l.withheld, l.balance, l.agreed_fee
       FROM ROWS FROM (
                unnest(p_day), unnest(p_line_id), unnest(p_line_key), unnest(p_kind), unnest(p_at), unnest(p_number),
                unnest(p_trade_no), unnest(p_refund_no), unnest(p_refund_trade_no), unnest(p_order_id), unnest(p_mark),
                unnest(p_ours), unnest(p_detail), unnest(p_mirrored), unnest(p_repeated), unnest(p_overcharged),
                unnest(p_currency), unnest(p_amount), unnest(p_coupon), unnest(p_fee_in), unnest(p_settled),
-               unnest(p_fee), unnest(p_tax), unnest(p_withheld), unnest(p_balance))
+               unnest(p_fee), unnest(p_tax), unnest(p_withheld), unnest(p_balance), unnest(p_agreed_fee))
         AS l (day, line_id, line_key, kind, at, number, trade_no, refund_no, refund_trade_no, order_id, mark, ours, detail, mirrored,
-              repeated, overcharged, currency, amount, coupon, fee_in, settled, fee, tax, withheld, balance)
+              repeated, overcharged, currency, amount, coupon, fee_in, settled, fee, tax, withheld, balance, agreed_fee)
       LEFT JOIN ROWS FROM (unnest(v_paid.number), unnest(v_paid.trade_no), unnest(v_paid.amount), unnest(v_paid.currency),
                            unnest(v_paid.movement_id), unnest(v_paid.merchant), unnest(v_paid.order_id))
         AS c (number, trade_no, amount, currency, movement_id, merchant, order_id) ON c.number = l.number
@@ -93,5 +94,7 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.statement_store IS
+COMMENT ON FUNCTION payments.statement_store(
+    bigint, text, text, date[], uuid[], uuid[], text[], timestamptz[], text[], text[], text[], text[], text[], text[], boolean[], smallint[],
+    boolean[], boolean[], boolean[], text[], bigint[], bigint[], text[], bigint[], bigint[], bigint[], bigint[], bigint[], bigint[]) IS
 'Stores lines of an import. Each array is one column of payments.statement_lines.';
