@@ -34,13 +34,18 @@ Exit code: 0 found, 1 failed, 2 no match.`,
 				if err != nil {
 					return err
 				}
+				bought, err := desk.ReadFoundPurchases(cmd.Context(), found)
+				if err != nil {
+					return err
+				}
+				row := func(f operator.Found) []string { return append(foundRow(f), orDash(bought[f.OrderKey()].Subject)) }
 				for _, key := range keys {
 					found = append(found, operator.Found{Kind: "key", ID: key.Key, Scope: &key.Scope, Status: key.State, At: key.CreatedAt})
 				}
 				if len(found) == 0 {
 					return exitError{exitRefused, fmt.Errorf("nothing matches %s", sanitize(text))}
 				}
-				return list[operator.Found]{"numbers", "first", "WHAT\tNUMBER\tORDER\tSTATE\tAMOUNT\tPROVIDER\tMERCHANT\tTIME (UTC)", foundRow}.
+				return list[operator.Found]{"numbers", "first", "WHAT\tNUMBER\tORDER\tSTATE\tAMOUNT\tPROVIDER\tMERCHANT\tTIME (UTC)\tSUBJECT", row}.
 					print(cmd, found, limit)
 			})
 		},

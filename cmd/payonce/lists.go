@@ -119,9 +119,10 @@ func newOrdersList() *cobra.Command {
 	l := &listing[operator.OrderLine]{
 		list: operator.ListOrders, states: operator.OrderStates, read: (*operator.Desk).Orders,
 		shown: func(v i18n.Locale) list[operator.OrderLine] {
-			return list[operator.OrderLine]{"orders", "newest", "TIME\tORDER\tSTATE\tAMOUNT\tREFUNDED\tPROVIDER\tMERCHANT", func(o operator.OrderLine) []string {
+			return list[operator.OrderLine]{"orders", "newest", "TIME\tORDER\tSTATE\tAMOUNT\tREFUNDED\tPROVIDER\tMERCHANT\tDISPUTE\tSUBJECT", func(o operator.OrderLine) []string {
 				return []string{
 					formatTime(v, o.CreatedAt), o.ID, o.Status, amount(o.Amount, o.Currency), amount(o.Refunded, o.Currency), derefOrDash(o.Provider), o.Merchant,
+					orDash(o.Dispute), orDash(o.Subject),
 				}
 			}}
 		},
@@ -144,7 +145,7 @@ func newRefunds() *cobra.Command {
 	l := paymentList(operator.ListRefunds, (*operator.Desk).Refunds, "REFUND", casetext.ExplainRefundFailure)
 	cmd.AddCommand(l.command(&cobra.Command{
 		Short: "List refunds, newest first",
-		Long:  "Lists refunds, newest first, and why one failed.",
+		Long:  "Lists refunds, newest first, with their reasons and why one failed.",
 	}))
 	return cmd
 }
@@ -153,16 +154,24 @@ func paymentList(
 	kind operator.List, read func(*operator.Desk, context.Context, operator.Query) (operator.Page[operator.PaymentLine], error), title string,
 	why func(v i18n.Locale, provider, code, message string) string,
 ) *listing[operator.PaymentLine] {
+	states, note := operator.PaymentStates, "DISPUTE"
+	if kind == operator.ListRefunds {
+		states, note = operator.RefundStates, "REASON"
+	}
 	return &listing[operator.PaymentLine]{
-		list: kind, states: operator.PaymentStates, read: read,
+		list: kind, states: states, read: read,
 		shown: func(v i18n.Locale) list[operator.PaymentLine] {
-			head := "TIME\tORDER\t" + title + "\tSTATE\tAMOUNT\tPROVIDER\tTRANSACTION ID\tWHY"
+			head := "TIME\tORDER\t" + title + "\tSTATE\tAMOUNT\tPROVIDER\tTRANSACTION ID\tWHY\t" + note + "\tSUBJECT"
 			return list[operator.PaymentLine]{string(kind), "newest", head, func(p operator.PaymentLine) []string {
 				because := "-"
 				if p.Status == "failed" {
 					because = orDash(why(v, p.Provider, text(p.FailureCode), text(p.FailureMessage)))
 				}
-				return []string{formatTime(v, p.CreatedAt), p.OrderID, p.ID, p.Status, amount(p.Amount, p.Currency), p.Provider, derefOrDash(p.TradeNo), because}
+				noted := map[string]string{"DISPUTE": p.Dispute, "REASON": p.Reason}[note]
+				return []string{
+					formatTime(v, p.CreatedAt), p.OrderID, p.ID, p.Status, amount(p.Amount, p.Currency), p.Provider, derefOrDash(p.TradeNo), because,
+					orDash(noted), orDash(p.Subject),
+				}
 			}}
 		},
 	}

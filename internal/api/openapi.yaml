@@ -1432,6 +1432,7 @@ components:
         amount: { $ref: '#/components/schemas/Amount' }
         currency: { $ref: '#/components/schemas/Currency' }
         metadata: { $ref: '#/components/schemas/Metadata' }
+        reason: { type: string, description: The reason from the request. It is erased with the order's personal data. }
         trade_no: { type: string, description: The provider's number of the refund. }
         manual: { type: boolean, description: "True for a repayment outside the provider that an operator recorded. trade_no is then the operator's reference." }
         failure_code: { type: string, description: The provider's reason. }

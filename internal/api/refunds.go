@@ -23,6 +23,7 @@ type refundBody struct {
 	Amount   int64           `json:"amount"`
 	Currency string          `json:"currency"`
 	TradeNo  string          `json:"trade_no,omitempty"`
+	Reason   string          `json:"reason,omitempty"`
 	// Manual marks a repayment outside the provider. TradeNo is then the operator's reference.
 	Manual bool `json:"manual,omitempty"`
 	// FailureCode is the provider's reason.
@@ -65,6 +66,7 @@ func refundBodyOf(refund payments.Movement) refundBody {
 	return refundBody{
 		RefundID: refund.ID, OrderID: refund.OrderID, ChargeID: refund.ChargeID, Provider: refund.Provider,
 		Status: refund.Status, Amount: refund.Money.Amount, Currency: refund.Money.Currency, TradeNo: refund.TradeNo, Manual: refund.Manual,
+		Reason:      refund.Reason,
 		FailureCode: refund.FailureCode, CreatedAt: refund.CreatedAt.UTC(), Metadata: refund.Metadata,
 	}
 }

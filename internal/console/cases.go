@@ -1,11 +1,7 @@
 package console
 
 import (
-	"net/http"
-	"strconv"
-	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/operator"
@@ -20,6 +16,9 @@ type caseCard struct {
 	casetext.Advice
 
 	Urgent bool
+	// Back is the list to return to after closing it. Selectable means that it can be closed together with others.
+	Back       string
+	Selectable bool
 	// Link shows a link to the order. It is false on the order's own page.
 	Link bool
 	// Refunds means that a refund from the console can resolve the case, and Acts that the user may close it.
@@ -52,27 +51,9 @@ func (v *visit) card(one operator.Case) caseCard {
 func (v *visit) cards(cases []operator.Case) []caseCard {
 	cards := make([]caseCard, 0, len(cases))
 	for _, one := range cases {
-		cards = append(cards, v.card(one))
+		card := v.card(one)
+		card.Back = v.r.URL.RequestURI()
+		cards = append(cards, card)
 	}
 	return cards
-}
-
-func (c *Console) resolveCase(v *visit) error {
-	id, err := strconv.ParseInt(v.form.Get("case"), 10, 64)
-	orderID, reason := v.form.Get("order"), strings.TrimSpace(v.form.Get("reason"))
-	if err != nil || !storable(orderID+reason) {
-		return refusal{http.StatusBadRequest, "error.bad_form"}
-	}
-	if n := utf8.RuneCountInString(reason); n < 1 || n > 1000 {
-		return refusal{http.StatusUnprocessableEntity, "end_need_reason"}
-	}
-	outcome, err := c.desk.ResolveCase(v.r.Context(), id, v.person, reason)
-	if err != nil {
-		return err
-	}
-	c.Log.InfoContext(v.r.Context(), "resolved a case manually", "operator", v.person, "case_id", id, "outcome", outcome)
-	if orderID == "" { // the case has no known order
-		return v.redirectWithNotice("case_"+string(outcome), Root+"/cases")
-	}
-	return v.redirectWithNotice("case_"+string(outcome), orderURL(v.merchant(), orderID))
 }

@@ -238,10 +238,11 @@ func TestResolveACase(t *testing.T) {
 	require.Equal(t, "ann: paid by bank transfer, ticket 4711", h.one(`
 		SELECT pg_catalog.concat_ws(': ', resolved_by, reason) FROM payments.cases WHERE resolved_at IS NOT NULL`))
 
-	for _, from := range []string{"/console/cases", "/console/order?id=order-1"} {
+	const orderPath = "/console/order?id=order-1&merchant=shop"
+	for _, from := range []string{"/console/cases", orderPath} {
 		page = ann.submit(ann.get(from), "/console/case", url.Values{"reason": {"settled from " + from}})
-		require.Equal(t, "/console/order?id=order-1&merchant=shop", page.path)
-		require.Contains(t, page.text(), "ann closed the case “Refund did not arrive”: settled from "+from)
+		require.Equal(t, from, page.path)
+		require.Contains(t, ann.get(orderPath).text(), "ann closed the case “Refund did not arrive”: settled from "+from)
 	}
 	require.Equal(t, "0", h.one(open))
 	require.Contains(t, ann.get("/console/cases?lang=zh").text(), "暂无待处理事项。")

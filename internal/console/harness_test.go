@@ -56,6 +56,11 @@ func setup(t *testing.T) *harness {
 // setupWith sets up a server whose API has the app's role, as in production.
 func setupWith(t *testing.T, access console.Access, db *pgtest.DB) *harness {
 	t.Helper()
+	return setupSimulated(t, access, db, pspsim.Options{Quiet: true})
+}
+
+func setupSimulated(t *testing.T, access console.Access, db *pgtest.DB, options pspsim.Options) *harness {
+	t.Helper()
 	ctx := t.Context()
 	h := &harness{t: t, db: db, conn: db.Conn(t), log: &strings.Builder{}}
 	require.NoError(t, apikeys.Store(ctx, h.conn, apiKey, "shop", ""))
@@ -63,7 +68,8 @@ func setupWith(t *testing.T, access console.Access, db *pgtest.DB) *harness {
 
 	h.server = httptest.NewUnstartedServer(nil)
 	address := "http://" + h.server.Listener.Addr().String()
-	simulator, sim := psptest.Simulate(t, pspsim.Options{NotifyURL: address, Quiet: true})
+	options.NotifyURL = address
+	simulator, sim := psptest.Simulate(t, options)
 	h.simulator = simulator
 	all, err := providers.Configured(keys.Configure(sim.URL, address), http.DefaultClient)
 	require.NoError(t, err)

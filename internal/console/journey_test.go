@@ -35,7 +35,7 @@ func TestJourneys(t *testing.T) {
 	for name, journey := range map[string]func(t *testing.T, program string){
 		"newcomer": newcomer, "support": supportStaff, "operator": operatorInAConsole, "operator in a shell": operatorInAShell,
 		"without JavaScript": withoutJavaScript, "live updates": liveUpdates, "keyboard": keyboardAlone,
-		"accessibility": accessibility, "pictures": pictures, "double payment": doublePayment,
+		"accessibility": accessibility, "pictures": pictures, "double payment": doublePayment, "layout": layout,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

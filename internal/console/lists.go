@@ -22,9 +22,10 @@ const pageRows = 50
 type listRow struct {
 	Merchant, OrderID, State, Provider, TradeNo, Currency string
 	Amount, Refunded                                      int64
-	// Why is the reason for a failure.
-	Why string
-	At  time.Time
+	// Why is the reason for a failure, and Reason that for a refund.
+	Why, Reason string
+	At          time.Time
+	operator.Purchase
 }
 
 // listBody is a page of a list with its filters.
@@ -32,6 +33,9 @@ type listBody struct {
 	// What names both the list and its page.
 	What                      string
 	Merchant, State, Provider string
+	// Kind and Kinds apply only to cases.
+	Kind  string
+	Kinds []caseKind
 	// From and To are dates, and Min and Max amounts, as they were typed.
 	From, To, Min, Max string
 	Totals             operator.Totals
@@ -49,7 +53,7 @@ var lists = map[string]struct {
 }{
 	"orders":   {operator.OrderStates, readOrders},
 	"payments": {operator.PaymentStates, readPayments},
-	"refunds":  {operator.PaymentStates, readRefunds},
+	"refunds":  {operator.RefundStates, readRefunds},
 	"cases":    {operator.CaseStates, readCases},
 }
 
@@ -58,7 +62,7 @@ func (c *Console) list(what string) func(*visit) error {
 	return func(v *visit) error {
 		asked, own := v.r.URL.Query(), lists[what]
 		body := listBody{
-			What: what, Merchant: v.merchant(), State: asked.Get("state"), Provider: asked.Get("provider"),
+			What: what, Merchant: v.merchant(), State: asked.Get("state"), Provider: asked.Get("provider"), Kind: asked.Get("kind"),
 			From: cmp.Or(asked.Get("from"), asked.Get("day")), To: cmp.Or(asked.Get("to"), asked.Get("day")), Min: asked.Get("min"), Max: asked.Get("max"),
 			States: own.states, Providers: providers.Names(),
 		}
@@ -95,7 +99,7 @@ func (c *Console) list(what string) func(*visit) error {
 
 // readFilters builds the query. If a filter is invalid, it returns the name of the text that says so.
 func (b listBody) readFilters(zone *time.Location) (query operator.Query, problem string) {
-	query = operator.Query{Merchant: b.Merchant, State: b.State, Provider: b.Provider, Limit: pageRows}
+	query = operator.Query{Merchant: b.Merchant, State: b.State, Provider: b.Provider, Kind: b.Kind, Limit: pageRows}
 	var errFrom, errTo error
 	if b.From != "" {
 		query.From, _, errFrom = operator.Day(b.From, zone)
@@ -107,7 +111,7 @@ func (b listBody) readFilters(zone *time.Location) (query operator.Query, proble
 	query.Amounts.Min, minOK = readBound(b.Min)
 	query.Amounts.Max, maxOK = readBound(b.Max)
 	switch {
-	case !storable(b.Provider) || b.State != "" && !slices.Contains(b.States, b.State):
+	case !storable(b.Provider) || b.State != "" && !slices.Contains(b.States, b.State) || b.Kind != "" && !slices.Contains(casetext.Kinds(), b.Kind):
 		return query, "list_problem"
 	case errFrom != nil || errTo != nil || b.To != "" && !query.From.Before(query.Until):
 		return query, "list_bad_days"
@@ -115,6 +119,11 @@ func (b listBody) readFilters(zone *time.Location) (query operator.Query, proble
 		return query, "list_bad_amounts"
 	}
 	return query, ""
+}
+
+// CountFilters counts the fields that narrow the list, for the title of the folded form.
+func (b listBody) CountFilters() int {
+	return len(slices.DeleteFunc([]string{b.Merchant, b.State, b.Provider, b.From, b.To, b.Min, b.Max}, func(value string) bool { return value == "" }))
 }
 
 // fileName names a download by its list and days.
@@ -129,7 +138,7 @@ func (b listBody) fileName() string {
 func (b listBody) address(name, value string) string {
 	query := url.Values{}
 	for name, value := range map[string]string{
-		"merchant": b.Merchant, "state": b.State, "provider": b.Provider, "from": b.From, "to": b.To, "min": b.Min, "max": b.Max, name: value,
+		"merchant": b.Merchant, "state": b.State, "provider": b.Provider, "kind": b.Kind, "from": b.From, "to": b.To, "min": b.Min, "max": b.Max, name: value,
 	} {
 		if value != "" {
 			query.Set(name, value)
@@ -158,6 +167,7 @@ func readOrders(v *visit, query operator.Query, body *listBody) (string, error) 
 	for _, o := range page.Rows {
 		body.Rows = append(body.Rows, listRow{
 			Merchant: o.Merchant, OrderID: o.ID, State: o.Status, Provider: orEmpty(o.Provider), Amount: o.Amount, Refunded: o.Refunded, Currency: o.Currency, At: o.CreatedAt,
+			Purchase: o.Purchase,
 		})
 	}
 	return page.Next, err
@@ -179,6 +189,7 @@ func (b *listBody) add(locale i18n.Locale, lines []operator.PaymentLine, why fun
 	for _, m := range lines {
 		row := listRow{
 			Merchant: m.Merchant, OrderID: m.OrderID, State: m.Status, Provider: m.Provider, TradeNo: orEmpty(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
+			Purchase: m.Purchase, Reason: m.Reason,
 		}
 		if m.Status == "failed" {
 			row.Why = why(locale, m.Provider, orEmpty(m.FailureCode), orEmpty(m.FailureMessage))
@@ -195,7 +206,16 @@ func readCases(v *visit, query operator.Query, body *listBody) (string, error) {
 		query.State = "open"
 	}
 	page, err := v.desk.CaseList(v.r.Context(), query)
+	if err != nil {
+		return "", err
+	}
 	body.Cases = v.cards(page.Rows)
+	for i := range body.Cases {
+		body.Cases[i].Selectable = body.Cases[i].Acts && len(body.Cases) > 1
+	}
+	if query.State == "open" && query.Provider == "" && body.From+body.To == "" { // the counts know no other filter
+		body.Kinds, _, err = v.countCases(body.Merchant, body.Kind)
+	}
 	return page.Next, err
 }
 

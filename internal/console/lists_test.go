@@ -25,7 +25,7 @@ func TestLists(t *testing.T) {
 	require.NoError(t, err)
 
 	page := ann.get("/console/orders?state=&provider=&day=")
-	require.Contains(t, page.text(), "order-1 shop ¥10.50 ¥2.50 refunded partially refunded Alipay")
+	require.Contains(t, page.text(), "order-1 shop Tea ¥10.50 ¥2.50 refunded partially refunded Alipay")
 	older := regexp.MustCompile(`href="([^"]*)" rel="next"`).FindStringSubmatch(page.body)
 	require.NotNil(t, older)
 	second := ann.get(strings.ReplaceAll(older[1], "&amp;", "&"))
@@ -40,8 +40,8 @@ func TestLists(t *testing.T) {
 	require.Len(t, seen, 61)
 
 	for path, want := range map[string]string{
-		"/payments?state=succeeded&provider=alipay": "order-1 shop ¥10.50 succeeded Alipay", "/payments?provider=wechat": "Nothing matches.",
-		"/refunds": "order-1 shop ¥2.50 succeeded Alipay", "/orders?day=2026-01-01&state=closed": "old-60", "/orders?day=2026-01-02": "Nothing matches.",
+		"/payments?state=succeeded&provider=alipay": "order-1 shop Tea ¥10.50 succeeded Alipay", "/payments?provider=wechat": "Nothing matches.",
+		"/refunds": "order-1 shop Tea ¥2.50 succeeded Alipay", "/orders?day=2026-01-01&state=closed": "old-60", "/orders?day=2026-01-02": "Nothing matches.",
 		"/cases": "Nothing is waiting for you.", "/cases?state=resolved": "Nothing matches.",
 	} {
 		require.Contains(t, ann.get("/console"+path).text(), want, path)

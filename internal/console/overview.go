@@ -16,22 +16,27 @@ import (
 
 // The start page shows this many cases, days and decline reasons.
 const (
-	startCases    = 5
+	startCases    = 3
 	startDays     = 30
 	startDeclines = 5
 )
 
-// startBody is the start page: the search box, the figures and the open cases.
+// startBody is the start page: the search box, the open cases, and the figures of one currency.
 type startBody struct {
 	Merchant string
 	Cases    []caseCard
-	// More means that there are further open cases.
-	More bool
+	// Open counts all open cases, and More those that are not shown.
+	Open, More int64
+	Kinds      []caseKind
+	// Currency is the chosen one of Currencies, which have today's figures.
+	Currency   string
+	Currencies []figures
 	// AsOf is zero while the figures are first being computed.
 	AsOf         time.Time
 	Today, Month span
-	Charts       []salesChart
-	Declines     []decline
+	// Chart is nil if no money moved.
+	Chart    *salesChart
+	Declines []decline
 }
 
 // span has the figures of a range of days, sorted by currency and provider.
@@ -70,6 +75,33 @@ func (s *span) add(row operator.Summary) {
 	s.ByProvider = addFigures(s.ByProvider, row.Provider, row)
 }
 
+// find returns the sum of all providers in one currency.
+func (s *span) find(currency string) figures {
+	if i := slices.IndexFunc(s.ByCurrency, func(f figures) bool { return f.Currency == currency }); i >= 0 {
+		return s.ByCurrency[i]
+	}
+	return figures{Currency: currency}
+}
+
+// keep drops all other currencies.
+func (s *span) keep(currency string) {
+	isOther := func(f figures) bool { return f.Currency != currency }
+	s.ByCurrency, s.ByProvider = slices.DeleteFunc(s.ByCurrency, isOther), slices.DeleteFunc(s.ByProvider, isOther)
+}
+
+// chooseCurrency keeps the figures of the wanted currency, or else of the one with the most payments.
+func (b *startBody) chooseCurrency(wanted string) {
+	slices.SortStableFunc(b.Month.ByCurrency, func(a, b figures) int { return cmp.Compare(b.Paid.Count, a.Paid.Count) })
+	for i, total := range b.Month.ByCurrency {
+		b.Currencies = append(b.Currencies, b.Today.find(total.Currency))
+		if i == 0 || total.Currency == wanted {
+			b.Currency = total.Currency
+		}
+	}
+	b.Today.keep(b.Currency)
+	b.Month.keep(b.Currency)
+}
+
 func addFigures(all []figures, provider string, row operator.Summary) []figures {
 	key := figures{Provider: provider, Currency: row.Currency}
 	i, found := slices.BinarySearchFunc(all, key, func(a, b figures) int {
@@ -95,7 +127,10 @@ func (c *Console) start(v *visit) error {
 	if err != nil && !errors.Is(err, operator.ErrNoPayments) {
 		return err
 	}
-	body.Cases, body.More = v.cards(page.Rows), page.Next != ""
+	if body.Kinds, body.Open, err = v.countCases(body.Merchant, ""); err != nil {
+		return err
+	}
+	body.Cases, body.More = v.cards(page.Rows), max(0, body.Open-int64(len(page.Rows)))
 
 	year, month, today := time.Now().In(v.zone).Date()
 	days := make([]time.Time, startDays+1)
@@ -116,12 +151,12 @@ func (c *Console) start(v *visit) error {
 			body.Today.add(row)
 		}
 	}
-	for _, total := range body.Month.ByCurrency {
-		if total.Paid.Amount > 0 || total.Refunded.Amount > 0 {
-			body.Charts = append(body.Charts, drawSales(total.Currency, days[:startDays], found.Rows))
-		}
+	body.chooseCurrency(v.r.URL.Query().Get("currency"))
+	rows := slices.DeleteFunc(found.Rows, func(row operator.Summary) bool { return row.Currency != body.Currency })
+	if total := body.Month.find(body.Currency); total.Paid.Amount > 0 || total.Refunded.Amount > 0 {
+		body.Chart = new(drawSales(body.Currency, days[:startDays], rows))
 	}
-	body.Declines = rankDeclines(v.locale(), found.Rows)
+	body.Declines = rankDeclines(v.locale(), rows)
 	return v.render(http.StatusOK, "start", v.text("start"), body)
 }
 
@@ -168,7 +203,7 @@ func drawSales(currency string, days []time.Time, rows []operator.Summary) sales
 	c := salesChart{Currency: currency, Width: len(days) * chartSlot, Bars: make([]salesBar, len(days))}
 	var deepest int64
 	for _, row := range rows {
-		if row.Currency != currency || row.Status != "succeeded" {
+		if row.Status != "succeeded" {
 			continue
 		}
 		bar := &c.Bars[row.Day]

@@ -61,17 +61,19 @@ func TestTheStartPageEqualsTheLedger(t *testing.T) {
 	// In one of these zones, the test's seconds do not span midnight.
 	zone := h.one(`SELECT CASE WHEN extract(hour FROM now() AT TIME ZONE 'UTC') BETWEEN 3 AND 15 THEN 'Asia/Kathmandu' ELSE 'America/Los_Angeles' END`)
 	ann.header.Set("Cookie", "payonce_zone="+zone)
-	for _, path := range []string{"/console", "/console?merchant=shop"} {
-		today, month, _ := strings.Cut(ann.get(path).text(), "Last 30 days")
+	for _, path := range []string{"/console?", "/console?merchant=shop&"} {
 		for key, s := range ledger {
+			today, month, _ := strings.Cut(ann.get(path+"currency="+key[1]).text(), "Last 30 days")
 			rate := map[bool]string{true: "75.0%", false: "100.0%"}[key[1] == "USD"]
-			row := fmt.Sprintf("%s %s %s %d %s %s", map[string]string{"stripe": "Stripe", "alipay": "Alipay", "2c2p": "2C2P"}[key[0]], key[1],
+			row := fmt.Sprintf("%s %s %d %s %s", map[string]string{"stripe": "Stripe", "alipay": "Alipay", "2c2p": "2C2P"}[key[0]],
 				money.Money{Amount: s.paid, Currency: key[1]}, s.count, rate, money.Money{Amount: s.refunded, Currency: key[1]})
 			require.Contains(t, today, row)
 			require.Contains(t, month, row)
 		}
-		require.Contains(t, today, "Paid ¥21.00 Payments 2 Success rate 100.0% Refunded ¥10.50")
-		require.Contains(t, month, "There was not enough money in the account or on the card. 1×")
+		require.Contains(t, ann.get(path+"currency=CNY").text(), "Paid ¥21.00 Payments 2 Success rate 100.0% Refunded ¥10.50")
+		page := ann.get(path + "currency=unknown").text()
+		require.Contains(t, page, "Today US$34.11 ¥21.00 JP¥2,959 Paid US$34.11", "every currency is offered, and the busiest is shown")
+		require.Contains(t, page, "There was not enough money in the account or on the card. 1×")
 	}
 	require.Contains(t, ann.get("/console?merchant=other").text(), "No payments or refunds.")
 

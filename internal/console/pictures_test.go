@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -49,11 +48,7 @@ func pictures(t *testing.T, program string) {
 		           'provider', 'stripe', 'amount', 1050, 'currency', 'CNY', 'reason', 'product_not_received',
 		           'respond_by', pg_catalog.clock_timestamp() + interval '2 days'))`)
 	require.NoError(t, err)
-	// The server's own round may be running, and then this call does nothing.
-	for start, since := time.Now(), r.one(`SELECT now()::text`); r.one(`SELECT (summarized_at > $1::text::timestamptz IS TRUE)::text FROM payments.installation`, since) != "true"; {
-		require.Less(t, time.Since(start), patience)
-		r.one(`SELECT payments.update_summaries()::text`)
-	}
+	r.awaitFigures()
 	for _, language := range []string{"en", "zh"} {
 		for _, p := range []struct {
 			name, path, scheme string

@@ -105,6 +105,8 @@ func functions(l i18n.Language, assets map[string]asset) template.FuncMap {
 		"keyURLOf":  func(scope, key *string) string { return keyURL(*scope, *key) },
 		"nowOf":     func(key *operator.Key) time.Time { return key.CreatedAt.Add(key.Age) },
 		"movements": movements,
+		"compared":  displayCompared,
+		"figures":   displayFigures,
 		"row":       func(it any, now time.Time) map[string]any { return map[string]any{"It": it, "Now": now} },
 		"asking": func(kind string, id any, merchant, order, provider, token string) map[string]any {
 			return map[string]any{"Kind": kind, "ID": id, "Merchant": merchant, "Order": order, "Provider": provider, "Token": token}

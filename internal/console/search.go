@@ -24,6 +24,13 @@ type searchBody struct {
 	IsAmount bool
 	// Indexed is the time up to which metadata can be found. It is zero while the index is first being filled.
 	Indexed time.Time
+
+	purchases map[operator.PurchaseKey]operator.Purchase
+}
+
+// PurchaseOf says what the order of a result was for.
+func (b searchBody) PurchaseOf(found operator.Found) operator.Purchase {
+	return b.purchases[found.OrderKey()]
 }
 
 // maxIDLength is the maximum length of any identifier, in characters.
@@ -72,6 +79,9 @@ func (c *Console) search(v *visit) error {
 			return err
 		}
 		body.Indexed = summaries.AsOf
+	}
+	if body.purchases, err = c.desk.ReadFoundPurchases(v.r.Context(), body.Orders); err != nil {
+		return err
 	}
 	return v.render(http.StatusOK, "search", v.text("search"), body)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
 )
@@ -49,6 +50,34 @@ func (b statementsBody) Mood() string {
 		return "bad"
 	}
 	return "waiting"
+}
+
+// shownFigure is a sum as the page writes it.
+type shownFigure struct {
+	reconciliation.Figure
+	Text string
+}
+
+// displayFigures makes what the merchant paid negative, so that a column adds up. Reports have such costs as positive numbers.
+func displayFigures(figures []reconciliation.Figure, currency string) []shownFigure {
+	shown := make([]shownFigure, len(figures))
+	for i, f := range figures {
+		amount := f.Amount
+		if slices.Contains([]string{"coupons", "fees", "tax"}, f.Name) && !f.IsZero() {
+			amount = strings.TrimPrefix("-"+amount, "--")
+		}
+		shown[i] = shownFigure{f, money.Display(amount, currency)}
+	}
+	return shown
+}
+
+// displayCompared returns the statement's side of a difference, and the expected one.
+func displayCompared(d reconciliation.Difference) []string {
+	statement, expected := d.Compared()
+	if expected == "" {
+		return []string{money.Display(statement, d.Currency), "–"}
+	}
+	return []string{money.Display(statement, d.Currency), money.Display(expected, d.Currency)}
 }
 
 func (c *Console) statements(v *visit) error {

@@ -36,7 +36,7 @@ func TestMonthInABrowser(t *testing.T) {
 	require.Equal(t, "The statement was imported. It overrides earlier amounts.", b.text(".notice"))
 	require.Equal(t, len(month.Cases), eval[int](b, differences))
 	require.Equal(t, len(month.Cases), eval[int](b, `document.querySelectorAll("svg .differs").length`))
-	require.Equal(t, []string{"0.00", "0.00"}, eval[[]string](b, `[...document.querySelectorAll(".unexplained dd")].map((e) => e.textContent)`))
+	require.Equal(t, []string{"¥0.00", "¥0.00"}, eval[[]string](b, `[...document.querySelectorAll(".unexplained dd")].map((e) => e.textContent)`))
 	for language, scheme := range map[string]string{"en": "light", "zh": "dark"} {
 		b.scheme(scheme)
 		b.open(address + "&lang=" + language)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/testkit/statementtest"
 )
 
@@ -46,7 +47,7 @@ txn_1,2025-11-18 09:20:11,usd,100.00,3.20,charge,pi_1,<b>tea,ch_01a293889b817702
 
 	page = ann.upload(token, file)
 	for _, want := range []string{
-		"2025-11 is not reconciled.", "No complete statement: 2025-11-18..2025-11-30.", "Payments (1) 100.00 Less fees 3.20 Net change 96.80",
+		"2025-11 is not reconciled.", "No complete statement: 2025-11-18..2025-11-30.", "Payments (1) US$100.00 Fees -US$3.20 Net change US$96.80",
 		"Paid, but not recorded here", "refund the payment in Stripe's dashboard.", "<i>report.csv",
 	} {
 		require.Contains(t, page.text(), want)
@@ -75,4 +76,36 @@ func TestCaseExportHasTheMissingAmount(t *testing.T) {
 	s.Commit()
 	s.ImportDays(0, 2)
 	require.Regexp(t, "missing_payment,.*,CNY,100.00", h.ann().get("/console/cases?format=csv").body)
+}
+
+func TestAFeeCaseShowsBothFees(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	s := statementtest.NewShop(t, h.db)
+	var err error
+	s.Books.Terms, err = reconciliation.ParseTerms("stripe/USD=4.4%+0.30,stripe/USD/US=2.9%+0.30")
+	require.NoError(t, err)
+	file := "balance_transaction_id,created_utc,currency,gross,fee,reporting_category,payment_intent_id,card_country\n"
+	charges := map[string]string{"US": s.Pay("stripe", "tea1", 199_000, statementtest.Noon, true), "DE": s.Pay("stripe", "tea2", 199_000, statementtest.Noon, true)}
+	s.Commit()
+	for country, id := range charges {
+		file += "txn_" + id + ",2025-11-18 04:00:00,usd,1990.00,87.86,charge," + h.one(`SELECT trade_no FROM payments.movements WHERE movement_id = $1`, id) + "," + country + "\n"
+	}
+	s.Import([]byte(file), statementtest.Noon)
+	require.Len(t, s.OpenCases(), 1, "the foreign card's fee is as agreed")
+
+	const happened = "on this payment of US$1,990.00 than you agreed on: US$87.86 instead of US$58.01."
+	for path, want := range map[string]string{
+		"": happened, "/cases": happened, "/order?id=order-" + charges["US"]: happened, "/cases?format=csv": "USD,1990.00,87.86,58.01",
+		"/statements?month=2025-11":            "US$87.86 fee on US$1,990.00 US$58.01",
+		"/statements?day=2025-11-18":           "Payments (2) US$3,980.00 Fees -US$175.72 Net change US$3,804.28",
+		"/statements?month=2025-11&format=csv": "1,1990.00,1990.00,,87.86,58.01",
+	} {
+		require.Contains(t, ann.get("/console"+path).text(), want, path)
+	}
+	require.Contains(t, ann.get("/console/cases?lang=zh").text(), "实收 US$87.86，约定 US$58.01。")
+
+	s.Exec("UPDATE payments.statement_lines SET agreed_fee = NULL") // as an earlier version stored it
+	require.Contains(t, ann.get("/console/statements?month=2025-11&lang=en").text(), "US$87.86 fee on US$1,990.00 –")
 }

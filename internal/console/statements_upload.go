@@ -142,9 +142,14 @@ func (c *Console) uploadStatement(v *visit) error {
 	}
 	imported, err := books.ImportFile(v.r.Context(), file)
 	notice := "statement_imported"
-	if imported.Duplicate {
+	switch {
+	case imported.Duplicate:
 		notice = "statement_duplicate"
-	} else if imported.Changed > 0 {
+	case imported.Shift > 0:
+		notice = "statement_lacks_end"
+	case imported.Shift < 0:
+		notice = "statement_lacks_start"
+	case imported.Changed > 0:
 		notice = "statement_changed"
 	}
 	if err == nil && !imported.LastDay.IsZero() {

@@ -30,6 +30,12 @@ func TestEveryEventHasAText(t *testing.T) {
 	for _, event := range pgtest.New(t).JournalEvents(t) {
 		require.NotEmpty(t, texts["event."+event], event)
 	}
+	for name := range texts {
+		if kind, isWebhook := strings.CutPrefix(name, "webhook_kind."); isWebhook {
+			require.NotEmpty(t, texts["event."+kind+"_written"], kind)
+			require.NotEmpty(t, texts["event."+kind+"_delivered"], kind)
+		}
+	}
 }
 
 func TestText(t *testing.T) {

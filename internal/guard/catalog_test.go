@@ -151,6 +151,7 @@ var (
 		"payments.operator_case_list(bigint,text,text,text,interval,text,text,timestamp with time zone,timestamp with time zone,jsonb,integer)",
 		"payments.operator_orders(text,text,text,timestamp with time zone,timestamp with time zone,jsonb,integer,jsonb)",
 		"payments.operator_movements(text,text,text,text,timestamp with time zone,timestamp with time zone,jsonb,integer,jsonb)",
+		"payments.operator_case_counts(text)", "payments.operator_purchases(text[],text[])",
 		"payments.operator_search(text,text,integer)", "payments.operator_summaries(timestamp with time zone[],text)",
 		"payments.operator_end_charge(text,text,text,text,text,boolean)",
 		"payments.operator_record_repayment(text,text,text,bigint,text,text)", "payments.operator_reverse_repayment(text,text,text,text,text)",

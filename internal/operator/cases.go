@@ -81,6 +81,22 @@ func (d *Desk) CaseList(ctx context.Context, q Query) (Page[Case], error) {
 	return fillPage[Case](ctx, d, "list the cases", listCasesSQL, q, q.Kind, int64(0), "", time.Duration(0))
 }
 
+// CaseCount is the number of open cases of one kind.
+type CaseCount struct {
+	Kind  string `json:"kind"`
+	Count int64  `json:"count"`
+}
+
+// CountCases counts the open cases by kind, the most frequent first. An empty merchant means all merchants.
+func (d *Desk) CountCases(ctx context.Context, merchant string) ([]CaseCount, error) {
+	if !d.payments {
+		return nil, nil
+	}
+	var counts []CaseCount
+	err := d.queryJSON(ctx, &counts, `SELECT payments.operator_case_counts(p_merchant => nullif($1::text, ''))`, merchant)
+	return counts, wrapError("count the cases", err)
+}
+
 // Resolved is the result of ResolveCase.
 type Resolved string
 

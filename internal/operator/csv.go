@@ -2,13 +2,16 @@ package operator
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/payonce/payonce/internal/csvexport"
 	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/statements"
 )
 
 // List is one of the lists that can be written as CSV.
@@ -32,20 +35,26 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 	case ListOrders:
 		return writeCSV(ctx, out, d.Orders, q, func(o OrderLine) ([]string, []string) {
 			return []string{at(o.CreatedAt), o.Merchant, o.ID, o.Status, orEmpty(o.Provider), o.Currency},
-				[]string{money.Format(o.Amount, o.Currency), money.Format(o.Refunded, o.Currency)}
-		}, "time ("+zone.String()+")", "merchant", "order", "state", "provider", "currency", "amount", "refunded")
+				append([]string{money.Format(o.Amount, o.Currency), money.Format(o.Refunded, o.Currency)}, o.listCells()...)
+		}, "time ("+zone.String()+")", "merchant", "order", "state", "provider", "currency", "amount", "refunded", "subject", "dispute", "metadata")
 	case ListPayments, ListRefunds:
-		lines := d.Payments
+		lines, head := d.Payments, []string{
+			"time (" + zone.String() + ")", "merchant", "order", string(list[:len(list)-1]), "state", "provider", "number at the provider",
+			"provider's number", "failure", "failure message", "currency", "amount", "subject", "dispute", "metadata",
+		}
 		if list == ListRefunds {
-			lines = d.Refunds
+			lines, head = d.Refunds, append(head, "reason")
 		}
 		return writeCSV(ctx, out, lines, q, func(p PaymentLine) ([]string, []string) {
+			rest := append([]string{money.Format(p.Amount, p.Currency)}, p.listCells()...)
+			if list == ListRefunds {
+				rest = append(rest, csvexport.Text(p.Reason))
+			}
 			return []string{
 				at(p.CreatedAt), p.Merchant, p.OrderID, p.ID, p.Status, p.Provider, orEmpty(p.Number), orEmpty(p.TradeNo), orEmpty(p.FailureCode),
 				orEmpty(p.FailureMessage), p.Currency,
-			}, []string{money.Format(p.Amount, p.Currency)}
-		}, "time ("+zone.String()+")", "merchant", "order", string(list[:len(list)-1]), "state", "provider", "number at the provider",
-			"provider's number", "failure", "failure message", "currency", "amount")
+			}, rest
+		}, head...)
 	case ListCases:
 		return writeCSV(ctx, out, d.CaseList, q, func(c Case) ([]string, []string) {
 			due, resolved := "", ""
@@ -63,11 +72,32 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 			return []string{
 				at(c.OpenedAt), due, strconv.FormatInt(c.ID, 10), c.Kind, c.Merchant, c.OrderID, c.Provider, number, resolved, orEmpty(c.ResolvedBy),
 				orEmpty(c.Reason), c.Currency,
-			}, []string{money.Format(int64(amount), c.Currency)}
+			}, []string{money.Format(int64(amount), c.Currency), c.formatFee("fee"), c.formatFee("agreed_fee")}
 		}, "opened ("+zone.String()+")", "answer until", "case", "kind", "merchant", "order", "provider", "provider's number", "resolved", "by",
-			"reason", "currency", "amount")
+			"reason", "currency", "amount", "fee", "agreed fee")
 	}
 	return fmt.Errorf("there is no list %q", list)
+}
+
+// formatFee returns a fee of the case's detail with its currency's decimals, or "".
+func (c Case) formatFee(name string) string {
+	text, _ := c.Detail[name].(string)
+	fee, err := statements.ParseAmount(text)
+	if text == "" || err != nil {
+		return ""
+	}
+	return fee.Text(c.Currency)
+}
+
+// listCells returns the escaped cells of a purchase. Metadata is one JSON object, because a streamed file cannot know all keys in advance.
+func (p Purchase) listCells() []string {
+	var metadata strings.Builder
+	if len(p.Metadata) > 0 {
+		encoder := json.NewEncoder(&metadata)
+		encoder.SetEscapeHTML(false)
+		_ = encoder.Encode(p.Metadata) // strings cannot fail
+	}
+	return []string{csvexport.Text(p.Subject), p.Dispute, strings.TrimSpace(metadata.String())}
 }
 
 func writeCSV[T any](

@@ -131,7 +131,7 @@ func (d *Desk) Totals(ctx context.Context, list List, q Query) (Totals, error) {
 	}
 
 	until := cmp.Or(q.Until, time.Now().Add(time.Hour).Truncate(time.Hour))
-	if kind == "" || q.Amounts != (AmountRange{}) || until.Sub(q.From) > maxSummarized {
+	if kind == "" || q.State == StateDisputed || q.Amounts != (AmountRange{}) || until.Sub(q.From) > maxSummarized {
 		return Totals{}, nil
 	}
 	found, err := d.Summaries(ctx, q.Merchant, []time.Time{q.From, until})

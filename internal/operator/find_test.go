@@ -114,9 +114,9 @@ func TestCSV(t *testing.T) {
 		return rows
 	}
 	orders := write(operator.ListOrders, operator.Query{})
-	require.Equal(t, []string{"time (UTC+8)", "merchant", "order", "state", "provider", "currency", "amount", "refunded"}, orders[0])
-	require.Equal(t, []string{"shop", "'=order 2", "processing", "stripe", "USD", "0.50", "0.00"}, orders[1][1:])
-	require.Equal(t, []string{"shop", "Order-1", "partially_refunded", "alipay", "CNY", "12.34", "0.34"}, orders[2][1:])
+	require.Equal(t, []string{"time (UTC+8)", "merchant", "order", "state", "provider", "currency", "amount", "refunded", "subject", "dispute", "metadata"}, orders[0])
+	require.Equal(t, []string{"shop", "'=order 2", "processing", "stripe", "USD", "0.50", "0.00"}, orders[1][1:8])
+	require.Equal(t, []string{"shop", "Order-1", "partially_refunded", "alipay", "CNY", "12.34", "0.34"}, orders[2][1:8])
 	require.Contains(t, write(operator.ListPayments, operator.Query{State: "succeeded"})[1], trade+"\t")
 	require.Equal(t, "0.34", write(operator.ListRefunds, operator.Query{})[1][11])
 	require.Equal(t, "10.50", write(operator.ListCases, operator.Query{})[1][12])

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -18,7 +19,7 @@ const pageTime = 50 * time.Millisecond
 // Query selects the rows of a list. An empty field matches all.
 type Query struct {
 	Merchant, Provider string
-	// State is one of OrderStates, PaymentStates or CaseStates.
+	// State is one of OrderStates, PaymentStates, RefundStates or CaseStates.
 	State string
 	// Kind applies only to cases.
 	Kind string
@@ -34,8 +35,9 @@ type Query struct {
 
 // The states by which orders, payments and refunds, and cases can be listed.
 var (
-	OrderStates   = []string{"pending", "processing", "paid", "partially_refunded", "refunded", "closed"}
-	PaymentStates = []string{"processing", "pending", "succeeded", "failed", "in_doubt"}
+	OrderStates   = []string{"pending", "processing", "paid", "partially_refunded", "refunded", "closed", StateDisputed}
+	PaymentStates = []string{"processing", "pending", "succeeded", "failed", "in_doubt", StateDisputed}
+	RefundStates  = []string{"processing", "pending", "succeeded", "failed", "in_doubt"}
 	CaseStates    = []string{"open", "resolved"}
 )
 
@@ -78,6 +80,7 @@ type OrderLine struct {
 	Provider  *string   `json:"provider"`
 	CreatedAt time.Time `json:"created_at"`
 	UpdatedAt time.Time `json:"updated_at"`
+	Purchase
 }
 
 // PaymentLine is a charge or a refund in a list.
@@ -100,6 +103,9 @@ type PaymentLine struct {
 	FailureMessage *string   `json:"failure_message"`
 	CreatedAt      time.Time `json:"created_at"`
 	UpdatedAt      time.Time `json:"updated_at"`
+	// Reason is why a refund was made.
+	Reason string `json:"reason,omitempty"`
+	Purchase
 }
 
 const (
@@ -114,17 +120,33 @@ const (
 
 // Orders lists orders, the newest first.
 func (d *Desk) Orders(ctx context.Context, q Query) (Page[OrderLine], error) {
-	return fillPage[OrderLine](ctx, d, "list the orders", listOrdersSQL, q, q.Amounts.encode())
+	page, err := fillPage[OrderLine](ctx, d, "list the orders", listOrdersSQL, q, q.Amounts.encode())
+	if err != nil {
+		return page, err
+	}
+	return page, addPurchases(ctx, d, page.Rows, func(o *OrderLine) (PurchaseKey, *Purchase) {
+		return PurchaseKey{Merchant: o.Merchant, OrderID: o.ID}, &o.Purchase
+	})
 }
 
 // Payments lists charges, the newest first.
 func (d *Desk) Payments(ctx context.Context, q Query) (Page[PaymentLine], error) {
-	return fillPage[PaymentLine](ctx, d, "list the payments", listMovementsSQL, q, q.Amounts.encode(), "charge")
+	return d.listMovements(ctx, "list the payments", "charge", q)
 }
 
 // Refunds lists refunds, the newest first.
 func (d *Desk) Refunds(ctx context.Context, q Query) (Page[PaymentLine], error) {
-	return fillPage[PaymentLine](ctx, d, "list the refunds", listMovementsSQL, q, q.Amounts.encode(), "refund")
+	return d.listMovements(ctx, "list the refunds", "refund", q)
+}
+
+func (d *Desk) listMovements(ctx context.Context, doing, kind string, q Query) (Page[PaymentLine], error) {
+	page, err := fillPage[PaymentLine](ctx, d, doing, listMovementsSQL, q, q.Amounts.encode(), kind)
+	if err != nil {
+		return page, err
+	}
+	return page, addPurchases(ctx, d, page.Rows, func(m *PaymentLine) (PurchaseKey, *Purchase) {
+		return PurchaseKey{m.Merchant, m.OrderID, cmp.Or(orEmpty(m.ChargeID), m.ID)}, &m.Purchase
+	})
 }
 
 // fillPage queries until the page is full, the list ends or pageTime has passed.

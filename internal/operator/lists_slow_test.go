@@ -20,7 +20,8 @@ func TestListsNeverScan(t *testing.T) {
 	_, err = conn.Exec(t.Context(), "ANALYZE")
 	require.NoError(t, err)
 	for question, scans := range map[string]bool{
-		"payments.operator_orders()": false, "payments.operator_orders(p_status => 'refunded')": false,
+		"payments.operator_orders()": false, "payments.operator_orders(p_status => 'refunded')": false, "payments.operator_orders(p_status => 'disputed')": false,
+		"payments.operator_movements('charge', p_status => 'disputed')": false, "payments.operator_purchases(ARRAY['shop'], ARRAY['order-77'])": false,
 		"payments.operator_orders(p_provider => 'alipay', p_until => '2026-02-01')": false, "payments.operator_orders(p_merchant => 'small')": false,
 		"payments.operator_movements('charge')": false, "payments.operator_movements('charge', p_status => 'failed')": false,
 		"payments.operator_movements('refund')": false, "payments.operator_movements('charge', p_from => '2026-02-01', p_until => '2026-02-02')": false,

@@ -270,6 +270,8 @@ type Movement struct {
 	Attempt        int     `json:"attempt,omitempty"`
 	Status         string  `json:"status"`
 	TradeNo        *string `json:"trade_no"`
+	// Reason is why a refund was made.
+	Reason string `json:"reason,omitempty"`
 	// Subject is what the buyer pays for. It is empty for a refund.
 	Subject string `json:"subject,omitempty"`
 	// Debiting says that a pending charge waits for a debit in progress, and not for its buyer.

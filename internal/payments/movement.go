@@ -69,6 +69,9 @@ type Movement struct {
 	Manual   bool
 	Metadata map[string]string
 
+	// Reason is why a refund was made.
+	Reason string
+
 	// Merchant owns the movement. Account names the provider account that it was made with.
 	Merchant, Account string
 	// Parent is the charge of a refund, which the refund's provider needs.
@@ -80,7 +83,6 @@ type Movement struct {
 	fence     int64
 	origin    origin
 	direct    bool
-	reason    string
 	inquiries int
 	// sentBefore says that an earlier holder sent a request whose result is unknown.
 	sentBefore bool

@@ -128,7 +128,7 @@ func (s *Service) runTask(ctx context.Context, task taskRow, claimedAt time.Time
 	s.AwaitTurn(ctx, m.Account, m.Provider)
 	a := attempt{Service: s, movement: m, respond: respond, claimedAt: claimedAt, unattended: true}
 	if task.task == sendTask || task.task == resendTask {
-		a.send = func(ctx context.Context) psp.Result { return s.sendRefund(ctx, m, m.reason) }
+		a.send = func(ctx context.Context) psp.Result { return s.sendRefund(ctx, m, m.Reason) }
 	}
 	if task.fence != nil {
 		s.metrics.TakeOver(work, metrics.Reconciler)

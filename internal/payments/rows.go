@@ -74,7 +74,7 @@ func (r *MovementRow) Movement() Movement {
 		PayableUntil: r.PayableUntil, FailureCode: r.FailureCode, FailureMessage: r.FailureMessage,
 		CreatedAt: r.CreatedAt, UpdatedAt: r.UpdatedAt, Debiting: r.Debiting, Submitted: r.Submitted, Manual: r.Origin == manual, Metadata: r.Metadata,
 		attemptID: r.ID, Merchant: r.Merchant, Account: r.Account, key: r.Key, origin: r.Origin, fence: r.Fence, direct: r.Direct,
-		sentBefore: !r.EarlierSentAt.IsZero(), sentAt: sentAt, reason: r.Reason, inquiries: r.Inquiries,
+		sentBefore: !r.EarlierSentAt.IsZero(), sentAt: sentAt, Reason: r.Reason, inquiries: r.Inquiries,
 	}
 }
 

@@ -36,6 +36,19 @@
     countDown();
   };
 
+  // Cases can be closed together. The button counts the selected ones.
+  const all = document.getElementById("select-all");
+  if (all) {
+    const boxes = [...document.querySelectorAll("input[form=close-cases]")];
+    all.parentElement.hidden = false;
+    document.querySelector(".cases").addEventListener("change", ({ target }) => {
+      if (target === all) boxes.forEach((box) => { box.checked = all.checked; });
+      const selected = boxes.filter((box) => box.checked).length;
+      all.checked = selected === boxes.length;
+      document.querySelector("#close-cases output").value = `(${selected})`;
+    });
+  }
+
   const problems = document.getElementById("problems");
   if (problems) problems.focus();
   if (document.querySelector("[data-left]") || live) {

@@ -41,7 +41,7 @@ var events = map[string]eventText{
 	"charge_released/asked":  {i18n.Text{"We asked; no money had moved. The buyer can try again.", "经查询，未发生扣款，买家可以重新付款。"}, Calm},
 
 	"refund_queued":          {i18n.Text{"The refund of {amount} is sent once the provider's interval between refunds is over.", "退款{amount}将在渠道要求的退款间隔过后发出。"}, Calm},
-	"refund_started":         {i18n.Text{"A refund of {amount} began.", "发起退款{amount}。"}, Calm},
+	"refund_started":         {i18n.Text{"A refund of {amount} began[: {refund_reason}].", "发起退款{amount}[：{refund_reason}]。"}, Calm},
 	"refund_unanswered":      {i18n.Text{"{provider} did not respond.", "{provider}没有响应。"}, Waiting},
 	"refund_unanswered/code": {i18n.Text{"{provider} gave no clear result ({code}).", "{provider}未返回明确结果（{code}）。"}, Waiting},
 	"refund_in_doubt":        {i18n.Text{"Nobody knows yet whether the refund was made. We keep asking {provider}.", "尚不清楚退款是否成功，系统会持续向{provider}查询。"}, Waiting},
@@ -171,6 +171,7 @@ func (t describer) factsOf(event operator.Event) i18n.Facts {
 	if facts["why"] = casetext.ExplainDecline(t.Locale, t.providerOf(movement), code, message); movement.RefundID != "" {
 		facts["why"] = casetext.ExplainRefundFailure(t.Locale, t.providerOf(movement), code, message)
 	}
+	facts["refund_reason"] = strings.TrimRight(movement.Reason, ".。")
 	facts["next"] = t.nextMethod(movement)
 	if kind := text("kind"); kind != "" {
 		facts["title"] = casetext.Describe(t.Locale, casetext.Case{Kind: kind}).Title

@@ -43,7 +43,11 @@ BEGIN
     IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 1000 THEN
         RAISE EXCEPTION 'p_limit must be 1 to 1000' USING ERRCODE = 'IK014';
     END IF;
-    IF p_merchant IS NOT NULL AND c_read > (
+    IF p_status = 'disputed' THEN
+        SELECT format('SELECT m.* FROM payments.movements AS m WHERE m.movement_id = ANY (%L::text[]) OFFSET 0', array_agg(d.charge_id))
+          INTO v_of
+          FROM payments.list_disputed_charges(p_since => p_from) AS d;
+    ELSIF p_merchant IS NOT NULL AND c_read > (
         SELECT count(*) FROM (SELECT 1 FROM payments.orders AS o WHERE o.merchant COLLATE "POSIX" = p_merchant LIMIT c_read) AS f)
     THEN
         v_of := format('SELECT m.* FROM payments.orders AS o JOIN payments.movements AS m ON m.merchant = o.merchant AND m.order_id = o.order_id WHERE o.merchant COLLATE "POSIX" = %L OFFSET 0', p_merchant);
@@ -75,14 +79,14 @@ BEGIN
         SELECT jsonb_agg(to_jsonb(r.*))
           FROM (SELECT coalesce(m.retry_of, m.movement_id) AS id, m.movement_id, m.order_id, m.merchant, m.status, m.provider, m.method,
                        m.amount, m.currency, m.number, m.trade_no, m.of_id AS charge_id, m.failure_kind, m.failure_code, m.failure_message,
-                       m.created_at, m.updated_at
+                       m.created_at, m.updated_at, m.reason, CASE WHEN m.kind = 'refund' THEN m.metadata END AS metadata
                   FROM (%s) AS m
                  WHERE %s AND m.kind = $1 AND ($2 IS NULL OR m.merchant = $2) AND ($3 IS NULL OR m.status = $3)
                    AND ($4 IS NULL OR m.provider = $4)
                    AND ($6 IS NULL OR m.amount::bigint <@ coalesce($6 ->> m.currency, $6 ->> '')::int8range)
                  ORDER BY %s
                  LIMIT $5) AS r
-        $query$, v_of, v_key, v_order) INTO v_rows USING p_kind, p_merchant, p_status, p_provider, p_limit, p_amounts;
+        $query$, v_of, v_key, v_order) INTO v_rows USING p_kind, p_merchant, nullif(p_status, 'disputed'), p_provider, p_limit, p_amounts;
     IF jsonb_array_length(v_rows) = p_limit THEN
         v_last := jsonb_build_object('at', v_rows -> -1 -> 'created_at', 'id', v_rows -> -1 -> 'movement_id');
     END IF;

@@ -40,7 +40,14 @@ BEGIN
     IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 1000 THEN
         RAISE EXCEPTION 'p_limit must be 1 to 1000' USING ERRCODE = 'IK014';
     END IF;
+    IF p_status = 'disputed' THEN
+        SELECT format('o.order_id = ANY (%L::text[]) AND o.merchant || chr(1) || o.order_id = ANY (%L::text[])',
+                      array_agg(d.order_id), array_agg(d.merchant || chr(1) || d.order_id))
+          INTO v_where
+          FROM payments.list_disputed_charges(p_since => p_from) AS d;
+    END IF;
     v_where := CASE
+        WHEN v_where IS NOT NULL THEN v_where
         WHEN p_merchant IS NOT NULL AND c_read > (
             SELECT count(*) FROM (SELECT 1 FROM payments.orders AS o WHERE o.merchant COLLATE "POSIX" = p_merchant LIMIT c_read) AS f)
             THEN format('o.merchant COLLATE "POSIX" = %L', p_merchant)
@@ -82,7 +89,7 @@ BEGIN
                        SELECT 1 FROM payments.movements AS c WHERE c.merchant = o.merchant AND c.order_id = o.order_id AND c.kind = 'charge' AND c.provider = $6))
                  ORDER BY o.at DESC, o.key DESC
                  LIMIT $7) AS r
-        $query$, v_of) INTO v_rows USING coalesce(v_last, v_from), v_until, p_after, p_merchant, p_status, p_provider, p_limit, p_amounts;
+        $query$, v_of) INTO v_rows USING coalesce(v_last, v_from), v_until, p_after, p_merchant, nullif(p_status, 'disputed'), p_provider, p_limit, p_amounts;
     IF jsonb_array_length(v_rows) = p_limit THEN
         v_next := jsonb_build_object('at', v_rows -> -1 -> 'at', 'key', v_rows -> -1 -> 'key');
     ELSIF v_last IS NOT NULL THEN
@@ -96,4 +103,4 @@ COMMENT ON FUNCTION payments.operator_orders(text, text, text, timestamptz, time
 'For operators: at most p_limit orders (1 to 1000) as "rows", the newest first, of one merchant, status and provider and created from
 p_from until before p_until; null means no filter. "next" is p_after for the page that follows, null on the last one: a page of what
 is rare may have few rows or none, and others follow. p_amounts maps a currency to a range of minor units, such as "[100,200]";
-the empty key is for all other currencies. Raises IK014 for a limit out of range.';
+the empty key is for all other currencies. p_status may also be disputed. Raises IK014 for a limit out of range.';

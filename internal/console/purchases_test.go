@@ -1,0 +1,112 @@
+package console_test
+
+import (
+	"encoding/csv"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/console"
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/apiclient"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+)
+
+// readCSV returns the header and the rows of a list's export.
+func (v *visitor) readCSV(list string) [][]string {
+	v.t.Helper()
+	rows, err := csv.NewReader(strings.NewReader(strings.TrimPrefix(v.get("/console/"+list+"format=csv").body, "\ufeff"))).ReadAll()
+	require.NoError(v.t, err)
+	return rows
+}
+
+func TestListsSayWhatWasBoughtAndWhyItWasRefundedUntilErasure(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	require.Equal(t, http.StatusCreated, h.post("/v1/orders", "order", `{"order_id":"tea-1","amount":1000,"currency":"USD","metadata":{"email":"mei@example.com"}}`))
+	require.Equal(t, http.StatusCreated, h.payByCard("tea-1", "pm_card_visa", 1000, "USD", `,"subject":"=Green <b>tea</b>","metadata":{"till":"a&b"}`))
+	require.Equal(t, http.StatusPaymentRequired, h.payByCard("tea-2", "pm_card_chargeDeclined", 700, "USD", `,"subject":"Cup","metadata":{"email":"mei@example.com"}`))
+	api := apiclient.Client{URL: h.server.URL, APIKey: apiKey}
+	refund := api.Post(t.Context(), "/v1/refunds", "back", `{"order_id":"tea-1","refund_id":"rf-1","amount":250,"reason":"@Broken cup","metadata":{"ticket":"7"}}`)
+	require.Contains(t, refund.Body, `"reason":"@Broken cup"`)
+	h.summarize()
+
+	for path, want := range map[string]string{
+		"/orders": "tea-2 shop Cup US$7.00", "/payments": "tea-1 shop =Green <b>tea</b> US$10.00", "/refunds": "tea-1 shop =Green <b>tea</b> Reason: @Broken cup US$2.50",
+		"/order?id=tea-1": "A refund of US$2.50 began: @Broken cup.", "/search?q=mei@example.com": "tea-1 shop =Green <b>tea</b> US$10.00",
+	} {
+		require.Contains(t, ann.get("/console"+path).text(), want, path)
+	}
+	const subject, metadata = "'=Green <b>tea</b>", `{"email":"mei@example.com","till":"a&b"}`
+	orders, payments, refunds := ann.readCSV("orders?"), ann.readCSV("payments?"), ann.readCSV("refunds?")
+	require.Equal(t, "time (UTC),merchant,order,state,provider,currency,amount,refunded,subject,dispute,metadata", strings.Join(orders[0], ","))
+	require.Equal(t, []string{"10.00", "2.50", subject, "", metadata}, orders[2][6:])
+	require.Equal(t, []string{"amount", "subject", "dispute", "metadata"}, payments[0][11:])
+	require.Equal(t, []string{"10.00", subject, "", metadata}, payments[2][11:])
+	require.Equal(t, []string{"amount", "subject", "dispute", "metadata", "reason"}, refunds[0][11:])
+	require.Equal(t, []string{"2.50", subject, "", `{"email":"mei@example.com","ticket":"7","till":"a&b"}`, "'@Broken cup"}, refunds[1][11:])
+
+	readEverywhere := func() (texts []string) {
+		for _, path := range []string{"/v1/refunds/rf-1", "/v1/refunds?order_id=tea-1"} {
+			got := api.Send(t.Context(), http.MethodGet, path, "", "")
+			require.Equal(t, http.StatusOK, got.Status, got.Body)
+			texts = append(texts, got.Body)
+		}
+		return append(texts, ann.get("/console/order?id=tea-1").body, ann.get("/console/refunds").body, ann.get("/console/refunds?format=csv").body)
+	}
+	for _, text := range readEverywhere() {
+		require.Contains(t, text, "Broken cup")
+	}
+	require.Equal(t, "erased", h.one(`SELECT payments.erase_order('shop', 'tea-1')`))
+	for _, text := range readEverywhere() {
+		require.NotRegexp(t, "Broken cup|Green|mei@", text)
+	}
+}
+
+func TestListsMarkAndFilterDisputes(t *testing.T) {
+	t.Parallel()
+	h := setupSimulated(t, console.Access{Password: password}, pgtest.New(t), pspsim.Options{})
+	ann := h.ann()
+	require.Contains(t, ann.get("/console/orders?state=disputed").text(), "Nothing matches.")
+	require.Contains(t, ann.get("/console/payments?state=disputed").text(), "Nothing matches.")
+	for _, order := range []string{"open", "lost", "won"} {
+		require.Equal(t, http.StatusCreated, h.payByCard(order, "pm_card_createDispute", 1000, "USD", ""))
+	}
+	require.Equal(t, http.StatusCreated, h.payByCard("calm", "pm_card_visa", 1000, "USD", ""))
+	require.Equal(t, http.StatusCreated, h.payByCard("reported", "pm_card_visa", 1000, "USD", ""))
+	awaitDisputes := func(want string) {
+		require.Eventually(t, func() bool {
+			h.simulator.Hurry()
+			return h.one(`SELECT coalesce(string_agg(status::text, ' ' ORDER BY order_id), '') FROM payments.movements WHERE kind = 'dispute'`) == want
+		}, 30*time.Second, 20*time.Millisecond, want)
+	}
+	awaitDisputes("pending pending pending")
+	for _, order := range []string{"lost", "won"} {
+		require.NoError(t, h.simulator.Act("stripe", h.one(`SELECT trade_no FROM payments.movements WHERE kind = 'charge' AND order_id = $1`, order), "dispute_"+order))
+	}
+	awaitDisputes("succeeded pending failed")
+	_, err := h.conn.Exec(t.Context(), `
+		SELECT payments.open_case('shop', 'disputed', order_id, NULL, 'line', jsonb_build_object('amount', -amount, 'trade_no', trade_no))
+		  FROM payments.movements WHERE order_id = 'reported'`)
+	require.NoError(t, err)
+
+	for list, state := range map[string]string{"orders": "paid", "payments": "succeeded"} {
+		all, disputed := ann.get("/console/"+list).text(), ann.get("/console/"+list+"?state=disputed").text()
+		for order, mark := range map[string]string{"open": "disputed", "lost": "dispute lost", "won": "dispute won", "reported": "charged back"} {
+			require.Contains(t, all, order+" shop US$10.00 "+state+" "+mark+" Stripe")
+			require.Contains(t, disputed, order+" shop US$10.00 "+state+" "+mark+" Stripe")
+		}
+		require.Contains(t, all, "calm shop US$10.00 "+state+" Stripe")
+		require.Contains(t, disputed, "4 × "+state+" US$40.00")
+		require.Contains(t, ann.get("/console/"+list+"?state=disputed&merchant=other").text(), "Nothing matches.")
+		rows := ann.readCSV(list + "?state=disputed&")
+		require.Len(t, rows, 5)
+		for _, row := range rows[1:] {
+			require.Equal(t, row[2], row[len(row)-2], "each order is named after its dispute")
+		}
+	}
+}

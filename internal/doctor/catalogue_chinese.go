@@ -1,0 +1,206 @@
+package doctor
+
+// Translation is the fixed part of a finding in another language. Title stands in for What, without its names and figures.
+type Translation struct{ Title, Why, Do string }
+
+// InChinese translates a finding of Examine. It returns nil for the findings about providers, which only the command reports.
+func (f Finding) InChinese() *Translation {
+	if found, ok := chinese[f.Code]; ok {
+		return &found
+	}
+	return nil
+}
+
+const startReconcilerInChinese = "请启动 `payonce serve`，或运行一次 `payonce reconcile`，两者都会向渠道查询。`payonce orders show` 可查看单个订单。" +
+	"若设置中已没有该渠道，请参阅 docs/support.md。"
+
+var chinese = map[Code]Translation{
+	CheckFailed: {
+		"有一项检查无法执行", "该项检查未能运行。",
+		"请查看错误信息。多数情况是角色缺少权限：请以模式所有者的身份运行诊断。",
+	},
+	ServerUnsupported: {
+		"PostgreSQL 版本过低", "payonce 需要 PostgreSQL 15 起提供的函数。",
+		"请升级到 PostgreSQL 15 或更高版本。",
+	},
+	FsyncOff: {
+		"fsync 已关闭", "断电或操作系统崩溃可能损毁数据库及全部幂等键，已支付的订单可能被再次扣款。",
+		"请设置 fsync = on 并重新加载配置，然后重建备库。",
+	},
+	FullPageWritesOff: {
+		"full_page_writes 已关闭", "断电或操作系统崩溃可能永久损坏数据库并丢失幂等键。",
+		"请设置 full_page_writes = on 并重新加载配置，除非文件系统不会只写入半个页面。",
+	},
+	CommitOff: {
+		"synchronous_commit 已关闭", "PostgreSQL 在数据落盘前就返回成功。崩溃会丢失正在扣款的最新幂等键，重试将再次扣款。",
+		"请为该服务器、数据库和角色设置 synchronous_commit = on。",
+	},
+	CommitNotReplicated: {
+		"提交不等待同步备库", "虽有同步备库，但提交不等待其写入完成：故障切换会丢失最新的幂等键，重试将再次扣款。",
+		"请为该服务器、数据库和角色设置 synchronous_commit = on（或 remote_apply）。",
+	},
+	StandbyAsynchronous: {
+		"备库为异步复制", "提交不等待该备库。切换到它会丢失尚未收到的幂等键和收款，重试将再次扣款。",
+		"请将其加入 synchronous_standby_names，或永远不要提升它：见 docs/failover.md。",
+	},
+	StandbyQuorum: {
+		"每次提交只写入部分备库", "使用 ANY 时，每次提交只保证写入其中部分备库。",
+		"故障切换时，只能提升接收数据最多的备库（pg_last_wal_receive_lsn）。",
+	},
+	StandbyMissing: {
+		"同步备库未连接", "每次提交都在等待同步备库，但没有备库连接：请求会一直挂起。",
+		"请恢复备库；或将其移出 synchronous_standby_names 并重新加载配置，此后故障切换会丢失备库尚未收到的数据。",
+	},
+	StandbysHidden: {
+		"无法查看备库状态", "该角色无权查看备库是否为同步复制。",
+		"请向该角色授予 pg_monitor，或以超级用户运行诊断。",
+	},
+	WarningsHidden: {
+		"数据库的警告被隐藏", "提交可能未写入同步备库时，PostgreSQL 会发出警告，而该设置隐藏了警告。`payonce serve` 将拒绝启动。",
+		"请从 URL 和服务器设置中去掉 client_min_messages，并执行 ALTER ROLE … SET client_min_messages = warning。",
+	},
+	OnStandby: {
+		"连接的是备库", "备库不接受写入：所有请求都会失败。",
+		"请连接主库：在 URL 中列出所有主机，并加上 target_session_attrs=read-write。",
+	},
+	ReadOnly: {
+		"该角色只能读取", "该角色在此只能读取：所有请求都会失败。",
+		"请为该服务器、数据库和角色设置 default_transaction_read_only = off。",
+	},
+	WALMinimal: {
+		"wal_level 为 minimal", "该设置既不支持备库，也不支持按时间点恢复：磁盘损坏时，上次备份后的幂等键将全部丢失。",
+		"请设置 wal_level = replica 并重启，同时归档 WAL。",
+	},
+	Pooler: {
+		"数据库前有连接池", "在事务模式下，连接池可能为每个事务分配不同的会话，其中没有预备语句。",
+		"PgBouncer 1.21 及以上：将 max_prepared_statements 设为大于 0。其他连接池：在 URL 中加上 default_query_exec_mode=exec。请通过直连运行 `payonce migrate`。",
+	},
+	ConnectionPlain: {
+		"数据库连接未加密", "本程序与数据库之间网络上的任何人都能读取每笔付款，并篡改响应使订单被再次扣款。",
+		"请在 URL 中加上 sslmode=verify-full 和 sslrootcert=FILE，并在 pg_hba.conf 中只允许 hostssl。",
+	},
+	ConnectionUnverified: {
+		"数据库连接未验证证书", "能在本程序与数据库之间插入设备的人，可以读取每笔付款并篡改响应。",
+		"若网络为您独占，无需处理；否则请在 URL 中加上 sslmode=verify-full 和 sslrootcert=FILE。",
+	},
+	ClockSkew: {
+		"本机与数据库的时钟不一致", "渠道通知的时间与本机时钟比较，有效的通知可能因过旧而被拒绝。幂等键只以数据库时钟为准，不受影响。",
+		"请同步两边的时钟，例如使用 chrony。",
+	},
+	SchemaMissing: {
+		"数据库中未安装 payonce", "所有请求都会失败。",
+		"请核对数据库名称。若无误，请运行 `payonce migrate`。",
+	},
+	SchemaOld: {
+		"数据库的模式版本过旧", "数据库比本程序旧：`payonce serve` 将拒绝启动。",
+		"请用本版本的程序运行 `payonce migrate`。",
+	},
+	SchemaNew: {
+		"数据库的模式版本更新", "更新版本的 payonce 已迁移该数据库，本版本可能无法继续使用它。",
+		"请使用更新的版本。",
+	},
+	SchemaHidden: {
+		"无法读取模式版本", "该角色无权读取模式的版本。",
+		"请以模式所有者的身份运行诊断，或对该角色执行 GRANT SELECT ON public.payonce_schema_version。",
+	},
+	RequestsFail: {
+		"请求无法执行", "诊断像请求一样认领了一个幂等键（随后回滚），但失败了：真实请求同样会失败。",
+		"请查看错误信息。若无法加载 plpgsql 等库，说明 PostgreSQL 的软件包在运行期间被更改：请重启，仍无效则重新安装。若 guard 模式中的函数失败，请运行 `payonce migrate`。",
+	},
+	GuardOld: {
+		"防护的 SQL 函数过旧", "这些函数比本程序旧，缺少修正。",
+		"请运行 `payonce migrate`；只使用防护时运行 `payonce sql | psql -v ON_ERROR_STOP=1 DATABASE`。",
+	},
+	GuardNew: {
+		"防护的 SQL 函数更新", "这些函数比本程序新，本程序可能误读其结果。",
+		"请使用更新版本的程序。",
+	},
+	KeysUnlogged: {
+		"幂等键表不写 WAL", "崩溃后该表会被清空，备库也没有它的数据：幂等键全部丢失，重试将再次扣款。",
+		"请执行 ALTER TABLE guard.idempotency_keys SET LOGGED;",
+	},
+	GrantsMissing: {
+		"payonce_app 缺少权限", "服务器以 payonce_app 成员的身份工作，缺少这些权限时请求会失败。",
+		"请以所有者身份运行 `payonce migrate`，它会重新授权。",
+	},
+	RoleWithoutGrants: {
+		"当前角色缺少权限", "使用该角色的服务器无法工作，诊断也未能检查全部项目。",
+		"请向该角色授予 payonce_app，或使用服务器的 URL 运行诊断。",
+	},
+	GrantsTooWide: {
+		"角色的权限过大", "该角色的权限超出服务器所需：控制服务器的人可以释放幂等键使订单被再次扣款，或读取其他商户的响应。",
+		"请撤销（REVOKE）此处列出的权限，或以所有者身份运行 `payonce migrate` 重设权限。",
+	},
+	PurgeLate: {
+		"过期的幂等键未被清理", "响应仍然正确，但表会持续增长。",
+		"请运行 `payonce serve`，或用 SELECT guard.schedule_purge() 设置定时清理。立即清理：CALL guard.purge()。",
+	},
+	PurgeJobInactive: {
+		"pg_cron 的清理任务已停用", "过期的幂等键改由 `payonce serve` 删除。",
+		"请以所有者身份用 SELECT guard.schedule_purge() 启用它，或用 guard.unschedule_purge() 删除它。",
+	},
+	PurgeJobFailing: {
+		"pg_cron 的清理任务失败", "pg_cron 上次未能删除过期的幂等键，而 `payonce serve` 已将清理交给 pg_cron。",
+		"请查看消息。该任务以 guard 模式所有者的身份运行，该角色必须可以登录。",
+	},
+	PurgeJobMissing: {
+		"pg_cron 没有清理任务", "已安装 pg_cron，但过期的幂等键由 `payonce serve` 删除。",
+		"无需处理。若要交给 pg_cron，请以所有者身份执行 SELECT guard.schedule_purge()。",
+	},
+	PgCronAbsent: {
+		"未启用 pg_cron", "`payonce serve` 会自行删除过期的幂等键。若只使用 SQL 函数，则需要自行安排清理。",
+		"无需处理，或按 SELECT guard.schedule_purge() 的提示操作。",
+	},
+	PgCronElsewhere: {
+		"pg_cron 位于其他数据库", "诊断无法确认它是否清理本数据库中过期的幂等键。",
+		"请以所有者身份执行 SELECT guard.schedule_purge()，其提示中有需要在另一个数据库执行的语句。",
+	},
+	KeysInDoubt: {
+		"有存疑的幂等键", "服务器在处理这些请求时中断或未收到响应，至今无人确认是否已执行：客户端仍在等待结果。",
+		"请用 `payonce keys list --state in_doubt` 列出它们。" + startReconcilerInChinese + "`payonce proxy`（作用域 proxy/…）或您自己服务的幂等键需要人工处置：`payonce keys resolve`。",
+	},
+	ChargesOverdue: {
+		"有收款的状态查询已逾期", "这些收款的状态无人查询：已支付的订单可能显示为未支付。",
+		startReconcilerInChinese,
+	},
+	RefundsOverdue: {
+		"有退款的状态查询已逾期", "这些退款的状态无人查询。",
+		startReconcilerInChinese,
+	},
+	OutboxBacklog: {
+		"商户通知积压", "您的店铺收不到订单支付、退款和待处理事项的通知。",
+		"`payonce events list` 会显示商户和最近的结果。请配置返回 2xx 的接收地址，或轮询 /v1/events：见 docs/webhooks.md。",
+	},
+	PublicKeyValid: {
+		"公开的开发密钥仍然有效", "`payonce dev` 使用过该数据库。其密钥印在 README 中，任何人都可以收款、退款和修改库存。",
+		"请吊销它：`payonce apikey revoke 037c6e29b03a4421`。",
+	},
+	CountersBehind: {
+		"自增计数器落后", "逻辑复制不会复制序列。新的事项和账单导入会失败，需要创建事项的渠道通知也会失败。",
+		"请运行 `payonce migrate`，它会推进计数器。",
+	},
+	CasesOpen: {
+		"有待处理的事项", "有资金变动无法由 payonce 自动处理，例如订单被重复支付。",
+		"请在“待处理”页面或用 `payonce cases list` 查看每一项的处理办法。",
+	},
+	CitusLayout: {
+		"Citus 的表分布不正确", "幂等键与其订单不在同一个工作节点上提交，故障切换可能导致重复扣款。",
+		"请停止服务器并运行 `payonce migrate --distribute`，见 docs/scaling.md。只使用防护或代理时可以忽略。",
+	},
+	CitusNode: {
+		"Citus 节点不可用", "该节点上的商户会收到 503。",
+		"请启动该节点或提升其备库。新增工作节点后，请在协调节点上运行 `payonce migrate`。见 docs/scaling.md。",
+	},
+	RecoveryOpen: {
+		"恢复窗口已开启", "数据库发生过崩溃、故障切换或恢复。订单取消和 API 密钥吊销可能已丢失。",
+		"请运行 `payonce recover`，并按 docs/failover.md 操作。",
+	},
+	RecoveryOutstanding: {
+		"恢复工作无法完成", "数据库可能丢失的付款尚未找回，依赖它们的扣款和退款会收到 503。",
+		"请修正错误中指出的密钥或权限，服务器会自动重试。`payonce recover --end` 会放弃读取这些列表。",
+	},
+	ContinuitySurvives: {
+		"无法区分重启与快照恢复", "正常重启无法与从快照恢复区分，因此每次重启都被视为可能丢失了提交。",
+		"请在数据库重启期间保持一台服务器运行，它可以证明没有数据丢失。见 docs/failover.md。",
+	},
+}

@@ -1,0 +1,38 @@
+-- Lists the disputed charges. A provider without dispute webhooks shows a chargeback only in its statement, where it
+-- becomes a case.
+CREATE OR REPLACE FUNCTION payments.list_disputed_charges(p_order_ids text[] DEFAULT NULL, p_since timestamptz DEFAULT NULL)
+RETURNS TABLE (
+    merchant  text,
+    order_id  text,
+    charge_id text,
+    dispute   text
+)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET jit = off
+SET plan_cache_mode = force_custom_plan
+AS $function$
+BEGIN
+    RETURN QUERY
+    SELECT DISTINCT ON (d.merchant, d.order_id, d.charge_id) d.merchant::text, d.order_id::text, d.charge_id::text, (ARRAY['open', 'lost', 'reported', 'won'])[d.rank]
+      FROM (SELECT m.merchant, m.order_id, m.of_id, CASE m.status WHEN 'succeeded' THEN 2 WHEN 'failed' THEN 4 ELSE 1 END
+              FROM payments.movements AS m
+             WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = 'dispute' AND m.created_at >= coalesce(p_since, '-infinity')
+               AND (p_order_ids IS NULL OR m.order_id = ANY (p_order_ids))
+            UNION ALL
+            SELECT m.merchant, m.order_id, m.movement_id, 3
+              FROM payments.cases AS c
+              JOIN payments.movements AS m ON m.merchant = c.merchant AND m.order_id = c.order_id AND m.kind = 'charge' AND m.status = 'succeeded'
+             WHERE c.kind = 'disputed' AND (p_order_ids IS NULL OR c.order_id = ANY (p_order_ids))
+               AND (c.resolved_at IS NULL OR c.resolved_by IS NOT NULL) AND starts_with(c.detail ->> 'amount', '-')
+               AND (m.trade_no = c.detail ->> 'trade_no' OR m.number = c.detail ->> 'number')) AS d (merchant, order_id, charge_id, rank)
+     ORDER BY d.merchant, d.order_id, d.charge_id, d.rank;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.list_disputed_charges(text[], timestamptz) IS
+'Internal: the disputed charges of p_order_ids, or of all orders. dispute is open, lost, won, or reported if only a statement has
+it. Disputes older than p_since may be left out.';

@@ -1,0 +1,36 @@
+-- Says what was bought, for the rows of one page of a list. The lists themselves do not join this, because totals read
+-- thousands of their rows.
+CREATE OR REPLACE FUNCTION payments.operator_purchases(p_merchants text[], p_order_ids text[])
+RETURNS jsonb
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET jit = off
+SET plan_cache_mode = force_custom_plan
+AS $function$
+DECLARE
+    v_keys     text[] := ARRAY(SELECT k.merchant || chr(1) || k.order_id FROM ROWS FROM (unnest(p_merchants), unnest(p_order_ids)) AS k (merchant, order_id));
+    v_disputes jsonb;
+    v_rows     jsonb;
+BEGIN
+    -- Separate statements: on Citus, a query on a shard cannot call a function that reads tables.
+    SELECT jsonb_object_agg(d.merchant || chr(1) || d.charge_id, d.dispute) INTO v_disputes
+      FROM payments.list_disputed_charges(p_order_ids => p_order_ids) AS d;
+    SELECT jsonb_agg(to_jsonb(r.*) ORDER BY r.chosen, r.created_at) INTO v_rows
+      FROM (SELECT o.merchant, o.order_id, m.movement_id AS charge_id, m.subject, m.created_at,
+                   coalesce(o.metadata, '{}') || coalesce(m.metadata, '{}') AS metadata,
+                   v_disputes ->> (o.merchant || chr(1) || m.movement_id) AS dispute,
+                   m.movement_id = coalesce(o.paid_charge_id, o.open_charge_id) IS TRUE AS chosen
+              FROM payments.orders AS o
+              LEFT JOIN payments.movements AS m ON m.merchant = o.merchant AND m.order_id = o.order_id AND m.kind = 'charge'
+             WHERE o.order_id = ANY (p_order_ids) AND o.merchant || chr(1) || o.order_id = ANY (v_keys)) AS r;
+    RETURN coalesce(v_rows, '[]');
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.operator_purchases(text[], text[]) IS
+'For operators: the subject, metadata and dispute of each charge of some orders, as a JSON array. The two arrays name the orders pair
+by pair. A charge''s metadata includes its order''s, and an order without a charge has one element. The charge that pays an order
+comes last, or else its newest.';
