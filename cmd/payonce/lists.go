@@ -167,6 +167,11 @@ func paymentList(
 				if p.Status == "failed" {
 					because = orDash(why(v, p.Provider, text(p.FailureCode), text(p.FailureMessage)))
 				}
+				if p.Submitted {
+					because = "Submitted; its money has yet to arrive."
+				} else if p.Manual && p.Status != "failed" {
+					because = "Repaid outside the provider."
+				}
 				noted := map[string]string{"DISPUTE": p.Dispute, "REASON": p.Reason}[note]
 				return []string{
 					formatTime(v, p.CreatedAt), p.OrderID, p.ID, p.Status, amount(p.Amount, p.Currency), p.Provider, derefOrDash(p.TradeNo), because,

@@ -108,7 +108,9 @@ func layout(t *testing.T, program string) {
 		}
 	}
 
-	b.open(r.URL() + "/console/payments?lang=en")
+	b.open(r.URL() + "/console?lang=en")
+	b.looksWell("the overview with figures and many cases")
+	b.open(r.URL() + "/console/payments")
 	const showsFilters = `document.querySelector("select[name=state]").checkVisibility()`
 	require.True(t, eval[bool](b, showsFilters), "a desktop has room for the filters")
 	b.do(chromedp.EmulateViewport(390, height))

@@ -23,8 +23,9 @@ type listRow struct {
 	Merchant, OrderID, State, Provider, TradeNo, Currency string
 	Amount, Refunded                                      int64
 	// Why is the reason for a failure, and Reason that for a refund.
-	Why, Reason string
-	At          time.Time
+	Why, Reason       string
+	At                time.Time
+	Submitted, Manual bool
 	operator.Purchase
 }
 
@@ -189,7 +190,7 @@ func (b *listBody) add(locale i18n.Locale, lines []operator.PaymentLine, why fun
 	for _, m := range lines {
 		row := listRow{
 			Merchant: m.Merchant, OrderID: m.OrderID, State: m.Status, Provider: m.Provider, TradeNo: orEmpty(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
-			Purchase: m.Purchase, Reason: m.Reason,
+			Purchase: m.Purchase, Reason: m.Reason, Submitted: m.Submitted, Manual: m.Manual,
 		}
 		if m.Status == "failed" {
 			row.Why = why(locale, m.Provider, orEmpty(m.FailureCode), orEmpty(m.FailureMessage))

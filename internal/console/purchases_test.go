@@ -3,6 +3,8 @@ package console_test
 import (
 	"encoding/csv"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,10 +47,10 @@ func TestListsSayWhatWasBoughtAndWhyItWasRefundedUntilErasure(t *testing.T) {
 	orders, payments, refunds := ann.readCSV("orders?"), ann.readCSV("payments?"), ann.readCSV("refunds?")
 	require.Equal(t, "time (UTC),merchant,order,state,provider,currency,amount,refunded,subject,dispute,metadata", strings.Join(orders[0], ","))
 	require.Equal(t, []string{"10.00", "2.50", subject, "", metadata}, orders[2][6:])
-	require.Equal(t, []string{"amount", "subject", "dispute", "metadata"}, payments[0][11:])
-	require.Equal(t, []string{"10.00", subject, "", metadata}, payments[2][11:])
-	require.Equal(t, []string{"amount", "subject", "dispute", "metadata", "reason"}, refunds[0][11:])
-	require.Equal(t, []string{"2.50", subject, "", `{"email":"mei@example.com","ticket":"7","till":"a&b"}`, "'@Broken cup"}, refunds[1][11:])
+	require.Equal(t, []string{"amount", "subject", "dispute", "metadata"}, payments[0][11:15])
+	require.Equal(t, []string{"10.00", subject, "", metadata}, payments[2][11:15])
+	require.Equal(t, []string{"amount", "subject", "dispute", "metadata", "reason"}, refunds[0][11:16])
+	require.Equal(t, []string{"2.50", subject, "", `{"email":"mei@example.com","ticket":"7","till":"a&b"}`, "'@Broken cup"}, refunds[1][11:16])
 
 	readEverywhere := func() (texts []string) {
 		for _, path := range []string{"/v1/refunds/rf-1", "/v1/refunds?order_id=tea-1"} {
@@ -106,7 +108,25 @@ func TestListsMarkAndFilterDisputes(t *testing.T) {
 		rows := ann.readCSV(list + "?state=disputed&")
 		require.Len(t, rows, 5)
 		for _, row := range rows[1:] {
-			require.Equal(t, row[2], row[len(row)-2], "each order is named after its dispute")
+			require.Equal(t, row[2], row[slices.Index(rows[0], "dispute")], "each order is named after its dispute")
 		}
 	}
+}
+
+func TestListsMarkAwaitedMoneyAndRepaymentsOutsideTheProvider(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	h.paidOrder(ann, "order-1")
+	ann.submit(ann.get("/console/order?id=order-1"), "/console/repayment", url.Values{"amount": {"2.50"}, "reference": {"BANK-7"}, "reason": {"by transfer"}})
+	require.Contains(t, ann.get("/console/refunds").text(), "¥2.50 succeeded outside the provider BANK-7")
+	refunds := ann.readCSV("refunds?")
+	require.Equal(t, []string{"outside the provider", "yes"}, []string{refunds[0][16], refunds[1][16]})
+
+	h.simulator.SetBuyer(pspsim.BuyerWaits)
+	require.Equal(t, http.StatusCreated, h.charge("pay-2", "order-2"))
+	h.one(`UPDATE payments.movements SET submitted = true WHERE order_id = 'order-2' RETURNING order_id`)
+	require.Contains(t, ann.get("/console/payments?state=pending").text(), "order-2 shop Tea ¥10.50 awaiting money")
+	payments := ann.readCSV("payments?")
+	require.Equal(t, []string{"awaiting money", "yes", ""}, []string{payments[0][15], payments[1][15], payments[2][15]})
 }

@@ -43,12 +43,17 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 			"provider's number", "failure", "failure message", "currency", "amount", "subject", "dispute", "metadata",
 		}
 		if list == ListRefunds {
-			lines, head = d.Refunds, append(head, "reason")
+			lines, head = d.Refunds, append(head, "reason", "outside the provider")
+		} else {
+			head = append(head, "awaiting money")
 		}
+		yes := map[bool]string{true: "yes"}
 		return writeCSV(ctx, out, lines, q, func(p PaymentLine) ([]string, []string) {
 			rest := append([]string{money.Format(p.Amount, p.Currency)}, p.listCells()...)
 			if list == ListRefunds {
-				rest = append(rest, csvexport.Text(p.Reason))
+				rest = append(rest, csvexport.Text(p.Reason), yes[p.Manual])
+			} else {
+				rest = append(rest, yes[p.Submitted])
 			}
 			return []string{
 				at(p.CreatedAt), p.Merchant, p.OrderID, p.ID, p.Status, p.Provider, orEmpty(p.Number), orEmpty(p.TradeNo), orEmpty(p.FailureCode),

@@ -103,6 +103,9 @@ type PaymentLine struct {
 	FailureMessage *string   `json:"failure_message"`
 	CreatedAt      time.Time `json:"created_at"`
 	UpdatedAt      time.Time `json:"updated_at"`
+	// Submitted means that a pending charge awaits its money, and Manual that a refund was paid outside the provider.
+	Submitted bool `json:"submitted,omitempty"`
+	Manual    bool `json:"manual,omitempty"`
 	// Reason is why a refund was made.
 	Reason string `json:"reason,omitempty"`
 	Purchase
