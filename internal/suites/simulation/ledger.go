@@ -59,6 +59,8 @@ type trade struct {
 	// reversed means that payonce returned the payment without a shop's request.
 	reversed      bool
 	staffRefunded bool
+	// returnedByOperator means that a case asked for its refund, as one does if the time of a payment is unknown.
+	returnedByOperator bool
 }
 
 func (w *world) findTrade(tradeNo string) *trade {
@@ -172,7 +174,8 @@ func (w *world) bookRefund(t *trade, amount int64) {
 		w.checkMovement(t, i, w.cause.request, w.cause.overdue)
 	case amount == price && !t.reversed:
 		t.reversed = true
-		if o := t.order; t.debit == nil && len(o.payments()) == 1 && !t.submittedAt.IsZero() && o.cancelledAt.Sub(t.submittedAt) >= time.Second && w.lostAt.IsZero() {
+		if o := t.order; t.debit == nil && !t.returnedByOperator && len(o.payments()) == 1 &&
+			!t.submittedAt.IsZero() && o.cancelledAt.Sub(t.submittedAt) >= time.Second && w.lostAt.IsZero() {
 			w.violateOrderf(t.order, "payment_returned/bank_debit", "%s was submitted before the cancel of %s", t.name, o)
 		}
 		if by := w.cause.shop; by != nil && by != t.order.shop && !slices.ContainsFunc(w.intents, func(i *intent) bool {

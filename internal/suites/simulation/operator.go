@@ -157,6 +157,7 @@ func (w *world) refundExtra(k task) {
 	case k.action == casetext.RefundExtra && t.left() == price:
 		outcome, _, err := k.desk().RefundExtra(w.t.Context(), k.Case, k.State.Returned, "operator")
 		require.NoError(w.t, err)
+		t.returnedByOperator = t.returnedByOperator || outcome == operator.ExtraQueued
 		w.notef("the operator refunds the extra payment: %s", outcome)
 	default:
 		w.refundInDashboard(t, t.left())
