@@ -18,6 +18,9 @@ BEGIN
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
+    -- The sum comes first, so that every refund in it is also listed. Otherwise a double click looks like somebody else's refund.
+    SELECT * INTO v_paid FROM payments.movements AS m WHERE m.merchant = v_order.merchant AND m.movement_id = v_order.paid_charge_id;
+    v_sums := payments.sum_repayments(p_charge => v_paid);
     SELECT coalesce(jsonb_object_agg(k.kind || 's', k.list), '{}') INTO v_movements
       FROM (SELECT m.kind, jsonb_agg(
                        to_jsonb(m.*) - ARRAY['order_id', 'merchant', 'next_action', 'fence', 'kind', 'of_id', 'parameter_hash', 'key_hash']
@@ -32,8 +35,6 @@ BEGIN
     END IF;
     SELECT coalesce(jsonb_agg(to_jsonb(e.*)), '[]') INTO v_story
       FROM payments.order_story(p_order_id => p_order_id, p_merchant => v_order.merchant) AS e;
-    SELECT * INTO v_paid FROM payments.movements AS m WHERE m.merchant = v_order.merchant AND m.movement_id = v_order.paid_charge_id;
-    v_sums := payments.sum_repayments(p_charge => v_paid);
     RETURN to_jsonb(v_order) || '{"charges": [], "refunds": [], "disputes": []}' || v_movements || jsonb_build_object(
         'items', (SELECT coalesce(jsonb_agg(to_jsonb(i.*) - ARRAY['order_id', 'merchant'] ORDER BY i.sku), '[]')
                     FROM payments.order_items AS i WHERE i.merchant = v_order.merchant AND i.order_id = p_order_id),
