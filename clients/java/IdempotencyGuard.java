@@ -869,7 +869,6 @@ public class IdempotencyGuard implements Filter {
     /** Generated from clients/contract.json by "make generate". Do not edit. Adapters read its problems. */
     public static final class Contract {
         static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
-        static final String CLOSE = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String CURRENT_SCHEMA = "SELECT coalesce(pg_catalog.current_schema()::text, '') AS name";
         static final String ENTER = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?)";
@@ -877,7 +876,6 @@ public class IdempotencyGuard implements Filter {
         static final String EXTEND_REQUEST = "SELECT * FROM guard.extend_request(?, ?, ?, ?)";
         static final String HOLD_REQUEST = "SELECT * FROM guard.hold_request(?, ?, ?)";
         static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
-        static final String OPEN = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String OPEN_REQUEST = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String PIN_CLAIM = "SELECT * FROM guard.pin_claim(?, ?, ?, ?, ?, ?, ?)";
         static final String RECORD_CLAIM = "SELECT * FROM guard.record_claim(?, ?, ?, ?, ?, ?, ?, ?, ?)";
