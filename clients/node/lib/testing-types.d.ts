@@ -3,7 +3,7 @@ import type { Claim, Guard } from './types'
 /**
  * Runs guarded handlers without the guard's SQL, with or without a key, and de-duplicates nothing. Call it before the app is built.
  * A route's transaction still commits or rolls back, unless its client is a mock or `tx` is given, which then becomes `claim.tx`.
- * Returns a function that turns the stand-in off.
+ * Returns a function that turns the stand-in off. With `NODE_ENV=production`, it throws outside a test runner.
  */
 export function useStandIn (options?: { tx?: unknown }): () => void
 /** Returns a claim for calling a handler directly. */

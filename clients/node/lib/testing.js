@@ -61,12 +61,22 @@ class StandIn {
   }
 }
 
+/** The latest one applies. They may end in any order. @type {Set<StandIn>} */
+const active = new Set()
+
 /** @type {typeof api.useStandIn} */
 function useStandIn ({ tx } = {}) {
-  const previous = testing.standIn
-  if (!previous && process.env.NODE_ENV !== 'test' && !process.env.NODE_TEST_CONTEXT) console.warn('payonce: the stand-in is on, so duplicates run their handlers again')
-  testing.standIn = new StandIn(tx)
-  return () => { testing.standIn = previous }
+  const { NODE_ENV, NODE_TEST_CONTEXT, JEST_WORKER_ID, VITEST } = process.env
+  if (NODE_ENV !== 'test' && !NODE_TEST_CONTEXT && !JEST_WORKER_ID && !VITEST) {
+    if (NODE_ENV === 'production') throw new Error('the stand-in de-duplicates nothing, so with NODE_ENV=production it runs only under Jest, Vitest or node --test')
+    if (!testing.standIn) console.warn('payonce: the stand-in is on, so duplicates run their handlers again')
+  }
+  const standIn = testing.standIn = new StandIn(tx)
+  active.add(standIn)
+  return () => {
+    active.delete(standIn)
+    testing.standIn = [...active].at(-1)
+  }
 }
 
 /** @type {typeof api.reset} */

@@ -92,10 +92,30 @@ test('a mock, or the given tx, becomes claim.tx', async (t) => {
   await Promise.all([guard.check(), reset(guard)])
 })
 
+test('production refuses the stand-in, unless a test runner asks for it', async (t) => {
+  const send = await serve(t, new Guard({ connectionString }).express({ scope: 'shop' }), create)
+  setEnvironment(t, { NODE_ENV: 'production' })
+  assert.throws(() => useStandIn(), /NODE_ENV=production/)
+  assert.equal(await send(null), '400 idempotency_key_missing')
+  process.env.JEST_WORKER_ID = '1'
+  t.after(useStandIn())
+  assert.equal(await send(null), '201')
+})
+
+test('stand-ins end in any order', async (t) => {
+  setEnvironment(t, { NODE_ENV: 'test' })
+  const send = await serve(t, new Guard({ connectionString }).express({ scope: 'shop' }), create)
+  const [endFirst, endSecond] = [useStandIn(), useStandIn()]
+  endFirst()
+  assert.equal(await send(null), '201')
+  endSecond()
+  assert.equal(await send(null), '400 idempotency_key_missing')
+})
+
 test('middleware can be called directly, and the stand-in can follow the routes and end', async (t) => {
   const guard = new Guard({ connectionString })
   const [middleware, req] = [guard.express({ scope: 'shop' }), { method: 'POST' }]
-  setEnvironment(t, { NODE_ENV: 'production' })
+  setEnvironment(t, { NODE_ENV: 'development' })
   const [count, turnOff] = [captureLog(t), useStandIn()]
   assert.equal(await new Promise((resolve) => middleware(req, {}, resolve)), undefined)
   assert.throws(() => req.claim.tx.query('SELECT'), /pass tx to useStandIn/)

@@ -1,8 +1,12 @@
 """Helpers for the tests of an application that has guarded routes. Production code must not import this module."""
 
+import functools
+import inspect
+import sys
+import traceback
+import unittest
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar
-from unittest.mock import patch
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from . import _switch
 from ._blocking import run_apart
@@ -14,36 +18,77 @@ if TYPE_CHECKING:
 __all__ = ["StandIn", "reset", "reset_async", "stand_in"]
 
 _Test = TypeVar("_Test", bound=Callable[..., Any])
+_TEST_RUNNERS = ("_pytest", "unittest", "nose2", "behave")
+_active: list["StandIn"] = []
+"""The latest one applies. They may end in any order."""
 
 
 class StandIn:
     """What stand_in returns: a context manager, and a decorator of a test or its class."""
 
     def __init__(self, is_on: bool, tx: Any) -> None:
-        self._state = {"is_on": is_on, "tx": tx}
-        self._earlier: list[dict[str, Any]] = []
+        self._is_on, self._tx = is_on, tx
 
     def start(self) -> None:
-        """Applies it in every thread until stop is called."""
-        self._earlier.append({name: getattr(_switch, name) for name in self._state})
-        vars(_switch).update(self._state)
+        """Applies it in every thread until stop is called. It does nothing while something other than a test runner imports the caller."""
+        if self._is_on and _is_imported_outside_tests():
+            log.warning("the stand-in of payonce.testing stays off, because no test runner imported the module that starts it")
+        else:
+            self.__enter__()
+
+    def stop(self) -> None:
+        if self in _active:
+            del _active[-1 - _active[::-1].index(self)]
+            _switch.is_on, _switch.tx = (_active[-1]._is_on, _active[-1]._tx) if _active else (False, None)
+
+    def __enter__(self) -> None:
+        _active.append(self)
+        _switch.is_on, _switch.tx = self._is_on, self._tx
         if _switch.is_on and not _switch.was_announced:
             _switch.was_announced = True
             log.warning("the stand-in of payonce.testing is on, so no request is de-duplicated")
-
-    def stop(self) -> None:
-        if self._earlier:
-            vars(_switch).update(self._earlier.pop())
-
-    def __enter__(self) -> None:
-        self.start()
 
     def __exit__(self, *_: object) -> None:
         self.stop()
 
     def __call__(self, test: _Test) -> _Test:
-        decorated: _Test = patch.multiple(_switch, **self._state)(test)
-        return decorated
+        return cast(_Test, self._cover_class(test) if isinstance(test, type) else self._cover_function(test))
+
+    def _cover_function(self, test: Callable[..., Any]) -> Callable[..., Any]:
+        def run(*args: Any, **kwargs: Any) -> Any:
+            with self:
+                return test(*args, **kwargs)
+
+        async def run_async(*args: Any, **kwargs: Any) -> Any:
+            with self:
+                return await test(*args, **kwargs)
+
+        return functools.wraps(test)(run_async if inspect.iscoroutinefunction(test) else run)
+
+    def _cover_class(self, tests: Any) -> Any:
+        """A TestCase is covered from setUpClass to its last cleanup. Of another class, only the test methods are."""
+        if not issubclass(tests, unittest.TestCase):
+            for name in dir(tests):
+                if name.startswith("test") and inspect.isfunction(method := inspect.getattr_static(tests, name)):
+                    setattr(tests, name, self._cover_function(method))
+            return tests
+        own = vars(tests).get("setUpClass")
+
+        def set_up_class(case: Any) -> None:
+            case._payonce_stand_in.__enter__()  # a subclass may have its own
+            case.addClassCleanup(case._payonce_stand_in.stop)
+            parent: Any = super(tests, case)
+            (own.__get__(None, case) if own else parent.setUpClass)()
+
+        tests._payonce_stand_in, tests.setUpClass = self, classmethod(set_up_class)
+        return tests
+
+
+def _is_imported_outside_tests() -> bool:
+    """An application that scans its package for routes or providers also imports the tests inside that package."""
+    callers = {str(frame.f_globals.get("__name__")).partition(".")[0] for frame, _ in traceback.walk_stack(None)}
+    # The workers of Django's parallel runner import tests while they unpickle them, so no runner is on their stack.
+    return "importlib" in callers and callers.isdisjoint(_TEST_RUNNERS) and "django.test.runner" not in sys.modules
 
 
 def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:

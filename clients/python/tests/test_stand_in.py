@@ -1,17 +1,23 @@
 """payonce.testing.stand_in in FastAPI and Starlette, on SQLite and with mocks."""
 
 import inspect
+import subprocess
+import sys
+import tempfile
+import unittest
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 from unittest.mock import AsyncMock, MagicMock
 
 import payonce
 from fastapi import Depends, FastAPI, HTTPException, Request, Response
+from payonce import _switch
 from payonce.testing import stand_in
 from sqlalchemy import create_engine, text
 from sqlalchemy.orm import Session, sessionmaker
 from sqlalchemy.pool import StaticPool
-from support import AppTest
+from support import AppTest, read_example
 from test_sessions import Write
 
 
@@ -59,6 +65,67 @@ class OffTest(SQLiteCase):
                 await self.expect("400 idempotency_key_missing", key="")
             await self.expect("201", key="")
         await self.expect("400 idempotency_key_missing", key="")
+
+
+class LifetimeTest(unittest.IsolatedAsyncioTestCase):
+    def test_switches_end_in_any_order(self) -> None:
+        first, second = stand_in(), stand_in(tx="second")
+        first.start()
+        second.start()
+        first.stop()
+        first.stop()
+        self.assertEqual((_switch.is_on, _switch.tx), (True, "second"))
+        second.stop()
+        self.assertEqual((_switch.is_on, _switch.tx), (False, None))
+
+    def test_decorated_case_is_covered_from_its_setup_to_its_end(self) -> None:
+        seen = []
+
+        @stand_in()
+        class Case(unittest.TestCase):
+            @classmethod
+            def setUpClass(cls) -> None:
+                seen.append(_switch.is_on)
+
+            def setUp(self) -> None:
+                seen.append(_switch.is_on)
+
+            @stand_in(False)
+            def test_real(self) -> None:
+                seen.append(_switch.is_on)
+                self.fail()
+
+        @stand_in(False)
+        class RealCase(Case):
+            def test_real(self) -> None:
+                seen.append(_switch.is_on)
+
+        result = unittest.TestSuite([Case("test_real"), RealCase("test_real")]).run(unittest.TestResult())
+        self.assertEqual((seen, len(result.failures), _switch.is_on), ([True, True, False, False, False, False], 1, False))
+
+    async def test_methods_of_a_plain_class_are_covered(self) -> None:
+        @stand_in()
+        class Tests:
+            def test_sync(self) -> bool:
+                return _switch.is_on
+
+            async def test_async(self) -> bool:
+                return _switch.is_on
+
+        self.assertEqual((Tests().test_sync(), await Tests().test_async(), _switch.is_on), (True, True, False))
+
+    def test_application_that_imports_its_tests_keeps_the_guard(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            Path(folder, "tests").mkdir()
+            Path(folder, "tests/__init__.py").write_text(read_example(".start()") + "print(payonce._switch.is_on)\n")
+            Path(folder, "tests/test_one.py").write_text("import unittest\nclass Test(unittest.TestCase):\n    def test(self): ...\n")
+            for arguments, is_on, logged in (
+                (["-c", "import pkgutil, unittest; list(pkgutil.walk_packages(['.']))"], False, "stays off"),
+                (["-m", "unittest"], True, "is on"),
+            ):
+                result = subprocess.run([sys.executable, *arguments], cwd=folder, capture_output=True, text=True, check=True)
+                self.assertEqual(result.stdout, f"{is_on}\n")
+                self.assertIn(logged, result.stderr)
 
 
 @stand_in()
