@@ -84,7 +84,7 @@ class DjangoTest(ProjectCase):
 
     def test_django_tenants(self) -> None:
         self.make_migrations()
-        self.assertIn("Ran 2 tests", self.run_module("django test tenant_cases", VARIANT="tenants"))
+        self.assertIn("Ran 3 tests", self.run_module("django test tenant_cases", VARIANT="tenants"))
 
 
 class AlembicTest(ProjectCase):

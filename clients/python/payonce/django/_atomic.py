@@ -44,7 +44,9 @@ class AtomicTransaction(Transaction):
     async def read_schema(self, database: Database) -> str:
         connection = self._connection
         require_postgresql(connection.vendor)
-        return await choose_schema(database, (read_schema if connection.get_autocommit() else read_search_path)(connection))
+        # The guard's own connection would not find a tenant's schema that a test has created and not committed.
+        can_query = connection.get_autocommit() or self._is_in_test_case()
+        return await choose_schema(database, (read_schema if can_query else read_search_path)(connection))
 
     def _forget_search_path(self) -> None:
         """The guard's rollback may have undone a SET that django-tenants would not repeat."""

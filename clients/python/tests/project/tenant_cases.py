@@ -6,7 +6,7 @@ from typing import Any
 
 from django.contrib.auth.models import User
 from django.db import connection
-from django.test import Client, SimpleTestCase, override_settings
+from django.test import Client, SimpleTestCase, TestCase, override_settings
 from django_tenants.utils import tenant_context
 from payonce._scope import warn_about_tenants
 from shop.models import Order
@@ -63,3 +63,17 @@ class TenantsTest(SimpleTestCase):
             results = [self.post(number, "/documented/" + route) for number in (0, 1, 0, 1)]
             self.assertEqual(results, [(201, is_replay, tenant.pk) for is_replay in (False, True) for tenant in self.tenants], route)
             self.assertEqual(self.count_orders(), [1, 1])
+
+
+class UncommittedTenantsTest(TestCase):
+    def test_no_route_gives_another_tenants_response(self) -> None:
+        connection.set_schema_to_public()
+        clients = []
+        for tenant in [Tenant.objects.create(schema_name=name) for name in ("initech", "hooli")]:
+            Domain.objects.create(tenant=tenant, domain=tenant.schema_name + ".test")
+            clients.append(Client(SERVER_NAME=tenant.schema_name + ".test"))
+        self.addCleanup(connection.set_schema_to_public)
+        for route in ("lock", "durable", "recovers"):
+            headers = {"Idempotency-Key": str(uuid.uuid4())}
+            statuses = [clients[number].post("/constant/" + route, headers=headers).status_code for number in (0, 1, 0)]
+            self.assertEqual(statuses, [201, 422, 201], route)
