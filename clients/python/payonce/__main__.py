@@ -9,6 +9,14 @@ from ._contract import sql
 from ._database import Database
 
 
+def _describe_error(error: Exception) -> str:
+    """Leaves out the context of a server's error, where psycopg quotes the whole script."""
+    fields = getattr(error, "diag", None)
+    if not (fields and fields.message_primary):
+        return str(error)
+    return "\n".join(filter(None, (fields.message_primary, fields.message_detail, fields.message_hint)))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m payonce", description=__doc__)
     parser.add_argument("command", choices=["sql", "install", "check"])
@@ -24,7 +32,7 @@ def main() -> None:
         else:
             parser.error(f"{args.command} needs --database-url or DATABASE_URL")
     except Exception as error:
-        sys.exit(f"payonce: {error}")
+        sys.exit(f"payonce: {_describe_error(error)}")
 
 
 if __name__ == "__main__":

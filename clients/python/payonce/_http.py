@@ -18,6 +18,9 @@ SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
 _BODY_ERRORS = (ValueError, LookupError, TypeError, AttributeError)
 # A date in Expires also has a comma, but no cookie's name follows that one.
 _COOKIE_SEPARATOR = re.compile(r", (?=[^\s;,=]+=)")
+_PROBLEMS = CONTRACT["problems"] | {
+    "body_unexpected": CONTRACT["problems"]["body_malformed"] | {"detail": "The body lacks a field, or has one of another type."},
+}
 Result = Literal["success", "failure", "no_effect", "unknown"]
 
 
@@ -60,7 +63,7 @@ class RefusedError(Exception):
 
 
 def build_problem(name: str) -> Response:
-    problem = dict(CONTRACT["problems"][name])
+    problem = dict(_PROBLEMS[name])
     headers = {"Cache-Control": "no-store", "Content-Type": "application/problem+json"}
     if seconds := problem.pop("retry_after"):
         headers["Retry-After"] = str(seconds)
@@ -125,7 +128,7 @@ def refuse_body_errors(option: str) -> Iterator[None]:
         yield
     except _BODY_ERRORS as error:
         log.warning("the %s function raised %s, so the request is refused", option, type(error).__name__)
-        raise RefusedError("key_invalid") from error
+        raise RefusedError("key_invalid" if option == "key" else "body_unexpected") from error
 
 
 def is_identifier(value: object) -> bool:

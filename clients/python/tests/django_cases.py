@@ -246,7 +246,7 @@ class OptionsTest(ViewCase):
         summaries = [self.post(a=1, b=[1, 2]), self.post(b=[1, 2], a=1), self.post(a=1, b=[3, 2])]
         self.assertEqual(summaries, ["200", "200 replay", "422 key_reused"])
         self.serve(lambda request: HttpResponse(), fingerprint=lambda request: request.POST["missing"])
-        self.expect("400 idempotency_key_invalid", writes=1)
+        self.expect("400 body_malformed", writes=1)
 
     def test_replay_has_the_data_of_rest_framework(self) -> None:
         self.serve(lambda request: Response({"id": 7}), outer=api_view(["POST"]))

@@ -114,7 +114,7 @@ class RouteTest(AppTest):
         self.serve(fingerprint=read_amount)
         await self.check(
             (b'{"amount":5,"sent":1}', "201"), (b'{"amount":5,"sent":2}', "201 replay"), (b'{"amount":6}', "422 key_reused"),
-            (b"{}", "400 idempotency_key_invalid"),
+            (b"{}", "400 body_malformed"),
         )
         self.key += "-nothing"
         await self.check((b'{"amount":null,"sent":1}', "201"), (b'{"amount":null,"sent":2}', "422 key_reused"))

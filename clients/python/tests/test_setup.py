@@ -91,6 +91,14 @@ class CheckTest(AppTest):
             results = [subprocess.run(command, capture_output=True, text=True) for command in commands]
         self.assertEqual([result.returncode for result in results], [1, 0, 0], results)
 
+    def test_refused_install_prints_its_reason_without_the_script(self) -> None:
+        with create_database() as url:
+            with psycopg.connect(url) as connection:
+                connection.execute("CREATE SCHEMA guard CREATE TABLE rotas ()")
+            result = subprocess.run([sys.executable, "-m", "payonce", "install", "--database-url", url], capture_output=True, text=True)
+        self.assertEqual(result.returncode, 1)
+        self.assertRegex(result.stderr, r"\Apayonce: schema guard has objects.*\n.*--schema.*\n\Z")
+
 
 class ResetTest(AppTest):
     async def test_keys_and_connections_go(self) -> None:
