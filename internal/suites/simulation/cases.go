@@ -78,7 +78,8 @@ func (w *world) isTrue(c ledger.Case, o *order) bool {
 		return some(func(t *trade) bool { return t.EverDisputed })
 	case "refund_failed":
 		i := w.findRefund(o, c.Detail.Amount)
-		return some(func(t *trade) bool { return t.Bounced || t != o.view.payment }) || i != nil && (i.moved == i.overdue || len(i.requests) > 1)
+		return some(func(t *trade) bool { return t.Bounced || t != o.view.payment }) || i != nil &&
+			(i.moved == i.overdue || len(i.requests) > 1 || i.handedOver || i.transferred)
 	case "unknown_payment":
 		return c.ResolvedAt != nil || some(func(t *trade) bool { return t != o.view.payment })
 	case "unknown_refund":
