@@ -52,12 +52,12 @@ func (r response) String() string {
 
 // deniesMovement reports whether docs/problems.md says "no money moved" of the response.
 func (r response) deniesMovement() bool {
-	return r.code == http.StatusPaymentRequired || r.Problem == "provider_unavailable" || r.Problem == "provider_rejected" || r.refusesCurrency()
+	return r.code == http.StatusPaymentRequired || r.Problem == "provider_unavailable" || r.Problem == "provider_rejected" || r.refusesField()
 }
 
-// refusesCurrency reports the only injected rejection that blames a field of the request.
-func (r response) refusesCurrency() bool {
-	return r.Problem == "field_invalid" && r.ProviderCode == "9010"
+// refusesField reports the injected rejections that blame a field of the request.
+func (r response) refusesField() bool {
+	return r.Problem == "field_invalid" && (r.ProviderCode == "9010" || r.ProviderCode == "amount_too_large" || r.ProviderCode == "charge_exceeds_transaction_limit")
 }
 
 func (r response) wantsSameKey() bool { return r.code == 0 || r.Retry == "same_key" }
@@ -90,7 +90,7 @@ func (w *world) call(s *shop, verb, path, key string, body map[string]any) respo
 	}
 	got := response{code: received.Status, retryAfter: received.RetryAfter()}
 	require.NoError(w.t, json.Unmarshal([]byte(received.Body), &got), received)
-	if got.code == http.StatusInternalServerError || got.Retry == "changed_request" && !got.refusesCurrency() ||
+	if got.code == http.StatusInternalServerError || got.Retry == "changed_request" && !got.refusesField() ||
 		got.Problem == "database_unavailable" && struck == "" {
 		w.violatef("server_error/"+got.Problem, "%s %s: %s", verb, path, got.Detail)
 	}
