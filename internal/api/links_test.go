@@ -146,3 +146,15 @@ func TestPageWithoutAnExpiryAt2C2P(t *testing.T) {
 	p.act("pay")
 	p.expectLedger("charge 1000")
 }
+
+func TestReturnURLMayHaveAnyLetters(t *testing.T) {
+	t.Parallel()
+	const returnURL = `,"return_url":"https://bücher.example/dänke"`
+	forEachMethod(t, []payMethod{
+		{"stripe card", "stripe", "", stripeVisa.fields + returnURL},
+		{"stripe checkout", "stripe", "checkout", returnURL + `,"cancel_url":"https://shop.example/购物车"`},
+	}, func(_ *testing.T, p *purchase) {
+		p.complete()
+		p.expectLedger("charge 1000")
+	})
+}

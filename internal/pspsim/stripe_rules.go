@@ -150,12 +150,22 @@ func (p stripeParams) checkConfirming(types []string) *stripeError {
 	return nil
 }
 
+// checkURLs refuses characters outside ASCII (github.com/woocommerce/woocommerce-gateway-stripe/issues/1117).
+func (p stripeParams) checkURLs() *stripeError {
+	for _, name := range []string{"return_url", "success_url", "cancel_url"} {
+		if strings.ContainsFunc(p.Get(name), func(r rune) bool { return r >= utf8.RuneSelf }) {
+			return stripeInvalid(name, "url_invalid", "Invalid URL: characters outside ASCII must be percent-encoded.")
+		}
+	}
+	return nil
+}
+
 // checkReturn: an intent that takes the account's payment methods may send the
 // buyer away, and has to say where to come back to
 // (docs.stripe.com/api/payment_intents/confirm#confirm_payment_intent-return_url).
 func (p stripeParams) checkReturn(automatic bool, redirects string) *stripeError {
 	if !automatic || redirects == "never" || p.Get("return_url") != "" {
-		return nil
+		return p.checkURLs()
 	}
 	return stripeInvalid("return_url", "", "This PaymentIntent accepts the payment methods of your Dashboard, some of which "+
 		"redirect your customer: provide a return_url, or set automatic_payment_methods[allow_redirects] to never.")

@@ -52,7 +52,7 @@ func (a *stripeAPI) validateSession(r stripeRequest) *stripeError {
 	if problem := a.validateCreate(stripeRequest{stripeParams: price}); problem != nil {
 		return problem
 	}
-	return cmp.Or(r.checkExpiry(), r.sessionIntent().checkTexts(), r.checkMetadata())
+	return cmp.Or(r.checkURLs(), r.checkExpiry(), r.sessionIntent().checkTexts(), r.checkMetadata())
 }
 
 func (p stripeParams) checkExpiry() *stripeError {

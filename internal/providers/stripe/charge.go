@@ -96,7 +96,7 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 	confirmed, err := p.client.V1PaymentIntents.Confirm(ctx, intent.ID, &sdk.PaymentIntentConfirmParams{
 		Params:        sdk.Params{IdempotencyKey: key(request.Number, intent.generation, "confirm")},
 		PaymentMethod: optional(request.Fields[fieldMethod]), ConfirmationToken: optional(request.Fields[fieldToken]),
-		ReturnURL: optional(request.Fields[fieldReturnURL]),
+		ReturnURL: encodeURL(request.Fields[fieldReturnURL]),
 	})
 	if err == nil {
 		result := classifyIntent(confirmed)

@@ -1,6 +1,7 @@
 package stripe
 
 import (
+	"fmt"
 	"net/mail"
 	"net/url"
 	"regexp"
@@ -9,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	sdk "github.com/stripe/stripe-go/v85"
+	"golang.org/x/net/idna"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -117,6 +119,25 @@ func isEmailAddress(text string) bool {
 // receiptEmail removes the spaces that a phone's keyboard or copying adds. It returns nil if there is no address.
 func receiptEmail(fields map[string]string) *string {
 	return optional(strings.TrimSpace(fields[fieldReceipt]))
+}
+
+// encodeURL writes a URL in ASCII, as a browser would, because Stripe refuses other characters. It changes nothing else, so
+// Stripe still finds its placeholder {CHECKOUT_SESSION_ID}. It returns nil if there is no URL.
+func encodeURL(address string) *string {
+	if parsed, err := url.Parse(address); err == nil && strings.ContainsFunc(parsed.Hostname(), func(r rune) bool { return r >= utf8.RuneSelf }) {
+		if host, err := idna.Lookup.ToASCII(parsed.Hostname()); err == nil {
+			address = strings.Replace(address, parsed.Hostname(), host, 1)
+		}
+	}
+	var encoded []byte
+	for _, b := range []byte(address) {
+		if b < utf8.RuneSelf {
+			encoded = append(encoded, b)
+		} else {
+			encoded = fmt.Appendf(encoded, "%%%02X", b)
+		}
+	}
+	return optional(string(encoded))
 }
 
 // paramFields maps the last part of a parameter's name at Stripe to the request field that supplies it.

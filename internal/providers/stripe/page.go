@@ -53,7 +53,7 @@ func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionC
 		Mode:   sdk.String(string(sdk.CheckoutSessionModePayment)),
 		// Many accounts have Managed Payments on by default. Stripe would then require a tax code and add tax to the amount.
 		ManagedPayments: &sdk.CheckoutSessionCreateManagedPaymentsParams{Enabled: sdk.Bool(false)},
-		SuccessURL:      optional(request.Fields[fieldReturnURL]), CancelURL: optional(request.Fields[fieldCancelURL]),
+		SuccessURL:      encodeURL(request.Fields[fieldReturnURL]), CancelURL: encodeURL(request.Fields[fieldCancelURL]),
 		Customer: optional(request.Fields[fieldCustomer]), ClientReferenceID: optional(request.Mark.OrderID),
 		LineItems: []*sdk.CheckoutSessionCreateLineItemParams{{Quantity: sdk.Int64(1), PriceData: &sdk.CheckoutSessionCreateLineItemPriceDataParams{
 			Currency: sdk.String(strings.ToLower(request.Money.Currency)), UnitAmount: sdk.Int64(amount),
