@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/payments"
 )
 
 func newOrdersFind() *cobra.Command {
@@ -61,9 +62,12 @@ func foundRow(f operator.Found) []string {
 	if f.Amount != nil {
 		sum = amount(*f.Amount, derefOrDash(f.Currency))
 	}
-	kind := f.Kind
+	kind, state := f.Kind, f.Status
+	if kind == "dispute" {
+		state = payments.Status(state).DisputeOutcome()
+	}
 	if f.Partial {
 		kind += " (similar ID)"
 	}
-	return []string{kind, f.ID, orDash(f.OrderID), f.Status, sum, derefOrDash(f.Provider), derefOrDash(f.Scope), at(f.At)}
+	return []string{kind, f.ID, orDash(f.OrderID), state, sum, derefOrDash(f.Provider), derefOrDash(f.Scope), at(f.At)}
 }

@@ -184,8 +184,6 @@ type disputeBody struct {
 	CreatedAt time.Time `json:"created_at"`
 }
 
-var disputeStatuses = map[payments.Status]string{payments.Pending: "open", payments.Succeeded: "lost", payments.Failed: "won"}
-
 func movementBodyOf(m payments.ListedMovement) any {
 	switch m.Kind {
 	case payments.Charge:
@@ -194,7 +192,7 @@ func movementBodyOf(m payments.ListedMovement) any {
 		return refundBodyOf(m.Movement)
 	default:
 		return disputeBody{
-			DisputeID: m.TradeNo, OrderID: m.OrderID, ChargeID: m.ChargeID, Provider: m.Provider, Status: disputeStatuses[m.Status],
+			DisputeID: m.TradeNo, OrderID: m.OrderID, ChargeID: m.ChargeID, Provider: m.Provider, Status: m.Status.DisputeOutcome(),
 			Amount: m.Money.Amount, Currency: m.Money.Currency, Reason: m.Dispute.Reason, RespondBy: m.Dispute.RespondBy.UTC(),
 			CreatedAt: m.CreatedAt.UTC(),
 		}

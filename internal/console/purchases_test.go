@@ -96,6 +96,10 @@ func TestListsMarkAndFilterDisputes(t *testing.T) {
 		  FROM payments.movements WHERE order_id = 'reported'`)
 	require.NoError(t, err)
 
+	found := ann.get("/console/search?q=" + url.QueryEscape(h.one(`SELECT string_agg(trade_no, ' ') FROM payments.movements WHERE kind = 'dispute'`))).text()
+	require.Contains(t, found, "dispute won")
+	require.NotRegexp(t, "succeeded|failed", found, "a dispute that succeeded is lost")
+
 	for list, state := range map[string]string{"orders": "paid", "payments": "succeeded"} {
 		all, disputed := ann.get("/console/"+list).text(), ann.get("/console/"+list+"?state=disputed").text()
 		for order, mark := range map[string]string{"open": "disputed", "lost": "dispute lost", "won": "dispute won", "reported": "charged back"} {

@@ -32,6 +32,11 @@ const (
 	InDoubt    Status = "in_doubt"
 )
 
+// DisputeOutcome names the status of a dispute from the merchant's side: a dispute that succeeded is lost.
+func (s Status) DisputeOutcome() string {
+	return map[Status]string{Pending: "open", Succeeded: "lost", Failed: "won"}[s]
+}
+
 // origin says who started a movement. These are the values of payments.origin that change what a server does.
 type origin string
 
