@@ -37,6 +37,6 @@ func TestOrdersRecordAndReverseARepayment(t *testing.T) {
 	act(exitRefused, "T2", "reverse-repayment", "tea")
 	act(0, "T1", "reverse-repayment", "tea")
 	require.Contains(t, run(0, "show", "tea", "--json"), `"refundable": 1000`)
-	require.Contains(t, run(0, "show", "tea", "--json"), `"action": "refund_again"`)
+	require.Contains(t, run(0, "show", "tea", "--json"), `"action": "check_repayment"`)
 	require.Contains(t, act(exitRefused, "T1", "record-repayment", "tea", "3.00"), "another reference")
 }

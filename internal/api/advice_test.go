@@ -236,6 +236,35 @@ func TestRecordedRepaymentHidesNoRefundAtTheProvider(t *testing.T) {
 	p.expectOrder("refunded", 600)
 }
 
+func TestReversedRecordAdvisesNoRefundThatNobodyPromised(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, []payMethod{stripeElement, wechatQR, twoctwopHosted}, func(t *testing.T, p *purchase) {
+		p.complete()
+		id := p.recordRepayment("transfer-1", 300).RefundID
+		_, err := p.desk().ReverseRepayment(t.Context(), p.readOrder(), operator.Repayment{Reference: "transfer-1", Actor: "Ann", Reason: "wrong order"})
+		require.NoError(t, err)
+		require.Contains(t, p.expectActions("refund_failed check_repayment"), "If the record was a mistake, close this case.")
+
+		p.fail("refund", "pending", 1)
+		p.expect(p.post("/v1/refunds", "owed", refundBody("order1", id, 300)), http.StatusCreated, "status", "pending")
+		p.expectActions()
+		p.failHangingRefund()
+		p.expectActions("refund_failed refund_again")
+	})
+}
+
+func TestDashboardRefundOfMoneyThatWasRepaidOpensACase(t *testing.T) {
+	t.Parallel()
+	for repaid, want := range map[int64][]string{700: nil, 701: {"refunded_twice investigate"}} {
+		p := newPurchase(t, alipayQR)
+		p.complete()
+		require.Equal(t, "recorded", p.recordRepayment("transfer-1", repaid).Outcome)
+		require.NoError(t, p.simulator.RefundInWalletDashboard("alipay", "order1", 300))
+		p.deliver(p.takeWebhooks())
+		p.expectActions(want...)
+	}
+}
+
 func TestRefundAfterTheRefundPeriodIsRepaidInAnotherWay(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, walletMethods, func(t *testing.T, p *purchase) {

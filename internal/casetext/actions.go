@@ -19,6 +19,7 @@ const (
 	DeliverOrRefund  Action = "deliver_or_refund"
 	CompareRefunds   Action = "compare_refunds"
 	ComparePayments  Action = "compare_payments"
+	CheckRepayment   Action = "check_repayment"
 	ContestOrAccept  Action = "contest_or_accept"
 	Contest          Action = "contest"
 	AwaitRetry       Action = "await_retry"
@@ -90,6 +91,12 @@ var revisedSteps = map[Action]i18n.Text{
 			"Otherwise close this case.",
 		"订单本身的付款已有{returned}退回或正在退回。如果那笔退款是为了处理重复付款，请勿再全额退回多付的款项[（交易号{trade_no}）]，否则买家会多收到退款。" +
 			"仅在确实还应退给买家时才退款，否则请直接关闭本事项。",
+	},
+	CheckRepayment: {
+		"Do not refund yet: an operator recorded this repayment[, reference {trade_no},] and it was reversed. The order's timeline says why. " +
+			"If the record was a mistake, close this case. If the money came back and the buyer is still owed it, refund it, or repay it and record that.",
+		"请暂勿退款：这笔线下退款[（凭证号{trade_no}）]由人工登记，随后被撤销，原因见订单的时间线。" +
+			"如果是登记有误，请直接关闭本事项；如果款项被退回且仍应退给买家，请发起退款，或再次线下退款并登记。",
 	},
 	StopDelivery: {
 		"The whole payment has gone back to the buyer, or is on its way. Refund nothing. Stop the delivery, or ask the buyer to pay again if the goods have left. Then close this case.",

@@ -129,12 +129,12 @@ var cases = map[string]advice{
 	"refunded_twice": {
 		i18n.Text{"Possibly refunded twice", "可能重复退款"},
 		i18n.Text{
-			"A refund[ of {amount}] was carried out twice, or after it had been reported as failed and another refund was made.",
-			"一笔退款[{amount}]被执行了两次，或在被判定为失败且已另行退款之后又成功了。",
+			"A refund[ of {amount}] was carried out twice, or after the buyer had been repaid by another refund or outside {provider}.",
+			"一笔退款[{amount}]被执行了两次，或在已另行退款或线下退款之后又成功了。",
 		},
 		i18n.Text{
-			"Do not refund again. Compare the order's refunds in {portal} with what the buyer is owed, and ask the buyer to repay any excess. Then close this case.",
-			"请勿再次退款。请在{portal}核对该订单的退款与应退金额，如有多退，请联系买家退还。完成后关闭本事项。",
+			"Do not refund again. Compare the order's refunds, here and in {portal}, with what the buyer is owed, and ask the buyer to repay any excess. Then close this case.",
+			"请勿再次退款。请在本系统和{portal}核对该订单的退款与应退金额，如有多退，请联系买家退还。完成后关闭本事项。",
 		},
 	},
 	"refunded_at_provider": {
@@ -166,8 +166,8 @@ var cases = map[string]advice{
 			"退款[{amount}]已从您的账户扣除，但买家的银行卡已注销或被冻结，款项暂存在微信支付。",
 		},
 		i18n.Text{
-			"Do not refund again. In {portal}, under transactions, send the money to another card of the buyer's; or take it back to your bank account and pay the buyer by bank transfer.",
-			"请勿再次退款。请在{portal}的“交易中心”将款项退至买家的其他银行卡；或退回您的银行账户后，再转账给买家。",
+			"Do not refund again. In {portal}, under transactions, send the money to another card of the buyer's; or take it back to your bank account and pay the buyer by bank transfer. Do not record that transfer as a repayment: this refund counts already.",
+			"请勿再次退款。请在{portal}的“交易中心”将款项退至买家的其他银行卡；或退回您的银行账户后，再转账给买家。这笔退款已经计入，请勿再将该转账登记为线下退款。",
 		},
 	},
 	"dispute": {

@@ -71,7 +71,9 @@ func (w *world) isTrue(c ledger.Case, o *order) bool {
 			return t.staffRefunded || t.reversed || (t.Refunded > 0 || t.Bounced && t.Provider == wechat) && !w.lostAt.IsZero()
 		})
 	case "refunded_twice":
-		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 })
+		// A transfer and a dashboard refund seem to exceed the payment while the failure of another refund is unreported.
+		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
+			some(func(t *trade) bool { return t.transferred > 0 && t.staffRefunded && t.Bounced })
 	case "oversold":
 		return len(paid) > 0 && w.stock < int64(len(w.plans))
 	case "dispute", "disputed", "fraud_warning":

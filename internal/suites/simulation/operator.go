@@ -87,7 +87,7 @@ func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 	case casetext.Close:
 		w.closeCase(k)
 	case casetext.AwaitRetry, casetext.AwaitRefund, casetext.AwaitDispute, casetext.AwaitFunds, casetext.EndCharge,
-		casetext.Contest, casetext.StopDelivery, casetext.Investigate: // These move no money.
+		casetext.Contest, casetext.CheckRepayment, casetext.StopDelivery, casetext.Investigate: // These move no money.
 	}
 }
 

@@ -22,6 +22,8 @@ BEGIN
             WHEN v_is_disputed THEN 'await_dispute'
             WHEN v_is_returned THEN CASE WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
             WHEN (p_state ->> 'later')::bigint + v_disputed > 0 THEN 'compare_refunds'
+            -- The record may have been a mistake, and then nothing is owed.
+            WHEN (p_state ->> 'manual')::boolean THEN 'check_repayment'
             ELSE 'refund_again' END;
     ELSIF v_extra IS NOT NULL OR p_kind IN ('second_payment', 'paid_twice') THEN
         RETURN CASE

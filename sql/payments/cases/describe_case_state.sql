@@ -21,6 +21,7 @@ DECLARE
     v_underway  boolean;
     v_barred    boolean;
     v_retrying  boolean;
+    v_manual    boolean;
     v_later     bigint;
     v_later_ids text[];
     v_extra     text;
@@ -51,9 +52,9 @@ BEGIN
     SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'pending', 'in_doubt')),
            -- Some of the money has gone back already, or the refund's one reference cannot be sent again.
            bool_or(m.status <> 'failed' OR m.movement_id = v_id AND (m.spent OR m.failure_kind = 'returned' OR m.origin <> 'automatic')),
-           bool_or(r.id = v_refund_id AND m.status IN ('processing', 'in_doubt')),
+           bool_or(r.id = v_refund_id AND m.status IN ('processing', 'in_doubt')), bool_and(m.origin = 'manual') FILTER (WHERE r.id = v_refund_id),
            coalesce(sum(m.amount) FILTER (WHERE r.is_later), 0)::bigint, array_agg(r.id ORDER BY m.created_at) FILTER (WHERE r.is_later)
-      INTO v_underway, v_barred, v_retrying, v_later, v_later_ids
+      INTO v_underway, v_barred, v_retrying, v_manual, v_later, v_later_ids
       FROM payments.movements AS m,
            LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed' AND m.created_at >= v_since
                            AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
@@ -71,7 +72,7 @@ BEGIN
     END IF;
     v_state := jsonb_build_object(
         'order_amount', v_order.amount, 'returned', least(v_own.refunded + v_own.disputed, v_order.amount), 'extra', v_extra,
-        'retrying', v_retrying IS TRUE, 'underway', v_underway IS TRUE, 'submitted', v_charge.submitted IS TRUE,
+        'retrying', v_retrying IS TRUE, 'underway', v_underway IS TRUE, 'submitted', v_charge.submitted IS TRUE, 'manual', v_manual IS TRUE,
         -- A refund that only a statement shows as failed still has the status succeeded.
         'refunded', v_sums.refunded - CASE WHEN v_failed.status = 'succeeded' THEN v_failed.amount::bigint ELSE 0 END,
         'disputed', v_sums.disputed, 'lost', v_sums.lost, 'later', v_later + v_sums.unrecorded, 'later_refunds', v_later_ids);
@@ -84,4 +85,5 @@ COMMENT ON FUNCTION payments.describe_case_state(text, bigint) IS
 "disputed" and "lost" are as in sum_repayments for the payment that the case is about. "underway": a refund of it is not final.
 "submitted": it awaits its money. "extra" is null unless the order did not take that payment. Then it is refundable, underway (its refund),
 or at_provider if payonce cannot refund it safely. "retrying" is true while a retry of the case''s failed refund has no result. "later" is
-the amount of the "later_refunds", which may have replaced that refund. "action" is the result of decide_case_action.';
+the amount of the "later_refunds", which may have replaced that refund. "manual": only an operator''s record, now reversed,
+says that it was owed. "action" is the result of decide_case_action.';

@@ -28,6 +28,9 @@ BEGIN
            bool_or(m.movement_id <> p_refund.movement_id
                    AND (coalesce(m.retry_of, m.movement_id) = v_id AND m.status IN ('pending', 'succeeded')
                         OR p_before = 'failed' AND m.status <> 'failed' AND m.updated_at >= p_refund.created_at))
+           -- The provider knows of no repayment outside it, and so lets its dashboard refund that money again.
+           OR p_refund.status = 'succeeded' AND bool_or(m.status = 'succeeded' AND m.origin = 'manual')
+              AND sum(m.amount) FILTER (WHERE m.status = 'succeeded') > v_order.amount
       INTO v_total, v_repeated
       FROM payments.movements AS m
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND m.kind = 'refund' AND m.of_id = p_refund.of_id;
