@@ -57,7 +57,7 @@ func printRepayment(cmd *cobra.Command, order operator.Order, result operator.Re
 		OrderID  string `json:"order_id"`
 	}{result, order.Merchant, order.ID}
 	if !result.IsRecorded() {
-		return printRefusal(cmd, printed, "nothing was recorded: "+repaymentRefusals[result.Outcome])
+		return printRefusal(cmd, printed, repaymentRefusals[result.Outcome])
 	}
 	if result.Outcome == "exists" {
 		verb = "already " + verb
