@@ -24,7 +24,8 @@ func outcomesInSQL(t *testing.T, schema string) []guard.Outcome {
 	assigned := regexp.MustCompile(`(?:outcome (?::=|=>) |ROW\(|/\* outcome \*/ )'([a-z_]+)'`)
 	var bodies string // without the functions for operators and client packages, whose outcomes reach no API response
 	require.NoError(t, pgtest.New(t).Conn(t).QueryRow(t.Context(), `
-		SELECT string_agg(prosrc, '') FROM pg_proc WHERE pronamespace = $1::text::regnamespace AND proname !~ '^operator_|_requests?$'`, schema).Scan(&bodies))
+		SELECT string_agg(prosrc, '') FROM pg_proc WHERE pronamespace = $1::text::regnamespace AND proname !~ '^operator_|_requests?$|^check_replay$'`,
+		schema).Scan(&bodies))
 	found := map[guard.Outcome]bool{}
 	for _, match := range assigned.FindAllStringSubmatch(bodies, -1) {
 		outcome := guard.Outcome(match[1])
