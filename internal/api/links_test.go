@@ -158,3 +158,13 @@ func TestReturnURLMayHaveAnyLetters(t *testing.T) {
 		p.expectLedger("charge 1000")
 	})
 }
+
+func TestRelativeReturnURLIsRefused(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, twoctwopHosted)
+	for _, field := range []string{"return_url", "frontendReturnUrl"} {
+		refused := p.post("/v1/charges", field, `{"order_id":"order1","provider":"2c2p","amount":1000,"currency":"CNY","`+field+`":"/thanks"}`)
+		require.Contains(t, p.expect(refused, http.StatusBadRequest).body, field)
+	}
+	require.Empty(t, p.simulator.Trades())
+}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"html"
+	"net/url"
 	"regexp"
 	"strings"
 	"time"
@@ -67,8 +68,17 @@ func (p *Provider) Validate(request psp.ChargeRequest) error {
 		if utf8.RuneCountInString(value) > limit {
 			return &psp.FieldError{Field: name, Problem: "is longer than 2c2p takes"}
 		}
+		if name != "locale" && value != "" && !isAbsoluteURL(value) {
+			return &psp.FieldError{Field: name, Problem: "must be an address such as https://shop.example/thanks"}
+		}
 	}
 	return nil
+}
+
+// isAbsoluteURL accepts any scheme, because an app may have its own.
+func isAbsoluteURL(text string) bool {
+	address, err := url.Parse(text)
+	return err == nil && address.Scheme != "" && address.Host != ""
 }
 
 // description falls back to the merchant reference, because 2C2P requires a description. It is escaped as

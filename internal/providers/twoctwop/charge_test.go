@@ -42,6 +42,11 @@ func TestValidate(t *testing.T) {
 		"a page to return to": {func(r *psp.ChargeRequest) {
 			r.Fields = map[string]string{"frontendReturnUrl": "https://shop.example/done", "locale": "th"}
 		}, ""},
+		"relative return URL": {func(r *psp.ChargeRequest) { r.Fields = map[string]string{"return_url": "/done"} }, "return_url"},
+		"return URL without a scheme": {
+			func(r *psp.ChargeRequest) { r.Fields = map[string]string{"frontendReturnUrl": "//shop.example/done"} }, "frontendReturnUrl",
+		},
+		"return to an app":   {func(r *psp.ChargeRequest) { r.Fields = map[string]string{"return_url": "shop://done"} }, ""},
 		"by the common name": {func(r *psp.ChargeRequest) { r.Fields = map[string]string{"return_url": "https://shop.example/done"} }, ""},
 	}
 	for name, test := range tests {
