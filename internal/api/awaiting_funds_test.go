@@ -58,7 +58,7 @@ func TestSubmittedPaymentAwaitsItsMoney(t *testing.T) {
 
 			p.actAndReport("debit_succeeds")
 			p.expectOrder("status", "paid")
-			p.expect(p.get(charge), http.StatusOK, "status", "succeeded", "awaiting_funds", nil)
+			p.expect(p.get(charge), http.StatusOK, "status", "succeeded", "awaiting_funds", nil, "next_action", nil)
 			p.expectCases()
 		})
 	}
@@ -74,6 +74,34 @@ func TestWebhookRevealsAVoucherAndItsExpiryFreesTheStock(t *testing.T) {
 	p.actAndReport("debit_fails")
 	p.expect(p.get(charge), http.StatusOK, "status", "failed", "awaiting_funds", nil)
 	p.expect(p.get("/v1/stock/tea"), http.StatusOK, "available", 1)
+}
+
+func TestFailedPaymentOffersNoLink(t *testing.T) {
+	t.Parallel()
+	for _, method := range []payMethod{stripeCheckout, stripeElement} {
+		for action, events := range map[string]int{"voucher": 0, "transfer": 0, "debit": 1} {
+			t.Run(method.name+"/"+action, func(t *testing.T) {
+				t.Parallel()
+				p := newPurchase(t, method)
+				charge := p.submit(action)
+				p.deliver(p.takeWebhooks())
+				p.advance(0)
+				p.actAndReport("debit_fails")
+				p.advance(0)
+				if method == stripeElement { // The shop's page can take another payment method.
+					p.expect(p.get(charge), http.StatusOK, "status", "pending", "awaiting_funds", nil)
+				} else {
+					p.expect(p.get(charge), http.StatusOK, "status", "failed", "awaiting_funds", nil, "next_action", nil)
+				}
+				require.EqualValues(t, events, p.sum("SELECT count(*) FROM payments.outbox"))
+				require.EqualValues(t, events, p.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'debit_failed'"))
+				p.advance(8 * 24 * time.Hour)
+				p.advance(time.Hour)
+				p.expectEvents("order_closed", 1)
+				require.NotContains(t, p.expect(p.get("/v1/charges?order_id=order1"), http.StatusOK).body, "next_action")
+			})
+		}
+	}
 }
 
 func TestSubmittedPaymentIsNotToBeEndedWhileItsProviderIsSilent(t *testing.T) {

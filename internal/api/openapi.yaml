@@ -1399,7 +1399,7 @@ components:
           type: boolean
           description: True while a pending charge waits for a debit to finish, such as a bank debit. The order takes no other charge meanwhile.
         next_action:
-          description: What the buyer's client needs to go on, such as code_url, prepay_id, client_secret or payment_url.
+          description: What the buyer's client needs to go on, such as code_url, prepay_id, client_secret or payment_url. Absent once the charge has succeeded or failed.
           type: object
           minProperties: 1
           additionalProperties: { type: string }

@@ -111,8 +111,11 @@ func (s *Service) Movement(ctx context.Context, merchant string, kind Kind, id s
 }
 
 // NextAction returns what the buyer needs to pay a charge, and until when. A submitted payment has no link any more.
-// It keeps its client secret, with which the shop's page shows the voucher again.
+// It keeps its client secret, with which the shop's page shows the voucher again. A charge that has ended has neither.
 func (m Movement) NextAction() (map[string]string, time.Time) {
+	if m.Status == Succeeded || m.Status == Failed {
+		return nil, m.PayableUntil
+	}
 	if !m.Submitted {
 		return m.Next, m.PayableUntil
 	}
