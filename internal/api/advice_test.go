@@ -104,6 +104,11 @@ func TestAdviceFollowsRefundsAndDisputes(t *testing.T) {
 		{stripeElement, true, "dispute", []string{"dispute contest"}},
 		{stripeElement, true, "dispute refund_succeeds", []string{"dispute contest"}},
 		{stripeElement, false, "dispute refund_fails", []string{"refund_failed await_dispute", "dispute contest_or_accept"}},
+		{stripeElement, true, "dispute dispute_lost", nil},
+		{stripeElement, false, "dispute dispute_lost", []string{"refunded_twice investigate"}},
+		{stripeElement, true, "dispute dispute_lost refund_succeeds", []string{"refunded_twice investigate"}},
+		{stripeElement, false, "dispute dispute_lost dispute_won", nil},
+		{stripeElement, false, "dispute dispute_lost refund_fails", nil},
 		{stripeElement, true, "fraud_warning", []string{"fraud_warning await_refund"}},
 		{twoctwopHosted, true, "chargeback", []string{"dispute contest"}},
 		{twoctwopHosted, true, "refund_fails chargeback", []string{"refund_failed await_dispute", "dispute contest_or_accept"}},
@@ -120,7 +125,7 @@ func TestAdviceFollowsRefundsAndDisputes(t *testing.T) {
 			}
 			p.actAndReport(test.steps)
 			texts := p.expectActions(test.want...)
-			require.Equal(t, strings.HasSuffix(strings.Join(test.want, ""), " contest"), strings.Contains(texts, "proof of the refund"), texts)
+			require.Equal(t, strings.HasSuffix(strings.Join(test.want, ""), " contest"), strings.Contains(texts, ": send proof of the refund"), texts)
 		})
 	}
 }

@@ -20,6 +20,7 @@ const (
 	CompareRefunds   Action = "compare_refunds"
 	ComparePayments  Action = "compare_payments"
 	CheckRepayment   Action = "check_repayment"
+	RepayOutside     Action = "repay_outside"
 	ContestOrAccept  Action = "contest_or_accept"
 	Contest          Action = "contest"
 	AwaitRetry       Action = "await_retry"
@@ -72,8 +73,8 @@ var revisedSteps = map[Action]i18n.Text{
 		"该退款已重新发起，结果尚未确定，请勿通过其他方式向买家退款。支付渠道受理后，本事项会自动关闭。",
 	},
 	AwaitDispute: {
-		"Do not refund or repay anything: the buyer's bank has taken this payment back in a dispute. If you lose it, the buyer is repaid and this case closes by itself. If you win, read this case again.",
-		"请勿退款或通过其他方式付款：发卡行已因拒付划回该笔款项。若申诉失败，买家即已收回款项，本事项会自动关闭；若申诉成功，请重新查看本事项。",
+		"Do not refund or repay anything: the buyer's bank has taken back all or part of this payment in a dispute. This case closes by itself if you lose and the buyer then has the whole payment. Otherwise read it again once the bank has decided.",
+		"请勿退款或通过其他方式付款：发卡行已因拒付划回该笔款项的全部或部分。若申诉失败且买家已收回全部款项，本事项会自动关闭；否则请在发卡行裁定后重新查看本事项。",
 	},
 	AwaitFunds: {
 		"Do not end this charge: the buyer has submitted a voucher, bank transfer or bank debit, and its money can still arrive. Check the credentials with “payonce doctor --ask-providers”. This case closes by itself when {provider} responds again.",
@@ -81,9 +82,9 @@ var revisedSteps = map[Action]i18n.Text{
 	},
 	CompareRefunds: {
 		"Do not refund yet: since then, {later} of this payment has gone back to the buyer or is on its way[ ({later_refunds})]. " +
-			"If that replaced this refund, close this case: the buyer would get too much. Refund again only if the buyer is owed both.",
+			"If that replaced this refund, close this case: the buyer would get too much. Refund again only if the buyer is owed both, and no more than the {left} that is left.",
 		"请暂勿退款：此后该笔付款已有{later}退回或正在退回[（{later_refunds}）]。如果那是为了替代这笔退款，请直接关闭本事项，否则买家会多收到退款。" +
-			"仅在两笔都应退给买家时才重新退款。",
+			"仅在两笔都应退给买家时才重新退款，且不得超过剩余的{left}。",
 	},
 	ComparePayments: {
 		"{returned} of the order's own payment has gone back to the buyer, or is on its way. If that was meant to undo the double payment, " +
@@ -98,6 +99,12 @@ var revisedSteps = map[Action]i18n.Text{
 		"请暂勿退款：这笔线下退款[（凭证号{trade_no}）]由人工登记，随后被撤销，原因见订单的时间线。" +
 			"如果是登记有误，请直接关闭本事项；如果款项被退回且仍应退给买家，请发起退款，或再次线下退款并登记。",
 	},
+	RepayOutside: {
+		"This payment can no longer be refunded, because you lost a dispute over part of it. {gone} of it has gone back to the buyer or is on its way. " +
+			"If the buyer is owed more, such as for goods that you do not deliver, pay that by bank transfer, at most {left}, and record that repayment on the order. Then close this case.",
+		"该笔付款的部分金额被拒付且申诉失败，已无法再退款。其中{gone}已退回或正在退回。" +
+			"如果还应退给买家（例如不再发货），请通过银行转账支付，最多{left}，并在订单上登记这笔线下退款。完成后关闭本事项。",
+	},
 	StopDelivery: {
 		"The whole payment has gone back to the buyer, or is on its way. Refund nothing. Stop the delivery, or ask the buyer to pay again if the goods have left. Then close this case.",
 		"该笔款项已全部退回或正在退回，请勿再退款。请停止发货；若已发货，请联系买家重新付款。完成后关闭本事项。",
@@ -106,4 +113,12 @@ var revisedSteps = map[Action]i18n.Text{
 		"The whole payment has gone back to the buyer. Do not deliver or refund anything more for it, and close this case.",
 		"该笔款项已全部退回给买家。请勿再为其发货或退款，直接关闭本事项即可。",
 	},
+}
+
+// repayExtraOutside is RepayOutside for a payment that the order did not take. A record would count against the order's own payment.
+var repayExtraOutside = i18n.Text{
+	"The extra payment[ {trade_no}] can no longer be refunded, because you lost a dispute over part of it. {gone} of it has gone back to the buyer. " +
+		"Unless a refund or dispute of the order's own payment has made up for the rest, pay {left} by bank transfer. Do not record that transfer on the order. Then close this case.",
+	"多付的款项[（交易号{trade_no}）]有部分金额被拒付且申诉失败，已无法再退款。其中{gone}已退回。" +
+		"除非订单本身付款的退款或拒付已抵消其余部分，否则请通过银行转账支付{left}。请勿在订单上登记这笔转账。完成后关闭本事项。",
 }

@@ -137,6 +137,17 @@ var cases = map[string]advice{
 			"请勿再次退款。请在本系统和{portal}核对该订单的退款与应退金额，如有多退，请联系买家退还。完成后关闭本事项。",
 		},
 	},
+	"refunded_twice/dispute": {
+		i18n.Text{"Repaid by a refund and a dispute", "退款与拒付重复"},
+		i18n.Text{
+			"You lost a dispute over a payment that was also refunded or repaid. The buyer has got back {excess} more than was paid.",
+			"该笔付款已退款或已线下退款，同时又被拒付且申诉失败。买家收回的款项比实付金额多{excess}。",
+		},
+		i18n.Text{
+			"Do not refund again. Check the payment[ {trade_no}] in {portal}. Send {provider} proof of the refund if it still accepts that, or ask the buyer to repay the excess. Then close this case.",
+			"请勿再次退款。请在{portal}核对该笔付款[（交易号{trade_no}）]。如果{provider}仍接受材料，请提交退款凭证；否则请联系买家退还多收的款项。完成后关闭本事项。",
+		},
+	},
 	"refunded_at_provider": {
 		i18n.Text{"Payment already refunded", "付款已被退回"},
 		i18n.Text{
@@ -411,6 +422,8 @@ func textOf(c Case, action Action) advice {
 		return cases["dispute/refunded"]
 	case c.Kind == "paid_after_close" && c.fact("trade_no") != "":
 		return cases["paid_after_close/apart"]
+	case c.Kind == "refunded_twice" && c.fact("excess") != "":
+		return cases["refunded_twice/dispute"]
 	case c.Kind == "disputed" && c.fact("amount") != "" && !strings.HasPrefix(c.fact("amount"), "-"):
 		return cases["disputed/won"]
 	case c.Kind == "second_payment" && providers.Describe(c.provider()).SilentPortalRefunds:
@@ -429,6 +442,7 @@ func Describe(locale i18n.Locale, c Case) Advice {
 		"trade_no": c.fact("trade_no"), "amount": formatAmount(locale, c, "amount"), "known": formatAmount(locale, c, "known"), "refunded": formatAmount(locale, c, "refunded"),
 		"reason": explainDispute(locale, c.fact("reason")), "why": ExplainRefundFailure(locale, c.fact("provider"), c.fact("failure_code"), ""),
 	}
+	facts["excess"] = formatAmount(locale, c, "excess")
 	facts["fee"], facts["agreed_fee"] = formatFee(c, "fee"), formatFee(c, "agreed_fee")
 	facts["amount_or_money"] = either(facts["amount"], i18n.Text{"the money", "款项"}[locale.Language])
 	if day, err := time.Parse(time.DateOnly, c.fact("day")); err == nil {
@@ -442,6 +456,9 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	text := textOf(c, action)
 	if revised, ok := revisedSteps[action]; ok {
 		text.todo = revised
+	}
+	if action == RepayOutside && c.State.Extra != "" {
+		text.todo = repayExtraOutside
 	}
 	if c.Resolved {
 		action, text.todo = "", i18n.Text{"Nothing. This case is closed already.", "无需处理，本事项已关闭。"}

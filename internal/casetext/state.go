@@ -40,7 +40,9 @@ func (s *State) addFacts(locale i18n.Locale, c Case, facts i18n.Facts) {
 	if s == nil {
 		return
 	}
-	facts["returned"], facts["later"] = locale.Money(s.Returned, c.Currency), locale.Money(s.Later+s.Disputed, c.Currency)
+	facts["returned"], facts["later"] = locale.Money(s.Returned, c.Currency), locale.Money(s.Later, c.Currency)
+	gone := s.Refunded + s.Disputed
+	facts["gone"], facts["left"] = locale.Money(gone, c.Currency), locale.Money(max(s.OrderAmount-gone, 0), c.Currency)
 	facts["later_refunds"] = strings.Join(s.LaterRefunds, ", ")
 	if s.Action == Contest {
 		facts["refunded"] = locale.Money(s.Refunded, c.Currency)

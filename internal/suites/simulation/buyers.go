@@ -101,6 +101,10 @@ func (w *world) act(actor string, t *trade, action string) bool {
 		if t.Provider == stripe { // Only Stripe reports when the buyer submitted it, and only its pages block a direct debit.
 			t.submittedAt, t.order.mayBlock = clock.Now(), true
 		}
+	case "dispute_lost":
+		t.disputeLost, t.everLost = true, true
+	case "dispute_won":
+		t.disputeLost = false
 	case "debit_fails":
 		t.debiting, t.hasVoucher, t.submittedAt = false, false, time.Time{}
 	}

@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -39,7 +40,15 @@ func (in *installation) shopOfCase(c ledger.Case) *shop {
 
 // checkCases looks for cases that claim something the ledger does not show (invariant 4).
 func (w *world) checkCases(in *installation) {
-	for _, c := range listCases(in) {
+	cases := listCases(in)
+	for _, t := range w.trades {
+		if t.order.shop.installation == in && t.excess() > 0 && w.isReported(t) && !slices.ContainsFunc(cases, func(c ledger.Case) bool {
+			return c.IsOpen("refunded_twice") && c.Detail.TradeNo == t.TradeNo && c.Detail.Excess == t.excess()
+		}) {
+			w.violateOrderf(t.order, "missing_case/refunded_twice", "the buyer of %s has got back %d more than was paid", t.name, t.excess())
+		}
+	}
+	for _, c := range cases {
 		w.count("case", c.Kind)
 		// Without prefixes, these kinds are how another program's trade is meant to show up.
 		if w.neighbor && !w.prefixes && (strings.HasPrefix(c.Kind, "unknown_") || c.Kind == "earlier_payment" ||
@@ -71,6 +80,9 @@ func (w *world) isTrue(c ledger.Case, o *order) bool {
 			return t.staffRefunded || t.reversed || (t.Refunded > 0 || t.Bounced && t.Provider == wechat) && !w.lostAt.IsZero()
 		})
 	case "refunded_twice":
+		if c.Detail.Excess != 0 {
+			return w.isTrueExcess(c)
+		}
 		// A transfer and a dashboard refund seem to exceed the payment while the failure of another refund is unreported.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
 			some(func(t *trade) bool { return t.transferred > 0 && t.staffRefunded && t.Bounced })
@@ -91,6 +103,34 @@ func (w *world) isTrue(c ledger.Case, o *order) bool {
 		return c.ResolvedAt != nil // A later statement had the line, or the provider responded again.
 	}
 	return false
+}
+
+// excess is how much more than the payment a lost dispute and the repayments have returned.
+func (t *trade) excess() int64 {
+	if !t.disputeLost {
+		return 0
+	}
+	return max(t.transferred-t.Kept(), 0)
+}
+
+// isTrueExcess requires the ledger's present excess of an open case. If the case is closed or a report is outstanding, the
+// dispute must have been lost, and the excess must be a sum of repayments that were really made. Disputes take the whole payment.
+func (w *world) isTrueExcess(c ledger.Case) bool {
+	t := w.findTrade(c.Detail.TradeNo)
+	if t == nil || !t.everLost {
+		return false
+	}
+	w.count("case of an excess after a lost dispute")
+	if c.ResolvedAt == nil && w.isReported(t) {
+		return c.Detail.Excess == t.excess()
+	}
+	sums := map[int64]bool{0: true}
+	for _, amount := range t.repayments {
+		for _, sum := range slices.Collect(maps.Keys(sums)) {
+			sums[sum+amount] = true
+		}
+	}
+	return sums[c.Detail.Excess]
 }
 
 // resolveBlockingCases resolves the cases whose attempt waits for a person.

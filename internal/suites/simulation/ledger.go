@@ -55,6 +55,10 @@ type trade struct {
 	hasVoucher bool
 	// transferred is what the operator has repaid outside the provider.
 	transferred int64
+	// repayments has the amount of every transfer and successful refund, also of those that failed later.
+	repayments []int64
+	// disputeLost holds until the bank reverses its decision, and everLost after that too.
+	disputeLost, everLost bool
 
 	// reversed means that payonce returned the payment without a shop's request.
 	reversed      bool
@@ -149,6 +153,7 @@ func (w *world) book(t *trade, entry pspsim.Entry) {
 			w.checkMovement(t, t.debit.intent, t.debit, t.overdue)
 		}
 	case opRefund:
+		t.repayments = append(t.repayments, entry.Amount)
 		w.bookRefund(t, entry.Amount)
 	case "refund_failed":
 		if i := w.refundOf(t, entry.Amount); i != nil && i.moved > 0 {

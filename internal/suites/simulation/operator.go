@@ -88,6 +88,8 @@ func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 		w.closeCase(k)
 	case casetext.AwaitRetry, casetext.AwaitRefund, casetext.AwaitDispute, casetext.AwaitFunds, casetext.EndCharge,
 		casetext.Contest, casetext.CheckRepayment, casetext.StopDelivery, casetext.Investigate: // These move no money.
+	case casetext.RepayOutside:
+		w.violateOrderf(k.trade.order, "harmful_advice/no_partial_dispute", "case %s says %s, but banks here dispute only whole payments", k.Kind, k.action)
 	}
 }
 
@@ -139,6 +141,7 @@ func (w *world) transfer(k task, i *intent) {
 	}
 	w.notef("LEDGER: bank transfer %d for %s", k.amount, k.trade.name)
 	k.trade.transferred += k.amount
+	k.trade.repayments = append(k.trade.repayments, k.amount)
 	k.trade.order.touch()
 	if i != nil {
 		i.moved, i.transferred = i.moved+1, true

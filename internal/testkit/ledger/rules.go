@@ -20,6 +20,7 @@ type Case struct {
 		Provider string `json:"provider"`
 		TradeNo  string `json:"trade_no"`
 		Amount   int64  `json:"amount"`
+		Excess   int64  `json:"excess"`
 	} `json:"detail"`
 	// Charge is the attempt that the case refers to, if any.
 	Charge struct {

@@ -19,7 +19,7 @@ BEGIN
         'refund_stuck',       -- its provider has not reported a refund for a day
         'refund_failed',      -- the buyer did not get a refund that had been promised
         'refund_undelivered', -- its money waits at the provider until somebody says where to
-        'refunded_twice',     -- a refund succeeded twice, or after it had been replaced
+        'refunded_twice',     -- a refund succeeded twice, after it had been replaced, or besides a lost dispute
         'refunded_at_provider', -- a payment was already refunded when it was reported
         'unverified_payment', -- it cannot be proven that a payment is ours
         'dispute',            -- the buyer's bank took the money back: object in time, or not

@@ -16,12 +16,14 @@ DECLARE
     v_is_underway boolean := (p_state ->> 'underway')::boolean;
     v_extra       text := p_state ->> 'extra';
 BEGIN
+    -- An open or lost dispute bars every refund of its payment, also of the part that it leaves. No advice may then ask for one.
     IF p_kind = 'refund_failed' THEN
         RETURN CASE
             WHEN (p_state ->> 'retrying')::boolean THEN 'await_retry'
             WHEN v_is_disputed THEN 'await_dispute'
             WHEN v_is_returned THEN CASE WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
-            WHEN (p_state ->> 'later')::bigint + v_disputed > 0 THEN 'compare_refunds'
+            WHEN v_disputed > 0 THEN 'repay_outside'
+            WHEN (p_state ->> 'later')::bigint > 0 THEN 'compare_refunds'
             -- The record may have been a mistake, and then nothing is owed.
             WHEN (p_state ->> 'manual')::boolean THEN 'check_repayment'
             ELSE 'refund_again' END;
@@ -30,14 +32,16 @@ BEGIN
             WHEN v_extra IS NOT NULL AND v_is_disputed THEN 'await_dispute'
             WHEN v_extra = 'underway' THEN 'await_refund'
             WHEN v_extra IS NOT NULL AND v_is_returned THEN 'close'
+            WHEN v_extra IS NOT NULL AND v_disputed > 0 THEN 'repay_outside'
             WHEN (p_state ->> 'returned')::bigint > 0 THEN 'compare_payments'
             WHEN v_extra = 'refundable' THEN 'refund_extra'
             ELSE 'refund_at_provider' END;
     END IF;
     RETURN CASE
         WHEN p_kind = 'dispute' THEN CASE WHEN v_refunded > 0 THEN 'contest' ELSE 'contest_or_accept' END
-        WHEN p_kind IN ('oversold', 'paid_after_close', 'fraud_warning') AND v_is_returned
-            THEN CASE WHEN v_is_disputed THEN 'await_dispute' WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
+        WHEN p_kind IN ('oversold', 'paid_after_close', 'fraud_warning') AND (v_is_returned OR v_disputed > 0)
+            THEN CASE WHEN v_is_disputed THEN 'await_dispute' WHEN NOT v_is_returned THEN 'repay_outside'
+                      WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
         WHEN p_kind = 'refunded_at_provider' AND v_refunded >= v_amount THEN 'stop_delivery'
         WHEN p_kind = 'charge_stuck' AND (p_state ->> 'submitted')::boolean THEN 'await_funds' END;
 END;

@@ -68,6 +68,7 @@ BEGIN
                                        p_event_key => v_case.event_key || '#again', p_detail => v_case.detail - 'repaid_by');
         END IF;
     END LOOP;
+    PERFORM payments.review_excess_repayment(p_charge => v_charge);
 END;
 $function$;
 

@@ -1,0 +1,47 @@
+-- Keeps a refunded_twice case open while a lost dispute and the successful refunds together exceed their payment, in whichever
+-- order they came. A new case replaces one whose excess has changed. An excess that a person has settled opens no second case.
+--
+-- The caller has locked the order.
+CREATE OR REPLACE FUNCTION payments.review_excess_repayment(p_charge payments.movements)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now      timestamptz := clock_timestamp();
+    v_sums     record;
+    v_excess   bigint;
+    v_earlier  bigint;
+    v_is_known boolean;
+BEGIN
+    PERFORM 1 FROM payments.movements AS m
+      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND (m.kind = 'dispute') IS TRUE;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    v_sums := payments.sum_repayments(p_charge => p_charge);
+    v_excess := CASE WHEN v_sums.lost > 0 THEN v_sums.final - p_charge.amount ELSE 0::bigint END;
+
+    UPDATE payments.cases AS c
+       SET resolved_at = v_now
+     WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.charge_id = p_charge.movement_id
+       AND c.kind = 'refunded_twice' AND c.resolved_at IS NULL AND (c.detail ->> 'excess')::bigint <> v_excess;
+    SELECT count(*), bool_or((c.resolved_at IS NULL OR c.resolved_by IS NOT NULL) AND (c.detail ->> 'excess')::bigint >= v_excess)
+      INTO v_earlier, v_is_known
+      FROM payments.cases AS c
+     WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.charge_id = p_charge.movement_id
+       AND c.kind = 'refunded_twice' AND c.detail ? 'excess';
+    IF v_excess > 0 AND v_is_known IS NOT TRUE THEN
+        -- The detail has no "amount", which a shop may book as one more refund.
+        PERFORM payments.open_case(
+            p_merchant => p_charge.merchant, p_kind => 'refunded_twice', p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
+            p_event_key => format('%s#%s', p_charge.movement_id, v_earlier + 1),
+            p_detail => jsonb_strip_nulls(jsonb_build_object('provider', p_charge.provider, 'trade_no', p_charge.trade_no, 'excess', v_excess)));
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.review_excess_repayment(payments.movements) IS
+'Internal: opens or resolves the case that says that a lost dispute and refunds have returned more than was paid.';
