@@ -16,6 +16,7 @@ DECLARE
     v_case     payments.cases;
     v_sums     record;
     v_is_gone  boolean;
+    v_repaid   jsonb;
 BEGIN
     SELECT * INTO STRICT v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_charge_id;
     FOR v_case IN
@@ -52,11 +53,11 @@ BEGIN
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN
             -- Other kinds need no second case if the refund fails, because settle_refund then opens one.
+            v_repaid := jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
+                WHEN v_case.kind IN ('fraud_warning', 'refunded_at_provider') THEN NULL
+                WHEN v_sums.lost > 0 THEN 'dispute' WHEN v_case.kind = 'refund_failed' THEN 'refunds' END));
             UPDATE payments.cases AS c
-               SET resolved_at = v_now,
-                   detail = c.detail || jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
-                       WHEN c.kind IN ('fraud_warning', 'refunded_at_provider') THEN NULL
-                       WHEN v_sums.lost > 0 THEN 'dispute' WHEN c.kind = 'refund_failed' THEN 'refunds' END))
+               SET resolved_at = v_now, detail = c.detail || v_repaid
              WHERE c.merchant = p_merchant AND c.case_id = v_case.case_id AND c.resolved_at IS NULL;
         ELSIF v_case.resolved_at IS NOT NULL AND NOT v_is_gone THEN
             UPDATE payments.cases AS c SET detail = c.detail - 'repaid_by' WHERE c.merchant = p_merchant AND c.case_id = v_case.case_id;

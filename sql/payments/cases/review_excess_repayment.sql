@@ -13,6 +13,7 @@ DECLARE
     v_now      timestamptz := clock_timestamp();
     v_sums     record;
     v_excess   bigint;
+    v_stored   jsonb;
     v_earlier  bigint;
     v_is_known boolean;
 BEGIN
@@ -23,11 +24,12 @@ BEGIN
     END IF;
     v_sums := payments.sum_repayments(p_charge => p_charge);
     v_excess := CASE WHEN v_sums.lost > 0 THEN v_sums.final - p_charge.amount ELSE 0::bigint END;
+    v_stored := to_jsonb(v_excess);
 
     UPDATE payments.cases AS c
        SET resolved_at = v_now
      WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.charge_id = p_charge.movement_id
-       AND c.kind = 'refunded_twice' AND c.resolved_at IS NULL AND (c.detail ->> 'excess')::bigint <> v_excess;
+       AND c.kind = 'refunded_twice' AND c.resolved_at IS NULL AND c.detail -> 'excess' <> v_stored;
     SELECT count(*), bool_or((c.resolved_at IS NULL OR c.resolved_by IS NOT NULL) AND (c.detail ->> 'excess')::bigint >= v_excess)
       INTO v_earlier, v_is_known
       FROM payments.cases AS c
