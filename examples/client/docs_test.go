@@ -36,7 +36,7 @@ func TestDocsNameKnownProblems(t *testing.T) {
 		switch name := code[1]; name {
 		case "same_key", "new_key", "changed_request":
 			require.Contains(t, problems, "| `"+name+"` |")
-		case "charge_id", "next_action", "payable_until":
+		case "charge_id", "expires_at", "next_action", "payable_until":
 		default:
 			require.Contains(t, problems, "\n## "+name+"\n")
 		}
