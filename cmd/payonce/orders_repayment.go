@@ -72,8 +72,8 @@ func newOrdersRecordRepayment() *cobra.Command {
 		Short: "Record that the buyer was repaid outside the provider",
 		Long: `Records money that you have sent to the buyer yourself, such as by bank transfer.
 AMOUNT is a decimal in the order's currency, such as 12.34. It counts as a refund
-of the order, and the shop gets refund_notice. If a refund of that amount has
-failed, this completes it and closes its case. No money moves, and repeating the
+of the order, and the shop gets refund_notice. It completes the newest failed
+refund of that amount and closes its case. No money moves, and repeating the
 command with the same --reference changes nothing. Do not record a refund from the
 provider's dashboard. Connect as the owner of the schemas.
 

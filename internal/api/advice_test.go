@@ -230,6 +230,22 @@ func TestRecordedRepaymentCompletesAFailedRefund(t *testing.T) {
 	})
 }
 
+func TestRecordedRepaymentCompletesTheRefundThatTheShopStillRetries(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, []payMethod{stripeElement}, func(t *testing.T, p *purchase) {
+		p.complete()
+		for _, id := range []string{"r1", "r2"} {
+			p.fail("refund", "pending", 1)
+			p.expect(p.refund("first-"+id, id), http.StatusCreated, "status", "pending")
+			p.deliver(p.takeWebhooks())
+			p.failHangingRefund()
+		}
+		require.Equal(t, "r2", p.recordRepayment("transfer-1", 300).RefundID)
+		p.expect(p.refund("retry", "r2"), http.StatusConflict, "code", "refund_exists")
+		p.expectActions("refund_failed compare_refunds")
+	})
+}
+
 // Alipay reports only the total that it has refunded, which does not include the repayment.
 func TestRecordedRepaymentHidesNoRefundAtTheProvider(t *testing.T) {
 	t.Parallel()

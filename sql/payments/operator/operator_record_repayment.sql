@@ -57,13 +57,12 @@ BEGIN
         RETURN jsonb_build_object('outcome', v_outcome, 'refund_id', coalesce(v_row.retry_of, v_row.movement_id));
     END IF;
 
+    -- A shop that has replaced one failed refund with another goes on retrying the newest, so that one must not stay retryable.
     SELECT * INTO v_failed
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id
        AND (m.kind = 'refund' AND m.status = 'failed' AND NOT m.superseded AND m.amount = p_amount) IS TRUE
-     ORDER BY EXISTS (SELECT 1 FROM payments.cases AS c
-                       WHERE c.merchant = p_merchant AND c.order_id = p_order_id AND c.kind = 'refund_failed' AND c.resolved_at IS NULL
-                         AND c.detail ->> 'refund_id' = coalesce(m.retry_of, m.movement_id)) DESC, m.created_at
+     ORDER BY m.created_at DESC
      LIMIT 1;
     v_now := clock_timestamp();
     INSERT INTO payments.movements AS m (
