@@ -124,7 +124,8 @@ func (s *Shop) believe(ctx context.Context, n psp.Notification) error {
 			return fmt.Errorf("close order %s: %w", n.Number, err)
 		}
 	case psp.EventWaiting, psp.EventRefundPartial, psp.EventRefundFull, psp.EventRefundFailed, psp.EventRefundUndelivered, psp.EventRefundPending,
-		psp.EventDisputeOpened, psp.EventDisputeWon, psp.EventDisputeLost, psp.EventFraudWarning, psp.EventWarningClosed, psp.EventOther:
+		psp.EventDisputeOpened, psp.EventDisputeWon, psp.EventDisputeLost, psp.EventFraudWarning, psp.EventWarningClosed,
+		psp.EventIdentified, psp.EventOther:
 	}
 	return nil
 }
