@@ -36,9 +36,10 @@ var promisedUnmarked = regexp.MustCompile(`^foreign_payment_|/(wechat|stripe|2c2
 func (o *order) touch() { o.touchedAt = append(o.touchedAt, clock.Now()) }
 
 // hasLostCommits reports whether anything happened to the order in the period that its database lost.
+// That includes the webhooks that follow the backup within its step, before the clock has moved.
 func (w *world) hasLostCommits(o *order) bool {
 	return o.shop.installation == w.installations[0] &&
-		slices.ContainsFunc(o.touchedAt, func(at time.Time) bool { return at.After(w.backedUpAt) && !at.After(w.lostAt) })
+		slices.ContainsFunc(o.touchedAt, func(at time.Time) bool { return !at.Before(w.backedUpAt) && !at.After(w.lostAt) })
 }
 
 // hasUnmarkedCollision reports whether the order shares its reference with another installation's, at an

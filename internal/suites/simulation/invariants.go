@@ -55,7 +55,9 @@ func (w *world) checkResponse(i *intent) {
 		for _, sent := range i.requests {
 			sent.denied = true
 		}
-		if i.moved > i.overdue && !w.refundedOnlyExtraPayment(i) {
+		// A response is about the request's own attempts, and may be older than the operator's transfer.
+		onlyTransferred := i.transferred && i.moved == i.overdue+1
+		if i.moved > i.overdue && !onlyTransferred && !w.refundedOnlyExtraPayment(i) {
 			w.violateOrderf(i.order, "false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
 		}
 	}

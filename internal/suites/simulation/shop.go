@@ -223,7 +223,11 @@ func (w *world) checkShop(o *order, recorded response) {
 		return // the order's totals leave out extra payments
 	}
 	explained := []int64{0, o.view.repeated, o.view.repeated - o.view.firstRepeated}
-	if booked := sum(o.view.refunds); !slices.Contains(explained, recorded.Refunded-booked) {
+	booked := sum(o.view.refunds)
+	if t := o.view.payment; t != nil && booked-t.transferred <= price {
+		booked = min(booked, price) // The provider knows of no transfer and may refund that money too, but the order's total is capped.
+	}
+	if !slices.Contains(explained, recorded.Refunded-booked) {
 		w.violateOrderf(o, "shop_state/refund", "%s has refunded %d; the shop has booked %d", o, recorded.Refunded, booked)
 	}
 	if booked := sum(o.view.disputes); booked != recorded.Disputed {
