@@ -37,15 +37,15 @@
   };
 
   // Cases can be closed together. The button counts the selected ones.
-  const all = document.getElementById("select-all");
+  const all = /** @type {HTMLInputElement} */ (document.getElementById("select-all"));
   if (all) {
-    const boxes = [...document.querySelectorAll("input[form=close-cases]")];
+    const boxes = /** @type {HTMLInputElement[]} */ ([...document.querySelectorAll("input[form=close-cases]")]);
     all.parentElement.hidden = false;
     document.querySelector(".cases").addEventListener("change", ({ target }) => {
       if (target === all) boxes.forEach((box) => { box.checked = all.checked; });
       const selected = boxes.filter((box) => box.checked).length;
       all.checked = selected === boxes.length;
-      document.querySelector("#close-cases output").value = `(${selected})`;
+      document.querySelector("#close-cases output").textContent = `(${selected})`;
     });
   }
 
