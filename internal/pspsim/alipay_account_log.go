@@ -28,7 +28,7 @@ func (g *alipayGateway) listAccountLog(_ alipayContent, form url.Values) alipayN
 	rows := []alipayNode{}
 	for _, b := range slices.Backward(g.bookings(alipayName)) {
 		for _, amount := range []int64{-b.fee, b.amount} {
-			if amount != 0 && !b.at.Before(start) && b.at.Before(end) {
+			if amount != 0 && !b.at.Before(start) && b.at.Before(end) && g.isListed(alipayName, b.at) {
 				rows = append(rows, alipayNode{
 					"trans_dt": alipayTime(b.at), "alipay_order_no": b.tradeNo, "merchant_order_no": b.outTradeNo,
 					"trans_amount": major(amount, "CNY"), "merchant_out_refund_no": b.refund.number,

@@ -74,6 +74,8 @@ type Simulator struct {
 	unseen   []undeliveredCode
 	messages []told // to the merchant, oldest first
 
+	listLags map[string]time.Duration // by provider, see SetListLag
+
 	address atomic.Pointer[string] // the host of the first request
 
 	hurried context.Context // ends with stopped, too
@@ -105,7 +107,7 @@ func New(options Options) *Simulator {
 		options: options, client: newNotifier(),
 		byNumber: map[tradeKey]*trade{}, requests: map[string]int{}, pages: map[string]*trade{},
 		buyers:  map[string]Buyer{"": cmp.Or(options.Buyer, BuyerEager)},
-		stopped: stopped, stop: stop, hurried: hurried, hurry: hurry,
+		stopped: stopped, stop: stop, hurried: hurried, hurry: hurry, listLags: map[string]time.Duration{},
 	}
 	if options.ManualBuyer {
 		s.buyers[""] = BuyerWaits

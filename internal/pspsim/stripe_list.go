@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/payonce/payonce/internal/clock"
 )
@@ -92,12 +93,15 @@ type stripeEvent struct {
 	Created    int64           `json:"created"`
 	APIVersion string          `json:"api_version"`
 	Data       json.RawMessage `json:"data"`
+
+	writtenAt time.Time
 }
 
 // keepEvent stores an event for the list, whether or not an endpoint gets it.
 func (a *stripeAPI) keepEvent(t *trade, e event) {
 	var kept stripeEvent
 	if m, err := a.message(t, e); err == nil && json.Unmarshal([]byte(m.body), &kept) == nil {
+		kept.writtenAt = clock.Now()
 		a.history = append(a.history, kept)
 	}
 }
@@ -107,7 +111,7 @@ func (a *stripeAPI) listEvents(r stripeRequest, _ bool) answer {
 	types, oldest := r.list("types"), clock.Now().AddDate(0, 0, -30).Unix()
 	var items []map[string]any
 	for _, e := range slices.Backward(a.history) {
-		if e.Created >= oldest && r.createdWithin(e.Created) && (len(types) == 0 || slices.Contains(types, e.Type)) {
+		if e.Created >= oldest && a.isListed(stripeName, e.writtenAt) && r.createdWithin(e.Created) && (len(types) == 0 || slices.Contains(types, e.Type)) {
 			items = append(items, map[string]any{
 				"id": e.ID, "object": "event", "type": e.Type, "created": e.Created, "api_version": e.APIVersion, "data": e.Data,
 				"livemode": false, "pending_webhooks": 0,
