@@ -108,7 +108,7 @@ vuln: ## Look for known vulnerabilities in what the programs call
 
 .PHONY: build
 build: ## Build the programs into bin/; VERSION=v1.2.3 names the release
-	CGO_ENABLED=0 go build -trimpath -ldflags "$(STAMP)" -o bin/ ./cmd/...
+	@STAMP="$(STAMP)" scripts/build.sh
 
 .PHONY: dist
 dist: ## Build the release archives and packages into dist/ (DIST="linux/amd64 python" for some)

@@ -1,19 +1,14 @@
 #!/usr/bin/env bash
-# `make run`: a database, then `payonce dev`, that is database, simulator and server
-# in one, and the shop of examples/checkout. Any other command of payonce may be named
-# instead.
+# `make run`: builds payonce and starts `payonce dev` (database, simulator and server) with the shop
+# of examples/checkout. Arguments name another payonce command to run instead.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- dev
 
-scripts/check-go.sh
-echo "Building payonce. The first time, Go fetches and compiles about 500 packages, for a minute or two."
-# With -v the packages' names come as they are done; what is not a name is an error.
-go build -v -buildvcs=false -o bin/ ./cmd/payonce ./examples/checkout 2>&1 |
-    awk '/ / { print; next } ++done % 50 == 0 { print "  " done " packages compiled"; fflush() }'
+scripts/build.sh ./examples/checkout
 
-# Opens the shop when payonce is ready, and closes it when this process has ended,
-# which becomes payonce. The shop's buyers wait to be played; all others pay by themselves.
+# Starts the shop once payonce is ready, and stops it when payonce, which replaces this process, has ended.
+# The simulator leaves the shop's orders for the reader to confirm, and pays all others by itself.
 shop() {
     export PAYONCE_URL=http://${PAYONCE_LISTEN:-127.0.0.1:8080} PAYONCE_API_KEY=${PAYONCE_API_KEY:-sk_dev_payonce}
     export STRIPE_PUBLISHABLE_KEY=pk_test_dev STRIPE_SCRIPT=http://${PAYONCE_SIM_LISTEN:-127.0.0.1:9090}/stripe.js
