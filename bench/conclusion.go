@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/payonce/payonce/bench/internal/report"
 )
@@ -41,22 +40,16 @@ func (p page) AddedCPU(u usage, route string) string {
 	return formatMillis(of.Median(report.Database)-to.Median(report.Database)) + " / " + formatMillis(of.Median(report.Server)-to.Median(report.Server))
 }
 
-// latencies are added medians, each named after its way or framework.
+// latencies are the medians that several ways or frameworks add.
 type latencies []report.Figure
 
-// Durable lists the p50 that a durable claim adds in each way.
-func (p page) Durable(at pace) latencies { return p.listDurable(at, func(usage) bool { return true }) }
-
-// DurableInPackages is Durable for the packages only.
-func (p page) DurableInPackages(at pace) latencies {
-	return p.listDurable(at, func(u usage) bool { return u.Runtime != "" })
-}
-
-func (p page) listDurable(at pace, includes func(usage) bool) (found latencies) {
+// Durable lists the p50 that a durable claim adds in each way, at each pace.
+func (p page) Durable() (found latencies) {
 	for _, u := range usages {
-		if f, ok := p.findWay(u, routeNewKey, 50, at); ok && includes(u) {
-			f.Name = u.Name
-			found = append(found, f)
+		for _, at := range paces {
+			if f, ok := p.findWay(u, routeNewKey, 50, at); ok {
+				found = append(found, f)
+			}
 		}
 	}
 	return found
@@ -74,37 +67,15 @@ func (l latencies) Range() string {
 	return fmt.Sprintf("%.2f–%.2f ms", slices.MinFunc(l, byValue).Value, slices.MaxFunc(l, byValue).Value)
 }
 
-// Promise says which are under the budget. The whole confidence interval has to be.
-func (l latencies) Promise() string {
-	if len(l) == 0 {
-		return "This was not measured."
-	}
-	var under, undecided, over []string
+// CountUnderBudget says how many of the medians are under the budget with their whole confidence interval.
+func (l latencies) CountUnderBudget() string {
+	under := 0
 	for _, f := range l {
-		entry := fmt.Sprintf("%s (%.2f ms)", f.Name, f.Value)
-		switch {
-		case f.Interval[1] < budget:
-			under = append(under, entry)
-		case f.Interval[0] < budget:
-			undecided = append(undecided, entry)
-		default:
-			over = append(over, entry)
+		if f.Interval[1] < budget {
+			under++
 		}
 	}
-	return strings.Join(slices.Concat(
-		listWays("It holds for", under), listWays("It is too close to call for", undecided), listWays("It does not hold for", over)), " ")
-}
-
-// listWays returns a sentence that lists the entries, or none without entries.
-func listWays(opening string, entries []string) []string {
-	last := len(entries) - 1
-	switch last {
-	case -1:
-		return nil
-	case 0:
-		return []string{opening + " " + entries[0] + "."}
-	}
-	return []string{opening + " " + strings.Join(entries[:last], ", ") + " and " + entries[last] + "."}
+	return fmt.Sprintf("%d of %d", under, len(l))
 }
 
 // goal is one row of the table of goals.

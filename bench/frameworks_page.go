@@ -41,12 +41,13 @@ func (p page) JudgeRatio(f framework, route, relation string, limit float64, at 
 	return p.judge("", relation, limit, "frameworks", f.nameRatio(route), at.Name)
 }
 
-// InTransaction lists the p50 that the guard adds in each framework.
-func (p page) InTransaction(at pace) (found latencies) {
+// InTransaction lists the p50 that the guard adds in each framework, at each pace.
+func (p page) InTransaction() (found latencies) {
 	for _, f := range frameworks {
-		if figure, ok := p.findFramework(f, routeGuarded, at); ok {
-			figure.Name = f.Name
-			found = append(found, figure)
+		for _, at := range paces {
+			if figure, ok := p.findFramework(f, routeGuarded, at); ok {
+				found = append(found, figure)
+			}
 		}
 	}
 	return found

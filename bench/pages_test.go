@@ -64,29 +64,31 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	files, err := renderFiles(r, resultsFolder+"/run", os.DirFS(".."))
 	require.NoError(t, err)
 	for _, want := range []string{
-		"and FastAPI with asyncpg (1.75 ms). It is too close to call for proxy (1.95 ms). It does not hold for payment API (2.15 ms).",
-		"**At 100 requests a second:** It does not hold for SQL functions (2.55 ms), Go",
+		"a package added **1.20–2.70 ms**", "6 of 12 measurements were under the goal",
+		// The proxy's 1.95 ms does not count, because its interval reaches 2.05 ms.
+		"added **0.55–4.15 ms**. 7 of 18 measurements",
+		"| Django | – | 1.40 ms (1.30 to 1.50) | – | 2.40 ms (2.30 to 2.50) |",
+		"| proxy | 1.95 ms (1.85 to 2.05) | – | 3.95 ms (3.85 to 4.05) | – |",
+	} {
+		require.Contains(t, files[documentFile], want)
+	}
+	for _, want := range []string{
 		"| ≤ 1.5 | 1.65 × (1.55 to 1.75) | missed |",
 		"| ≤ 1.6 | 1.65 × (1.55 to 1.75) | missed, within the noise |",
 		"| ≤ 1.8 | 1.65 × (1.55 to 1.75) | met |",
 		"| ≥ 1.2 | 1.40 × (1.30 to 1.50) | met |",
 		"with 10,000,000 keys ÷ with none, back to back | ≤ 1.2 | 1.15 × (1.05 to 1.25) | met, within the noise |",
-		"**Back to back:** It holds for FastAPI with SQLAlchemy (1.20 ms),",
-		"| Django | – | 1.40 ms (1.30 to 1.50): met | – | 0.25 × (0.15 to 0.35): met | – | 1.50 × (1.40 to 1.60): missed |",
-		"| Gin with GORM | – | 1.70 ms (1.60 to 1.80): missed |",
+		"| Django | met | – | 0.25 × (0.15 to 0.35): met | – | 1.50 × (1.40 to 1.60): missed |",
+		"| Gin with GORM | missed |",
 		"| Express with Prisma | back to back | – | 1.00 × (0.90 to 1.10): missed, within the noise |",
 		"| ≤ 0.75 | 0.60 × (0.50 to 0.70) | met |",
 		"| ≤ 8 | – | not measured |",
 	} {
-		require.Contains(t, files[documentFile], want)
+		require.Contains(t, files[detailsFile], want)
 	}
 	for _, readme := range readmeFiles {
-		require.Regexp(t, `docs/sql.md.* \| 0.55 ms / 2.55 ms \|\n`, files[readme])
-		require.Regexp(t, `docs/middleware.md.* \| 1.20–1.70 ms / 2.20–2.70 ms \|\n`, files[readme])
-		require.Contains(t, files[readme], "**1.20 ms**")
-		require.Contains(t, files[readme], "0.75–1.75 ms / 2.75–3.75 ms")
-		require.Contains(t, files[readme], "`abc1234`")
+		require.Regexp(t, `1\.20–2\.70 ms.* 0\.55–4\.15 ms`, files[readme])
 	}
-	_, err = page{Result: r}.quoteInReadme("README.md", "# A README without the table")
+	_, err = page{Result: r}.quoteInReadme("README.md", "# A README without the line about latency")
 	require.Error(t, err)
 }

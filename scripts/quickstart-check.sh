@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs the README's quick start as a newcomer does, in a clean clone: `make run`,
-# then every command in its order, then the tutorials. The Chinese pages have the
-# same code blocks, which a test in docs/ checks.
+# then every command in its order, then the tutorials, and the README's requests again with
+# the release archive. The Chinese pages have the same code blocks, which a test in docs/ checks.
+# The browser steps are in examples/checkout/readme_test.go and internal/console/journey_test.go.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -25,7 +26,7 @@ trap 'stop; rm -rf "$work"' EXIT
 
 fail() {
     echo "quickstart: $*" >&2
-    echo "--- the end of make run's output:" >&2
+    echo "--- the end of the server's output:" >&2
     tail -n 30 "$work/run.log" >&2 || true
     exit 1
 }
@@ -39,15 +40,19 @@ chmod +x "$work/old/go"
 if PATH=$work/old:$PATH make run >"$work/run.log" 2>&1; then fail "make run begins with Go 1.19"; fi
 grep -q '^payonce needs Go 1.21 or newer' "$work/run.log" || fail "make run does not say what is wrong with Go 1.19"
 
-set -m
-make run >"$work/run.log" 2>&1 &
-run_pid=$!
-set +m
-for _ in $(seq 600); do
-    if curl -fsS -o /dev/null http://127.0.0.1:8080/readyz 2>/dev/null; then break; fi
-    kill -0 "$run_pid" 2>/dev/null || fail "make run ended"
-    sleep 0.5
-done
+start() {
+    set -m
+    "$@" >"$work/run.log" 2>&1 &
+    run_pid=$!
+    set +m
+    for _ in $(seq 1800); do
+        if curl -fsS -o /dev/null http://127.0.0.1:8080/readyz 2>/dev/null; then return; fi
+        kill -0 "$run_pid" 2>/dev/null || fail "$* ended"
+        sleep 0.5
+    done
+    fail "$* did not become ready"
+}
+start make run
 
 # The shop, where the README says it is, takes money through payonce.
 shop=http://127.0.0.1:8000
@@ -58,46 +63,59 @@ for _ in $(seq 100); do
 done
 curl -fsS -b "$work/cookies" -H 'Idempotency-Key: one' -d way=wechat "$shop/pay" | grep -q '"state":"scan"' || fail "the shop shows no code"
 
-# 1.command, 2.command and so on. The first is what was done above.
+# The README's shell blocks become 1.command, 2.command and so on. The first is what was done above,
+# and tutorials-check.sh runs the last, which installs the Python package.
 awk -v folder="$work" '
     /^```/ { inside = $0 == "```sh"; n += inside; next }
     inside { print >(folder "/" n ".command") }' README.md
 grep -q '^make run$' "$work/1.command" || fail "the README does not begin with make run"
 commands=("$work"/*.command)
-[ ${#commands[@]} = 3 ] || fail "the README has ${#commands[@]} blocks of commands, and 3 are checked"
+[ ${#commands[@]} = 4 ] || fail "the README has ${#commands[@]} blocks of commands, and 4 are checked"
 tr -d '\r' <"$work/run.log" | grep -A 3 '^curl -si' | diff "$work/2.command" - || fail "make run printed another curl line than the README"
 
 run() { { bash "$work/$1.command" 2>/dev/null | tr -d '\r' && echo; } >"$work/$1.printed"; }
 
-run 2
-grep -q '^HTTP/1.1 201 Created' "$work/2.printed" || fail "the first charge: $(cat "$work/2.printed")"
-cp "$work/2.printed" "$work/first"
-run 2
-grep -q '^Idempotency-Replayed: true' "$work/2.printed" || fail "the second answer was no replay"
-cmp <(tail -n 1 "$work/first") <(tail -n 1 "$work/2.printed") || fail "the two bodies differ"
-
-run 3
-grep -q '^HTTP/1.1 201 Created' "$work/3.printed" || fail "the charge whose answer was lost: $(cat "$work/3.printed")"
-
 charges_of() {
     curl -fsS http://127.0.0.1:9090/ledger | tr '{' '\n' | grep '"kind":"charge"' | grep -c "\"$1\"" || true
 }
-for _ in $(seq 100); do # until the first buyer has paid, too
-    if [ "$(charges_of order-1)" != 0 ]; then break; fi
-    sleep 0.1
-done
-sleep 1 # a second charge would come now
-for order in order-1 order-2; do
-    charges=$(charges_of "$order")
-    [ "$charges" = 1 ] || fail "$charges charges of $order in the ledger: $(curl -fsS http://127.0.0.1:9090/ledger)"
-done
-for _ in $(seq 50); do # the shop is told, so that nothing waits in the outbox
-    if curl -fsS http://127.0.0.1:9090/messages | grep -q '"order_confirmation:order-1"'; then told=1 && break; fi
-    sleep 0.1
-done
-[ -n "${told:-}" ] || fail "no webhook for the payment: $(curl -fsS http://127.0.0.1:9090/messages)"
+
+check_requests() {
+    local told=
+    run 2
+    grep -q '^HTTP/1.1 201 Created' "$work/2.printed" || fail "the first charge: $(cat "$work/2.printed")"
+    cp "$work/2.printed" "$work/first"
+    run 2
+    grep -q '^Idempotency-Replayed: true' "$work/2.printed" || fail "the second answer was no replay"
+    cmp <(tail -n 1 "$work/first") <(tail -n 1 "$work/2.printed") || fail "the two bodies differ"
+
+    run 3
+    grep -q '^HTTP/1.1 201 Created' "$work/3.printed" || fail "the charge whose answer was lost: $(cat "$work/3.printed")"
+
+    for _ in $(seq 100); do # until the first buyer has paid, too
+        if [ "$(charges_of order-1)" != 0 ]; then break; fi
+        sleep 0.1
+    done
+    sleep 1 # a second charge would come now
+    for order in order-1 order-2; do
+        charges=$(charges_of "$order")
+        [ "$charges" = 1 ] || fail "$charges charges of $order in the ledger: $(curl -fsS http://127.0.0.1:9090/ledger)"
+    done
+    for _ in $(seq 50); do # the shop is told, so that nothing waits in the outbox
+        if curl -fsS http://127.0.0.1:9090/messages | grep -q '"order_confirmation:order-1"'; then told=1 && break; fi
+        sleep 0.1
+    done
+    [ -n "$told" ] || fail "no webhook for the payment: $(curl -fsS http://127.0.0.1:9090/messages)"
+}
+
+check_requests
 bash -ec "$(sed -n '/^make build/p' docs/README.md); payonce version" >/dev/null || fail "the manual's build command"
 make demo >"$work/demo.log" 2>&1 || fail "make demo: $(tail -n 30 "$work/demo.log")"
 stop
 scripts/tutorials-check.sh
+
+# tutorials-check.sh has unpacked the release archive, with a `go` that fails.
+mkdir "$work/elsewhere"
+cd "$work/elsewhere"
+start env -i USER=reader PATH="$work/unpacked:$PATH" payonce dev
+check_requests
 echo "quickstart: the README and both tutorials work as they are written"

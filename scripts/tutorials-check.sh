@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows both tutorials, the second with the binary of `make dist` and without Go.
+# Follows both tutorials, that of the API with the binary of `make dist` and without Go, and runs the README's Python example.
 # It writes beside the repository, so quickstart-check.sh runs it in a temporary clone named payonce.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -37,6 +37,26 @@ until grep -qs 'is ready' "$work/database.log"; do
     sleep 0.2
 done
 url=$(python3 -c 'import json, sys; print(json.load(sys.stdin)["database_url"])' <"$work/empty/.payonce/keys/simulator.json")
-psql -q "$url" -c 'CREATE DATABASE shop'
-DATABASE_URL=$(python3 -c 'import sys, urllib.parse as p; print(p.urlsplit(sys.argv[1])._replace(path="/shop").geturl())' "$url") \
-    scripts/follow-page.sh docs/tutorial-guard.md
+create_database() {
+    psql -q "$url" -c "CREATE DATABASE $1"
+    DATABASE_URL=$(python3 -c 'import sys, urllib.parse as p; print(p.urlsplit(sys.argv[1])._replace(path=sys.argv[2]).geturl())' "$url" "/$1")
+    export DATABASE_URL
+}
+create_database shop
+scripts/follow-page.sh docs/tutorial-guard.md
+
+# The README's example installs the package from a git URL, which leads to this clone.
+create_database readme
+mkdir "$work/readme"
+cd "$work/readme"
+python3 -m venv venv
+PATH=$PWD/venv/bin:$PATH
+GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$clone.insteadOf" GIT_CONFIG_VALUE_0=https://github.com/payonce/payonce \
+    bash -ec "$(sed -n '/^pip install/,/^```/p' "$clone/README.md" | sed '$d')"
+sed -n '/^```python/,/^```$/p' "$clone/README.md" | sed '1d;$d' >main.py
+python -m uvicorn main:app >uvicorn.log 2>&1 &
+charge() { curl -fsS --retry 60 --retry-delay 1 --retry-connrefused -X POST http://127.0.0.1:8000/charges -H "X-User: $1" -H 'Idempotency-Key: 1'; }
+first=$(charge alice) || fail "the README's example does not respond: $(cat uvicorn.log)"
+again=$(charge alice)
+other=$(charge bob)
+[[ $again == "$first" && $other != "$first" ]] || fail "the README's example responded $first, $again and $other"
