@@ -24,7 +24,7 @@ BEGIN
             WHEN v_is_returned THEN CASE WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
             WHEN v_disputed > 0 THEN 'repay_outside'
             WHEN (p_state ->> 'later')::bigint > 0 THEN 'compare_refunds'
-            -- The record may have been a mistake, and then nothing is owed.
+            -- An operator reversed a recorded repayment. If the record was a mistake, the buyer is owed nothing.
             WHEN (p_state ->> 'manual')::boolean THEN 'check_repayment'
             ELSE 'refund_again' END;
     ELSIF v_extra IS NOT NULL OR p_kind IN ('second_payment', 'paid_twice') THEN

@@ -1,4 +1,5 @@
--- What a case's advice depends on, as of now. operator_refund_extra decides by the same facts.
+-- Returns the present facts on which a case's advice depends. operator_refund_extra decides by the same facts, so the console's
+-- button and the advice agree.
 CREATE OR REPLACE FUNCTION payments.describe_case_state(p_merchant text, p_case_id bigint)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -32,14 +33,15 @@ BEGIN
     SELECT * INTO v_paid FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_case.charge_id;
     IF v_case.kind = 'refund_failed' THEN
-        -- The case of a statement names its refund in place of a charge.
+        -- A case that a statement opened has the refund's ID in charge_id. Other cases have it in their detail.
         v_refund_id := CASE WHEN v_charge.kind = 'refund' THEN coalesce(v_charge.retry_of, v_charge.movement_id) ELSE v_case.detail ->> 'refund_id' END;
         SELECT * INTO v_failed
           FROM payments.movements AS m
          WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND coalesce(m.retry_of, m.movement_id) = v_refund_id
          ORDER BY m.attempt
          LIMIT 1;
-        -- A refund from the dashboard may be older than its row, so any other one may have replaced it.
+        -- Only a refund made after the failed one can have replaced it. A refund from the provider's dashboard may be older than
+        -- its row, so every other refund counts then.
         v_since := CASE WHEN v_failed.origin <> 'external' THEN v_failed.created_at ELSE '-infinity' END;
     END IF;
     IF v_charge.of_id IS NOT NULL THEN
@@ -50,7 +52,8 @@ BEGIN
     v_sums := payments.sum_repayments(p_charge => v_charge);
     v_id := payments.derive_automatic_refund_id(p_charge => v_charge);
     SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'pending', 'in_doubt')),
-           -- Some of the money has gone back already, or the refund's one reference cannot be sent again.
+           -- payonce must not refund the payment if some of it has gone back already, or if the only reference for that refund
+           -- cannot be sent again.
            bool_or(m.status <> 'failed' OR m.movement_id = v_id AND (m.spent OR m.failure_kind = 'returned' OR m.origin <> 'automatic')),
            bool_or(r.id = v_refund_id AND m.status IN ('processing', 'in_doubt')), bool_and(m.origin = 'manual') FILTER (WHERE r.id = v_refund_id),
            coalesce(sum(m.amount) FILTER (WHERE r.is_later), 0)::bigint, array_agg(r.id ORDER BY m.created_at) FILTER (WHERE r.is_later)
@@ -65,7 +68,8 @@ BEGIN
     THEN
         v_extra := CASE
             WHEN v_underway THEN 'underway'
-            -- As in handle_excess_payment. Before schema 9, an automatic refund had another reference.
+            -- These are the conditions under which handle_excess_payment refuses to refund. A legacy charge may have an automatic
+            -- refund under another reference, which a new refund would repeat.
             WHEN v_barred OR v_sums.refundable < v_charge.amount OR v_charge.number IS NULL OR v_charge.unmarked OR v_charge.origin = 'legacy'
                 OR starts_with(v_charge.account, '(copy of ') THEN 'at_provider'
             ELSE 'refundable' END;
@@ -73,7 +77,7 @@ BEGIN
     v_state := jsonb_build_object(
         'order_amount', v_order.amount, 'returned', least(v_own.refunded + v_own.disputed, v_order.amount), 'extra', v_extra,
         'retrying', v_retrying IS TRUE, 'underway', v_underway IS TRUE, 'submitted', v_charge.submitted IS TRUE, 'manual', v_manual IS TRUE,
-        -- A refund that only a statement shows as failed still has the status succeeded.
+        -- A refund that only a statement shows as failed still has the status succeeded, so its amount is subtracted here.
         'refunded', v_sums.refunded - CASE WHEN v_failed.status = 'succeeded' THEN v_failed.amount::bigint ELSE 0 END,
         'disputed', v_sums.disputed, 'lost', v_sums.lost, 'later', v_later + v_sums.unrecorded, 'later_refunds', v_later_ids);
     RETURN v_state || jsonb_build_object('action', payments.decide_case_action(p_kind => v_case.kind, p_state => v_state));

@@ -10,7 +10,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    c_recovery CONSTANT interval := interval '35 days'; -- For so long, a statement can reveal a lost payment.
+    c_recovery CONSTANT interval := interval '35 days'; -- A statement can reveal a lost payment for this long.
     v_now      timestamptz := clock_timestamp();
     v_charge   payments.movements;
     v_case     payments.cases;
@@ -29,7 +29,7 @@ BEGIN
         v_sums := payments.sum_repayments(p_charge => v_charge);
         v_is_gone := v_sums.final >= v_charge.amount;
         IF v_case.kind = 'refund_failed' THEN
-            -- A failure without a row of its own may belong to a refund that is still counted.
+            -- The case stays open unless its refund is stored as failed. Otherwise the sum above may still include that refund.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND NOT m.superseded AND m.status = 'failed'
                 AND coalesce(m.retry_of, m.movement_id) = v_case.detail ->> 'refund_id';
@@ -38,7 +38,7 @@ BEGIN
             PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id = p_charge_id;
             CONTINUE WHEN FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' AND v_sums.refunded = 0 THEN
-            -- The refund that the provider reported has failed, and has a case of its own.
+            -- If the refund that the provider reported is stored and has failed, it has its own case, and this one is resolved.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
                 AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE;
@@ -52,7 +52,8 @@ BEGIN
         END IF;
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN
-            -- Other kinds need no second case if the refund fails, because settle_refund then opens one.
+            -- repaid_by marks a case that must open again if the repayment is reversed. The other cases do not need it, because
+            -- settle_refund opens a case when their refund fails.
             v_repaid := jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
                 WHEN v_case.kind IN ('fraud_warning', 'refunded_at_provider') THEN NULL
                 WHEN v_sums.lost > 0 THEN 'dispute' WHEN v_case.kind = 'refund_failed' THEN 'refunds' END));

@@ -19,7 +19,8 @@ BEGIN
     ELSIF p_attempt.stalled_since >= v_now - interval '1 day' OR p_attempt.status NOT IN ('pending', 'in_doubt') THEN
         RETURN;
     ELSIF p_attempt.kind = 'charge' THEN
-        -- With one of these cases the charge waits for an operator, not for its provider. See screen_evidence.
+        -- A charge with one of these cases waits for an operator and not for its provider, so it gets no second case. See
+        -- screen_evidence.
         PERFORM 1 FROM payments.cases AS c
           WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.charge_id = p_attempt.movement_id
             AND c.kind IN ('earlier_payment', 'amount_mismatch') AND c.resolved_at IS NULL;

@@ -1,4 +1,4 @@
--- Explains an out_of_stock outcome.
+-- Finds the item that caused an out_of_stock outcome, so that the response can name its SKU.
 CREATE OR REPLACE FUNCTION payments.find_short_item(p_merchant text, p_order_id text)
 RETURNS jsonb
 LANGUAGE plpgsql

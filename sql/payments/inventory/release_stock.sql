@@ -1,5 +1,5 @@
 -- Frees an order's reservation.
--- Locks: the items' stock, in the order of their sku.
+-- Locks: the items' stock, in SKU order.
 CREATE OR REPLACE FUNCTION payments.release_stock(p_merchant text, p_order_id text)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
 -- Reserves an order's free items, all or none. Returns false when one is short.
--- Locks: the items' stock, in the order of their sku. A sold-out SKU is not locked.
+-- Locks: the items' stock, in SKU order. A sold-out SKU is not locked.
 -- Stock is never joined to items, because on Citus the shared stock is on another shard.
 CREATE OR REPLACE FUNCTION payments.reserve_stock(p_merchant text, p_order_id text)
 RETURNS boolean

@@ -21,7 +21,7 @@ BEGIN
     ELSIF v_order.paid_charge_id IS NOT NULL THEN
         RETURN 'order_paid';
     ELSIF v_order.status = 'closed' OR v_order.cancelled_at IS NOT NULL THEN
-        PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> ''; -- see guard.claim
+        PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> ''; -- Waits for the standby, as guard.claim does.
         RETURN CASE WHEN v_order.status = 'closed' THEN 'closed' ELSE 'closing' END;
     END IF;
     UPDATE payments.orders AS o

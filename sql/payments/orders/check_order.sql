@@ -1,5 +1,5 @@
--- Says which of an order's values is out of range. Called when one is, so that
--- the values that are right cost one expression.
+-- Raises an error that names the invalid value of an order. Callers first test all values in one expression, and call this
+-- function only if that fails, so a valid order costs no extra call.
 CREATE OR REPLACE FUNCTION payments.check_order(p_order_id text, p_amount bigint, p_currency text)
 RETURNS void
 LANGUAGE plpgsql
@@ -21,4 +21,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.check_order(text, bigint, text) IS
-'Internal: raises IK101 for an order number, amount or currency that no order can have.';
+'Internal: raises IK101 for an order ID, amount or currency that no order can have.';

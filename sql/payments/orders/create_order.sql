@@ -1,5 +1,5 @@
--- Stores an order with its items: claim, insert and complete in one
--- transaction, so that a second request waits for the first and replays it.
+-- Stores an order with its items. The key is claimed and completed in the same transaction, so a duplicate request waits for the
+-- first and then gets its response.
 CREATE OR REPLACE FUNCTION payments.create_order(
     p_merchant         text,
     p_key              text,
@@ -48,7 +48,8 @@ BEGIN
             p_listed, p_metadata)
     ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
-        -- The repeat of a lost request: order_taken would make the shop have the buyer pay a new order.
+        -- Recovery has rebuilt this order from its payment, and this request repeats the one that was lost. It must succeed,
+        -- because order_taken would make the shop create another order and the buyer pay again.
         UPDATE payments.orders AS o
            SET adopted = false, metadata = p_metadata
          WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.adopted AND o.amount = p_amount AND o.currency = p_currency
@@ -82,4 +83,4 @@ COMMENT ON FUNCTION payments.create_order(text, text, text, bytea, text, bigint,
                                           bytea, interval, timestamptz, text, boolean, jsonb) IS
 'Claims the key, stores the order and completes the key with the given response, in one transaction. One row; outcomes:
 those of guard.claim and guard.complete, and order_taken (the order id exists; the key is free again). p_expires_at:
-when the order closes if it is not paid; null: never, as long as nobody tries to. p_listed: as in payments.orders.';
+when the order closes if it is not paid. With null, it stays open until it has a charge. p_listed: as in payments.orders.';

@@ -1,4 +1,5 @@
--- Adds to an order what is not stored with it. Callers loop over their rows, because Citus refuses a query that runs another.
+-- Returns an order with its disputed amount, which is not stored. Callers call it in a loop, because Citus refuses a query whose
+-- function runs another query.
 CREATE OR REPLACE FUNCTION payments.describe_order(p_order payments.orders)
 RETURNS payments.order_state
 LANGUAGE plpgsql

@@ -17,7 +17,8 @@ BEGIN
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    -- An unresolved charge has its own timer, and closes the order when it ends.
+    -- The order's timer is cleared once it has expired, even if it cannot close yet. An unresolved charge has its own timer, and
+    -- closes the order when it ends.
     UPDATE payments.orders AS o SET due_at = CASE WHEN o.expires_at > v_now THEN o.expires_at END
      WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
     RETURN payments.settle_order(p_merchant => p_merchant, p_order_id => p_order_id);

@@ -12,7 +12,8 @@ DECLARE
     v_numbered text[];
     v_traded   text[];
 BEGIN
-    -- The indexes on number are partial. A charge of schema 3 used its order ID as its reference.
+    -- Charges and other movements have separate partial indexes on number, so each needs its own query. The third query finds a
+    -- charge of schema 3, whose reference was its order ID.
     v_numbered := ARRAY(
         SELECT m.movement_id FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.number = p_number AND m.kind = 'charge'
         UNION ALL

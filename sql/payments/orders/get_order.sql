@@ -1,4 +1,4 @@
--- An order in its present state, for its merchant only.
+-- Returns an order in its present state. Another merchant's order is not found.
 CREATE OR REPLACE FUNCTION payments.get_order(p_merchant text, p_order_id text)
 RETURNS SETOF payments.order_state
 LANGUAGE plpgsql
@@ -14,7 +14,7 @@ BEGIN
     IF FOUND THEN
         RETURN NEXT payments.describe_order(p_order => v_order);
     END IF;
-    IF current_setting('synchronous_standby_names') <> '' AND v_order.status NOT IN ('pending', 'processing') THEN -- see guard.claim
+    IF current_setting('synchronous_standby_names') <> '' AND v_order.status NOT IN ('pending', 'processing') THEN -- Waits for the standby, as guard.claim does.
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
 END;

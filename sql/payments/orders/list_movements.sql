@@ -63,7 +63,7 @@ BEGIN
              ORDER BY m.created_at DESC, m.movement_id DESC
              LIMIT p_limit);
     END IF;
-    IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+    IF current_setting('synchronous_standby_names') <> '' THEN -- Waits for the standby, as guard.claim does.
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
     RETURN (SELECT coalesce(jsonb_agg(jsonb_build_object('movement', m.*, 'dispute', (

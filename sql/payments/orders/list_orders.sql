@@ -1,4 +1,4 @@
--- A merchant's orders, newest first, a page at a time.
+-- Returns one page of a merchant's orders, newest first.
 CREATE OR REPLACE FUNCTION payments.list_orders(
     p_merchant  text,
     p_from      timestamptz DEFAULT NULL,

@@ -1,5 +1,5 @@
--- Keeps an order while it has charges. A foreign key would say the same and look
--- the order up anew for each charge; the functions have locked it by then.
+-- Refuses to delete an order that has charges. A foreign key would do the same, but it would look the order up again for every new
+-- charge, although the function that inserts the charge has already locked it.
 CREATE OR REPLACE FUNCTION payments.refuse_order_removal()
 RETURNS trigger
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Brings an unpaid order in line with its charges: it waits for another try, releases its stock,
--- and closes once it is cancelled or expired and nothing can be paid any more.
+-- Updates an unpaid order after its charges have changed. Without an open charge, the order becomes pending again. Its stock is
+-- released when no charge needs it. A cancelled or expired order closes once none of its charges can be paid.
 --
 -- Locks: stock. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.settle_order(p_merchant text, p_order_id text)

@@ -16,7 +16,8 @@ AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
     v_now      timestamptz := clock_timestamp();
-    -- What is due sooner includes every first attempt in progress, so a healthy endpoint has nothing to read.
+    -- Events that are due within one lease are skipped. That includes every first attempt in progress, so this query reads nothing
+    -- for a healthy endpoint.
     v_after    timestamptz := greatest(p_after, v_now + c_lease);
     v_orders   text[];
     v_last     timestamptz;
@@ -33,7 +34,7 @@ BEGIN
     IF v_orders IS NULL THEN
         RETURN jsonb_build_object('advanced', 0);
     END IF;
-    -- The CASE keeps the planner from outbox_pending, which would read the whole backlog for each page.
+    -- The CASE stops the planner from using the index outbox_pending, which would read the whole backlog for each page.
     FOR v_event IN
         SELECT e.*
           FROM payments.outbox AS e

@@ -1,4 +1,5 @@
--- Adds to an outbox row what is not stored with it because it never changes, and a case's resolution or present state.
+-- Returns an outbox row with the facts that are read at delivery: the order's metadata, the refund's attempt, and a case's
+-- resolution or present state.
 CREATE OR REPLACE FUNCTION payments.describe_event(p_event payments.outbox)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -27,8 +28,9 @@ BEGIN
                 'state', payments.describe_case_state(p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint));
         END IF;
         IF v_payload ->> 'kind' = 'refunded_at_provider' AND v_status = 'paid' THEN
-            -- That status predates a refund that is not recorded, and whose event may have been delivered and then lost.
-            -- The case therefore gets the lowest sequence that keeps the order's events in order.
+            -- The status "paid" ignores a refund that is not recorded here. The shop may already have that refund's event from
+            -- commits that were lost. This event therefore gets the lowest possible sequence, so that it cannot overwrite the
+            -- shop's newer status.
             SELECT least(v_as_of, greatest(max(e.created_at) + interval '1 microsecond', (
                        SELECT m.created_at FROM payments.movements AS m WHERE m.merchant = p_event.merchant AND m.movement_id = v_order.paid_charge_id)))
               INTO v_as_of

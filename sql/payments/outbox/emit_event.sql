@@ -25,16 +25,18 @@ BEGIN
       INTO v_created_at, v_earlier, v_last_kind
       FROM payments.outbox AS e
      WHERE e.merchant = p_merchant AND e.order_id = p_order_id;
-    -- A buyer can start one bank debit after another on the same charge.
+    -- An event is recorded once, unless it reverses the previous one. debit_failed may repeat, because a buyer can start one bank
+    -- debit after another on the same charge.
     IF v_earlier > 0 AND p_kind <> 'debit_failed' AND (v_last_kind = p_kind OR p_kind <> ALL (c_reversible)) THEN
         RETURN;
     END IF;
 
     IF p_kind IN ('refund_notice', 'refund_failed') THEN
         SELECT * INTO STRICT v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_reference;
-        -- Another attempt represents the refund, so this failure must not make the shop refund again.
+        -- If a later attempt has replaced this one, its failure is stored as withdrawn. Sending it could make the shop refund
+        -- again.
         v_outdated := p_kind = 'refund_failed' AND v_refund.superseded;
-        -- The success of another attempt stays: that money did move.
+        -- Withdraw the events that this one supersedes. Another attempt's refund_notice is kept, because that money did move.
         UPDATE payments.outbox AS e
            SET withdrawn_at = v_now
           FROM payments.movements AS m

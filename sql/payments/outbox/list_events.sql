@@ -28,7 +28,8 @@ BEGIN
         RAISE EXCEPTION 'p_limit must be 1 to 1000, and p_after at least 0' USING ERRCODE = 'IK101';
     END IF;
     PERFORM pg_advisory_xact_lock(962817355, hashtext(p_merchant));
-    -- An unknown position was lost in a restore. Go back far enough for a server whose clock is behind.
+    -- A cursor that matches no event was issued before a restore. Reading starts a day earlier, so that no event is skipped even
+    -- if this server's clock is behind.
     IF NOT EXISTS (
         SELECT 1 FROM payments.outbox AS e
          WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant AND e.feed_position = p_after) THEN
@@ -56,7 +57,7 @@ BEGIN
     LOOP
         v_events := v_events || payments.describe_event(p_event => v_event);
     END LOOP;
-    IF FOUND AND current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+    IF FOUND AND current_setting('synchronous_standby_names') <> '' THEN -- Waits for the standby, as guard.claim does.
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
     RETURN to_jsonb(v_events);

@@ -62,7 +62,7 @@ BEGIN
             p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id, p_event_key => p_evidence.dispute_id, p_detail => v_detail);
     END IF;
     IF v_row.movement_id IS NOT NULL THEN
-        -- The event takes its reason and deadline from the case.
+        -- The case was opened first, because the merchant webhook takes its reason and deadline from it.
         PERFORM payments.emit_event(p_merchant => v_row.merchant, p_order_id => v_row.order_id, p_kind => p_event, p_reference => v_row.movement_id);
     END IF;
     -- A dispute resolves every fraud_warning case of its payment. A closed warning or a decided dispute resolves its own case.

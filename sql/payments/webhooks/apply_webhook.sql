@@ -23,7 +23,7 @@ DECLARE
     v_evidence payments.evidence := jsonb_populate_record(NULL::payments.evidence, '{"account": ""}' || p_evidence);
     -- Providers' event IDs are unique per account only.
     v_key      text := p_event_key || coalesce('@' || left(md5(nullif(v_evidence.account, '')), 16), '');
-    -- Clients' keys are ASCII, so none starts with a section sign.
+    -- On Citus, this key shares the merchant's scope. Clients' keys are ASCII, so a leading section sign keeps the two apart.
     v_stored   text := CASE WHEN p_scope = 'webhook' THEN v_key ELSE chr(167) || v_key END;
     v_claim    guard.result;
     v_charge   payments.movements;
@@ -48,10 +48,11 @@ BEGIN
     v_evidence.kind := 'charge';
     v_evidence.conclusive := true;
     IF p_event = 'paid' AND num_nulls(v_evidence.amount, v_evidence.currency) > 0 THEN
-        v_evidence.amount := 0; -- matches no order
+        v_evidence.amount := 0; -- A payment without an amount or currency must not match any order.
     END IF;
 
-    -- What differs between two deliveries (times, signatures) is not part of the key.
+    -- The request hash covers only the event's key. Times and signatures differ between two deliveries, and would turn a duplicate
+    -- into a mismatch.
     v_claim := guard.claim(p_scope => p_scope, p_key => v_stored, p_request_path => 'POST /webhooks/' || v_evidence.provider,
                            p_request_hash => sha256(convert_to(p_event_key, 'UTF8')), p_lease => least(p_ttl, '1 minute'), p_ttl => p_ttl);
     IF v_claim.outcome = 'replay' THEN
@@ -73,11 +74,12 @@ BEGIN
         v_effect := payments.apply_event(p_event_key => v_key, p_event => p_event, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
     END IF;
 
-    -- A report about a lost charge of ours keeps no key, so that recovery can apply it once the charge is restored.
+    -- The key is released if the webhook must be applied again: after a conflict, or if it reports a charge of ours that was lost
+    -- and that recovery has yet to restore.
     IF v_effect = 'conflict' OR v_is_early THEN
         PERFORM guard.release(p_scope => p_scope, p_key => v_stored, p_fence => v_claim.fence);
     ELSE
-        -- Nobody receives this response: it leads an operator from the key to the order.
+        -- The stored response is never sent. Its headers let an operator find the order from the key.
         PERFORM guard.complete(
             p_scope => p_scope, p_key => v_stored, p_fence => v_claim.fence, p_status => 200, p_body => NULL,
             p_headers => CASE WHEN v_effect <> 'foreign' THEN jsonb_strip_nulls(jsonb_build_object(

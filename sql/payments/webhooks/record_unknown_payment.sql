@@ -1,4 +1,4 @@
--- Handles a webhook that matches no charge. Money that may be ours opens a case.
+-- Handles a webhook that matches no charge. If it reports money that may be ours, a case opens.
 CREATE OR REPLACE FUNCTION payments.record_unknown_payment(
     p_event_key text,
     p_event     text,
@@ -16,14 +16,15 @@ DECLARE
     v_ours     boolean := payments.owns_charge_id(p_charge_id => p_evidence.mark, p_prefix => p_prefix, p_order_id => p_evidence.order_id);
     v_merchant text;
 BEGIN
-    -- A charge that is stored under another account gets its webhook on that account's path.
+    -- If the charge exists, it belongs to another account. That account's path gets the same webhook, so this one is ignored.
     IF v_ours THEN
         PERFORM 1 FROM payments.movements AS m WHERE m.movement_id = p_evidence.mark;
         IF FOUND THEN
             RETURN 'foreign';
         END IF;
     END IF;
-    -- Without owner digits, only a payment under our prefix may be ours.
+    -- If the mark does not show who owns the charge, only a payment whose reference has our prefix may be ours. Anything else is
+    -- ignored.
     IF coalesce(v_ours, starts_with(p_evidence.number, p_prefix) AND p_event IN ('paid', 'finished', 'waiting', 'failed', 'closed')) IS NOT TRUE THEN
         RETURN 'foreign';
     END IF;
