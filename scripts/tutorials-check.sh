@@ -53,6 +53,7 @@ python3 -m venv venv
 PATH=$PWD/venv/bin:$PATH
 GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$clone.insteadOf" GIT_CONFIG_VALUE_0=https://github.com/payonce/payonce \
     bash -ec "$(sed -n '/^pip install/,/^```/p' "$clone/README.md" | sed '$d')"
+# shellcheck disable=SC2016 # the backticks are Markdown fences
 sed -n '/^```python/,/^```$/p' "$clone/README.md" | sed '1d;$d' >main.py
 python -m uvicorn main:app >uvicorn.log 2>&1 &
 charge() { curl -fsS --retry 60 --retry-delay 1 --retry-connrefused -X POST http://127.0.0.1:8000/charges -H "X-User: $1" -H 'Idempotency-Key: 1'; }
