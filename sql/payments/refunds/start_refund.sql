@@ -95,8 +95,9 @@ BEGIN
         v_outcome := 'order_not_paid';
     ELSIF v_row.of_id <> v_charge.movement_id THEN
         v_outcome := 'refund_mismatch';
-    ELSIF v_sums.running THEN
-        -- A refund without a result may be this one under another key. A pending one is known at the provider.
+    ELSIF v_sums.running AND (v_row.status IN ('processing', 'in_doubt') OR p_amount > v_sums.refundable
+                              OR payments.awaits_other_refund(p_charge => v_charge, p_amount => p_amount))
+    THEN
         v_outcome := 'refund_in_progress';
     ELSIF p_checked IS NULL AND payments.may_have_lost_refund(p_charge => v_charge) THEN
         -- A declined attempt may leave no trace at the provider, so a query of the next reference can miss a later, lost attempt.

@@ -1,0 +1,91 @@
+package api_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func (p *purchase) refundAmount(idempotencyKey, refundID string, amount int) answer {
+	p.t.Helper()
+	return p.post("/v1/refunds", idempotencyKey, refundBody("order1", refundID, amount))
+}
+
+// Stripe completes the first request after the second, and must refuse it because too little is left.
+func TestLargeRefundGetsPastAStoredError(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement)
+	p.complete()
+	p.fail("refund", "error_then_apply", 1)
+	p.expect(p.refundAmount("k1", "R1", 501), http.StatusGatewayTimeout)
+	p.advance(time.Minute)
+	p.expect(p.get("/v1/refunds/R1"), http.StatusOK, "status", "succeeded")
+	p.runLateWork()
+	p.deliver(p.takeWebhooks())
+	p.expect(p.refundAmount("k1", "R1", 501), http.StatusCreated, "status", "succeeded")
+	p.expectLedger("charge 1000", "refund 501")
+	p.expectOrder("refunded", 501)
+	p.expectCases()
+}
+
+func TestLargeRefundOutlastsSeveralStoredErrors(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement)
+	p.complete()
+	p.fail("refund", "error_then_apply", 3)
+	for range 3 {
+		p.expect(p.refundAmount("k1", "R1", 1000), http.StatusGatewayTimeout)
+	}
+	p.expect(p.refundAmount("k1", "R1", 1000), http.StatusCreated, "status", "succeeded")
+	p.runLateWork()
+	p.deliver(p.takeWebhooks())
+	p.expectLedger("charge 1000", "refund 1000")
+	p.expectCases()
+}
+
+func TestRefusalUnderANewKeyDoesNotEndTheDoubt(t *testing.T) {
+	t.Parallel()
+	for _, fault := range []string{"decline", "rate_limit"} {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			p := newPurchase(t, stripeElement)
+			p.complete()
+			p.fail("refund", "error_then_apply", 1)
+			p.expect(p.refundAmount("k1", "R1", 1000), http.StatusGatewayTimeout)
+			p.fail("refund", fault, 1)
+			p.expect(p.refundAmount("k1", "R1", 1000), http.StatusGatewayTimeout)
+			p.runLateWork()
+			p.deliver(p.takeWebhooks())
+			p.expect(p.get("/v1/refunds/R1"), http.StatusOK, "status", "succeeded")
+			p.expectLedger("charge 1000", "refund 1000")
+			p.expectEvents("refund_failed", 0)
+		})
+	}
+}
+
+// Half of a payment fits twice, so that refund is not sent under another key.
+func TestStoredErrorHoldsOnlyItsOwnAmount(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement)
+	p.complete()
+	p.fail("refund", "error_then_apply", 1)
+	p.expect(p.refundAmount("k1", "R1", 500), http.StatusGatewayTimeout)
+	p.expect(p.refundAmount("k2", "R2", 200), http.StatusConflict, "code", "refund_in_progress")
+	p.advance(time.Minute) // The reconciler's resend shows that the error is stored.
+
+	p.expect(p.refundAmount("k3", "R1", 500), http.StatusConflict, "code", "refund_in_progress")
+	p.expect(p.refundAmount("k4", "R3", 500), http.StatusConflict, "code", "refund_in_progress")
+	p.expect(p.refundAmount("k2", "R2", 200), http.StatusCreated, "status", "succeeded")
+	p.expect(p.refundAmount("k5", "R4", 301), http.StatusConflict, "code", "refund_in_progress")
+	p.deliver(p.takeWebhooks())
+	p.expectLedger("charge 1000", "refund 200")
+
+	p.runLateWork()
+	p.deliver(p.takeWebhooks())
+	p.expect(p.refundAmount("k1", "R1", 500), http.StatusCreated, "status", "succeeded")
+	p.expectOrder("refunded", 700)
+	p.expectCases()
+	require.Len(t, p.simulator.Ledger(), 3)
+}

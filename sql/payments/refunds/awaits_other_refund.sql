@@ -1,0 +1,23 @@
+-- Decides whether a new refund must wait for a refund of the same payment that has no result. It must, because it may be
+-- that very refund under another key. The exception is a refund in doubt whose reference is used up, as after a 500 that
+-- Stripe has stored: no request can end that doubt, which can last a day. Its amount stays reserved (sum_repayments),
+-- and it holds only refunds of the same amount.
+--
+-- The caller has locked the order.
+CREATE OR REPLACE FUNCTION payments.awaits_other_refund(p_charge payments.movements, p_amount bigint)
+RETURNS boolean
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    PERFORM 1 FROM payments.movements AS m
+      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
+        AND (m.kind = 'refund' AND m.status IN ('processing', 'in_doubt') AND (NOT m.spent OR m.amount = p_amount)) IS TRUE;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.awaits_other_refund(payments.movements, bigint) IS
+'Internal: whether a refund of p_amount gets refund_in_progress.';
