@@ -60,7 +60,7 @@ Exit code: 0 done, 1 failed, 2 not confirmed, or --wait ran out.`,
 	flags.StringVar(&c.merchant, "merchant", "", "the merchant of --orders, if there are several")
 	flags.BoolVar(&c.dryRun, "dry-run", false, "list what the providers' event lists and --orders would add, and record none of it")
 	flags.DurationVar(&c.wait, "wait", 0, "show progress until all queued orders are checked and all lists are read, for at most this long")
-	flags.BoolVar(&c.end, "end", false, "end the window now")
+	flags.BoolVar(&c.end, "end", false, "declare that nothing was lost, and end the window now")
 	flags.StringVar(&c.automatic, "automatic", "", "on or off: whether a crash, failover or restore opens a window by itself")
 	flags.BoolVar(&c.yes, "yes", false, "do not ask before --end")
 	addFormatFlags(cmd, formatJSON)
@@ -166,8 +166,8 @@ func (c *recoverCall) applyChanges(cmd *cobra.Command, desk *operator.Desk, wind
 	case c.orderIDs != nil && !window.IsOpen():
 		err = errors.New("no recovery window is open: add --since")
 	case c.end && (window.IsOpen() || window.IsBusy()):
-		if err = c.confirm(cmd, "If commits were lost, the retry of a lost charge can be paid twice once the window has ended."); err == nil {
-			err = desk.EndRecovery(ctx)
+		if err = c.confirm(cmd, "This declares that nothing was lost. If commits were lost, a charge or refund can then be paid twice."); err == nil {
+			_, err = desk.EndRecovery(ctx) // The report states the verdict.
 		}
 	}
 	if err == nil && c.automatic != "" {

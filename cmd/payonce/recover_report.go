@@ -36,6 +36,15 @@ var outstandingList = list[operator.Outstanding]{
 	},
 }
 
+const refundsStayCautious = "\nRefunds of earlier payments therefore follow the rules for lost commits (docs/lost-commits.md)."
+
+var verdictTexts = map[operator.LossVerdict]string{
+	operator.Harmless:     "It was declared harmless: nothing was lost, and nothing has to be repeated.",
+	operator.MissedCommit: "It is not harmless: a server found one of its commits missing." + refundsStayCautious,
+	operator.Adopted:      "It is not harmless: a provider reported a payment or refund that the database did not have." + refundsStayCautious,
+	operator.TookOver:     "It is not harmless: it took over an earlier window that was still open." + refundsStayCautious,
+}
+
 const manualSteps = `
 Open cases: %d (payonce cases list).
 
@@ -76,10 +85,13 @@ func printRecovery(out io.Writer, report operator.RecoveryReport) error {
 	} else if window != nil {
 		lines = append(lines, "The last one ended at "+at(*window.EndedAt)+".")
 	}
+	if window != nil && window.Verdict != "" {
+		lines = append(lines, verdictTexts[window.Verdict])
+	}
 	if !report.Automatic {
 		lines = append(lines, "Automatic recovery is off: after a restore, run payonce recover --since.")
 	}
-	if _, err := fmt.Fprintln(out, strings.Join(lines, "\n")); err != nil || window == nil {
+	if _, err := fmt.Fprintln(out, strings.Join(lines, "\n")); err != nil || window == nil || window.Verdict == operator.Harmless && !window.IsBusy() {
 		return err
 	}
 	if len(window.Outstanding) > 0 {

@@ -43,7 +43,12 @@ func TestRecoverOpensAndEndsAWindow(t *testing.T) {
 		{"--wait 1ms", exitFound, "shop/b"},
 		{"--end", exitRefused, "not confirmed"},
 		{"--json", 0, `"ended_at": null`},
-		{"--end --yes", 0, "API key revocations"},
+		{"", 0, "API key revocations"},
+		{"--end --yes", 0, "declared harmless"},
+		{"--since 1h", 0, "has been open"},
+		{"--since 1h", 0, "has been open"},
+		{"--end --yes", 0, "took over an earlier window"},
+		{"--json", 0, `"verdict": "took_over"`},
 		{"--automatic off", 0, "The last one ended"},
 		{"", 0, "Automatic recovery is off"},
 	} {

@@ -13,14 +13,26 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
+// LossVerdict says whether a recovery window lost commits. It is empty while that is unknown.
+type LossVerdict string
+
+// The verdicts of payments.judge_loss.
+const (
+	Harmless     LossVerdict = "harmless"
+	MissedCommit LossVerdict = "missed_commit"
+	Adopted      LossVerdict = "adopted"
+	TookOver     LossVerdict = "took_over"
+)
+
 // RecoveryWindow is a period after a loss of commits, in which providers are asked before money moves.
 type RecoveryWindow struct {
 	DetectedAt time.Time `json:"detected_at"`
 	// Since is when the loss began.
 	Since time.Time `json:"since"`
 	// EndsAfter is nil until a server has seen the window.
-	EndsAfter *time.Time `json:"ends_after"`
-	EndedAt   *time.Time `json:"ended_at"`
+	EndsAfter *time.Time  `json:"ends_after"`
+	EndedAt   *time.Time  `json:"ended_at"`
+	Verdict   LossVerdict `json:"verdict"`
 	// Swept says that every order that may have a lost payment has been queued.
 	Swept bool `json:"swept"`
 	// Listed has PROVIDER/ACCOUNT for each list of events that has been applied.
@@ -133,10 +145,10 @@ func (d *Desk) OpenRecovery(ctx context.Context, since time.Time) error {
 	return wrapError("open a recovery window", d.db.QueryRow(ctx, `SELECT true FROM payments.open_recovery(p_since => $1)`, since).Scan(&done))
 }
 
-// EndRecovery ends the open window, if there is one.
-func (d *Desk) EndRecovery(ctx context.Context) error {
-	var done bool
-	return wrapError("end the recovery window", d.db.QueryRow(ctx, `SELECT payments.end_recovery()`).Scan(&done))
+// EndRecovery declares that nothing was lost, and ends the open window whatever its verdict. The verdict is empty if none was open.
+func (d *Desk) EndRecovery(ctx context.Context) (verdict LossVerdict, err error) {
+	err = d.db.QueryRow(ctx, `SELECT coalesce(payments.judge_loss(), '')`).Scan(&verdict)
+	return verdict, wrapError("end the recovery window", err)
 }
 
 // SetAutomaticRecovery sets whether a detected crash, failover or restore opens a window.

@@ -24,7 +24,9 @@ type accounts struct {
 	providers []string
 	// bankDebits and refundGaps pass the providers' policies to SQL, as p_bank_debits and p_gaps.
 	bankDebits, refundGaps string
-	numberPrefixes         string
+	// lostRefundWaits is p_lost_waits.
+	lostRefundWaits string
+	numberPrefixes  string
 }
 
 // SetMerchants replaces the listed merchants. Requests that are running keep their providers.
@@ -38,17 +40,21 @@ func (s *Service) SetMerchants(merchants map[string]Account) {
 	}
 	next.providers = slices.Sorted(maps.Keys(names))
 	var bankDebits []string
-	gaps := map[string]string{}
+	gaps, waits := map[string]string{}, map[string]string{}
 	for _, name := range next.providers {
 		policy := names[name].Policy()
 		if policy.BankDebits {
 			bankDebits = append(bankDebits, name)
+		}
+		if policy.LostRefundWait > 0 {
+			waits[name] = interval(policy.LostRefundWait).String()
 		}
 		if policy.RefundGap > 0 {
 			gaps[name] = interval(policy.RefundGap).String()
 		}
 	}
 	next.bankDebits, next.refundGaps = strings.Join(bankDebits, ","), encodeStrings(gaps)
+	next.lostRefundWaits = encodeStrings(waits)
 	next.numberPrefixes = encodeStrings(next.listPrefixes())
 	s.accounts.Store(next)
 }

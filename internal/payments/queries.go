@@ -99,9 +99,11 @@ type startRefundParams struct {
 	Lease    time.Duration `sql:"p_lease,interval"`
 	TTL      time.Duration `sql:"p_ttl,interval"`
 	Again    bool          `sql:"p_again,boolean"`
-	Checked  string        `sql:"p_checked,text,null"`
 	Reason   string        `sql:"p_reason,text,null"`
 	Gaps     string        `sql:"p_gaps,jsonb,null"`
+	Listed   string        `sql:"p_listed,text,null"`
+	Queried  string        `sql:"p_queried,text,null"`
+	Waits    string        `sql:"p_lost_waits,jsonb,null"`
 }
 
 var startRefund = postgres.Named[startRefundParams](`SELECT ` + resultColumns + ` FROM payments.start_refund(...) AS r`)

@@ -19,6 +19,12 @@ import (
 // maxListInterval is the longest Retry-After while a lost refund may be in flight. The provider may list it at any moment.
 const maxListInterval = 30 * time.Second
 
+// The values of p_listed.
+const (
+	listApplied = "applied"
+	noList      = "no_list"
+)
+
 // RefundRequest is a client's request for a refund, validated.
 type RefundRequest struct {
 	Guard   guard.Request
@@ -51,7 +57,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 		Merchant: request.Guard.Scope, Key: request.Guard.Key, Path: request.Guard.Path, Hash: request.Guard.Hash,
 		OrderID: request.OrderID, RefundID: request.RefundID, Token: rand.Text(), Amount: request.Amount, Accounts: accounts,
 		Metadata: encodeStrings(request.Metadata), Lease: s.config.Lease, TTL: s.config.TTL,
-		Reason: request.Reason, Gaps: s.accounts.Load().refundGaps,
+		Reason: request.Reason, Gaps: s.accounts.Load().refundGaps, Waits: s.accounts.Load().lostRefundWaits,
 	}
 	for waited, listed := false, false; ; {
 		claimedAt := clock.Now()
@@ -77,7 +83,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 				return started, nil
 			}
 			// Even an incomplete list may have this refund, which the next call takes over.
-			if params.Checked, err = s.applyListedRefunds(ctx, started.Movement, started.RetryAfter); err != nil {
+			if params.Listed, err = s.applyListedRefunds(ctx, started.Movement, started.RetryAfter); err != nil {
 				return Result{}, err
 			}
 			listed = true
@@ -98,16 +104,16 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 			// This request has started nothing, so it must not read as one that the reconciler will finish.
 			return Result{Outcome: RefundInProgress, Movement: earlier, RetryAfter: max(time.Second, found.RetryAfter)}, nil
 		}
-		params.Checked = earlier.attemptID
+		params.Queried = earlier.attemptID
 	}
 }
 
-// applyListedRefunds records the refunds of a payment that its provider lists, and returns p_checked of start_refund.
+// applyListedRefunds records the refunds of a payment that its provider lists, and returns p_listed of start_refund.
 // That is empty if a refund may be missing, as it may while a lost request is in flight for the given time.
-func (s *Service) applyListedRefunds(ctx context.Context, charge Movement, inFlight time.Duration) (checked string, err error) {
+func (s *Service) applyListedRefunds(ctx context.Context, charge Movement, inFlight time.Duration) (listed string, err error) {
 	lister, ok := s.Adapter(charge.Account, charge.Provider).(psp.RefundLister)
 	if !ok {
-		return charge.attemptID, nil
+		return noList, nil
 	}
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
@@ -121,7 +127,7 @@ func (s *Service) applyListedRefunds(ctx context.Context, charge Movement, inFli
 	if err != nil || !effect.Acknowledged() || inFlight > 0 {
 		return "", err
 	}
-	return charge.attemptID, nil
+	return listApplied, nil
 }
 
 // describeAccounts returns p_accounts of start_refund for the accounts that a payment of this

@@ -16,6 +16,9 @@ type Policy struct {
 	// ChargeWindow and RefundWindow are the in-flight windows: for so long, a direct debit or
 	// a refund with an unknown result may still take effect, and "not found" proves nothing.
 	ChargeWindow, RefundWindow time.Duration
+	// LostRefundWait is how long after a loss of commits a refund request whose row was lost may still reach the provider.
+	// It can be shorter than RefundWindow, which also allows for a provider that completes a failed request later.
+	LostRefundWait time.Duration
 	// ResendCharge and ResendRefund say that the provider de-duplicates a request by its
 	// reference, so that it may be sent again within the window.
 	ResendCharge, ResendRefund bool

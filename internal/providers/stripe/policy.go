@@ -15,7 +15,8 @@ const chargeWindow = 10 * time.Minute
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
 		ChargeWindow: chargeWindow, RefundWindow: 24 * time.Hour, ResendCharge: true, ResendRefund: true,
-		CancelAfter: time.Minute, BankDebits: true,
+		LostRefundWait: 10 * time.Minute,
+		CancelAfter:    time.Minute, BankDebits: true,
 		QueriesPerSecond: 10, // of the 25 that one endpoint allows (docs.stripe.com/rate-limits)
 	}
 }

@@ -6,11 +6,15 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
+// inFlightWindow is payonce's own assumption.
+const inFlightWindow = 10 * time.Minute
+
 // Policy implements psp.Provider. 2C2P states neither an in-flight window nor a rate
 // limit. It de-duplicates tokens and refunds by their idempotencyID.
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
-		RefundWindow: 10 * time.Minute, ResendCharge: true, ResendRefund: true, ReferenceMethods: []string{"CC"},
+		RefundWindow: inFlightWindow, LostRefundWait: inFlightWindow,
+		ResendCharge: true, ResendRefund: true, ReferenceMethods: []string{"CC"},
 	}
 }
 

@@ -14,7 +14,8 @@ const inFlightWindow = 10 * time.Minute
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
 		ChargeWindow: inFlightWindow, RefundWindow: inFlightWindow, ResendCharge: true, ResendRefund: true,
-		RefundGap: time.Minute, FailedRefundsPerSecond: 6, QueriesPerSecond: 50, Currencies: []string{currency},
+		LostRefundWait: inFlightWindow,
+		RefundGap:      time.Minute, FailedRefundsPerSecond: 6, QueriesPerSecond: 50, Currencies: []string{currency},
 	}
 }
 

@@ -109,7 +109,6 @@ func TestWindowOpensWithoutFullProof(t *testing.T) {
 		"an order is lost":              {lose("", "order", "DELETE FROM payments.orders"), "open"},
 		"a cancel is lost":              {lose("order", "cancel", "UPDATE payments.orders SET cancelled_at = NULL, status = 'pending'"), "open"},
 		"a webhook is lost":             {lose("charge", "pay", "DELETE FROM guard.idempotency_keys WHERE scope = 'webhook'"), "open"},
-		"a server of schema 12":         {run("SELECT payments.track_recovery('1 day', '{}')"), "open"},
 		"a long outage": {func(w *world) {
 			w.exec("UPDATE payments.servers SET beat_at = beat_at - interval '1 hour'")
 			w.served = w.newServer()

@@ -27,9 +27,6 @@ var (
 	clients = flag.Int("clients", 4, "how many clients charge in TestRollingRestart")
 )
 
-// oldestWorkingSchema is that of the oldest release whose running servers keep working after the migration.
-const oldestWorkingSchema = 12
-
 // listReleasesToRun returns the releases whose programs are built and run: with -short, only the newest.
 func listReleasesToRun() []Release {
 	if testing.Short() {
@@ -43,7 +40,8 @@ func listReleasesToRun() []Release {
 func TestRollingRestart(t *testing.T) { forEachRelease(t, listReleasesToRun(), rollingRestart) }
 
 func rollingRestart(t *testing.T, release Release) {
-	keepsWorking := release.Schema >= oldestWorkingSchema
+	// Only the servers of the previous release keep working after the migration.
+	keepsWorking := release == Releases[len(Releases)-1]
 	var environment []string
 	if !keepsWorking {
 		// Such a server cannot store the result of a call that it has begun, so the retry waits for the lease.

@@ -47,7 +47,8 @@ BEGIN
             -- The case stays if the shop was told to deliver, or may have been told in commits that are lost.
             PERFORM 1 FROM payments.outbox AS e WHERE e.merchant = p_merchant AND e.order_id = v_charge.order_id AND e.kind = 'order_confirmation';
             CONTINUE WHEN FOUND;
-            PERFORM 1 FROM payments.recoveries AS r WHERE r.detected_at >= least(v_charge.created_at, v_case.opened_at - c_recovery);
+            PERFORM 1 FROM payments.recoveries AS r
+              WHERE r.detected_at >= least(v_charge.created_at, v_case.opened_at - c_recovery) AND r.verdict IS DISTINCT FROM 'harmless';
             v_is_gone := NOT FOUND AND v_sums.final - v_sums.lost >= v_charge.amount;
         END IF;
 

@@ -19,7 +19,6 @@ BEGIN
     v_result.fence := p_fence;
     v_result.recovered := false;
     v_result.may_send := p_may_send;
-    v_result.quiet := p_may_send;
     v_result.movement := p_attempt;
     IF p_attempt.of_id IS NOT NULL THEN
         SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_attempt.merchant AND m.movement_id = p_attempt.of_id;

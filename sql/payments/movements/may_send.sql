@@ -9,11 +9,11 @@
 --      internal/payments/attempt.go). The client is asking, so a dispute or a dashboard refund since then does not stop it.
 --   2. It is unresolved or queued, and may_resend_refund allows the reconciler to send it (claim_due_movement), again
 --      subject to mayResend. That holds for the reconciler's first 36 claims, whether or not they send, and never once the
---      reference is used up. A client's refund also stops after a dispute, a dashboard refund or a loss of commits. If the
+--      reference is used up. A client's refund also stops after a dispute, a dashboard refund or a loss (weigh_loss). If the
 --      provider has then provably not applied it, or if an operator releases it, it fails (weigh_evidence) and opens a
 --      case (settle_refund).
 --   3. It has failed, and a client requests it again: under a new key with the same refund ID, or under the same key if
---      it failed as unsent. start_refund requires that the payment has no unresolved refund, no open or lost dispute,
+--      it failed as unsent. start_refund requires that the payment has no refund to wait for (awaits_other_refund), no open or lost dispute,
 --      and enough money left. It asks for a status query first if the failure is a legacy row's, or if only the end of
 --      the in-flight window proved it, and for the provider's list of refunds if commits were lost. add_refund reuses the
 --      reference of an unsent or refused attempt unless it is used up, and otherwise stores a new attempt under a new reference.

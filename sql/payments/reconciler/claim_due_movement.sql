@@ -7,7 +7,6 @@ CREATE OR REPLACE FUNCTION payments.claim_due_movement(
     p_order_id    text,
     p_movement_id text,
     p_lease       interval DEFAULT '60 seconds',
-    p_ttl         interval DEFAULT NULL,
     p_checkout    interval DEFAULT NULL,
     p_gaps        jsonb DEFAULT NULL
 )
@@ -27,7 +26,6 @@ DECLARE
     v_turn  timestamptz;
     v_step  payments.evidence;
 BEGIN
-    PERFORM p_ttl; -- Only servers of schema 12 pass it, and they cannot connect unless the call resolves.
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE SKIP LOCKED;
     IF NOT FOUND THEN
         RETURN NULL;
@@ -86,7 +84,7 @@ BEGIN
     END IF;
     IF v_task.task <> 'skip' AND (v_task.fence IS NOT NULL OR v_row.status IN ('processing', 'in_doubt')) THEN
         IF v_row.kind = 'refund' AND v_row.status IN ('processing', 'in_doubt') AND payments.may_resend_refund(p_refund => v_row) THEN
-            v_task.task := CASE WHEN v_row.request_state = 'unsent' AND NOT payments.may_have_lost_refund(p_charge => v_task.charge)
+            v_task.task := CASE WHEN v_row.request_state = 'unsent' AND NOT (payments.weigh_loss(p_charge => v_task.charge, p_refund => v_row)).ask_first
                                 THEN 'send' ELSE 'resend' END;
         ELSIF v_row.request_state = 'unsent' THEN
             -- Lost commits may hide that it was sent.
@@ -119,6 +117,6 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.claim_due_movement(text, text, text, interval, interval, interval, jsonb) IS
+COMMENT ON FUNCTION payments.claim_due_movement(text, text, text, interval, interval, jsonb) IS
 'Claims an attempt that list_due named; null if another transaction has it. With a fence, end the task with finish_attempt; otherwise
-with record_evidence. p_checkout: the lifetime of an order that has no expiry. p_gaps as in start_refund. p_ttl is ignored.';
+with record_evidence. p_checkout: the lifetime of an order that has no expiry. p_gaps as in start_refund.';

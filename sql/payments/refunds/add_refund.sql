@@ -9,7 +9,8 @@ CREATE OR REPLACE FUNCTION payments.add_refund(
     p_request payments.movements,
     p_failed  payments.movements,
     p_prefix  text,
-    p_lease   interval
+    p_lease   interval,
+    p_lost_at timestamptz DEFAULT NULL
 )
 RETURNS payments.movement_result
 LANGUAGE plpgsql
@@ -25,8 +26,6 @@ DECLARE
     v_numbers  text[];
     v_number   text;
     v_row      payments.movements;
-    v_lost_at  timestamptz := (payments.get_recovery()).detected_at;
-    v_result   payments.movement_result;
 BEGIN
     IF p_failed.failure_kind IN ('unsent', 'refused') AND NOT p_failed.spent THEN
         v_row := payments.resume_movement(p_attempt => p_failed, p_fence => p_request.fence, p_lease => p_lease, p_request => p_request);
@@ -54,17 +53,15 @@ BEGIN
     END IF;
     PERFORM payments.write_journal(p_attempt => v_row, p_event => 'refund_started');
 
-    -- Right after a loss, a lost request with this reference counts as in flight.
-    IF v_lost_at IS NOT NULL AND payments.find_lost_refund_wait(p_charge => p_charge) > interval '0' THEN
-        UPDATE payments.movements AS m SET earlier_sent_at = greatest(m.earlier_sent_at, v_lost_at)
+    IF p_lost_at IS NOT NULL THEN
+        UPDATE payments.movements AS m SET earlier_sent_at = greatest(m.earlier_sent_at, p_lost_at)
          WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id
         RETURNING m.* INTO v_row;
     END IF;
-    v_result := payments.build_result(p_outcome => 'claimed', p_fence => p_request.fence, p_attempt => v_row);
-    v_result.recovered := payments.may_have_lost_refund(p_charge => p_charge);
-    RETURN v_result;
+    RETURN payments.build_result(p_outcome => 'claimed', p_fence => p_request.fence, p_attempt => v_row);
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.add_refund(payments.orders, payments.movements, payments.movements, payments.movements, text, interval) IS
-'Internal: stores or reopens the attempt for p_request. p_failed: the latest attempt of the same refund, if there is one.';
+COMMENT ON FUNCTION payments.add_refund(payments.orders, payments.movements, payments.movements, payments.movements, text, interval, timestamptz) IS
+'Internal: stores or reopens the attempt for p_request. p_failed: the latest attempt of the same refund, if there is one.
+p_lost_at: a lost request with the same reference may be in flight since then, so a refusal of this one proves nothing.';

@@ -16,8 +16,8 @@ BEGIN
             AND p_before.request_state = 'settled'
         THEN
             -- Nothing was in flight, so after lost commits this is the client's own retry and not a late success.
-            PERFORM 1 FROM payments.recoveries AS r WHERE r.detected_at > p_before.updated_at;
-            v_before := CASE WHEN FOUND THEN 'processing' ELSE 'failed' END;
+            v_before := CASE WHEN (payments.weigh_loss(p_charge => NULL, p_refund => p_before)).lost_at > p_before.updated_at
+                             THEN 'processing' ELSE 'failed' END;
         END IF;
         IF p_after.status = 'failed' THEN
             PERFORM payments.link_lost_retries(p_failed => p_after, p_prefix => p_evidence.prefix);

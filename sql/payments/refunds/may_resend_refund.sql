@@ -15,11 +15,7 @@ BEGIN
         RETURN false;
     ELSIF p_refund.origin = 'automatic' THEN
         RETURN true;
-    END IF;
-    -- Lost commits may hide that this refund failed and that its merchant made another instead.
-    PERFORM payments.get_recovery();
-    PERFORM 1 FROM payments.recoveries AS r WHERE r.detected_at > p_refund.created_at;
-    IF FOUND THEN
+    ELSIF (payments.weigh_loss(p_charge => NULL, p_refund => p_refund)).needs_client THEN
         RETURN false;
     END IF;
     -- A dispute, or a refund outside payonce, may have given the buyer this money since.

@@ -19,7 +19,10 @@ CREATE OR REPLACE FUNCTION payments.start_refund(
     p_again        boolean DEFAULT false,
     p_checked      text DEFAULT NULL,
     p_reason       text DEFAULT NULL,
-    p_gaps         jsonb DEFAULT NULL
+    p_gaps         jsonb DEFAULT NULL,
+    p_listed       text DEFAULT NULL,
+    p_queried      text DEFAULT NULL,
+    p_lost_waits   jsonb DEFAULT NULL
 )
 RETURNS payments.movement_result
 LANGUAGE plpgsql
@@ -31,6 +34,9 @@ SET lock_timeout = '250ms'
 AS $function$
 DECLARE
     c_patience  CONSTANT interval := interval '5 seconds';
+    -- A server of version 0.4.0 passes both in p_checked, and has itself decided that its list is complete.
+    c_listed    CONSTANT text := coalesce(p_listed, CASE WHEN p_checked IS NOT NULL THEN 'no_list' END);
+    c_queried   CONSTANT text := coalesce(p_queried, p_checked);
     v_claim     guard.result;
     v_order     payments.orders;
     v_charge    payments.movements;
@@ -39,6 +45,8 @@ DECLARE
     v_adopted   payments.movements;
     v_prefix    text;
     v_sums      record;
+    v_loss      record;
+    v_in_flight interval;
     v_outcome   text;
     v_turn      timestamptz;
     v_wait      interval;
@@ -83,6 +91,8 @@ BEGIN
         END IF;
     END IF;
     v_sums := payments.sum_repayments(p_charge => v_charge);
+    v_loss := payments.weigh_loss(p_charge => v_charge, p_refund => v_row, p_waits => p_lost_waits);
+    v_in_flight := greatest(v_loss.in_flight_until - clock_timestamp(), interval '0');
 
     IF v_row.amount <> p_amount AND v_row.failure_code IS DISTINCT FROM 'field_invalid' THEN
         v_outcome := 'refund_mismatch';
@@ -99,13 +109,13 @@ BEGIN
                               OR payments.awaits_other_refund(p_charge => v_charge, p_amount => p_amount))
     THEN
         v_outcome := 'refund_in_progress';
-    ELSIF p_checked IS NULL AND payments.may_have_lost_refund(p_charge => v_charge) THEN
+    ELSIF v_loss.ask_first AND (c_listed IS NULL OR c_listed = 'applied' AND v_in_flight > interval '0') THEN
         -- A declined attempt may leave no trace at the provider, so a query of the next reference can miss a later, lost attempt.
         v_result := payments.reject_request(p_request => v_request, p_outcome => 'list_first', p_attempt => v_charge);
-        v_result.retry_after_ms := ceil(extract(epoch FROM payments.find_lost_refund_wait(p_charge => v_charge)) * 1000)::int;
+        v_result.retry_after_ms := ceil(extract(epoch FROM v_in_flight) * 1000)::int;
         RETURN v_result;
     ELSIF v_row.status = 'failed' AND (v_row.origin = 'legacy' OR v_row.request_state = 'in_flight')
-        AND v_row.movement_id IS DISTINCT FROM p_checked
+        AND v_row.movement_id IS DISTINCT FROM c_queried
     THEN
         -- A released version recorded this failure, or only time proved it: the provider may have applied the refund.
         v_outcome := 'query_first';
@@ -127,7 +137,8 @@ BEGIN
         RETURN v_result;
     END IF;
     v_result := payments.add_refund(p_order => v_order, p_charge => v_charge, p_request => v_request, p_failed => v_row, p_lease => p_lease,
-                                    p_prefix => v_prefix);
+                                    p_prefix => v_prefix, p_lost_at => CASE WHEN v_in_flight > interval '0' THEN v_loss.lost_at END);
+    v_result.recovered := v_result.outcome = 'claimed' AND v_loss.ask_first;
     -- A reference under which an earlier request may be in flight is not unsent, and needs a status query now.
     IF v_wait > interval '0' AND v_result.outcome = 'claimed' AND (v_result.movement).earlier_sent_at IS NULL THEN
         v_result.movement := payments.queue_refund(p_refund => v_result.movement, p_turn => v_turn);
@@ -137,13 +148,15 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, text, bigint, jsonb, jsonb, interval, interval, boolean, text, text, jsonb) IS
+COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, text, bigint, jsonb, jsonb, interval, interval, boolean, text, text, jsonb,
+                                          text, text, jsonb) IS
 'Claims the key and starts a refund of a paid order. Without p_refund_id, one is derived. Outcomes beside those of guard.claim:
-  claimed, query_first    as in start_charge. movement is the refund, charge its payment.
+  claimed                 as in start_charge. movement is the refund, charge its payment.
+  query_first             query movement at its provider, call record_evidence, and call again with its ID as p_queried.
   look_first              as in start_charge.
-  list_first              commits were lost: apply the provider''s list of the refunds of the payment in movement, if it has
-                          such a list, and call again with that payment as p_checked. A list that is read before
-                          retry_after_ms has passed may lack a refund in flight, and does not count as checked.
+  list_first              commits may be lost: apply the provider''s list of the refunds of the payment in movement, and call
+                          again with p_listed: applied, or no_list if the provider has none. A list that is read before
+                          retry_after_ms has passed may lack a refund in flight, so p_listed then stays null.
   wait_first              the provider takes no further refund of this payment yet: call again after retry_after_ms.
   order_unknown           this merchant has no such order.
   order_not_paid          nothing was captured.
@@ -154,4 +167,5 @@ COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, t
   charge_disputed         the payment is disputed.
 After all but claimed, the key is free again. p_accounts: {account: {"prefix": text}}. p_token: random,
 and the same when p_again says that the response to this same call was lost. p_gaps: {provider: least interval between two refunds
-of one payment}. A refund that is claimed as pending is queued for the reconciler, and only needs its response.';
+of one payment}. p_lost_waits: as p_waits of weigh_loss.
+A refund that is claimed as pending is queued for the reconciler, and only needs its response.';

@@ -1,5 +1,4 @@
--- Protects a month that is signed off. This raises instead of returning an outcome, because a
--- server of schema version 12 would commit after an outcome that it does not know.
+-- Protects a month that is signed off. It raises an error, so that nothing of the caller's change can be committed.
 CREATE OR REPLACE FUNCTION payments.statement_require_open(p_provider text, p_account text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql

@@ -43,6 +43,8 @@ BEGIN
         RETURN payments.find_charge(p_evidence => p_evidence);
     END IF;
     PERFORM payments.write_journal(p_attempt => v_charge, p_event => 'charge_adopted', p_detail => payments.describe_evidence(p_evidence => p_evidence));
+    -- This charge disproves an operator's verdict that a later failover lost nothing.
+    UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > v_created_at AND r.verdict = 'harmless';
     -- The order may have more lost attempts.
     PERFORM payments.needs_lookup(p_merchant => v_merchant, p_order_id => v_order.order_id) WHERE v_order.adopted AND v_order.updated_at = v_now;
     RETURN v_charge;

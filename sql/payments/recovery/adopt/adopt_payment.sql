@@ -38,7 +38,8 @@ BEGIN
                                    p_kind => 'unverified_payment', p_order_id => v_evidence.order_id, p_charge_id => NULL,
                                    p_event_key => v_evidence.trade_no, p_detail => payments.describe_evidence(p_evidence => v_evidence));
     ELSIF v_evidence.mark IS NULL AND v_evidence.number IS NOT NULL AND coalesce(v_evidence.prefix, '') = ''
-        AND EXISTS (SELECT 1 FROM payments.recoveries AS r WHERE r.detected_at >= v_evidence.paid_at AND r.since - interval '1 minute' <= v_evidence.paid_at)
+        AND EXISTS (SELECT 1 FROM payments.recoveries AS r
+                     WHERE r.detected_at >= v_evidence.paid_at AND r.since - interval '1 minute' <= v_evidence.paid_at AND r.verdict IS DISTINCT FROM 'harmless')
     THEN
         -- Without mark and prefix, the statement counts it as another program's. From the lost period, it may be ours.
         PERFORM 1 FROM payments.cases AS c WHERE c.order_id = v_evidence.number AND c.event_key = v_evidence.trade_no;

@@ -29,7 +29,7 @@ BEGIN
     END IF;
     v_id := coalesce(v_id, payments.derive_refund_id(p_order_id => p_charge.order_id, p_request => p_request));
     v_recovering := EXISTS (SELECT 1 FROM payments.recoveries AS r WHERE r.ended_at IS NULL);
-    v_may_be_lost := v_recovering OR payments.may_have_lost_refund(p_charge => p_charge);
+    v_may_be_lost := (payments.weigh_loss(p_charge => p_charge, p_refund => NULL)).ask_first;
     FOR v_attempt IN 1..coalesce(p_current.attempt, 0) + c_lost_attempts LOOP
         v_references := payments.list_refund_references(p_charge => p_charge, p_refund_id => v_id, p_attempt => v_attempt, p_prefix => p_prefix);
         SELECT * INTO v_row

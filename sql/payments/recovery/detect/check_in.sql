@@ -51,13 +51,17 @@ BEGIN
             END IF;
         ELSIF v_window.awaited IS NOT NULL THEN
             v_window := payments.add_recovery(p_detected_at => v_window.detected_at, p_since => v_window.since);
-        ELSIF NOT EXISTS (SELECT 1 FROM payments.recoveries AS r WHERE r.detected_at >= coalesce(p_confirmed_at, v_row.beat_at)) THEN
-            -- The database has not noticed, and a server that started since may have advanced the heartbeat.
+        ELSIF NOT EXISTS (SELECT 1 FROM payments.recoveries AS r
+                           WHERE r.detected_at >= coalesce(p_confirmed_at, v_row.beat_at) AND r.verdict IS DISTINCT FROM 'harmless')
+        THEN
+            -- The database has not noticed the loss, or an operator took it for harmless. The heartbeat may have advanced since.
             SELECT max(s.beat_at) INTO v_since FROM payments.servers AS s WHERE s.server_id > '' AND s.started_at <> v_started;
             SELECT least(i.heartbeat_at, coalesce(v_row.beat_at, v_since), p_confirmed_at, v_now) INTO v_since
               FROM payments.installation AS i WHERE i.only_row;
             v_window := payments.open_recovery(p_since => v_since);
         END IF;
+        UPDATE payments.recoveries AS r SET verdict = 'missed_commit'
+         WHERE v_lost AND r.detected_at >= least(coalesce(p_confirmed_at, v_row.beat_at), v_window.detected_at);
     END IF;
 
     IF v_row.server_id IS NULL THEN

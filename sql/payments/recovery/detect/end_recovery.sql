@@ -1,4 +1,5 @@
--- Look-ups that are still queued go on; new requests no longer wait for one.
+-- Ends a window without a verdict, so refunds keep allowing for a loss; judge_loss gives one.
+-- Look-ups that are still queued go on, but new requests no longer wait for one.
 CREATE OR REPLACE FUNCTION payments.end_recovery()
 RETURNS boolean
 LANGUAGE plpgsql

@@ -8,7 +8,8 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
     RETURN QUERY
-    SELECT a.detected_at, a.since, a.ends_after, a.swept_to, a.listed, coalesce(a.narrowed_at, a.ended_at), a.awaited, a.conclusive, a.narrowed_at
+    SELECT a.detected_at, a.since, a.ends_after, a.swept_to, a.listed, coalesce(a.narrowed_at, a.ended_at), a.awaited, a.conclusive, a.narrowed_at,
+           a.verdict
       FROM (SELECT r.* FROM payments.recoveries AS r WHERE r.detected_at > '-infinity'
             UNION ALL
             SELECT r.*

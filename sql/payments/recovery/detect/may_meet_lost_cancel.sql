@@ -13,7 +13,8 @@ BEGIN
         RETURN false;
     END IF;
     PERFORM payments.get_recovery();
-    PERFORM 1 FROM payments.recoveries AS r WHERE r.detected_at BETWEEN p_charge.created_at - c_in_flight AND p_lost_before;
+    PERFORM 1 FROM payments.recoveries AS r
+      WHERE r.detected_at BETWEEN p_charge.created_at - c_in_flight AND p_lost_before AND r.verdict IS DISTINCT FROM 'harmless';
     RETURN FOUND;
 END;
 $function$;

@@ -1,6 +1,7 @@
 -- Only reads. Call get_recovery first to notice a loss that no server has seen yet.
 CREATE OR REPLACE FUNCTION payments.recovery_status()
-RETURNS TABLE (detected_at timestamptz, since timestamptz, ends_after timestamptz, ended_at timestamptz, swept boolean, listed text[], checked bigint, waiting bigint)
+RETURNS TABLE (detected_at timestamptz, since timestamptz, ends_after timestamptz, ended_at timestamptz, swept boolean, listed text[], checked bigint, waiting bigint,
+               verdict text)
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
@@ -11,8 +12,9 @@ DECLARE
     v_windows timestamptz[];
 BEGIN
     -- The open windows of several Citus workers count as one.
-    SELECT max(r.detected_at), min(r.since), max(r.ends_after), r.ended_at, bool_and(r.swept_to IS NULL), min(r.listed), array_agg(r.detected_at)
-      INTO detected_at, since, ends_after, ended_at, swept, listed, v_windows
+    SELECT max(r.detected_at), min(r.since), max(r.ends_after), r.ended_at, bool_and(r.swept_to IS NULL), min(r.listed), array_agg(r.detected_at),
+           max(r.verdict)
+      INTO detected_at, since, ends_after, ended_at, swept, listed, v_windows, verdict
       FROM payments.list_recoveries() AS r
      GROUP BY r.ended_at
      ORDER BY r.ended_at IS NULL DESC, 1 DESC

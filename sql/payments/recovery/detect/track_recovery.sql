@@ -26,14 +26,6 @@ DECLARE
     v_row    payments.order_lookups;
     v_busy   boolean;
 BEGIN
-    -- A server of schema 12 keeps no receipts. While one runs, no crash can be proven harmless.
-    IF p_optional IS NULL THEN
-        IF v_window.awaited IS NOT NULL THEN
-            v_window := payments.decide_recovery(p_overdue => v_window.detected_at);
-        END IF;
-        INSERT INTO payments.servers (server_id, beat_at, started_at, can_prove) VALUES ('schema 12', v_now, pg_postmaster_start_time(), false)
-        ON CONFLICT (server_id) DO UPDATE SET beat_at = excluded.beat_at, started_at = excluded.started_at;
-    END IF;
     IF v_window.awaited IS NOT NULL THEN
         RETURN NULL;
     ELSIF v_window.detected_at IS NULL OR v_window.narrowed_at IS NOT NULL THEN

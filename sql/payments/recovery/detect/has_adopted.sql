@@ -1,0 +1,34 @@
+-- Looks for a payment or refund that only its provider knew. A refund from a provider's dashboard counts too, because it
+-- cannot be told from a lost one.
+CREATE OR REPLACE FUNCTION payments.has_adopted(p_since timestamptz)
+RETURNS boolean
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $function$
+DECLARE
+    -- An adopted charge has the time in its ID, which a server's clock may have set early.
+    c_earliest CONSTANT timestamptz := p_since - interval '1 hour';
+BEGIN
+    PERFORM 1 FROM payments.movements AS m
+       JOIN payments.journal AS j ON j.merchant = m.merchant AND j.order_id = m.order_id AND j.charge_id = m.movement_id
+      WHERE m.created_at >= c_earliest AND j.event = 'charge_adopted' AND j.at >= p_since
+      LIMIT 1;
+    IF FOUND THEN
+        RETURN true;
+    END IF;
+    -- A client's retry may have taken the refund over since, but only a refund that payonce started is journaled as started.
+    PERFORM 1 FROM payments.movements AS m
+      WHERE m.created_at >= p_since AND m.kind = 'refund' AND m.origin IN ('external', 'client')
+        AND NOT EXISTS (SELECT 1 FROM payments.journal AS j
+                         WHERE j.merchant = m.merchant AND j.order_id = m.order_id AND j.event = 'refund_started' AND j.at >= m.created_at
+                           AND j.detail ->> 'refund_id' = coalesce(m.retry_of, m.movement_id))
+      LIMIT 1;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.has_adopted(timestamptz) IS
+'Internal: whether anything was adopted since then. On Citus it reads all workers.';
