@@ -14,11 +14,11 @@ import (
 // the environment, which all other merchants share.
 type Account struct {
 	Providers map[string]psp.Provider
-	// NumberPrefix starts all its references at the providers.
+	// NumberPrefix begins each merchant reference on this account.
 	NumberPrefix string
 }
 
-// accounts is never changed once it is in use.
+// accounts is a snapshot of all accounts. It is replaced and never changed, so requests read it without a lock.
 type accounts struct {
 	byName    map[string]Account
 	providers []string
@@ -104,7 +104,7 @@ func (s *Service) policyOf(m Movement) psp.Policy {
 	if provider, ok := s.Provider(m.Account, m.Provider); ok {
 		return provider.Policy()
 	}
-	return psp.Policy{ChargeWindow: maxTTL, RefundWindow: maxTTL} // nothing can be concluded
+	return psp.Policy{ChargeWindow: maxTTL, RefundWindow: maxTTL} // Without the provider's windows, doubt must not end by time.
 }
 
 // absent stands for a provider that is no longer configured: nothing reaches it, and no status

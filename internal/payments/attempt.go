@@ -20,8 +20,8 @@ type attempt struct {
 	respond  Respond
 	// send asks the provider to move the money. If it is nil, this holder may only query.
 	send func(context.Context) psp.Result
-	// claimedAt is before the claim, so that it also bounds a server that was paused and does
-	// not know that its lease has ended.
+	// claimedAt is read before the claim is made, so age never underestimates how much of the lease is
+	// used. A server that was paused past its lease therefore sends nothing.
 	claimedAt time.Time
 	lease     *guard.Lease
 
@@ -33,7 +33,7 @@ type attempt struct {
 	inFlight bool
 }
 
-// runClaim continues after start_charge or start_refund: it runs a if the key was claimed.
+// runClaim continues after start_charge or start_refund. It runs the attempt if the key was claimed.
 func (s *Service) runClaim(ctx context.Context, work metrics.Work, row resultRow, a attempt, request guard.Request) Result {
 	claim := row.guard.Result()
 	s.metrics.Claim(work, string(claim.Outcome))
@@ -56,7 +56,8 @@ func (s *Service) runClaim(ctx context.Context, work metrics.Work, row resultRow
 func (a *attempt) run(ctx context.Context, recovered bool) Result {
 	ctx = context.WithoutCancel(ctx)
 	a.lease = guard.KeepLease(ctx, a.settling, a.holder, a.config.Lease, a.log)
-	// After a panic the retry should not wait for the lease, and the money may have moved.
+	// After a panic, end the claim so that the retry need not wait for the lease. A request that was sent
+	// counts as in flight, because it may have moved the money.
 	defer func() {
 		if !a.lease.Ended() {
 			a.inFlight = a.sent
@@ -64,7 +65,7 @@ func (a *attempt) run(ctx context.Context, recovered bool) Result {
 		}
 	}()
 	var r *report
-	if a.movement.Status == Processing { // otherwise it only needs its response
+	if a.movement.Status == Processing { // Otherwise the result is known, and only its response is missing.
 		r = new(a.callProvider(ctx, recovered))
 	}
 	result := a.finish(ctx, r)
@@ -97,11 +98,12 @@ func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
 	if sent.Verdict != psp.InDoubt {
 		return sent
 	}
-	// A stored error without a recorded request is that of a request whose row was lost.
+	// A replayed error starts nothing new at the provider. But if no earlier request is recorded, the error
+	// belongs to one that the database has lost, and that request may still take effect.
 	a.inFlight = !sent.Replayed || !a.movement.sentBefore
 	a.journalStatusQuery(ctx, sent.Code)
 	found := a.queryStatus(ctx, a.movement)
-	if !found.decisive() { // the request's own error says more than "not found"
+	if !found.decisive() { // Keep the request's own error, which says more than "not found".
 		found.Code, found.Message, found.RequestID = cmp.Or(sent.Code, found.errorCode()), sent.Message, sent.RequestID
 		found.Spent, found.RetryAfter = found.Spent || sent.Spent, max(found.RetryAfter, sent.RetryAfter)
 	}
@@ -155,8 +157,8 @@ func (a *attempt) evidenceOf(r report) *evidence {
 		if m.Kind == Refund {
 			window = policy.RefundWindow
 		}
-		// A request leaves up to one deadline after its time was recorded, and this report is
-		// as old as the claim, which takes longer than another deadline only on a paused server.
+		// Two margins keep a "not found" from ending the doubt too early. A request leaves up to one deadline after its time was recorded.
+		// This report may be as old as the claim, which is at most another deadline unless the server was paused.
 		e.InFlightWindow = interval(window + a.config.Deadline + max(a.config.Deadline, a.age()))
 	}
 	return e

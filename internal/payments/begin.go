@@ -24,7 +24,7 @@ const (
 )
 
 // begin makes the call that starts an attempt. It repeats the call only if the response was lost, because this
-// server may then hold the key. A client's disconnect must not cause that, so it cancels nothing.
+// server may then hold the key. The call ignores a client's disconnect, which would lose the response too.
 // busy reports that the order is locked and nothing was started.
 func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx context.Context, db guard.DB, again bool) pgx.Row) (row resultRow, busy bool, err error) {
 	leave, entered := s.orders.enter(ctx, claim.Merchant+"\n"+claim.OrderID)
@@ -43,7 +43,8 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 		row = resultRow{}
 		return call(ctx, s.finishing(claim.OrderID, busyWait), true).Scan(row.targets()...)
 	})
-	// A repeated call recognizes only the claim of a new attempt, so a conflict may be with this very request.
+	// The first call may have claimed the key, which would stay held until its lease ends. That includes a
+	// conflict: a repeated call recognizes its own claim only for a new attempt.
 	if postgres.IsRetryable(err) || err == nil && row.guard.Result().Outcome == guard.Conflict {
 		s.withdrawLater(claim)
 	}
@@ -53,12 +54,12 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 	return row, false, err
 }
 
-// errNotEnded is for a lock that the first call itself may hold, such as while its commit waits for a standby.
+// errNotEnded reports a lock that the first call itself may hold, such as while its commit waits for a standby.
 // The attempt may therefore have started.
 var errNotEnded = errors.New("the database is still busy with an earlier call")
 
 // busyOr returns OrderBusy for a locked order, and otherwise the error. The lock may belong to a commit that waits
-// for an absent standby, which is an outage. A commit of our own then waits too, which tells the two apart.
+// for an absent standby, which is an outage. To tell the two apart, busyOr makes a commit of its own, which times out in an outage.
 func (s *Service) busyOr(ctx context.Context, err error, merchant, doing string) (Result, error) {
 	if err == nil || postgres.IsLockTimeout(err) {
 		ctx, cancel := context.WithTimeout(ctx, callTime)

@@ -55,7 +55,7 @@ type Config struct {
 	// LookUp queries the providers about an order whose commits may be lost. price is zero if it is unknown. A command leaves
 	// it nil: it may lack some of the servers' provider accounts, and would record the order as checked without them.
 	LookUp func(ctx context.Context, merchant, orderID string, price money.Money) error
-	// Witness, if set, is told of confirmed writes.
+	// Witness, if set, is told of each committed write, so that it can detect a later loss of commits.
 	Witness Witness
 }
 
@@ -153,7 +153,7 @@ func NewForCommand(ctx context.Context, pool *pgxpool.Pool, providers []psp.Prov
 	config := DefaultConfig()
 	config.Policy = stored.Policy
 	if !stored.Recorded {
-		config.Checkout = 0 // The servers may give buyers longer than the default.
+		config.Checkout = 0 // Set no expiry: the servers may give buyers longer than the default.
 	}
 	for _, adjust := range adjustments {
 		adjust(&config.Policy)

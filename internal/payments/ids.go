@@ -38,7 +38,7 @@ func DeriveReference(stem, chargeID string, ordinal int) string {
 // OwnerDigits returns the part of a charge ID that names its installation, merchant and order.
 func OwnerDigits(chargeID string) string { return chargeID[max(len(chargeID)-8, 0):] }
 
-// InstallationID is read from the database once.
+// InstallationID returns the ID that tells this installation's payments from those of other systems. It queries the database only once.
 func (s *Service) InstallationID(ctx context.Context) (string, error) {
 	if known := s.installation.Load(); known != nil {
 		return *known, nil

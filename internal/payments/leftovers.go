@@ -15,7 +15,8 @@ const (
 	// after their leases, by asking the providers.
 	leftoverLife = time.Hour
 	maxLeftovers = 10_000
-	// withdrawals is how often a lost claim is looked for: a stalled database may still run the call after the first look.
+	// withdrawals is how often a server tries to withdraw a claim whose response was lost. Once is not
+	// enough, because a stalled database may make the claim after the first try.
 	withdrawals = 3
 )
 
@@ -45,7 +46,7 @@ func (l *leftovers) take() (items []leftover) {
 	return items
 }
 
-// writeLater leaves a write to FinishLeftovers. It must be safe to repeat at any later time.
+// writeLater leaves a write to FinishLeftovers. The write must be safe to repeat at any later time.
 func (s *Service) writeLater(times int, write func(context.Context) error) {
 	s.leftovers.keep(leftover{write: write, times: times, until: clock.Now().Add(leftoverLife)})
 }

@@ -58,7 +58,7 @@ func (s *Service) ListMovements(ctx context.Context, f MovementFilter) ([]Listed
 	return found, nil
 }
 
-// PatientDatabase is for background work, which may wait longer for a connection.
+// PatientDatabase returns the database for background work, which may wait longer for a connection than a request does.
 func (s *Service) PatientDatabase() guard.DB { return s.settling }
 
 // Database gives other reads of an API request the service's connections and time limits.

@@ -15,7 +15,7 @@ var errNothingToEnd = errors.New("this key started no charge and no refund")
 // ByHand is a key that an operator has taken over, with its unresolved charge or refund.
 type ByHand struct {
 	// Outcome is taken, held, completed or gone; sql/guard/operator_take.sql
-	// says what each means. The rest is set for taken only.
+	// says what each means. The other fields are set only for taken.
 	Outcome  guard.Outcome
 	Holder   guard.Holder
 	Movement Movement
@@ -37,7 +37,8 @@ func (s *Service) TakeByHand(ctx context.Context, o guard.Operation) (ByHand, er
 }
 
 // EndByHand records what an operator found at the provider: Succeeded, Terminal (declined) or NotFound
-// (no money moved, which frees the key). A result that a webhook has already decided stays, and gets its response.
+// (no money moved, which frees the key). If a webhook has already decided the attempt, the verdict is
+// ignored, and the key stores the response for the webhook's result.
 func (s *Service) EndByHand(ctx context.Context, taken ByHand, verdict psp.Result, respond Respond) (Result, error) {
 	if taken.Movement.ID == "" {
 		return Result{}, errNothingToEnd

@@ -86,7 +86,7 @@ func (s *Service) CreateOrder(ctx context.Context, request OrderRequest, respons
 	outcome := result.Outcome
 	s.noteIf(outcome == guard.Completed, Receipt{Merchant: request.Guard.Scope, OrderID: request.OrderID})
 	if outcome == guard.Completed {
-		outcome = guard.Claimed // claimed and completed in one
+		outcome = guard.Claimed // One call claims and completes the key, which the metrics count as a claim.
 	}
 	s.metrics.Claim(metrics.Order, string(outcome))
 	return result, nil
@@ -132,7 +132,7 @@ func (s *Service) Order(ctx context.Context, merchant, orderID string) (Order, e
 // OrderFilter says which orders to list; an empty field is no condition.
 type OrderFilter struct {
 	From, Before time.Time
-	// BeforeID is the last order of the page before, created at Before.
+	// BeforeID is the ID of the previous page's last order, which was created at Before.
 	BeforeID         string
 	Status, Provider string
 	Limit            int

@@ -61,7 +61,7 @@ const (
 const (
 	// Released means that the provider could not be used, and that no money moved.
 	Released guard.Outcome = "released"
-	// Rejected is Released for a request that the provider refused to accept. An operator has to fix the cause.
+	// Rejected means that the provider refused the request itself, and that no money moved. An operator has to fix the cause.
 	Rejected guard.Outcome = "rejected"
 	// LeftInDoubt means that it is not yet known whether the money moved.
 	LeftInDoubt guard.Outcome = "left_in_doubt"
@@ -129,12 +129,12 @@ func New(pool *pgxpool.Pool, providers []psp.Provider, config Config, log *slog.
 // Batcher returns the queue of the service's database calls, which the rest of the server shares.
 func (s *Service) Batcher() *postgres.Batcher { return s.batcher }
 
-// starting is the database for a call that starts new work on an order.
+// starting returns the database for a call that starts new work on an order. Under overload, these calls are refused first.
 func (s *Service) starting(orderID string) guard.DB {
 	return postgres.SanitizingDB{DB: s.batcher.Queue(postgres.Starting, busyWait).For(orderID)}
 }
 
-// finishing is the database for a call that continues work on an order.
+// finishing returns the database for a call that continues work on an order. These calls go ahead of new work.
 func (s *Service) finishing(orderID string, wait time.Duration) guard.DB {
 	return postgres.SanitizingDB{DB: s.batcher.Queue(postgres.Finishing, wait).For(orderID)}
 }
@@ -145,7 +145,7 @@ func (s *Service) Metrics() *metrics.Metrics { return s.metrics }
 // Halt cancels the running provider calls, so that a server can stop. Their charges and refunds are left in doubt.
 func (s *Service) Halt() { s.halt() }
 
-// Halted ends when Halt is called.
+// Halted returns a context that is cancelled when Halt is called.
 func (s *Service) Halted() context.Context { return s.halted }
 
 // Policy returns the settings in force.

@@ -17,7 +17,7 @@ const (
 
 	cancelOrderSQL = `SELECT payments.cancel_order(p_merchant => $1::text, p_order_id => $2::text)`
 
-	// commitSQL commits, where commits wait for a standby.
+	// commitSQL makes a commit if commits wait for a standby, so it times out while that standby is absent.
 	commitSQL = `SELECT payments.await_standby(p_merchant => $1::text)`
 
 	listDueSQL = `SELECT d.merchant, d.order_id, d.movement_id

@@ -21,7 +21,7 @@ import (
 
 // Inquiry is what the reconciler found out about one charge or refund.
 type Inquiry struct {
-	// Movement is the attempt afterwards.
+	// Movement is the attempt after the provider's report was applied.
 	Movement Movement
 	// Outcome is Completed or Replay if its key has a response, Released if no money moved,
 	// LeftInDoubt if that is still unknown, and empty if there was no key to complete.
@@ -36,7 +36,7 @@ const (
 	skipTask   = "skip"
 )
 
-// dueAtOnce is how many due attempts are listed, since other workers may claim the first ones.
+// dueAtOnce is how many due attempts Inquire lists. It needs more than one, because other workers may claim the first ones.
 const dueAtOnce = 20
 
 // Due identifies an attempt or an order that background work has to process.
@@ -69,7 +69,7 @@ func (s *Service) ListDue(ctx context.Context, providers []string, limit int) ([
 	return s.listDue(ctx, listDueSQL, providers, "", limit, "")
 }
 
-// CheckWorkers fails while the lists of due work leave out a Citus worker.
+// CheckWorkers returns an error while the lists of due work leave out a Citus worker, whose attempts then stay unresolved.
 func (s *Service) CheckWorkers() error { return s.layout.CheckWorkers() }
 
 // Task makes the provider call for a claimed attempt and records the result.
@@ -98,7 +98,7 @@ func (s *Service) ClaimDue(ctx context.Context, due Due) (task Task, taken bool,
 	}, true, nil
 }
 
-// listDue runs a list on every database node. The node is its last parameter.
+// listDue runs a query for due work on every database node. It passes the node as the query's last parameter.
 func (s *Service) listDue(ctx context.Context, sql string, args ...any) ([]Due, error) {
 	found, err := citus.Collect(ctx, s.layout, func(ctx context.Context, node string) ([]Due, error) {
 		rows, err := s.pool.Query(ctx, sql, append(slices.Clip(args), node)...)
@@ -154,7 +154,7 @@ func (s *Service) runTask(ctx context.Context, task taskRow, claimedAt time.Time
 	return inquiry, err
 }
 
-// Expire closes all expired orders, workers at a time.
+// Expire closes all expired orders, with at most the given number of concurrent workers.
 // It returns how many orders it closed. An order that fails does not stop the others.
 func (s *Service) Expire(ctx context.Context, workers int) (int, error) {
 	var failed error
@@ -166,7 +166,7 @@ func (s *Service) Expire(ctx context.Context, workers int) (int, error) {
 		group.SetLimit(workers)
 		for _, order := range rows {
 			group.Go(func() error {
-				var ended *bool // nil: another transaction has the order
+				var ended *bool // It stays nil if another transaction has locked the order.
 				if err := s.finishing(order.OrderID, busyWait).QueryRow(ctx, expireOrderSQL, order.Merchant, order.OrderID).Scan(&ended); err != nil {
 					return fmt.Errorf("close order %s: %w", order.OrderID, err)
 				}
@@ -182,8 +182,9 @@ func (s *Service) Expire(ctx context.Context, workers int) (int, error) {
 	return int(closed.Load()), failed
 }
 
-// SettleCases resolves the cases whose cause is gone. It has a layout of its own: a case of the shared
-// account reads all workers, and that failure must not stop its healthy worker's other background work.
+// SettleCases resolves the cases whose cause is gone. On Citus, a case of the shared account reads all
+// workers, so a healthy worker fails here when another is down. SettleCases tracks its failures in a layout
+// of its own, so that the healthy worker's other background work continues.
 func (s *Service) SettleCases(ctx context.Context) error {
 	_, err := citus.Collect(ctx, s.caseLayout, func(ctx context.Context, node string) ([]int, error) {
 		return nil, s.db.QueryRow(ctx, settleCasesSQL, node).Scan(new(int))

@@ -37,7 +37,7 @@ type RefundRequest struct {
 	Metadata map[string]string
 }
 
-// RefundOrder claims the key and, if it gets it, refunds. Errors are as for ChargeOrder.
+// RefundOrder claims the key and, when it is claimed, refunds the order. As with ChargeOrder, an error means that the database failed.
 func (s *Service) RefundOrder(ctx context.Context, request RefundRequest, respond Respond) (Result, error) {
 	result, err := s.lookUpFirst(ctx, request.Guard.Scope, request.OrderID, money.Money{}, func() (Result, error) {
 		return s.refundOnce(ctx, request, respond)
@@ -71,7 +71,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 		}
 		started := row.result()
 		if started.Outcome == waitFirst {
-			// If one wait was not enough, another refund has gone first.
+			// A request waits only once. If that was not enough, another refund went first, and the client must retry.
 			if waited || clock.Sleep(ctx, started.RetryAfter) != nil {
 				return Result{Outcome: RefundInProgress, RetryAfter: started.RetryAfter}, nil //nolint:nilerr // The client has left, and nothing was started.
 			}
@@ -82,7 +82,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 			if listed {
 				return started, nil
 			}
-			// Even an incomplete list may have this refund, which the next call takes over.
+			// Start again even if the list is incomplete: it may have had this very refund, which start_refund then takes over.
 			if params.Listed, err = s.applyListedRefunds(ctx, started.Movement, started.RetryAfter); err != nil {
 				return Result{}, err
 			}
@@ -101,7 +101,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 			return Result{}, err
 		}
 		if !found.wasChecked() {
-			// This request has started nothing, so it must not read as one that the reconciler will finish.
+			// This request has started nothing. LeftInDoubt would tell the client that the reconciler will finish it.
 			return Result{Outcome: RefundInProgress, Movement: earlier, RetryAfter: max(time.Second, found.RetryAfter)}, nil
 		}
 		params.Queried = earlier.attemptID

@@ -23,7 +23,7 @@ func (s *Service) routeEvidence(ctx context.Context, account, evidence string) (
 	return merchant, nil
 }
 
-// MayCharge is false for an unlisted merchant if Config.ListedOnly is set.
+// MayCharge reports whether a merchant may start charges. With Config.ListedOnly, only listed merchants may.
 func (s *Service) MayCharge(merchant string) bool {
 	return !s.config.ListedOnly || s.AccountOf(merchant) != ""
 }

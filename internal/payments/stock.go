@@ -109,7 +109,7 @@ type ShortItem struct {
 	Available *int64 `json:"available"`
 }
 
-// FindShortItem explains OutOfStock. It returns nil if the stock suffices by now.
+// FindShortItem returns an item of the order that caused OutOfStock, or nil if the stock suffices by now.
 func (s *Service) FindShortItem(ctx context.Context, merchant, orderID string) (*ShortItem, error) {
 	var item *ShortItem
 	if err := s.db.QueryRow(ctx, `SELECT payments.find_short_item(p_merchant => $1::text, p_order_id => $2::text)`, merchant, orderID).Scan(&item); err != nil {

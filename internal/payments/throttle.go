@@ -12,7 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// maxPause bounds a provider's Retry-After.
+// maxPause bounds a provider's Retry-After, so that a wrong value cannot stop an operation for longer.
 const maxPause = time.Hour
 
 // defaultQueriesPerSecond is for a provider that publishes no limit.
@@ -49,7 +49,7 @@ func newLimiter(perSecond int) *rate.Limiter {
 // result is the rejection that the provider would send.
 func (t *throttle) call(operation string, call func() psp.Result) psp.Result {
 	if operation == "close" {
-		operation = "query" // a close may include a status query
+		operation = "query" // A close may include a status query, so the two share one pause.
 	}
 	t.mu.Lock()
 	paused := t.pauses[operation]
@@ -87,7 +87,7 @@ func (s *Service) QueriesPerSecond(name string) int {
 }
 
 // AwaitTurn delays a background call, so that buyers' requests keep most of the rate limit.
-// False: its turn does not come before ctx ends.
+// It returns false if the call's turn does not come before ctx ends.
 func (s *Service) AwaitTurn(ctx context.Context, account, name string) bool {
 	provider, ok := s.account(account).Providers[name].(instrumented)
 	if !ok {

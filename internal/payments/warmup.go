@@ -11,7 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// WarmUp warms up a connection with a charge on a new order, without a provider. The caller rolls it back.
+// WarmUp runs a charge without a provider, so that the connection has compiled the SQL functions
+// before the first real one. The caller must roll the transaction back.
 func WarmUp(ctx context.Context, tx pgx.Tx) error {
 	const merchant, path = "rehearsal", "POST /v1/charges"
 	id, hash := rand.Text(), sha256.Sum256(nil)

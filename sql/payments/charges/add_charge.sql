@@ -26,11 +26,12 @@ BEGIN
         RETURN payments.reject_request(p_request => p_request, p_outcome => 'out_of_stock', p_attempt => NULL);
     END IF;
 
-    -- Should the earlier request arrive after all, the provider recognizes the reference, if it still remembers it.
+    -- Reuse a recent attempt that was never applied. If its earlier request arrives after all, the provider sees the same
+    -- reference twice and charges once. The age limits exist because a provider may forget a reference.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id
-       -- IS TRUE hides these from the planner, which on a small table would pick an index that later holds every charge.
+       -- IS TRUE hides these conditions from the planner, which on a small table would pick an index that later holds every charge.
        AND (m.kind = 'charge' AND m.failure_kind = 'unsent' AND m.number IS NOT NULL AND m.created_at > v_now - interval '12 hours') IS TRUE
        AND NOT m.spent AND m.updated_at > v_now - interval '1 hour'
        AND (m.provider, m.account, m.method, m.parameter_hash) = (p_request.provider, p_request.account, p_request.method, p_request.parameter_hash)

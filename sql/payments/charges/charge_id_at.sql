@@ -1,5 +1,5 @@
--- The ids of charges grow with time (RFC 9562, UUID version 7: milliseconds since 1970
--- come first), so that their primary key also lists charges by time.
+-- Returns the lower bound of the charge IDs made at p_at. A charge ID begins with the milliseconds since 1970,
+-- as a UUID of version 7 does (RFC 9562), so the primary key also lists charges by time.
 CREATE OR REPLACE FUNCTION payments.charge_id_at(p_at timestamptz)
 RETURNS text
 LANGUAGE plpgsql

@@ -37,7 +37,7 @@ BEGIN
     v_paid_at := nullif(v_paid_at, date_trunc('second', v_order.cancelled_at));
     IF v_order.paid_charge_id IS NOT NULL THEN
         SELECT * INTO STRICT v_paid FROM payments.movements AS m WHERE m.merchant = p_charge.merchant AND m.movement_id = v_order.paid_charge_id;
-        -- In schema version 3, two charges could be one payment at their provider.
+        -- In schema version 3, two charges could be one payment at their provider. That is no excess, and must not be refunded.
         IF v_paid.provider <> p_charge.provider OR v_paid.number IS NOT NULL OR p_charge.number IS NOT NULL
             OR NOT coalesce(nullif(p_charge.trade_no, '') = nullif(v_paid.trade_no, ''), p_charge.attempt = v_paid.attempt)
         THEN
@@ -62,7 +62,7 @@ BEGIN
     ELSIF p_evidence.refunded_total IS NULL THEN
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'refunded_at_provider');
     END IF;
-    -- The buyer may have another payment page open.
+    -- The buyer may have another payment page open. Make those charges due, so that the reconciler closes them.
     UPDATE payments.movements AS m
        SET due_at = v_now
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.kind = 'charge' AND m.status = 'pending';

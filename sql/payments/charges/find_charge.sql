@@ -9,7 +9,7 @@ AS $function$
 DECLARE
     v_charge   payments.movements;
     v_order_id text;
-    v_account  text := p_evidence.account; -- names a listed merchant, and so its shard
+    v_account  text := p_evidence.account; -- A listed merchant's account has the merchant's name, which selects the shard on Citus.
 BEGIN
     IF p_evidence.number IS NULL THEN
         SELECT * INTO v_charge

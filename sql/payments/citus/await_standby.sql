@@ -1,4 +1,5 @@
--- See guard.claim. On Citus, p_merchant selects the worker.
+-- Makes the commit wait for a synchronous standby, by writing an empty WAL message as guard.claim
+-- does. On Citus, p_merchant selects the worker.
 CREATE OR REPLACE FUNCTION payments.await_standby(p_merchant text)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,4 +1,5 @@
--- Polling reads one worker's shards directly: a distributed query costs far more, and fails when any worker is down.
+-- Builds a FROM item that reads one worker's shards directly. Polling uses it because a distributed
+-- query costs far more, and fails when any worker is down.
 CREATE OR REPLACE FUNCTION payments.build_node_source(p_table regclass, p_node text)
 RETURNS text
 LANGUAGE plpgsql

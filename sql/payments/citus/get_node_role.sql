@@ -1,4 +1,4 @@
--- The one test for whether the payment tables are distributed.
+-- Returns coordinator or worker if Citus distributes the payment tables, and otherwise single.
 CREATE OR REPLACE FUNCTION payments.get_node_role()
 RETURNS text
 LANGUAGE plpgsql

@@ -1,4 +1,5 @@
--- Each worker detects its own lost commits, so it may decide only for its own merchants.
+-- Reports whether this node stores a merchant's rows. Each worker detects only its own lost commits,
+-- so it may decide only for its own merchants.
 CREATE OR REPLACE FUNCTION payments.is_local(p_merchant text)
 RETURNS boolean
 LANGUAGE plpgsql

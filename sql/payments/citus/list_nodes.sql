@@ -1,5 +1,5 @@
--- Citus routes a call by the hash of an argument, so a worker is addressed by any text that hashes to one
--- of its shards. A worker that has only isolated merchants is addressed by one of their names.
+-- Lists one address for each worker. Citus routes a call by the hash of an argument, so a worker is addressed by any text that
+-- hashes to one of its shards. A worker that has only isolated merchants is addressed by one of their names.
 CREATE OR REPLACE FUNCTION payments.list_nodes()
 RETURNS text[]
 LANGUAGE plpgsql

@@ -1,5 +1,6 @@
--- Citus runs a call on another node inside a transaction block, while a shard moves, and while a
--- worker's metadata is out of date. That node cannot see the worker's lost commits or its standby.
+-- Raises a retryable error unless this node stores the merchant. Citus runs a call on another node inside a
+-- transaction block, while a shard moves, and while a worker's metadata is out of date. That node cannot see
+-- the worker's lost commits or its standby, and so could approve a second charge.
 CREATE OR REPLACE FUNCTION payments.require_local(p_merchant text)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- The random ID from which charge IDs and provider references are derived.
+-- Returns the installation's random ID, from which charge IDs and provider references are derived.
 CREATE OR REPLACE FUNCTION payments.get_installation()
 RETURNS text
 LANGUAGE plpgsql

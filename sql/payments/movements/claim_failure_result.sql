@@ -1,5 +1,5 @@
--- The result of a claim that did not get the key. If only the response to the caller's own
--- earlier call was lost, it holds the key all the same.
+-- Builds the result of a claim that did not get the key. If the key is held by the caller's own
+-- earlier call, whose response was lost, the outcome is claimed instead.
 CREATE OR REPLACE FUNCTION payments.claim_failure_result(
     p_claim    guard.result,
     p_merchant text,
@@ -22,7 +22,8 @@ BEGIN
           FROM payments.movements AS m
          WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND coalesce(m.token, m.movement_id) = p_token
            AND m.idempotency_key = p_key AND m.status = 'processing';
-        -- This write also waits for a synchronous standby: no money moves on what only this server knows.
+        -- Extending the lease is a write, so its commit waits for a synchronous standby. No money therefore
+        -- moves on a claim that only the primary has.
         IF FOUND AND guard.extend(p_scope => p_merchant, p_key => p_key, p_fence => v_row.fence, p_lease => p_lease) THEN
             RETURN payments.build_result(p_outcome => 'claimed', p_fence => v_row.fence, p_attempt => v_row);
         END IF;

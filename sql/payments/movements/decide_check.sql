@@ -26,7 +26,8 @@ BEGIN
     END IF;
     IF v_row.stalled_since < p_now - c_give_up THEN
         v_row.rechecks := 0;
-    -- An attempt that is due again has had another query requested while this one was running.
+    -- If the attempt is already due again, another query was requested while this one ran. That query
+    -- needs the recheck, so none is used up.
     ELSIF v_row.stalled_since IS NULL AND p_scheduled AND v_row.due_at > p_now THEN
         v_row.rechecks := greatest(v_row.rechecks - 1, 0);
     END IF;

@@ -15,7 +15,7 @@ BEGIN
     IF v_state = 'returned' AND p_attempt.origin = 'legacy' AND p_attempt.kind = 'refund' AND p_evidence.source = 'query'
         AND p_evidence.result IN ('pending', 'succeeded')
     THEN
-        -- A version before schema 9 may have applied the failure of an earlier try to this row.
+        -- A version before schema 9 may have applied the failure of an earlier try to this row, so a status query may overturn it.
         v_state := 'refused';
     END IF;
     SELECT t.next_state INTO v_next

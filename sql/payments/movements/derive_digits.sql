@@ -1,4 +1,5 @@
--- Derived IDs are the same after a restore, so a provider recognizes a repeated request.
+-- Hashes the installation ID with p_parts. IDs that are derived from it are the same after a restore,
+-- so a provider recognizes a repeated request.
 CREATE OR REPLACE FUNCTION payments.derive_digits(p_parts text[])
 RETURNS text
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- The facts of a report, for the detail of a case.
+-- Returns the facts of a provider's report as JSON, for the detail of a case.
 CREATE OR REPLACE FUNCTION payments.describe_evidence(p_evidence payments.evidence)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- Replays a request without being able to claim its key. A request that was valid once may fail
+-- Returns a request's stored response, and never claims its key. A request that was valid once may fail
 -- validation on a retry: its expiry has passed, or its provider is no longer configured.
 --
 -- Locks: none.
@@ -21,7 +21,7 @@ BEGIN
        AND k.completed_at IS NOT NULL AND k.expires_at > v_now;
     v_result.outcome := CASE WHEN FOUND THEN 'replay' ELSE 'gone' END;
     v_result.recovered := false;
-    -- See guard.claim on standbys.
+    -- This write makes the commit wait for a synchronous standby, so that no response is replayed which a failover could lose.
     IF FOUND AND current_setting('synchronous_standby_names') <> '' THEN
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;

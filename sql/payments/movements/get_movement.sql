@@ -1,4 +1,4 @@
--- A charge or a refund in its present state, for its merchant only.
+-- Returns a charge or a refund in its present state, but only to its own merchant.
 CREATE OR REPLACE FUNCTION payments.get_movement(p_merchant text, p_movement_id text, p_kind text)
 RETURNS payments.movement_result
 LANGUAGE plpgsql
@@ -27,7 +27,7 @@ BEGIN
          WHERE m.merchant = p_merchant AND m.order_id = v_row.order_id AND NOT m.superseded
            AND coalesce(m.retry_of, m.movement_id) = coalesce(v_row.retry_of, v_row.movement_id);
     END IF;
-    IF current_setting('synchronous_standby_names') <> '' AND v_row.status IN ('succeeded', 'failed') THEN -- see guard.claim
+    IF current_setting('synchronous_standby_names') <> '' AND v_row.status IN ('succeeded', 'failed') THEN -- See guard.claim on standbys.
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
     RETURN payments.build_result(p_outcome => NULL, p_attempt => v_row);

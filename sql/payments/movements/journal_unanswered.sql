@@ -1,5 +1,4 @@
--- Journals that a provider did not report the result of a request to move money,
--- which it is now asked about.
+-- Records in the journal that a provider did not report the result of a charge or refund request. The caller queries the provider next.
 CREATE OR REPLACE FUNCTION payments.journal_unanswered(p_merchant text, p_charge_id text, p_refund_id text, p_code text)
 RETURNS boolean
 LANGUAGE plpgsql

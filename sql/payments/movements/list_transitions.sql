@@ -1,4 +1,4 @@
--- The transition table. What it does not list changes nothing, so evidence may arrive late,
+-- Returns the transition table. Evidence that it does not list changes nothing, so evidence may arrive late,
 -- twice and in any order. A state is the status, or the failure_kind of a failed attempt.
 CREATE OR REPLACE FUNCTION payments.list_transitions()
 RETURNS TABLE (kinds text[], states text[], evidence text, next_state text)
@@ -21,7 +21,7 @@ BEGIN
         ('{refund}',        '{refused}',                                      'pending',     'pending'),
         ('{charge,refund}', '{processing,in_doubt,pending}',                  'declined',    'refused'),
         ('{charge}',        '{processing,in_doubt,pending}',                  'closed',      'closed'),
-        -- Success outranks every failure but one that follows a success.
+        -- A success overturns any failure except returned, which means that the money moved and came back.
         ('{charge,refund}', '{processing,in_doubt,pending,unsent,refused}',   'succeeded',   'succeeded'),
         ('{charge}',        '{closed}',                                       'succeeded',   'succeeded'),
         ('{charge,refund}', '{processing,in_doubt,pending,unsent,refused}',   'returned',    'returned'),

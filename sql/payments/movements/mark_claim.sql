@@ -10,7 +10,8 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    -- With the fencing token in it, the mark ends with this claim. Citus refuses convert_to on a column in an UPDATE.
+    -- The mark includes the fencing token, so it matches no later claim. It is computed here because Citus
+    -- refuses convert_to on a column in an UPDATE.
     v_mark bytea := convert_to(p_request.fence::text || p_request.token, 'UTF8');
 BEGIN
     UPDATE guard.idempotency_keys AS k

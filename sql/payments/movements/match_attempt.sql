@@ -1,4 +1,4 @@
--- The one matcher for responses, status queries, webhooks and statement lines. It finds the
+-- Matches every kind of report: responses, status queries, webhooks and statement lines. It finds the
 -- attempt by provider account and reference or provider ID, then checks ownership, amount
 -- and currency. An order ID alone matches nothing.
 CREATE OR REPLACE FUNCTION payments.match_attempt(p_evidence payments.evidence, p_attempt payments.movements)
@@ -44,11 +44,12 @@ BEGIN
         END IF;
         v_match.outcome := CASE
             WHEN v_refund.movement_id IS NULL THEN 'unknown_refund'
-            -- A released version kept the provider ID of an earlier try when it renewed the reference.
+            -- Another provider ID under our reference is another refund. An unfinished legacy row is exempt,
+            -- because it may still hold the ID of an earlier try.
             WHEN v_refund.trade_no <> p_evidence.refund_trade_no AND v_refund.number = p_evidence.refund_number
                 AND v_refund.trade_no IS DISTINCT FROM v_charge.trade_no
                 AND (v_refund.origin <> 'legacy' OR v_refund.status = 'succeeded') THEN 'other_refund'
-            -- A refund that is known only from a total may be several, named after the last.
+            -- A refund that is known only from a total may stand for several, so a smaller statement line is no amount mismatch.
             WHEN p_evidence.source = 'statement' AND v_refund.origin = 'external' AND v_refund.trade_no IS NULL
                 AND v_refund.amount > p_evidence.refund_amount THEN 'unknown_refund'
             WHEN v_refund.amount <> p_evidence.refund_amount THEN 'amount_mismatch'

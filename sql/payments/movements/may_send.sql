@@ -34,7 +34,7 @@ BEGIN
     ELSIF payments.closes_at(p_order => p_order, p_charge => p_attempt) <= clock_timestamp() THEN
         RETURN false;
     END IF;
-    -- The buyer may have started a bank debit on an earlier page since.
+    -- The buyer may have started a bank debit on an earlier page since, and would then pay twice.
     PERFORM 1 FROM payments.movements AS m
       WHERE m.merchant = p_attempt.merchant AND m.order_id = p_attempt.order_id AND m.status = 'pending' AND m.debiting;
     RETURN NOT FOUND;

@@ -23,7 +23,7 @@ BEGIN
         WHEN p_after.status = 'succeeded' AND p_after.kind = 'charge' AND p_before.direct
             AND (p_before.status = 'failed' OR payments.blocks_order(p_charge => p_before))
             AND p_before.created_at < p_now - interval '1 minute' THEN true
-        -- So may any payment soon after a loss of commits (may_meet_lost_cancel).
+        -- Soon after a loss of commits, a lost cancel may still reverse any payment (may_meet_lost_cancel).
         WHEN p_after.status = 'succeeded' AND p_lost_cancel THEN true
         ELSE false END;
 END;

@@ -1,5 +1,5 @@
--- Hands an attempt to a new holder, which may send the same reference again. The time is
--- recorded first; decide_attempt takes it back if the holder leaves nothing in flight.
+-- Hands an attempt to a new holder, which may send the same reference again. sent_at is set before anything is sent,
+-- in case the holder crashes. decide_attempt resets it if the holder leaves nothing in flight.
 --
 -- The caller holds the key, if there is one, and has locked the order.
 CREATE OR REPLACE FUNCTION payments.resume_movement(
@@ -24,7 +24,7 @@ BEGIN
     IF v_row.status = 'processing' THEN
         v_row.earlier_sent_at := CASE
             WHEN p_attempt.request_state = 'in_flight' THEN p_attempt.sent_at
-            -- A released version took any error code as proof that nothing was in flight.
+            -- A legacy row failed on any error code, without proof, so its request may still be in flight.
             WHEN p_attempt.origin = 'legacy' AND p_attempt.failure_kind IS DISTINCT FROM 'refused' THEN p_attempt.updated_at END;
         v_row.sent_at := v_now;
         v_row.request_state := 'in_flight';

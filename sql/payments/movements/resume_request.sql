@@ -1,4 +1,4 @@
--- Continues what a key started before and never stored a response for.
+-- Hands a client's retry the attempt that its key started earlier and stored no response for.
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.resume_request(

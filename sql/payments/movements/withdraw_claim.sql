@@ -24,7 +24,7 @@ BEGIN
     ELSIF v_row.status IS DISTINCT FROM 'processing' THEN
         RETURN guard.abandon(p_scope => p_merchant, p_key => p_key, p_fence => v_key.fence);
     END IF;
-    -- What an earlier holder may have sent stays in doubt.
+    -- The attempt fails as not applied, unless an earlier holder may have sent it. Then it stays in doubt.
     PERFORM payments.finish_attempt(
         p_merchant => p_merchant, p_key => p_key, p_fence => v_key.fence, p_order_id => p_order_id, p_movement_id => v_row.movement_id,
         p_evidence => CASE WHEN v_row.token = '' OR v_row.earlier_sent_at IS NOT NULL THEN '{"result": "unknown"}'::jsonb

@@ -1,4 +1,4 @@
--- Passes on what the guard decided.
+-- Converts a result of the guard to a movement_result without an attempt.
 CREATE OR REPLACE FUNCTION payments.wrap_guard_result(p_result guard.result)
 RETURNS payments.movement_result
 LANGUAGE plpgsql

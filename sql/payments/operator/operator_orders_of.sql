@@ -31,7 +31,7 @@ BEGIN
     -- The key was purged, or was stored before keys recorded their order. Most keys contain a payment's
     -- reference. For the others, the newest journal entries and cases are scanned. The journal is
     -- append-only, so its newest entries are at the end of the table.
-    IF payments.get_node_role() = 'single' THEN -- shards have no common end
+    IF payments.get_node_role() = 'single' THEN -- On Citus, the journal's shards have no common end to scan.
         v_ids := ARRAY(SELECT j.order_id FROM payments.journal AS j WHERE j.ctid >= v_from AND j.event = 'notified' AND j.detail ->> 'key' = p_key);
     END IF;
     RETURN QUERY

@@ -49,7 +49,7 @@ BEGIN
         WHEN v_row.origin <> 'manual' OR v_row.amount <> p_amount OR v_row.status = 'failed' THEN 'reference_used'
         WHEN v_row.movement_id IS NOT NULL THEN 'exists'
         WHEN v_sums.running THEN 'refund_in_progress'
-        -- A dispute is no obstacle: this money has left, and the record changes the advice on that dispute.
+        -- A dispute does not block the record, because the money has already been paid out. The record changes the dispute's advice.
         WHEN p_amount > v_charge.amount - v_sums.refunded THEN 'exceeds_payment'
         ELSE 'recorded' END;
     IF v_outcome <> 'recorded' THEN
@@ -57,7 +57,8 @@ BEGIN
         RETURN jsonb_build_object('outcome', v_outcome, 'refund_id', coalesce(v_row.retry_of, v_row.movement_id));
     END IF;
 
-    -- A shop that has replaced one failed refund with another goes on retrying the newest, so that one must not stay retryable.
+    -- The repayment supersedes the newest failed refund of its amount. That is the one which the shop may
+    -- still retry, and a retry would repay the buyer twice.
     SELECT * INTO v_failed
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id

@@ -36,7 +36,7 @@ BEGIN
         WHEN v_case.resolved_at IS NOT NULL THEN 'resolved'
         WHEN v_state ->> 'extra' <> 'refundable' THEN v_state ->> 'extra'
         WHEN (v_state ->> 'returned')::bigint IS DISTINCT FROM p_returned THEN 'changed'
-        -- A refund of either payment may be among the lost commits.
+        -- A refund of either payment may be among the lost commits, so this one waits until the recovery has checked the order.
         WHEN v_charge.created_at < (payments.get_recovery()).detected_at
              AND ((payments.get_recovery()).narrowed_at IS NULL
                   OR payments.needs_lookup(p_merchant => p_merchant, p_order_id => v_case.order_id, p_provider => '*')) THEN 'recovering'
@@ -48,7 +48,7 @@ BEGIN
     v_now := clock_timestamp();
     SELECT * INTO v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_id AND m.of_id = v_charge.movement_id;
     IF FOUND THEN
-        -- It failed earlier. The reconciler sends the same reference again, after a query if a request may be in flight.
+        -- This refund failed earlier. The reconciler sends the same reference again, after a query if a request may be in flight.
         v_request.token := '';
         v_refund := payments.resume_movement(p_attempt => v_refund, p_fence => v_refund.fence, p_lease => interval '0', p_request => v_request);
         UPDATE payments.movements AS m

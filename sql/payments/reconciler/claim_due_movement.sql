@@ -1,5 +1,5 @@
--- Claims one due attempt for the reconciler, with its key if that has no response yet. It waits
--- for no lock, so it cannot deadlock: what another transaction has locked is left to it.
+-- Claims one due attempt for the reconciler, with its key if that has no response yet. It waits for no lock, so it cannot
+-- deadlock. If another transaction has locked a row, it returns null and the attempt stays due.
 --
 -- Locks: the order, the attempt, the key, each only if it is free.
 CREATE OR REPLACE FUNCTION payments.claim_due_movement(
@@ -39,7 +39,7 @@ BEGIN
         RETURN NULL;
     END IF;
 
-    -- Only the key with this fence belongs to the attempt.
+    -- A key with another fencing token has been claimed again since, and no longer belongs to the attempt.
     SELECT * INTO v_key
       FROM guard.idempotency_keys AS k
      WHERE k.scope = p_merchant AND k.key = v_row.idempotency_key AND k.fence = v_row.fence AND k.completed_at IS NULL;
@@ -52,7 +52,7 @@ BEGIN
         v_task.task := 'skip';
         v_row.due_at := least(v_key.lease_until, v_now + interval '10 seconds');
     ELSIF v_row.status = 'pending' AND payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id) THEN
-        -- After a loss, all payments of the order are read before one of them is credited.
+        -- After a loss of commits, wait for the order's look-up. It reads all of the order's payments before one of them is credited.
         v_task.task := 'skip';
         v_row.due_at := v_now + interval '10 seconds';
     ELSIF v_turn > v_now THEN
@@ -87,7 +87,7 @@ BEGIN
             v_task.task := CASE WHEN v_row.request_state = 'unsent' AND NOT (payments.weigh_loss(p_charge => v_task.charge, p_refund => v_row)).ask_first
                                 THEN 'send' ELSE 'resend' END;
         ELSIF v_row.request_state = 'unsent' THEN
-            -- Lost commits may hide that it was sent.
+            -- Lost commits may hide that the refund was sent, so it counts as in flight and "not found" does not fail it at once.
             v_row.request_state := 'in_flight';
             v_row.sent_at := v_now;
         END IF;
@@ -98,7 +98,7 @@ BEGIN
         END IF;
     ELSIF v_task.task <> 'skip' THEN
         IF v_row.kind = 'charge' AND v_row.status = 'pending' THEN
-            -- An order of schema version 3 has no expiry.
+            -- An order of schema version 3 has no expiry. Give it one, or its charge would never be closed.
             IF v_order.expires_at IS NULL AND p_checkout IS NOT NULL AND v_order.open_charge_id = p_movement_id THEN
                 v_order.expires_at := v_row.created_at + p_checkout;
                 UPDATE payments.orders AS o SET expires_at = v_order.expires_at WHERE o.merchant = p_merchant AND o.order_id = p_order_id;

@@ -1,5 +1,5 @@
 -- A webhook can fail a refund while its request is still running. That opens no case, because the client is about to get 402.
--- This opens it if the request has ended without that response.
+-- This function opens refund_failed if the request has ended without that response, because nobody would learn of the failure otherwise.
 --
 -- The caller has locked the order, and is ending the refund's claim in the client's absence.
 CREATE OR REPLACE FUNCTION payments.report_unseen_failure(p_refund payments.movements)

@@ -24,11 +24,13 @@ DECLARE
 BEGIN
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_refund.merchant AND o.order_id = p_refund.order_id;
     SELECT least(coalesce(sum(m.amount) FILTER (WHERE m.status = 'succeeded'), 0), v_order.amount)::bigint,
-           -- Another attempt of this refund, or a refund that was made in the belief that this one had failed.
+           -- The buyer may be repaid twice if another attempt of this refund stands, or a refund that was made in
+           -- the belief that this one had failed.
            bool_or(m.movement_id <> p_refund.movement_id
                    AND (coalesce(m.retry_of, m.movement_id) = v_id AND m.status IN ('pending', 'succeeded')
                         OR p_before = 'failed' AND m.status <> 'failed' AND m.updated_at >= p_refund.created_at))
-           -- The provider knows of no repayment outside it, and so lets its dashboard refund that money again.
+           -- The same holds after a repayment outside the provider, which does not know of it and lets its
+           -- dashboard refund that money again.
            OR p_refund.status = 'succeeded' AND bool_or(m.status = 'succeeded' AND m.origin = 'manual')
               AND sum(m.amount) FILTER (WHERE m.status = 'succeeded') > v_order.amount
       INTO v_total, v_repeated
@@ -50,7 +52,7 @@ BEGIN
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND coalesce(m.retry_of, m.movement_id) = v_id
        AND m.superseded = (m.movement_id = v_current.movement_id);
 
-    -- Cases that call for a refund record the refunded total.
+    -- Cases that call for a refund record the refunded total, so that an operator sees how much has already gone back.
     UPDATE payments.cases AS c
        SET detail = c.detail || jsonb_build_object('refunded', v_total)
      WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
@@ -73,7 +75,8 @@ BEGIN
             PERFORM payments.open_refund_case(p_refund => p_refund, p_kind => 'refunded_twice');
         END IF;
     ELSIF p_before <> 'failed' AND p_refund.of_id IS DISTINCT FROM v_order.paid_charge_id THEN
-        -- The excess payment is still here. refund_failed would have the shop refund the order's own payment.
+        -- The refund of an excess payment has failed, so a case opens for that payment. The shop gets no
+        -- refund_failed, because it would respond by refunding the order's own payment.
         SELECT * INTO STRICT v_charge FROM payments.movements AS m WHERE m.merchant = p_refund.merchant AND m.movement_id = p_refund.of_id;
         PERFORM 1 FROM payments.cases AS c
           WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
@@ -85,7 +88,8 @@ BEGIN
                                                p_event_key => payments.derive_case_key(p_attempt => p_refund, p_kind => v_kind));
         END IF;
     ELSIF p_before <> 'failed' AND (p_refund.failure_kind <> 'unsent' OR v_unseen) THEN
-        -- Only a refund that was certainly not sent has no event: its client is waiting, and gets 502 or 503.
+        -- A failed refund sends refund_failed. The exception is one that the provider never applied and whose
+        -- client is still waiting, because that client gets 502 or 503 and retries.
         IF v_unseen THEN
             -- A retry can reopen an attempt. Its client waits for the new outcome, so a new event replaces that of the earlier failure.
             UPDATE payments.outbox AS e

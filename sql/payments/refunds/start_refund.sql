@@ -65,7 +65,8 @@ BEGIN
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
     v_prefix := coalesce(p_accounts #>> ARRAY[v_charge.account, 'prefix'], '');
     IF v_charge.account = '' AND p_accounts ? p_merchant AND payments.get_node_role() <> 'single' THEN
-        -- No index spans the merchants of the shared account. Without a prefix the reference is derived, and so unique.
+        -- On Citus, no unique index spans the merchants of the shared account, so two could choose the same
+        -- reference. A null prefix makes the refund use a derived reference, which is unique.
         v_prefix := NULL;
     END IF;
     IF payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => coalesce(v_charge.provider, '*')) THEN
@@ -74,8 +75,8 @@ BEGIN
         RETURN payments.reject_request(p_request => v_request, p_outcome => 'order_unknown', p_attempt => NULL);
     END IF;
 
-    -- The attempt that represents this refund. Without a refund_id, that is one which this key
-    -- started and stored no response for, whatever has become of the key since.
+    -- Find the attempt that represents this refund. Without a refund_id, that is one which this key started
+    -- and stored no response for, even if the key has expired or been released since.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.kind = 'refund' AND NOT m.superseded
@@ -117,7 +118,8 @@ BEGIN
     ELSIF v_row.status = 'failed' AND (v_row.origin = 'legacy' OR v_row.request_state = 'in_flight')
         AND v_row.movement_id IS DISTINCT FROM c_queried
     THEN
-        -- A released version recorded this failure, or only time proved it: the provider may have applied the refund.
+        -- The failure is a legacy row's, or only the end of the in-flight window proved it. The provider may have
+        -- applied the refund after all, so it is queried before the refund is sent again.
         v_outcome := 'query_first';
     ELSIF v_sums.disputed > 0 THEN
         v_outcome := 'charge_disputed';
@@ -128,7 +130,7 @@ BEGIN
         RETURN payments.reject_request(p_request => v_request, p_outcome => v_outcome, p_attempt => v_row);
     END IF;
 
-    -- The request waits out a short rest of the provider's interval between refunds. After a longer one, the reconciler sends it.
+    -- If little is left of the provider's interval between refunds, the request waits. Otherwise the refund is queued for the reconciler.
     v_turn := payments.find_refund_turn(p_charge => v_charge, p_gaps => p_gaps, p_after_queue => true);
     v_wait := v_turn - clock_timestamp();
     IF v_wait > interval '0' AND v_wait <= c_patience THEN
@@ -139,7 +141,8 @@ BEGIN
     v_result := payments.add_refund(p_order => v_order, p_charge => v_charge, p_request => v_request, p_failed => v_row, p_lease => p_lease,
                                     p_prefix => v_prefix, p_lost_at => CASE WHEN v_in_flight > interval '0' THEN v_loss.lost_at END);
     v_result.recovered := v_result.outcome = 'claimed' AND v_loss.ask_first;
-    -- A reference under which an earlier request may be in flight is not unsent, and needs a status query now.
+    -- A refund is not queued if an earlier request under its reference may be in flight. Queueing would
+    -- mark it as unsent, and it needs a status query now.
     IF v_wait > interval '0' AND v_result.outcome = 'claimed' AND (v_result.movement).earlier_sent_at IS NULL THEN
         v_result.movement := payments.queue_refund(p_refund => v_result.movement, p_turn => v_turn);
         v_result.recovered := false;

@@ -1,5 +1,5 @@
--- The one place that adds up what has gone back of a payment, and what is left to refund. Every repayment counts, finished or
--- not: payonce's own refunds, those from the provider's dashboard, those that an operator recorded, and disputes.
+-- Adds up how much of a payment has been repaid, and how much is left to refund. No other function does. Every repayment counts,
+-- finished or not: payonce's own refunds, those from the provider's dashboard, those that an operator recorded, and disputes.
 CREATE OR REPLACE FUNCTION payments.sum_repayments(
     p_charge       payments.movements,
     OUT refunded   bigint,

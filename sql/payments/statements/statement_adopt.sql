@@ -1,5 +1,5 @@
--- Schema version 7 stored neither the import of a line nor all the IDs of its key. Such a line
--- gets its import here, and the key of a new line about the same money.
+-- Links the lines that schema version 7 stored to their import. That version also lacked some IDs of a line's key, so an
+-- old line gets the key of a new line about the same money. Otherwise the money would count twice.
 CREATE OR REPLACE FUNCTION payments.statement_adopt(p_import payments.statement_imports)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
 -- Opens a case for each difference and resolves those that are gone. A day with very many of one
--- kind gets a single case. What a person has resolved stays resolved.
+-- kind gets a single case. A case that a person has resolved is not opened again.
 CREATE OR REPLACE FUNCTION payments.statement_cases(p_provider text, p_account text)
 RETURNS void
 LANGUAGE plpgsql

@@ -49,7 +49,7 @@ BEGIN
             OR EXISTS (SELECT 1 FROM payments.statement_sums AS s
                         WHERE s.day = v_day AND s.provider = p_provider AND s.account = p_account AND s.entries > 0))
         THEN
-            v_matched := false; -- its lines were deleted, so its balances must stay as they are
+            v_matched := false; -- The day's lines were deleted, so its balances cannot be computed again and must stay.
         ELSE
             -- Schema version 7 kept no funds lines of trades. Declaring empty days does not mean that funds reports are in use.
             v_matched := v_lines.incomparable IS NOT TRUE

@@ -18,7 +18,7 @@ BEGIN
         THEN
             RETURN 'refund_failed';
         END IF;
-        -- A payment page stays payable after a failed debit, and may be paid later.
+        -- A payment page stays payable after a failed debit, so a reversal agrees with a pending charge or with a later payment.
         IF p_attempt.status = 'failed' OR p_attempt.kind = 'charge' AND p_attempt.status = 'pending' AND NOT p_attempt.debiting
             OR payments.statement_lists(p_attempt => p_attempt, p_sign => v_sign, p_except => p_line.line_id, p_since => p_line.at)
         THEN
@@ -33,7 +33,7 @@ BEGIN
         RETURN NULL;
     END IF;
     IF p_attempt.status = 'pending' AND p_attempt.debiting
-        -- The reversal belongs to a statement that is still to come.
+        -- The attempt failed after the line's day, so its reversal belongs to a statement that is still to come.
         OR p_attempt.status = 'failed' AND (p_attempt.updated_at AT TIME ZONE p_zone)::date > p_line.day
            AND NOT EXISTS (SELECT 1 FROM payments.statements AS t
                             WHERE t.provider = p_line.provider AND t.account = p_line.account AND NOT t.funds

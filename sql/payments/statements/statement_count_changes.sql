@@ -1,4 +1,4 @@
--- Lets an import report that it overrides earlier amounts.
+-- Counts the lines whose amounts differ from an earlier import's, so that an import can report what it overrides.
 CREATE OR REPLACE FUNCTION payments.statement_count_changes(p_import_id bigint)
 RETURNS bigint
 LANGUAGE plpgsql

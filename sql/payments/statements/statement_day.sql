@@ -1,4 +1,4 @@
--- The sums of a period.
+-- Returns the statements' sums for each day of a period.
 CREATE OR REPLACE FUNCTION payments.statement_day(p_first date, p_last date)
 RETURNS SETOF payments.statement_sums
 LANGUAGE plpgsql

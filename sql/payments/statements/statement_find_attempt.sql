@@ -1,4 +1,4 @@
--- Presents a line to the matcher as evidence.
+-- Finds the attempt that a statement line is about, by passing the line to match_attempt as evidence.
 CREATE OR REPLACE FUNCTION payments.statement_find_attempt(p_line payments.statement_lines)
 RETURNS payments.match
 LANGUAGE plpgsql
@@ -74,7 +74,7 @@ BEGIN
             IF v_refund.amount + p_line.amount >= (
                 SELECT coalesce(-sum(l.amount), 0) FROM payments.statement_lines AS l
                  WHERE l.movement_id = v_refund.movement_id AND l.account = p_line.account AND l.in_force AND l.line_id <> p_line.line_id
-                   -- Only in a total does a reversal make room for another refund.
+                   -- A reversal makes room for another line only if the refund is known from a total alone.
                    AND (l.amount < 0 OR v_refund.trade_no IS NULL))
             THEN
                 v_evidence.refund_amount := NULL;

@@ -1,4 +1,5 @@
--- A payment that a person has dealt with as paid_twice needs no new case when the evidence weakens.
+-- Finds the case of a statement difference. A paid_twice case that a person has resolved also counts for
+-- unknown_payment, so the same payment opens no second case when its difference changes.
 CREATE OR REPLACE FUNCTION payments.statement_find_case(p_account text, p_kind text, p_order_id text, p_event_key text)
 RETURNS payments.cases
 LANGUAGE plpgsql

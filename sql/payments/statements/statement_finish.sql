@@ -75,7 +75,7 @@ BEGIN
         IF NOT p_account_checked AND p_account_number IS NULL AND p_replaces IS NULL AND payments.statement_is_stray(p_import => v_import) THEN
             RETURN 'other_account';
         END IF;
-        -- No payments report has the fee of a transfer or a payout.
+        -- No payments report has the fee of a transfer or a payout, so the funds report's line must count in the sums.
         v_sources := ARRAY(
             SELECT l.trade_no FROM payments.statement_lines AS l
              WHERE l.day BETWEEN p_first_day AND p_last_day AND l.provider = p_provider AND l.import_id = p_import_id

@@ -63,7 +63,8 @@ BEGIN
     IF NOT EXISTS (SELECT 1 FROM payments.statement_balances AS b
                     WHERE b.day = p_day AND b.provider = p_provider AND b.account = p_account AND b.currency = p_currency)
     THEN
-        -- Within moments, the lines led back to where they began. A payment precedes its fee, refund and payout.
+        -- The chain has no loose end, because its lines led back to the first balance within c_disorder. Start from the previous
+        -- closing balance, or else from the earliest line. A payment precedes its fee, refund and payout.
         INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
         SELECT p_provider, p_account, p_day, p_currency, l.balance - l.settled, l.balance - l.settled
           FROM payments.statement_lines AS l

@@ -1,4 +1,4 @@
--- What a report needs to prove the balance, one fact a row:
+-- Returns what a report needs to prove the balance, one fact a row:
 --   matched     a day whose two reports were matched; amount is payments.statements.rounding
 --   previous    the last closing balance before the period
 --   in_transit  a transaction of the period whose money is booked outside it, or not yet

@@ -1,4 +1,5 @@
--- For a provider that cannot tell a day without transactions from a late statement.
+-- Reports whether payonce knows of no payment or refund on a day. Some providers respond alike to a day without
+-- transactions and to a statement that is not ready yet, and this tells the two apart.
 CREATE OR REPLACE FUNCTION payments.statement_is_quiet(p_provider text, p_account text, p_zone text, p_day date)
 RETURNS boolean
 LANGUAGE plpgsql

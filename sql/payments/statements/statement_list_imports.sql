@@ -1,4 +1,4 @@
--- The import history.
+-- Lists the imports that touch a period, including replaced and undone ones.
 CREATE OR REPLACE FUNCTION payments.statement_list_imports(p_first date, p_last date, p_account text)
 RETURNS SETOF payments.statement_imports
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- The record of who locked and unlocked a month.
+-- Lists who signed off a month and who reopened it.
 CREATE OR REPLACE FUNCTION payments.statement_list_signoffs(p_month date, p_account text)
 RETURNS SETOF payments.statement_signoffs
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- Looks for another line of an attempt.
+-- Reports whether the statements have another line that moves an attempt's money in the given direction.
 CREATE OR REPLACE FUNCTION payments.statement_lists(
     p_attempt payments.movements,
     p_sign    int,

@@ -1,4 +1,4 @@
--- All our money that moved in a period: what the statements list, and what only payonce knows.
+-- Lists all of our money that moved in a period: the statements' lines, and the movements that only payonce knows.
 CREATE OR REPLACE FUNCTION payments.statement_log(
     p_first     date,
     p_last      date,

@@ -26,7 +26,8 @@ BEGIN
         v_prefix := coalesce((SELECT i.prefix FROM payments.statement_imports AS i WHERE i.import_id = p_line.import_id), '');
         IF p_line.mark <> '' THEN
             v_owned := payments.owns_charge_id(p_charge_id => p_line.mark, p_prefix => v_prefix, p_order_id => nullif(p_line.order_id, ''));
-            -- The ID of a released version names no owner. Then only a foreign prefix speaks against it.
+            -- An older charge ID names no owner. Such a line counts as ours unless its reference lacks our prefix
+            -- or the matcher found it foreign.
             v_foreign := NOT coalesce(v_owned, NOT v_foreign AND (p_line.ours OR v_prefix = '' OR p_line.number = p_line.mark));
             IF p_line.kind = 'payment' AND p_line.amount > 0 AND p_line.trade_no <> '' AND v_order.paid_charge_id IS NOT NULL
                 AND coalesce(v_owned, p_line.ours)
@@ -57,7 +58,7 @@ BEGIN
         IF v_match.outcome = 'amount_mismatch' THEN
             v_line.difference := coalesce(nullif(v_line.difference, 'awaited'), 'other_amount');
         ELSIF v_line.difference IS NOT NULL THEN
-            -- A status query usually explains it. The case waits for that.
+            -- A status query usually removes the difference, so its case opens only after c_query_time.
             v_line.queried_at := coalesce(p_line.queried_at, p_now);
             IF p_line.difference IN ('unsettled', 'awaited') AND p_now < v_line.queried_at + c_query_time THEN
                 v_line.difference := 'awaited';
@@ -72,7 +73,7 @@ BEGIN
         WHEN NOT v_foreign THEN v_line.difference
         WHEN p_now < p_line.queried_at + c_query_time THEN 'awaited' END;
     IF v_line.difference IN ('unknown_payment', 'paid_twice', 'unknown_refund') THEN
-        v_line.queried_at := coalesce(p_line.queried_at, p_now); -- the database may have lost its attempt
+        v_line.queried_at := coalesce(p_line.queried_at, p_now); -- Its attempt may be among lost commits, so request a look-up.
     END IF;
     v_line.movement_id := v_attempt.movement_id;
     v_line.known := CASE

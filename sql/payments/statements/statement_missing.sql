@@ -41,7 +41,7 @@ BEGIN
     END IF;
 
     IF v_ids IS NOT NULL THEN
-        -- The line may have passed as another program's before payonce learned of the movement.
+        -- The movement's line may have been taken for another system's before payonce learned of the movement. Match it again.
         UPDATE payments.statement_lines AS l
            SET difference = 'unsettled'
          WHERE l.day BETWEEN v_first - 16 AND v_last + 1 AND l.provider = p_provider AND l.account = p_account AND l.in_force

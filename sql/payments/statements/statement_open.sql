@@ -1,4 +1,4 @@
--- The lines of a period that differ.
+-- Lists a period's lines that differ from payonce or from the provider's other report.
 CREATE OR REPLACE FUNCTION payments.statement_open(p_first date, p_last date, p_limit int DEFAULT 1000)
 RETURNS SETOF payments.statement_lines
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Has the reconciler ask the provider about the lines that differ. Only its response can change
--- or restore a payment.
+-- Has the reconciler ask the provider about the lines that differ. Only the provider's response can
+-- change or restore a payment; a statement line never does.
 --
 -- Locks: the attempts.
 CREATE OR REPLACE FUNCTION payments.statement_request_queries(p_provider text, p_account text, p_now timestamptz)

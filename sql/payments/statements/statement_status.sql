@@ -1,4 +1,4 @@
--- What a report needs beside sums and differences, one fact a row:
+-- Returns what a report needs besides sums and differences, one fact a row:
 --   since                     the first day of an account that is in use
 --   complete, funds_complete  a day with a complete statement
 --   opening, closing          a balance

@@ -1,4 +1,4 @@
--- Amounts count in the buyer's currency; fees and settled amounts in that of the balance.
+-- Computes an account's daily sums again. Amounts count in the buyer's currency, and fees and settled amounts in that of the balance.
 CREATE OR REPLACE FUNCTION payments.statement_sum(p_provider text, p_account text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql

@@ -24,7 +24,7 @@ SET enable_seqscan = off
 SET jit = off
 AS $function$
 DECLARE
-    -- Buyers have at most 15 days to pay.
+    -- Buyers have at most 15 days to pay, so older charges need not be read.
     c_longest     CONSTANT interval := make_interval(days => 16);
     v_begins      timestamptz := p_first::timestamp AT TIME ZONE p_zone;
     v_ends        timestamptz := (p_last + 1)::timestamp AT TIME ZONE p_zone;

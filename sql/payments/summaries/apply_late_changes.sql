@@ -1,4 +1,5 @@
--- Takes the changes off the queue before it reads their rows, so one that commits meanwhile stays queued.
+-- Counts a period again, and indexes its changed orders again. It takes the changes off the queue
+-- before it reads their rows, so one that commits meanwhile stays queued.
 --
 -- The caller holds the lock of update_summaries.
 CREATE OR REPLACE FUNCTION payments.apply_late_changes(p_period timestamptz)

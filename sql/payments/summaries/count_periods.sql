@@ -32,7 +32,7 @@ BEGIN
              GROUP BY 1, 2, 3, 4, 5, 6) AS s;
 
     DELETE FROM payments.summaries AS s WHERE s.period >= p_from AND s.period < p_until;
-    -- The order keeps each merchant's rows on few pages.
+    -- Inserting in sorted order keeps each merchant's rows on few pages.
     INSERT INTO payments.summaries (merchant, period, kind, provider, currency, status, failure_code, attempts, amount)
     SELECT o.merchant, r.period, r.kind, r.provider, r.currency, r.status, coalesce(r.failure_code, ''), sum(r.attempts), sum(r.amount)
       FROM jsonb_populate_recordset(NULL::payments.summaries, v_rows) AS r, LATERAL (VALUES (r.merchant), ('')) AS o (merchant)

@@ -1,4 +1,5 @@
--- Letter case and surrounding spaces do not count, nor do the punctuation and leading zeros of a phone number.
+-- Hashes a metadata value for search. Letter case and surrounding spaces do not count, nor do the
+-- punctuation and leading zeros of a phone number.
 CREATE OR REPLACE FUNCTION payments.derive_search_term(p_value text)
 RETURNS bytea
 LANGUAGE plpgsql

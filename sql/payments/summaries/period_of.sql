@@ -1,4 +1,4 @@
--- The offset of every time zone is a multiple of 15 minutes.
+-- Returns the start of a 15-minute period. Every time zone's offset is a multiple of that, so periods add up to whole local days.
 CREATE OR REPLACE FUNCTION payments.period_of(p_at timestamptz)
 RETURNS timestamptz
 LANGUAGE plpgsql

@@ -1,9 +1,9 @@
 -- Does one batch of the background work behind the console's figures and search.
 --
--- A charge announces nothing. Instead its period is counted again and again until it is c_settling old. From an age
--- of two minutes on, write_journal queues each change in late_changes. The three minutes between cover a slow commit
--- and a server's clock that is behind. The fast path of finish_attempt queues nothing, so a period is also counted
--- again while it has an attempt that is processing.
+-- A new charge writes nothing for the summaries, so that it stays fast. Instead, each round counts its period again until
+-- the period is c_settling old. From an age of two minutes on, write_journal queues each change in late_changes. The three
+-- minutes between cover a slow commit and a server's clock that is behind. The fast path of finish_attempt queues nothing,
+-- so a period is also counted again while it has an attempt that is processing.
 --
 -- Locks: an advisory lock, without waiting; at the end, the installation's row.
 CREATE OR REPLACE FUNCTION payments.update_summaries(p_unless_within interval DEFAULT '0', p_batch int DEFAULT 1000)
@@ -52,7 +52,7 @@ BEGIN
     v_more := v_settled < v_now - c_settling OR v_indexed < v_now - c_overlap;
 
     IF NOT v_more THEN
-        -- The period that has waited longest goes first. What the budget leaves over waits for the next round.
+        -- The period that has waited longest goes first. Periods that do not fit in c_budget wait for the next round.
         v_state.summarized_at := v_now;
         FOR v_period, v_waiting IN
             SELECT c.period, min(c.changed_at) FROM payments.late_changes AS c WHERE c.period > '-infinity' GROUP BY c.period ORDER BY 2

@@ -19,7 +19,7 @@ BEGIN
     IF (v_merchant <> '' AND p_evidence.account IN ('', v_merchant) AND p_evidence.result = 'succeeded' AND p_evidence.number <> '') IS NOT TRUE THEN
         RETURN NULL;
     END IF;
-    -- With two currencies, it is unknown which one was the order's.
+    -- A report with two currencies does not say which one was the order's, so it cannot restore the order.
     IF p_evidence.amount > 0 AND p_evidence.other_amount IS NULL THEN
         INSERT INTO payments.orders (order_id, merchant, listed, adopted, amount, currency, status, created_at, updated_at)
         VALUES (p_evidence.order_id, v_merchant, p_evidence.account <> '', true, p_evidence.amount, p_evidence.currency, 'pending', v_created_at, v_now)
@@ -30,7 +30,7 @@ BEGIN
         RETURN NULL;
     END IF;
     UPDATE payments.orders AS o SET fast_path = false WHERE o.merchant = v_merchant AND o.order_id = v_order.order_id AND o.fast_path;
-    -- The key is lost; the digits in the charge ID recognize its retry.
+    -- The idempotency key is lost. charge_known_order recognizes its retry by the digits that the charge ID derives from the key.
     INSERT INTO payments.movements AS m (
         movement_id, order_id, merchant, idempotency_key, fence, provider, account, number, direct, amount, currency, status, due_at,
         origin, created_at, updated_at)
@@ -45,7 +45,7 @@ BEGIN
     PERFORM payments.write_journal(p_attempt => v_charge, p_event => 'charge_adopted', p_detail => payments.describe_evidence(p_evidence => p_evidence));
     -- This charge disproves an operator's verdict that a later failover lost nothing.
     UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > v_created_at AND r.verdict = 'harmless';
-    -- The order may have more lost attempts.
+    -- A restored order may have more lost attempts, so queue it for a look-up.
     PERFORM payments.needs_lookup(p_merchant => v_merchant, p_order_id => v_order.order_id) WHERE v_order.adopted AND v_order.updated_at = v_now;
     RETURN v_charge;
 END;

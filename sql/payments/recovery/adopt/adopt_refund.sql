@@ -55,7 +55,7 @@ BEGIN
     END IF;
 
     IF v_row.trade_no IS NULL AND v_row.number <> ALL (v_references) THEN
-        -- Its reference was made up. Later reports name the one that the lost request used.
+        -- The row's reference was made up. Replace it with the one that the lost request used, so that later reports match the row.
         PERFORM 1 FROM payments.movements AS m
           WHERE (v_row.account = '' OR m.merchant = v_row.merchant)
             AND m.number = v_references[1] AND m.provider = v_row.provider AND m.account = v_row.account AND m.kind <> 'charge';

@@ -1,4 +1,5 @@
--- Opens a window, or makes a provisional one final, and announces it. It takes over from one that is still open.
+-- Opens a window, or makes a provisional one final, and announces it. An earlier window that is still
+-- open ends, and the new one covers its period too.
 --
 -- The caller has locked the continuity row.
 CREATE OR REPLACE FUNCTION payments.add_recovery(p_detected_at timestamptz, p_since timestamptz)

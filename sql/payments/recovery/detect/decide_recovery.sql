@@ -12,9 +12,9 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 AS $function$
 DECLARE
-    -- A server that had been silent for this long was not running: it must check in before it moves money.
+    -- A server that had been silent for this long is not awaited. It cannot have moved money, because it must check in first.
     c_silence    CONSTANT interval := interval '30 seconds';
-    -- After a longer gap, servers that this database never heard of may have run.
+    -- After a longer outage, servers unknown to this database may have run, so the known ones cannot prove that nothing was lost.
     c_max_outage CONSTANT interval := interval '15 minutes';
     v_now        timestamptz := clock_timestamp();
     v_signal     guard.continuity;
@@ -42,7 +42,7 @@ BEGIN
       FROM payments.servers AS s
      WHERE s.server_id > '' AND s.beat_at > v_last_beat - c_silence
     HAVING bool_and((s.can_prove AND s.lineage = v_signal.lineage) IS TRUE);
-    -- A second crash before the first is explained leaves the first unproven.
+    -- If an earlier crash is still unexplained, nothing can prove it harmless any more, so the window is final.
     PERFORM 1 FROM payments.recoveries AS r WHERE r.ended_at IS NULL AND r.awaited IS NOT NULL;
     IF (NOT FOUND AND v_signal.restart_only AND v_awaited IS NOT NULL AND v_last_beat > v_now - c_max_outage) IS NOT TRUE THEN
         RETURN payments.add_recovery(p_detected_at => v_signal.loss_detected_at, p_since => v_settings.heartbeat_at);

@@ -1,4 +1,5 @@
--- Each receipt names a row that payonce does not delete within a key's TTL.
+-- Reports whether the database still has the writes that a server's receipts name. payonce deletes
+-- none of those rows within a key's TTL, so a missing one proves a loss.
 CREATE OR REPLACE FUNCTION payments.has_commits(p_receipts jsonb)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- On Citus each worker has its own windows. The coordinator keeps those from before the distribution.
+-- Lists the recovery windows. On Citus each worker has its own. The coordinator keeps those from before the distribution.
 CREATE OR REPLACE FUNCTION payments.list_recoveries()
 RETURNS SETOF payments.recovery
 LANGUAGE plpgsql

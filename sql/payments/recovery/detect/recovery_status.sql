@@ -1,4 +1,4 @@
--- Only reads. Call get_recovery first to notice a loss that no server has seen yet.
+-- Describes the latest recovery window, and writes nothing. Call get_recovery first to notice a loss that no server has seen yet.
 CREATE OR REPLACE FUNCTION payments.recovery_status()
 RETURNS TABLE (detected_at timestamptz, since timestamptz, ends_after timestamptz, ended_at timestamptz, swept boolean, listed text[], checked bigint, waiting bigint,
                verdict text)

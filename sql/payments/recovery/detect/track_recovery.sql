@@ -1,4 +1,4 @@
--- One step of a server's recovery work. Outside a window it writes the heartbeat. Inside, it queues
+-- Does one step of a server's recovery work. Outside a window it writes the heartbeat. Inside, it queues
 -- the next orders that may have a lost payment, or ends the window once all is done. If its time is over but
 -- some accounts or orders cannot be checked, it is narrowed to those.
 CREATE OR REPLACE FUNCTION payments.track_recovery(
@@ -47,7 +47,7 @@ BEGIN
         v_orders := payments.build_node_source(p_table => 'payments.orders', p_node => p_node);
         EXECUTE format('SELECT max(b.order_id) FROM (SELECT o.order_id FROM %s AS o WHERE o.order_id > $1 ORDER BY o.order_id LIMIT $2) AS b', v_orders)
            INTO v_last USING v_window.swept_to, p_batch;
-        -- Orders that were unpaid when the loss began, also those that have expired or been paid since.
+        -- Queue the orders that were unpaid when the loss began, including those that have expired or been paid since.
         FOR v_row IN EXECUTE format($query$
             SELECT o.order_id, o.merchant, CASE WHEN o.status = 'processing' THEN $4 ELSE o.updated_at END FROM %s AS o
              WHERE o.order_id > $1 AND o.order_id <= $2 AND (o.status IN ('pending', 'processing') OR o.updated_at >= $3)

@@ -1,4 +1,5 @@
--- A list that an earlier window left unread starts where that one should have.
+-- Queues an account's event list for a window. If an earlier window left the list unread, reading
+-- starts at that window's start, so that no period is skipped.
 CREATE OR REPLACE FUNCTION payments.add_list(p_window payments.recovery, p_list text, p_required boolean)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- Most entries of an event list are not lost. Those need no call to the provider.
+-- Reports whether a listed payment is already stored. Most are, and those need no call to the provider.
 CREATE OR REPLACE FUNCTION payments.is_payment_recorded(p_provider text, p_account text, p_number text)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- Only reads. On Citus each worker has its own lists.
+-- Lists what a recovery could not check yet, and writes nothing. On Citus it collects each worker's own lists.
 CREATE OR REPLACE FUNCTION payments.list_outstanding()
 RETURNS TABLE (merchant text, provider text, orders bigint, error text)
 LANGUAGE plpgsql

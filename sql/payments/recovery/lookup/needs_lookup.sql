@@ -1,4 +1,5 @@
--- In a recovery window, the providers are asked about an order once before anything is decided.
+-- Reports whether an order must be looked up at the providers first. In a recovery window each order is,
+-- once, because the database may have lost its payment and would then allow a second one.
 CREATE OR REPLACE FUNCTION payments.needs_lookup(p_merchant text, p_order_id text, p_provider text DEFAULT NULL)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- What a server needs to look an order up.
+-- Returns what a server needs to look an order up at the providers.
 CREATE OR REPLACE FUNCTION payments.plan_lookup(p_merchant text, p_order_id text, p_hold interval DEFAULT NULL, p_prefixes jsonb DEFAULT '{}')
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -21,7 +21,7 @@ BEGIN
     IF (payments.get_recovery()).detected_at IS DISTINCT FROM p_detected_at THEN
         RETURN false;
     END IF;
-    -- What a request has left unchecked is swept soon. What the sweep has left keeps its backoff.
+    -- An order that a request left unchecked moves ahead in the sweep's queue. One that the sweep has already tried keeps its backoff.
     INSERT INTO payments.order_lookups AS l (order_id, merchant, detected_at, unchecked, error, due_at)
     VALUES (p_order_id, p_merchant, coalesce(p_detected_at, '-infinity'), p_unchecked, left(p_error, 300), v_due_at)
     ON CONFLICT (order_id, merchant) DO UPDATE

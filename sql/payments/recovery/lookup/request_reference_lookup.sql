@@ -1,4 +1,4 @@
--- A statement line moves no money and adopts nothing: it only has the provider asked.
+-- Queues a provider query for a statement line that matches no attempt. The line itself restores nothing; only the provider's response can.
 CREATE OR REPLACE FUNCTION payments.request_reference_lookup(
     p_account       text,
     p_provider      text,
