@@ -42,6 +42,9 @@ database's owner. The runbook is docs/failover.md.
 Only --dry-run calls the providers itself. It needs the provider settings and
 --merchants of serve.
 
+An ambiguous value in --orders is looked up in every reading, with a warning.
+Broken JSON and IDs that a spreadsheet has rounded are refused.
+
 Exit code: 0 done, 1 failed, 2 not confirmed, or --wait ran out.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
