@@ -196,7 +196,6 @@ func TestLanguagesKeyboardAndAccessibility(t *testing.T) {
 		b.do(chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.ArrowRight), chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.Enter))
 		code := b.code()
 		b.accessible()
-		b.picture("../../docs/images/checkout." + language[:2] + ".png")
 		b.press(code, "pay")
 		b.reads(thanks)
 		b.accessible()

@@ -203,6 +203,21 @@ func newcomer(t *testing.T, program string) {
 	}
 	require.Regexp(t, `A payment of ¥10.00 with Alipay began. .* the buyer (had )?paid ¥10.00.`, b.text(".timeline"))
 	require.NotContains(t, b.text("body"), "sk_dev_payonce")
+
+	// The README's picture shows the order whose response was lost.
+	require.Contains(t, string(readme), "search for `order-2`")
+	b.fill("#q", "order-2")
+	b.submit("form[role=search] button")
+	for start := time.Now(); !strings.Contains(b.text(".answer"), "Paid ¥10.00 with Alipay"); time.Sleep(100 * time.Millisecond) {
+		require.Less(t, time.Since(start), patience, "the buyer confirms the payment")
+		b.do(chromedp.Reload())
+	}
+	b.scheme("light")
+	for _, language := range []string{"en", "zh"} {
+		b.open(server.URL() + "/console/login?next=/console&lang=" + language)
+		b.open(server.URL() + "/console/order?id=order-2")
+		recordPicture(t, b, "console-order."+language+".png", 795)
+	}
 	b.quiet()
 }
 

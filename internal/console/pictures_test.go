@@ -18,10 +18,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "write the pictures of the READMEs, docs/images, anew")
+var update = flag.Bool("update", false, "rewrite the pictures in docs/images")
 
-// The pictures in the READMEs show pages with real data. They are taken in every
-// run, and written with -update.
+// pictures takes the manual's picture of the overview, with real data. newcomer takes those of the READMEs.
 func pictures(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)
@@ -49,24 +48,18 @@ func pictures(t *testing.T, program string) {
 		           'respond_by', pg_catalog.clock_timestamp() + interval '2 days'))`)
 	require.NoError(t, err)
 	r.awaitFigures()
-	for _, language := range []string{"en", "zh"} {
-		for _, p := range []struct {
-			name, path, scheme string
-			height             int64
-		}{
-			{"order", "/order?id=tea-1006", "light", 795}, {"cases", "", "dark", 846},
-		} {
-			b.scheme(p.scheme)
-			b.open(r.URL() + "/console/login?next=/console&lang=" + language)
-			b.open(r.URL() + "/console" + p.path)
-			taken := fewColours(t, b.picture(1200, p.height))
-			require.Greater(t, len(taken), 5_000, "it shows something")
-			if *update && (language == "en" || p.name == "order") {
-				file := filepath.Join("../../docs/images", "console-"+p.name+"."+language+".png")
-				require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
-				require.NoError(t, os.WriteFile(file, taken, 0o644))
-			}
-		}
+	b.scheme("dark")
+	b.open(r.URL() + "/console")
+	recordPicture(t, b, "console-cases.en.png", 846)
+}
+
+// recordPicture takes a picture of the open page, and writes it to docs/images if -update is set.
+func recordPicture(t *testing.T, b *browser, name string, height int64) {
+	t.Helper()
+	taken := fewColours(t, b.picture(1200, height))
+	require.Greater(t, len(taken), 5_000, "it shows something")
+	if *update {
+		require.NoError(t, os.WriteFile(filepath.Join("../../docs/images", name), taken, 0o644))
 	}
 }
 

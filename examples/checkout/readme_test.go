@@ -1,0 +1,46 @@
+//go:build slow
+
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/require"
+)
+
+// A reader follows the README's "Try it" in each language. With -update, the test also writes the README's picture.
+func TestReadmeSteps(t *testing.T) {
+	t.Parallel()
+	for language, readme := range map[string]string{"en": "README.md", "zh": "README.zh-CN.md"} {
+		page, err := os.ReadFile("../../" + readme)
+		require.NoError(t, err)
+		requireNamed := func(tab *buyer, selector string) {
+			tab.do(chromedp.WaitVisible(chromedp.CSS(selector)))
+			label, _, _ := strings.Cut(eval[string](tab, `document.querySelector("`+selector+`").innerText`), " (")
+			label, _, _ = strings.Cut(label, "（")
+			require.Contains(t, string(page), strings.TrimSpace(label), "%s names the control by its label", readme)
+		}
+		b := open(t).buyer(language)
+		b.pays("wechat", 10)
+		first := b.code()
+		b.do(chromedp.Reload())
+		require.Equal(t, first, b.code())
+
+		requireNamed(b, "label:has([value=alipay])")
+		b.pays("alipay", 1)
+		require.Eventually(t, func() bool { return b.code() != first }, patience, tick)
+		b.picture("../../docs/images/checkout." + language + ".png")
+
+		requireNamed(b, "#link .scan")
+		simulator := b.tabTo(b.code())
+		for _, button := range []string{"button[value=scan]", "button[value=pay]"} {
+			requireNamed(simulator, button)
+			simulator.do(chromedp.Click(chromedp.CSS(button)))
+		}
+		b.sees("paid")
+		require.Equal(t, []string{"alipay charge"}, b.charged())
+	}
+}
