@@ -60,8 +60,9 @@ type Batcher struct {
 type BatchStats struct {
 	// SingleCalls had a transaction of their own; BatchedCalls shared one that committed.
 	SingleCalls, BatchedCalls int64
-	// Batches committed. The members of those RolledBack ran again singly; those Lost have no known result.
-	Batches, RolledBack, Lost int64
+	// Batches committed. The members of those RolledBack ran again singly; those Lost have no known result; those Refused
+	// got no connection and were never sent.
+	Batches, RolledBack, Lost, Refused int64
 	// Queued calls are waiting now. SizeLimit is the current bound on a batch.
 	Queued, SizeLimit int
 }

@@ -257,3 +257,19 @@ func TestServerPoolSize(t *testing.T) {
 		require.EqualValues(t, want, config.MaxConns, url)
 	}
 }
+
+func TestBatchWithoutAConnectionIsRefusedAndNotLost(t *testing.T) {
+	t.Parallel()
+	r := newBatchRig(t, pgtest.New(t))
+	errs := make([]error, 2)
+	calls := []func(){func() { errs[0] = r.queue.QueryRow(t.Context(), "SELECT 1").Scan(nil) }, func() { errs[1] = r.queue.QueryRow(t.Context(), "SELECT 2").Scan(nil) }}
+	// Close waits for the running call's connection, and the pool hands out no other.
+	closing := func() {
+		go r.pool.Close()
+		require.Eventually(t, func() bool { return r.pool.Ping(t.Context()) != nil }, time.Minute, time.Millisecond)
+		_ = r.queue.QueryRow(t.Context(), "SELECT 3").Scan(nil)
+	}
+	r.start(append(calls, closing)...)()
+	require.True(t, postgres.IsUnsent(errs[0]) && postgres.IsUnsent(errs[1]), errs)
+	require.Equal(t, []int64{1, 0}, []int64{r.Stats().Refused, r.Stats().Lost})
+}

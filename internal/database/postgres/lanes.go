@@ -188,6 +188,10 @@ func (b *Batcher) closeLane(closed *lane, err error) {
 		if b.subjects[c.subject] == closed {
 			delete(b.subjects, c.subject)
 		}
+		// A call that ran alone and succeeded shows that the lock on its subject is gone.
+		if i := slices.Index(b.blocked[:], c.subject); i >= 0 && err == nil && c.priority == alone {
+			b.blocked[i] = ""
+		}
 	}
 	switch {
 	case len(closed.calls) == 1:
@@ -210,13 +214,15 @@ func (b *Batcher) closeLane(closed *lane, err error) {
 			b.pace.backOff(closed.openedAt, now, len(b.lanes)+1)
 			b.markBlocked(closed.failedAt)
 		}
+	case IsUnsent(err):
+		b.stats.Refused++
 	default:
 		b.stats.Lost++
 	}
 	b.dispatch(now)
 }
 
-// markBlocked makes later calls for subject run alone.
+// markBlocked makes later calls for subject run alone, until one of them succeeds.
 func (b *Batcher) markBlocked(subject string) {
 	if !slices.Contains(b.blocked[:], subject) {
 		copy(b.blocked[1:], b.blocked[:])

@@ -115,3 +115,20 @@ func TestOnlyALockConflictSlowsBatching(t *testing.T) {
 		require.Equal(t, conflict, retry.priority == alone, code)
 	}
 }
+
+func TestSubjectIsUnblockedWhenACallForItSucceeds(t *testing.T) {
+	t.Parallel()
+	b := &Batcher{pace: newPace(4, 0)}
+	b.markBlocked("a")
+	b.markBlocked("b")
+	goesAlone := func(subject string) bool {
+		next := &call{Queue: b.Queue(Starting, 0).For(subject)}
+		b.enqueue(next)
+		return next.priority == alone
+	}
+	b.closeLane(&lane{calls: callsFor("a")}, &pgconn.PgError{SeverityUnlocalized: "ERROR", Code: "55P03"})
+	require.True(t, goesAlone("a"))
+	b.closeLane(&lane{calls: callsFor("a")}, nil)
+	require.False(t, goesAlone("a"))
+	require.True(t, goesAlone("b"))
+}

@@ -25,6 +25,7 @@ func (m *Metrics) WatchBatcher(batcher *postgres.Batcher) {
 		count(batches, "committed", stats.Batches)
 		count(batches, "rolled_back", stats.RolledBack)
 		count(batches, "lost", stats.Lost)
+		count(batches, "refused", stats.Refused)
 		metrics <- prometheus.MustNewConstMetric(queued, prometheus.GaugeValue, float64(stats.Queued))
 		metrics <- prometheus.MustNewConstMetric(limit, prometheus.GaugeValue, float64(stats.SizeLimit))
 	}))
