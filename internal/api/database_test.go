@@ -283,6 +283,19 @@ func TestUnreadyWhileDraining(t *testing.T) {
 	require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status, "still served")
 }
 
+func TestUnreadyWhileTheDatabaseIsReadOnly(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	for _, step := range []struct {
+		readOnly string
+		status   int
+	}{{"on", http.StatusServiceUnavailable}, {"off", http.StatusOK}} {
+		h.exec(`DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_read_only = ` + step.readOnly + `', current_database()); END $$`)
+		h.pool.Reset()
+		require.Equal(t, step.status, h.get("/readyz").status)
+	}
+}
+
 // PL/pgSQL that a package upgrade took away: SQL still works, and no charge does.
 func TestUnreadyWhileNoChargeCanWork(t *testing.T) {
 	t.Parallel()

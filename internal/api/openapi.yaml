@@ -944,7 +944,7 @@ paths:
       security: []
       responses:
         '200':
-          description: The database responds.
+          description: The database responds and can commit writes.
           headers:
             X-Request-Id: { $ref: '#/components/headers/RequestId' }
             Cache-Control: { $ref: '#/components/headers/CacheControl' }

@@ -118,14 +118,6 @@ func Abandon(ctx context.Context, db DB, holder Holder) (bool, error) {
 	return scanBool(db.QueryRow(ctx, abandonSQL, holder.Scope, holder.Key, holder.Fence), "abandon the key")
 }
 
-// Ready finds out whether claims can be made, by a function of the guard: a
-// database that answers may all the same be unable to run any.
-func Ready(ctx context.Context, db DB) error {
-	// On Citus, one worker that is down must not take every server out of service.
-	_, err := scanBool(db.QueryRow(ctx, `SELECT guard.is_distributed() OR guard.is_held(p_scope => 'readyz', p_key => 'readyz')`), "call the guard")
-	return err
-}
-
 // EncodeHeaders writes response headers as guard.complete takes them.
 func EncodeHeaders(headers map[string]string) (string, error) {
 	if len(headers) == 0 {

@@ -609,6 +609,15 @@ func TestUnreadyWithoutPLpgSQL(t *testing.T) {
 	require.GreaterOrEqual(t, s.probe("/readyz"), 500)
 }
 
+func TestUnreadyWhileTheDatabaseIsReadOnly(t *testing.T) {
+	t.Parallel()
+	s := newService(t)
+	_, err := s.owner.Exec(t.Context(), `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_read_only = on', current_database()); END $$`)
+	require.NoError(t, err)
+	s.serve(s.upstream.server.URL, "", slog.New(slog.DiscardHandler))
+	require.Equal(t, http.StatusServiceUnavailable, s.probe("/readyz"))
+}
+
 func TestMetrics(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, routes)
