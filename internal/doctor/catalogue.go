@@ -15,6 +15,7 @@ const (
 	ServerUnsupported    Code = "server_unsupported"
 	FsyncOff             Code = "fsync_off"
 	FullPageWritesOff    Code = "full_page_writes_off"
+	StorageManaged       Code = "storage_managed"
 	CommitOff            Code = "synchronous_commit_off"
 	CommitNotReplicated  Code = "synchronous_commit_local"
 	StandbyAsynchronous  Code = "standby_asynchronous"
@@ -69,6 +70,7 @@ const (
 	ProviderPermission   Code = "provider_permission"
 	ProviderWebhook      Code = "provider_webhook"
 	ProviderAnswer       Code = "provider_answer"
+	ProviderNotChecked   Code = "provider_not_checked"
 	ProviderWorks        Code = "provider_works"
 
 	ProviderCertificateExpiring Code = "provider_certificate_expiring"
@@ -94,6 +96,8 @@ var catalogue = map[Code]explanation{
 		"Set fsync = on and reload. Then rebuild the standbys."},
 	FullPageWritesOff: {Problem, "A power cut or a crash of the operating system can permanently corrupt the database, and lose keys.",
 		"Set full_page_writes = on and reload, unless your file system never writes half a page."},
+	StorageManaged: {Note, "The storage of Aurora and Neon makes commits durable without fsync and full_page_writes, which cannot be set there.",
+		"Nothing."},
 	CommitOff: {Problem, "PostgreSQL reports success before the data is on disk. A crash loses the newest keys while their charges run, " +
 		"and a retry charges again.",
 		"Set synchronous_commit = on, for this server, database and role."},
@@ -217,6 +221,8 @@ var catalogue = map[Code]explanation{
 		"Have the provider send its webhooks to /webhooks/PROVIDER at your server's public address."},
 	ProviderAnswer: {Warning, "The provider sent an unexpected response.",
 		"Read its response, and retry in a few minutes."},
+	ProviderNotChecked: {Note, "A new account or a sandbox does not have this function yet, so it could not be checked. Payments do not need it.",
+		"Check again with the live account, after its first payment."},
 	ProviderWorks: {Note, "Keys, IDs, permissions and clock are right. Webhooks are not checked: only a payment shows that they arrive and verify.",
 		"Start the server, and run `payonce verify PROVIDER`."},
 }

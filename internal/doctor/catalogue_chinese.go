@@ -31,6 +31,10 @@ var chinese = map[Code]Translation{
 		"full_page_writes 已关闭", "断电或操作系统崩溃可能永久损坏数据库并丢失幂等键。",
 		"请设置 full_page_writes = on 并重新加载配置，除非文件系统不会只写入半个页面。",
 	},
+	StorageManaged: {
+		"存储由平台管理", "Aurora 和 Neon 的存储不依赖 fsync 和 full_page_writes 即可持久保存提交，这两项设置也无法修改。",
+		"无需处理。",
+	},
 	CommitOff: {
 		"synchronous_commit 已关闭", "PostgreSQL 在数据落盘前就返回成功。崩溃会丢失正在扣款的最新幂等键，重试将再次扣款。",
 		"请为该服务器、数据库和角色设置 synchronous_commit = on。",

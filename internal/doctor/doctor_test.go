@@ -273,6 +273,7 @@ func TestAnswersThatDoNotComeAreAnError(t *testing.T) {
 
 // provenElsewhere are the findings with a test of their own.
 var provenElsewhere = map[Code]string{
+	StorageManaged: "TestFsyncIsNeedlessOnlyWhereTheStorageIsManaged", ProviderNotChecked: "TestAskProvidersProbesPermissions",
 	CitusLayout:          "TestOnlyTheGuardDistributed",
 	CitusNode:            "TestCrashesAndMovesUnderTraffic",
 	AccountMissing:       "TestMissingAccountIsFound",

@@ -16,7 +16,7 @@ var codeByTrouble = map[psp.TroubleKind]Code{
 	psp.TroubleOther: ProviderAnswer, psp.TroubleUnreachable: ProviderUnreachable, psp.TroubleClock: ProviderClock,
 	psp.TroubleKey: ProviderKey, psp.TroubleProviderKey: ProviderPublicKey, psp.TroubleCertificate: ProviderCertificate,
 	psp.TroubleAccount: ProviderAccount, psp.TroubleContract: ProviderContract,
-	psp.TroublePermission: ProviderPermission, psp.TroubleWebhook: ProviderWebhook,
+	psp.TroublePermission: ProviderPermission, psp.TroubleWebhook: ProviderWebhook, psp.TroubleUnavailable: ProviderNotChecked,
 }
 
 // AskProviders tries the calls that payonce needs at each provider, without moving money, and reports the settings that do not work.

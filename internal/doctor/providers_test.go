@@ -30,6 +30,9 @@ func asked(t *testing.T, ahead time.Duration, change func(map[string]string)) ma
 	return found
 }
 
+// unclaimedKey is the key of a Stripe sandbox that nobody has claimed.
+const unclaimedKey = "rkcs_test_1"
+
 // askAccount uses buyers who pay whatever they see, and requires that no money moves.
 func askAccount(t *testing.T, account pspsim.Account, ahead time.Duration, change func(map[string]string)) map[string][]Finding {
 	t.Helper()
@@ -37,6 +40,9 @@ func askAccount(t *testing.T, account pspsim.Account, ahead time.Duration, chang
 	simulator := pspsim.New(pspsim.Options{Keys: keys, Account: account, Quiet: true, NotifyURL: "https://pay.example"})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Date", time.Now().Add(ahead).UTC().Format(http.TimeFormat))
+		if r.Header.Get("Authorization") == "Bearer "+unclaimedKey {
+			r.Header.Set("Authorization", "Bearer "+keys.StripeSecretKey)
+		}
 		simulator.Handler().ServeHTTP(w, r)
 	}))
 	t.Cleanup(func() {
@@ -93,22 +99,27 @@ func TestAskProvidersProbesPermissions(t *testing.T) {
 		code           Code
 		advice         []string
 	}{
-		"Stripe, read-only key":    {account: forbid("stripe POST"), provider: "stripe", code: ProviderPermission, advice: []string{"write on PaymentIntents", "write on Checkout Sessions", "write on Refunds"}},
-		"Stripe, no refunds":       {account: forbid("stripe POST /v1/refunds"), provider: "stripe", code: ProviderPermission, advice: []string{"write on Refunds"}},
-		"Stripe, no statements":    {account: forbid("stripe GET /v1/balance_transactions"), provider: "stripe", code: ProviderPermission, advice: []string{"read on Balance Transaction Sources"}},
-		"Stripe, no other reads":   {account: forbid("stripe GET /v1/charges", "stripe GET /v1/disputes", "stripe GET /v1/events"), provider: "stripe", code: ProviderPermission, advice: []string{"read on Charges", "read on Disputes", "read on Events"}},
-		"Stripe, Managed Payments": {account: pspsim.Account{ManagedPayments: true}, provider: "stripe", code: ProviderWorks, advice: []string{"payonce verify"}},
-		"Alipay, no product":       {account: forbid("alipay alipay.trade.precreate"), provider: "alipay", code: ProviderContract, advice: []string{"订单码支付"}},
-		"Alipay, order code":       {account: pspsim.Account{AlipayQRProduct: "QR_CODE_OFFLINE"}, provider: "alipay", code: ProviderContract, advice: []string{"(qr_product_code in a merchants file) to QR_CODE_OFFLINE"}},
-		"Alipay, order code set":   {pspsim.Account{AlipayQRProduct: "QR_CODE_OFFLINE"}, "PAYONCE_ALIPAY_QR_PRODUCT_CODE", "QR_CODE_OFFLINE", "alipay", ProviderWorks, []string{"payonce verify"}},
-		"Alipay, face to face":     {pspsim.Account{AlipayQRProduct: "FACE_TO_FACE_PAYMENT"}, "PAYONCE_ALIPAY_QR_PRODUCT_CODE", "QR_CODE_OFFLINE", "alipay", ProviderContract, []string{"to FACE_TO_FACE_PAYMENT"}},
-		"Alipay, no data":          {account: forbid("alipay alipay.data"), provider: "alipay", code: ProviderPermission, advice: []string{"accountlog.query", "bill.downloadurl.query"}},
-		"Alipay, no refunds":       {account: forbid("alipay alipay.trade.refund", "alipay alipay.trade.close"), provider: "alipay", code: ProviderPermission, advice: []string{"alipay.trade.close", "alipay.trade.refund"}},
-		"Alipay, no notify URL":    {setting: "PAYONCE_ALIPAY_NOTIFY_URL", provider: "alipay", code: ProviderWebhook, advice: []string{"PAYONCE_ALIPAY_NOTIFY_URL"}},
-		"Alipay, another path":     {setting: "PAYONCE_ALIPAY_NOTIFY_URL", value: "https://pay.example:81/notify", provider: "alipay", code: ProviderWebhook, advice: []string{"/webhooks/alipay"}},
-		"WeChat Pay, no refunds":   {account: forbid("wechat POST /v3/refund"), provider: "wechat", code: ProviderPermission, advice: []string{"refunds"}},
-		"WeChat Pay, no bills":     {account: forbid("wechat GET /v3/bill/fundflowbill"), provider: "wechat", code: ProviderPermission, advice: []string{"fundflowbill"}},
-		"2C2P, another path":       {setting: "PAYONCE_2C2P_NOTIFY_URL", value: "https://pay.example/webhooks/alipay", provider: "2c2p", code: ProviderWebhook, advice: []string{"/webhooks/2c2p"}},
+		"Stripe, read-only key":         {account: forbid("stripe POST"), provider: "stripe", code: ProviderPermission, advice: []string{"write on PaymentIntents", "write on Checkout Sessions", "write on Refunds"}},
+		"Stripe, no refunds":            {account: forbid("stripe POST /v1/refunds"), provider: "stripe", code: ProviderPermission, advice: []string{"write on Refunds"}},
+		"Stripe, no statements":         {account: forbid("stripe GET /v1/balance_transactions"), provider: "stripe", code: ProviderPermission, advice: []string{"read on Balance Transaction Sources"}},
+		"Stripe, no other reads":        {account: forbid("stripe GET /v1/charges", "stripe GET /v1/disputes", "stripe GET /v1/events"), provider: "stripe", code: ProviderPermission, advice: []string{"read on Charges", "read on Disputes", "read on Events"}},
+		"Stripe, Managed Payments":      {account: pspsim.Account{ManagedPayments: true}, provider: "stripe", code: ProviderWorks, advice: []string{"payonce verify"}},
+		"Stripe, unclaimed":             {forbid("stripe GET /v1/balance_transactions"), "PAYONCE_STRIPE_SECRET_KEY", unclaimedKey, "stripe", ProviderNotChecked, []string{"stripe sandbox claim"}},
+		"Stripe, unclaimed, no refunds": {forbid("stripe POST /v1/refunds"), "PAYONCE_STRIPE_SECRET_KEY", unclaimedKey, "stripe", ProviderPermission, []string{"stripe sandbox claim"}},
+		"Stripe, combined row":          {account: forbid("stripe POST /v1/refunds"), provider: "stripe", code: ProviderPermission, advice: []string{"Charges and Refunds"}},
+		"Alipay, registered today":      {account: pspsim.Account{AlipayRegisteredAt: time.Now()}, provider: "alipay", code: ProviderWorks, advice: []string{"payonce verify"}},
+		"Alipay, no payment yet":        {account: pspsim.Account{AlipayBillCode: "TYPE_NOT_SUPPORTED"}, provider: "alipay", code: ProviderNotChecked, advice: []string{"first payment"}},
+		"Alipay, no product":            {account: forbid("alipay alipay.trade.precreate"), provider: "alipay", code: ProviderContract, advice: []string{"订单码支付"}},
+		"Alipay, order code":            {account: pspsim.Account{AlipayQRProduct: "QR_CODE_OFFLINE"}, provider: "alipay", code: ProviderContract, advice: []string{"(qr_product_code in a merchants file) to QR_CODE_OFFLINE"}},
+		"Alipay, order code set":        {pspsim.Account{AlipayQRProduct: "QR_CODE_OFFLINE"}, "PAYONCE_ALIPAY_QR_PRODUCT_CODE", "QR_CODE_OFFLINE", "alipay", ProviderWorks, []string{"payonce verify"}},
+		"Alipay, face to face":          {pspsim.Account{AlipayQRProduct: "FACE_TO_FACE_PAYMENT"}, "PAYONCE_ALIPAY_QR_PRODUCT_CODE", "QR_CODE_OFFLINE", "alipay", ProviderContract, []string{"to FACE_TO_FACE_PAYMENT"}},
+		"Alipay, no data":               {account: forbid("alipay alipay.data"), provider: "alipay", code: ProviderPermission, advice: []string{"accountlog.query", "bill.downloadurl.query"}},
+		"Alipay, no refunds":            {account: forbid("alipay alipay.trade.refund", "alipay alipay.trade.close"), provider: "alipay", code: ProviderPermission, advice: []string{"alipay.trade.close", "alipay.trade.refund"}},
+		"Alipay, no notify URL":         {setting: "PAYONCE_ALIPAY_NOTIFY_URL", provider: "alipay", code: ProviderWebhook, advice: []string{"PAYONCE_ALIPAY_NOTIFY_URL"}},
+		"Alipay, another path":          {setting: "PAYONCE_ALIPAY_NOTIFY_URL", value: "https://pay.example:81/notify", provider: "alipay", code: ProviderWebhook, advice: []string{"/webhooks/alipay"}},
+		"WeChat Pay, no refunds":        {account: forbid("wechat POST /v3/refund"), provider: "wechat", code: ProviderPermission, advice: []string{"refunds"}},
+		"WeChat Pay, no bills":          {account: forbid("wechat GET /v3/bill/fundflowbill"), provider: "wechat", code: ProviderPermission, advice: []string{"fundflowbill"}},
+		"2C2P, another path":            {setting: "PAYONCE_2C2P_NOTIFY_URL", value: "https://pay.example/webhooks/alipay", provider: "2c2p", code: ProviderWebhook, advice: []string{"/webhooks/2c2p"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

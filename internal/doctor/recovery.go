@@ -49,7 +49,7 @@ func checkContinuity(ctx context.Context, p *target) ([]Finding, error) {
 	err := p.conn.QueryRow(ctx, `
 		SELECT EXISTS (SELECT FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
 		                WHERE n.nspname = 'guard' AND c.relname = 'continuity'
-		                  AND (c.relpersistence <> 'u' OR pg_catalog.to_regproc('pg_catalog.aurora_version') IS NOT NULL))`).Scan(&survives)
+		                  AND (c.relpersistence <> 'u' OR `+platformSQL+` = 'Aurora'))`).Scan(&survives)
 	if err != nil {
 		return nil, fmt.Errorf("read how guard.continuity is stored: %w", err)
 	}

@@ -33,13 +33,23 @@ func evaluateVersion(number int) []Finding {
 	return []Finding{ServerUnsupported.newFinding("the server is PostgreSQL %d", number/10000)}
 }
 
+// platformSQL makes the test of guard.detect_platform, which may not be installed, and which this role may not call.
+const platformSQL = `
+CASE WHEN pg_catalog.to_regproc('pg_catalog.aurora_version') IS NOT NULL
+          OR pg_catalog.strpos(pg_catalog.current_setting('rds.extensions', true), 'aurora_stat_utils') > 0 THEN 'Aurora'
+     WHEN pg_catalog.current_setting('neon.timeline_id', true) <> '' THEN 'Neon'
+     ELSE '' END`
+
 // checkCrashSafety follows https://www.postgresql.org/docs/current/runtime-config-wal.html#GUC-FSYNC
 func checkCrashSafety(ctx context.Context, p *target) ([]Finding, error) {
-	var fsync, pages string
+	var fsync, pages, platform string
 	err := p.conn.QueryRow(ctx, `
-		SELECT pg_catalog.current_setting('fsync'), pg_catalog.current_setting('full_page_writes')`).Scan(&fsync, &pages)
+		SELECT pg_catalog.current_setting('fsync'), pg_catalog.current_setting('full_page_writes'), `+platformSQL).Scan(&fsync, &pages, &platform)
 	if err != nil {
 		return nil, fmt.Errorf("read the server's settings: %w", err)
+	}
+	if platform != "" && (fsync == "off" || pages == "off") {
+		return []Finding{StorageManaged.newFinding("this is %s, where fsync is %s and full_page_writes is %s", platform, fsync, pages)}, nil
 	}
 	var found []Finding
 	if fsync == "off" {

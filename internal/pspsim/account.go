@@ -20,6 +20,10 @@ type Account struct {
 	AlipayQRProduct string
 	// AlipaySandbox limits the lifetime of a trade to 15 hours, and allows only a full refund.
 	AlipaySandbox bool
+	// AlipayRegisteredAt is when the merchant registered. Requests for the bills of earlier days are rejected.
+	AlipayRegisteredAt time.Time
+	// AlipayBillCode is the sub_code with which every request for a bill is rejected, such as TYPE_NOT_SUPPORTED.
+	AlipayBillCode string
 	// AlipayGBK encodes Alipay's errors in GBK although UTF-8 was requested (github.com/smartwalle/alipay/pull/257).
 	AlipayGBK bool
 	// OmitAlipayRefundStatus reports a refund by its amount alone, as Alipay did until about 2020.

@@ -78,7 +78,7 @@ func (r *run) createCharge(ctx context.Context) Step {
 	switch {
 	case !r.accountWorks:
 		return dependsOnEarlier
-	case r.lacksPermission(psp.Refunding):
+	case r.hasTrouble(psp.Refunding, psp.TroublePermission):
 		return notChecked("the account could not refund the payment")
 	case r.plan.Live && !r.Confirm(ctx, amount):
 		return notChecked("the payment of real money was not confirmed: type yes, or add --yes")

@@ -51,6 +51,8 @@ func (r *run) listEvents(ctx context.Context) Step {
 		return notApplicable("the provider has no such list")
 	}
 	switch found, err := poll(ctx, listInterval, stepTimeout, find); {
+	case !found && r.plan.DoubtfulList != "":
+		return notChecked(r.plan.DoubtfulList)
 	case err != nil:
 		return failed("the list could not be read", Problem{Detail: err.Error(), RequestID: last().RequestID})
 	case !found:
@@ -80,6 +82,8 @@ func (r *run) downloadStatements(ctx context.Context) Step {
 			err = readStatement(ctx, source, statements.Reader{Formats: descriptor.StatementFormats}, report, newest.AddDate(0, 0, -age))
 		}
 		switch {
+		case errors.Is(err, psp.ErrStatementBusy):
+			return notChecked(err.Error() + "; try `payonce statement` in a minute")
 		case isMissing(err):
 			step = notChecked("the account has no statement of the last week; try `payonce statement` tomorrow")
 		case err != nil:
@@ -90,7 +94,7 @@ func (r *run) downloadStatements(ctx context.Context) Step {
 }
 
 func isMissing(err error) bool {
-	return errors.Is(err, psp.ErrStatementLater) || errors.Is(err, psp.ErrStatementEmpty)
+	return errors.Is(err, psp.ErrStatementLater) && !errors.Is(err, psp.ErrStatementBusy) || errors.Is(err, psp.ErrStatementEmpty)
 }
 
 // readStatement uses a file without a name, so that buyers' data does not outlive the process.

@@ -215,7 +215,10 @@ func (r *run) takeStep(ctx context.Context, plan stepPlan) Step {
 	if plan.uses == 0 {
 		return step
 	}
-	if step.Status == NotChecked && r.lacksPermission(plan.uses) {
+	switch {
+	case step.Status == Failed && r.hasTrouble(plan.uses, psp.TroubleUnavailable):
+		step = notChecked("this account does not have the function yet")
+	case step.Status == NotChecked && r.hasTrouble(plan.uses, psp.TroublePermission):
 		step = Step{Status: Failed, Summary: "the account lacks a permission"}
 	}
 	if step.Status == Failed || !slices.Contains(r.explained, plan.uses) {
@@ -231,8 +234,8 @@ func (r *run) takeStep(ctx context.Context, plan stepPlan) Step {
 const compareSettings = "make sure that the server has the same provider settings as this command, " +
 	"both for the sandbox or both live. The server's log has each response of the provider"
 
-func (r *run) lacksPermission(function psp.Function) bool {
-	return slices.ContainsFunc(r.troubles, func(t psp.Trouble) bool { return t.Affects == function && t.Kind == psp.TroublePermission })
+func (r *run) hasTrouble(function psp.Function, kind psp.TroubleKind) bool {
+	return slices.ContainsFunc(r.troubles, func(t psp.Trouble) bool { return t.Affects == function && t.Kind == kind })
 }
 
 func (r *run) explainTroubles(function psp.Function) (problems []Problem) {

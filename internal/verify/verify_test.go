@@ -45,6 +45,9 @@ type setup struct {
 	listed             bool
 }
 
+// unclaimedKey is the key of a Stripe sandbox that nobody has claimed.
+const unclaimedKey = "rkcs_test_1"
+
 type installation struct {
 	options   verify.Options
 	simulator *pspsim.Simulator
@@ -72,6 +75,9 @@ func install(t *testing.T, s setup) *installation {
 	handler := in.simulator.Handler()
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Date", time.Now().Add(s.skew).UTC().Format(http.TimeFormat))
+		if r.Header.Get("Authorization") == "Bearer "+unclaimedKey {
+			r.Header.Set("Authorization", "Bearer "+keys.StripeSecretKey)
+		}
 		handler.ServeHTTP(w, r)
 	}))
 	t.Cleanup(provider.Close)

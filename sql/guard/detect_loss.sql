@@ -34,7 +34,7 @@ BEGIN
 
     v_replaced := v_replaced OR (v_row.lineage <> guard.get_lineage()) IS TRUE;
     -- Aurora's unlogged tables are crash-safe. Other services turn them into logged ones.
-    SELECT c.relpersistence <> 'u' OR to_regproc('aurora_version') IS NOT NULL INTO v_survives
+    SELECT c.relpersistence <> 'u' OR (guard.detect_platform() = 'aurora') IS TRUE INTO v_survives
       FROM pg_class AS c WHERE c.oid = 'guard.continuity'::regclass;
     IF v_emptied OR v_replaced OR v_survives AND v_row.started_at IS NOT NULL THEN
         v_row.loss_detected_at := clock_timestamp();

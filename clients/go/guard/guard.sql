@@ -810,7 +810,7 @@ BEGIN
 
     v_replaced := v_replaced OR (v_row.lineage <> guard.get_lineage()) IS TRUE;
     -- Aurora's unlogged tables are crash-safe. Other services turn them into logged ones.
-    SELECT c.relpersistence <> 'u' OR to_regproc('aurora_version') IS NOT NULL INTO v_survives
+    SELECT c.relpersistence <> 'u' OR (guard.detect_platform() = 'aurora') IS TRUE INTO v_survives
       FROM pg_class AS c WHERE c.oid = 'guard.continuity'::regclass;
     IF v_emptied OR v_replaced OR v_survives AND v_row.started_at IS NOT NULL THEN
         v_row.loss_detected_at := clock_timestamp();
@@ -824,6 +824,26 @@ $function$;
 
 COMMENT ON FUNCTION guard.detect_loss() IS
 'Returns when a possible loss of commits (a promotion, restore or crash) was first detected, or null. Records a new one.';
+
+-- Aurora and Neon replace PostgreSQL's storage with their own, which makes a commit durable whatever fsync says.
+-- Aurora has two signs, because some of its versions hide its functions from the catalog.
+CREATE OR REPLACE FUNCTION guard.detect_platform()
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF to_regproc('aurora_version') IS NOT NULL OR strpos(current_setting('rds.extensions', true), 'aurora_stat_utils') > 0 THEN
+        RETURN 'aurora';
+    END IF;
+    RETURN CASE WHEN current_setting('neon.timeline_id', true) <> '' THEN 'neon' END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.detect_platform() IS
+'Internal: aurora, neon, or null for any other server.';
 
 -- See create_distributed_table and create_distributed_function in
 -- https://docs.citusdata.com/en/stable/develop/api_udf.html

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 
 	sdk "github.com/smartwalle/alipay/v3"
 
@@ -82,8 +83,8 @@ func subjectOf(request psp.ChargeRequest) string {
 	if request.Subject == "" {
 		return request.Number
 	}
-	subject := []rune(fullWidth.Replace(request.Subject))
-	return string(subject[:min(len(subject), maxSubject)])
+	subject := fullWidth.Replace(request.Subject)
+	return strings.ToValidUTF8(subject[:min(len(subject), maxSubject)], "") // the cut may divide a character
 }
 
 // createParams adds a field that the SDK lacks: the buyer in a mini program that is not the signing application.

@@ -42,7 +42,13 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 		if result, permitted := p.tryCall(ctx, probe.request); !permitted {
 			trouble := describeTrouble(result)
 			trouble.What += ", for " + probe.request.APIName()
-			if trouble.Kind == psp.TroubleContract {
+			switch {
+			case probe.affects == psp.DownloadingStatements && normalizeBillCode(result.Code) == codeNoSuchBills:
+				trouble.Kind = psp.TroubleUnavailable
+				trouble.Do = "the bill needs a signed payment product and a first payment: check again on the day after that payment"
+			case p.config.isSandbox() && (probe.affects == psp.ListingEvents || probe.affects == psp.DownloadingStatements):
+				trouble.Kind, trouble.Do = psp.TroubleUnavailable, "the sandbox may lack this call: check again with the live account"
+			case trouble.Kind == psp.TroubleContract:
 				trouble.Kind = psp.TroublePermission
 				trouble.Do = "add the product that has " + probe.request.APIName() + " to the application (产品绑定): open.alipay.com"
 			}

@@ -227,7 +227,8 @@ func classifyRejection(op operation, problem sdk.Error) psp.Result {
 	case refunding:
 		result.Verdict, result.Again = meaning.refund, meaning.again
 	case asking:
-		if result.Code == codeTradeNotExist {
+		// The refund query is also documented with this code without its prefix.
+		if result.Code == codeTradeNotExist || "ACQ."+result.Code == codeTradeNotExist {
 			result.Verdict = psp.NotFound
 		}
 	}

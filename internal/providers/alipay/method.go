@@ -8,8 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// The limits of alipay.trade.create (docs.open.alipay.com/api_1/alipay.trade.create): a subject of up to 256
-// characters without / = &, and 0.01 to 100000000 yuan.
+// The limits of alipay.trade.create (docs.open.alipay.com/api_1/alipay.trade.create): 0.01 to 100000000 yuan, and a subject
+// without / = & whose length is at most 256. Alipay names no unit for that, so the stricter one applies: bytes.
 const (
 	maxSubject = 256
 	maxAmount  = 100_000_000_00

@@ -31,6 +31,7 @@ func (p *Provider) PlanRoundTrip(_ context.Context, method string) psp.RoundTrip
 	}
 	if p.config.isSandbox() {
 		trip.NoStatement = "the sandbox's bills are only templates"
+		trip.DoubtfulList = "the sandbox may keep no account log"
 	}
 	return trip
 }

@@ -40,20 +40,27 @@ type billAnswer struct {
 // billCodes are the sub_codes for a day without a bill. Alipay also returns BILL_NOT_EXIST while it is still
 // generating the bill.
 var billCodes = map[string]error{
-	"NO_BILL_DATA":      psp.ErrStatementEmpty,
-	"BILL_NOT_EXIST":    psp.ErrStatementAbsent,
-	"SYSTEM_RATE_LIMIT": psp.ErrStatementLater,
-	"USER_RATE_LIMIT":   psp.ErrStatementLater,
-	"UNKNOWN_ERROR":     psp.ErrStatementLater,
+	"NO_BILL_DATA":                  psp.ErrStatementEmpty,
+	"BILL_NOT_EXIST":                psp.ErrStatementAbsent,
+	"BILL_DATE_BEFORE_REGISTRATION": psp.ErrStatementAbsent,
+	"SYSTEM_RATE_LIMIT":             psp.ErrStatementBusy,
+	"USER_RATE_LIMIT":               psp.ErrStatementBusy,
+	"UNKNOWN_ERROR":                 psp.ErrStatementBusy,
 }
 
-// explainMissingBill returns nil for a code that is not in billCodes.
-func explainMissingBill(code string) error {
+// codeNoSuchBills is what a merchant gets until it has a signed payment product and a payment through it.
+const codeNoSuchBills = "TYPE_NOT_SUPPORTED"
+
+// normalizeBillCode is needed because Alipay sends isp.bill_not_exist where it documents BILL_NOT_EXIST.
+func normalizeBillCode(code string) string {
 	for _, prefix := range []string{"isp.", "isv.", "ACQ."} {
 		code = strings.TrimPrefix(code, prefix)
 	}
-	return billCodes[strings.ToUpper(code)]
+	return strings.ToUpper(code)
 }
+
+// explainMissingBill returns nil for a code that is not in billCodes.
+func explainMissingBill(code string) error { return billCodes[normalizeBillCode(code)] }
 
 // Statement implements psp.Statements. The download URL is valid for 30 seconds and needs no signature.
 func (p *Provider) Statement(ctx context.Context, report string, day time.Time, into io.Writer) error {

@@ -83,6 +83,8 @@ const (
 	TroublePermission
 	// TroubleWebhook means that the provider's webhooks are not set up to reach payonce.
 	TroubleWebhook
+	// TroubleUnavailable means that a new account or a sandbox lacks a function, although no setting is wrong.
+	TroubleUnavailable
 )
 
 // MaxSkew is the tolerated difference between two clocks. WeChat Pay rejects signatures that are five minutes

@@ -31,6 +31,8 @@ type RoundTrip struct {
 	// NoClose and NoRefundWebhook explain why that step does not apply to the provider, and NoStatement why this
 	// account cannot do it.
 	NoClose, NoRefundWebhook, NoStatement string
+	// DoubtfulList explains why this account's event list may fail or lack a payment, although nothing is wrong.
+	DoubtfulList string
 	// StatementAge is the age in days of the newest statement that can be requested.
 	StatementAge int
 	// MarkIsOptional means that a status query may omit the passback metadata.

@@ -33,9 +33,17 @@ var (
 	ErrStatementLater = errors.New("the provider has not published it yet")
 	// ErrStatementAbsent is an ErrStatementLater that a day without transactions gets forever.
 	ErrStatementAbsent = fmt.Errorf("%w, or the day had no transactions", ErrStatementLater)
+	// ErrStatementBusy is an ErrStatementLater that says nothing about the day: the provider is overloaded or limits
+	// our rate, so a request for another day should wait too.
+	ErrStatementBusy error = statementBusyError{}
 	// ErrStatementEmpty means that nothing moved on that day.
 	ErrStatementEmpty = errors.New("the provider moved nothing on that day")
 )
+
+type statementBusyError struct{}
+
+func (statementBusyError) Error() string { return "the provider is busy" }
+func (statementBusyError) Unwrap() error { return ErrStatementLater }
 
 // MaxStatement limits the unpacked file of a day, in bytes.
 const MaxStatement = statements.MaxSize

@@ -45,13 +45,13 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	}{
 		{"write on PaymentIntents", psp.Charging, p.probeIntents},
 		{"write on Checkout Sessions", psp.Charging, p.probeSessions},
-		{"write on Refunds", psp.Refunding, func(ctx context.Context) error {
+		{`write on Refunds (in newer dashboards, "Charges and Refunds")`, psp.Refunding, func(ctx context.Context) error {
 			return ignoreMissing(p.client.V1Refunds.Create(ctx, &sdk.RefundCreateParams{PaymentIntent: sdk.String("pi_" + psp.NewProbeReference())}))
 		}},
-		{"read on Charges", 0, func(ctx context.Context) error {
+		{`read on Charges (in newer dashboards, write on "Charges and Refunds")`, 0, func(ctx context.Context) error {
 			return ignoreMissing(p.client.V1Charges.Retrieve(ctx, "ch_"+psp.NewProbeReference(), nil))
 		}},
-		{"read on Disputes", 0, func(ctx context.Context) error {
+		{`read on Disputes (in newer dashboards, "Payment Disputes")`, 0, func(ctx context.Context) error {
 			return ignoreMissing(p.client.V1Disputes.Retrieve(ctx, "du_"+psp.NewProbeReference(), nil))
 		}},
 		{"read on Events", 0, func(ctx context.Context) error {
@@ -67,6 +67,12 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 			trouble := diagnose(err, probe.permission)
 			if trouble.Kind == psp.TroubleKey || trouble.Kind == psp.TroubleUnreachable {
 				return append(troubles, trouble) // the other calls would fail alike
+			}
+			if trouble.Kind == psp.TroublePermission && p.unclaimed {
+				trouble.Do = "claim the sandbox with `stripe sandbox claim`, and use the secret key from its dashboard"
+				if probe.affects == psp.DownloadingStatements {
+					trouble.Kind = psp.TroubleUnavailable
+				}
 			}
 			trouble.Affects = probe.affects
 			troubles = append(troubles, trouble)

@@ -61,6 +61,8 @@ type Provider struct {
 	client         *sdk.Client
 	live           bool
 	webhookSecrets []string
+	// unclaimed means a sandbox that Stripe's CLI created. Until somebody claims it, it has no dashboard in which to edit its key.
+	unclaimed bool
 }
 
 var _ psp.Provider = (*Provider)(nil)
@@ -90,6 +92,7 @@ func New(config Config) (*Provider, error) {
 	})
 	return &Provider{
 		client: sdk.NewClient(config.SecretKey, sdk.WithBackends(backends)), live: config.live(), webhookSecrets: secrets,
+		unclaimed: strings.HasPrefix(config.SecretKey, "rkcs_test_"),
 	}, nil
 }
 

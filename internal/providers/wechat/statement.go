@@ -67,7 +67,9 @@ func (p *Provider) askForBill(ctx context.Context, path string) (billLocation, e
 		switch refused.Code {
 		case "NO_STATEMENT_EXIST":
 			return billLocation{}, fmt.Errorf("wechat: %s: %w", refused.Code, psp.ErrStatementEmpty)
-		case "STATEMENT_CREATING", "SYSTEM_ERROR", "FREQUENCY_LIMITED", "RATELIMIT_EXCEEDED":
+		case "SYSTEM_ERROR", "FREQUENCY_LIMITED", "RATELIMIT_EXCEEDED":
+			return billLocation{}, fmt.Errorf("wechat: %s: %w", refused.Code, psp.ErrStatementBusy)
+		case "STATEMENT_CREATING":
 			return billLocation{}, fmt.Errorf("wechat: %s: %w", refused.Code, psp.ErrStatementLater)
 		}
 		return billLocation{}, fmt.Errorf("wechat: request the bill: %s: %s", refused.Code, refused.Message)

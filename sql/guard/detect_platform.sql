@@ -1,0 +1,19 @@
+-- Aurora and Neon replace PostgreSQL's storage with their own, which makes a commit durable whatever fsync says.
+-- Aurora has two signs, because some of its versions hide its functions from the catalog.
+CREATE OR REPLACE FUNCTION guard.detect_platform()
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF to_regproc('aurora_version') IS NOT NULL OR strpos(current_setting('rds.extensions', true), 'aurora_stat_utils') > 0 THEN
+        RETURN 'aurora';
+    END IF;
+    RETURN CASE WHEN current_setting('neon.timeline_id', true) <> '' THEN 'neon' END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.detect_platform() IS
+'Internal: aurora, neon, or null for any other server.';
