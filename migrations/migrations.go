@@ -54,7 +54,24 @@ func Apply(ctx context.Context, conn *pgx.Conn) error {
 	if _, err := conn.Exec(ctx, "SELECT payments.advance_counters()"); err != nil {
 		return fmt.Errorf("advance the identity counters: %w", err)
 	}
-	return makeIndexes(ctx, conn)
+	return errors.Join(makeIndexes(ctx, conn), backfillSignedFigures(ctx, conn))
+}
+
+// backfillSignedFigures stores the figures of the months that were signed off without them. It reads all their lines,
+// so it runs after the upgrade has released its locks.
+func backfillSignedFigures(ctx context.Context, conn *pgx.Conn) error {
+	for more := true; more; {
+		err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+			if _, err := tx.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = 0"); err != nil {
+				return err
+			}
+			return tx.QueryRow(ctx, "SELECT payments.statement_backfill_figures()").Scan(&more)
+		})
+		if err != nil {
+			return fmt.Errorf("store the figures of signed months: %w", err)
+		}
+	}
+	return nil
 }
 
 const restoreStatistics = `DO $do$

@@ -20,7 +20,8 @@ func newStatementLog() *cobra.Command {
 		Short: "Export all money that moved in a period, with totals",
 		Long: `Exports each payment, refund, dispute, fee and payout of a period once, with the
 IDs of payonce and of the provider, for auditors, tax offices and
-invoices. The last rows are the totals of each provider and currency. Money that
+invoices. The totals of each provider and currency follow. If a month has changed
+since its sign-off, so do the signed totals and each day's adjustments. Money that
 went out is negative.
 
 Connect as the owner of the schemas.`,

@@ -27,14 +27,15 @@ func newStatementShow() *cobra.Command {
 		Short: "Show the sums, balances and differences of a day or a month",
 		Long: `Shows the sums of a day (2026-12-19) or a month (2026-12) for each provider account
 and currency, the balance check, the days without a statement, and each difference
-with what to do. Days are the provider's own. Outgoing money is negative.
+with what to do. Days are the provider's own. Outgoing money is negative. What has
+changed since a sign-off is listed as an adjustment, beside the signed figure.
 
 Connect as the owner of the schemas.`,
 		Args: cobra.ExactArgs(1),
 	}
 	merchant := accountFlag(cmd.Flags(), "all accounts")
 	addFormatFlags(cmd, "format")
-	check := cmd.Flags().Bool("check", false, "exit with code 2 unless the period is complete and reconciled")
+	check := cmd.Flags().Bool("check", false, "exit with code 2 unless the period is complete, reconciled and without adjustments")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		period, err := statements.ParsePeriod(args[0])
 		if err != nil {
@@ -92,6 +93,7 @@ func printAccount(out io.Writer, a *reconciliation.AccountReport) (err error) {
 	for _, b := range a.Balances {
 		err = cmp.Or(err, printSection(out, name+" balance\t\t"+b.Currency, listFigures(b.Figures())))
 	}
+	err = cmp.Or(err, printAdjustments(out, name, a.Adjustments))
 	var rows [][]string
 	for _, t := range a.Transit {
 		rows = append(rows, []string{
@@ -99,6 +101,21 @@ func printAccount(out io.Writer, a *reconciliation.AccountReport) (err error) {
 		})
 	}
 	return cmp.Or(err, printSection(out, name+" in transit\tDAY\tREFERENCE\tTRANSACTION\tAMOUNT", rows))
+}
+
+func printAdjustments(out io.Writer, account string, adjustments []reconciliation.Adjustment) error {
+	var rows [][]string
+	for _, a := range adjustments {
+		row := []string{strings.ReplaceAll(a.Change.Name, "_", " "), a.Currency}
+		for _, f := range []reconciliation.Figure{a.Signed, a.Change, a.Present} {
+			if f.Lines != nil {
+				f.Amount += fmt.Sprintf(" (%d)", *f.Lines)
+			}
+			row = append(row, f.Amount)
+		}
+		rows = append(rows, row)
+	}
+	return printSection(out, account+" since the sign-off\tCURRENCY\tSIGNED\tADJUSTMENT\tNOW", rows)
 }
 
 func printStatementReport(report reconciliation.Report, out io.Writer) (err error) {

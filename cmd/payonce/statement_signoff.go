@@ -15,8 +15,9 @@ func newStatementSignOff() *cobra.Command {
 	return addSignOffAction(&cobra.Command{
 		Use:   "sign-off MONTH",
 		Short: "Lock a reconciled month against imports and undo",
-		Long: `Records who signed off a month, and refuses every import, declaration and undo that
-touches it from then on. If one of the accounts is not reconciled, none is signed off.
+		Long: `Stores the figures of a month and who signed them, and refuses every import, declaration
+and undo of its days from then on. A change that still reaches the month shows as an
+adjustment. If one of the accounts is not reconciled, none is signed off.
 
 Connect as the owner of the schemas.`,
 	}, (*reconciliation.Books).SignOff, "signed off", "a note for the record")

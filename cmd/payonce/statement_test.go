@@ -156,3 +156,28 @@ func TestStatementNamesBothFeesAndAShiftedDay(t *testing.T) {
 		require.Regexp(t, step[1], text)
 	}
 }
+
+func TestStatementCheckReportsAnAdjustment(t *testing.T) {
+	t.Parallel()
+	db, path := pgtest.New(t), filepath.Join(t.TempDir(), "bill.csv")
+	run := func(wantCode int, args ...string) string {
+		t.Helper()
+		text, code := command(t, "", append(append([]string{"statement"}, args...), "--database-url", db.URL)...)
+		require.Equal(t, wantCode, code, text)
+		return text
+	}
+	importBills := func(period string, trades, funds []statementtest.Line) {
+		for _, bill := range []string{statementtest.TradeBill("alipay", trades...), statementtest.FundsReport("alipay", funds...)} {
+			require.NoError(t, os.WriteFile(path, []byte(bill), 0o600))
+			run(0, "import", path, "--day", period)
+		}
+	}
+	trades, funds, late := statementtest.NovemberWithLateFee()
+	importBills("2025-11", trades, funds)
+	run(0, "sign-off", "2025-11")
+	run(0, "show", "2025-11", "--check")
+	importBills("2025-12-01", []statementtest.Line{late}, nil)
+	require.Regexp(t, `(?s)SIGNED +ADJUSTMENT +NOW\nfees +CNY +0.60 +12.00 +12.60\nnet +CNY +99.40 +-12.00 +87.40\n.*Adjusted after the sign-off: 2025-11-30.`,
+		run(exitFound, "show", "2025-11", "--check"))
+	require.Contains(t, run(0, "log", "2025-11"), "adjustment,2025-11-30,,alipay,fee,")
+}

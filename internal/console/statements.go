@@ -71,6 +71,11 @@ func displayFigures(figures []reconciliation.Figure, currency string) []shownFig
 	return shown
 }
 
+// Compare returns the signed figure, its adjustment and the present figure.
+func (statementsBody) Compare(a reconciliation.Adjustment) []shownFigure {
+	return displayFigures([]reconciliation.Figure{a.Signed, a.Change, a.Present}, a.Currency)
+}
+
 // displayCompared returns the statement's side of a difference, and the expected one.
 func displayCompared(d reconciliation.Difference) []string {
 	statement, expected := d.Compared()

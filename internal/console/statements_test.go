@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/reconciliation"
+	"github.com/payonce/payonce/internal/statements"
 	"github.com/payonce/payonce/internal/testkit/statementtest"
 )
 
@@ -108,4 +109,30 @@ func TestAFeeCaseShowsBothFees(t *testing.T) {
 
 	s.Exec("UPDATE payments.statement_lines SET agreed_fee = NULL") // as an earlier version stored it
 	require.Contains(t, ann.get("/console/statements?month=2025-11&lang=en").text(), "US$87.86 fee on US$1,990.00 –")
+}
+
+func TestStatementsPageShowsAdjustments(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann, s := h.ann(), statementtest.NewShop(t, h.db)
+	importBills := func(period statements.Period, trades, funds []statementtest.Line) {
+		for _, bill := range []string{statementtest.TradeBill("alipay", trades...), statementtest.FundsReport("alipay", funds...)} {
+			_, err := s.Books.ImportFile(t.Context(), reconciliation.File{Content: strings.NewReader(bill), Size: int64(len(bill)), Period: period})
+			require.NoError(t, err)
+		}
+	}
+	november := statements.MonthOf(statementtest.Noon)
+	trades, funds, late := statementtest.NovemberWithLateFee()
+	importBills(november, trades, funds)
+	_, err := s.Owner.SignOff(t.Context(), "", november, "Ann", "")
+	require.NoError(t, err)
+	require.NotContains(t, ann.get("/console/statements?month=2025-11").text(), "Adjustment")
+
+	importBills(statements.OneDay(november.Last.AddDate(0, 0, 1)), []statementtest.Line{late}, nil)
+	for language, want := range map[string]string{
+		"en": "2025-11 has changed since it was signed off.* Signed Adjustment Now Fees -¥0.60 -¥12.00 -¥12.60 Net change ¥99.40 -¥12.00 ¥87.40",
+		"zh": "2025-11的数据在结账后发生了变化.* 结账时 调整 当前 手续费 -¥0.60 -¥12.00 -¥12.60 净变动 ¥99.40 -¥12.00 ¥87.40",
+	} {
+		require.Regexp(t, want, ann.get("/console/statements?month=2025-11&lang="+language).text())
+	}
 }

@@ -162,7 +162,7 @@ var (
 		"payments.statement_status(date,date,text[],text[],text)", "payments.statement_list_imports(date,date,text)",
 		"payments.statement_list_differences(date,date,text)", "payments.statement_open(date,date,integer)",
 		"payments.statement_funds_status(date,date,text)", "payments.statement_list_signoffs(date,text)",
-		"payments.statement_record_signoff(text,text,date,boolean,text,text)",
+		"payments.statement_record_signoff(text,text,date,boolean,text,text)", "payments.statement_list_signed_logs(date,date,text)",
 	}
 	// The procedure purge runs as its caller and calls these.
 	calledByPurge = []string{"guard.purge_batch(integer,timestamp with time zone,interval)", "guard.table_pages()"}

@@ -58,6 +58,18 @@ SELECT pg_catalog.set_config(s.name, '0', true)
 	})
 }
 
+// readSnapshot runs read on books that see one state of the database.
+func (b *Books) readSnapshot(ctx context.Context, read func(*Books) error) error {
+	return pgx.BeginFunc(ctx, b.DB, func(tx pgx.Tx) error {
+		// A slow reader of an export may keep the transaction idle.
+		_, err := tx.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY; SET LOCAL idle_in_transaction_session_timeout = 0")
+		if err != nil {
+			return fmt.Errorf("read the statements: %w", err)
+		}
+		return read(&Books{DB: tx, Account: b.Account})
+	})
+}
+
 // forEach streams the rows of a query, whose columns are named after the fields of T.
 func forEach[T any](ctx context.Context, b *Books, each func(T) error, sql string, args ...any) error {
 	rows, err := b.DB.Query(ctx, sql, args...)

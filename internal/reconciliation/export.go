@@ -114,8 +114,21 @@ func (r Report) WriteJSON(out io.Writer) (err error) {
 				"currency": t.Currency, "amount": money.Format(t.Amount, t.Currency), "arrived": t.Arrived,
 			})
 		}
+		for _, adjusted := range a.Adjustments {
+			signed, change, present := adjusted.Signed, adjusted.Change, adjusted.Present
+			signed.Name, change.Name, present.Name = "signed", "adjustment", "present"
+			write("adjustment", a.Provider, a.Account, object{"currency": adjusted.Currency, "figure": adjusted.Change.Name}.with([]Figure{signed, change, present}))
+		}
 		for _, s := range a.SignOffs {
-			write("sign_off", a.Provider, a.Account, object{"signed_off": s.SignedOff, "actor": s.Actor, "reason": s.Reason, "at": s.At.UTC()})
+			row := object{"signed_off": s.SignedOff, "actor": s.Actor, "reason": s.Reason, "at": s.At.UTC()}
+			if s.FiguresAt != nil {
+				totals := []object{}
+				for _, total := range s.Totals() {
+					totals = append(totals, object{"currency": total.Currency}.with(total.Figures()))
+				}
+				row["figures_at"], row["totals"] = s.FiguresAt.UTC(), totals
+			}
+			write("sign_off", a.Provider, a.Account, row)
 		}
 		missing := []string{}
 		for _, day := range a.MissingDays {
@@ -123,7 +136,7 @@ func (r Report) WriteJSON(out io.Writer) (err error) {
 		}
 		write("status", a.Provider, a.Account, object{
 			"reconciled": a.Reconciled(), "missing_days": missing, "open_differences": a.Open, "findings": append([]string{}, a.Findings(i18n.English)...),
-			"caveats": append([]string{}, a.Caveats(i18n.English)...), "signed_off": a.SignedOff(),
+			"caveats": append([]string{}, a.Caveats(i18n.English)...), "signed_off": a.SignedOff(), "adjusted": a.Adjusted(),
 		})
 	}
 	for _, d := range r.Differences {
@@ -182,6 +195,11 @@ func (r Report) WriteCSV(out io.Writer) error {
 			what := map[bool]string{true: "brought forward ", false: "in transit "}[t.Arrived] + t.Kind
 			write(a.Account, []string{t.Day.Format(time.DateOnly), a.Provider, "", t.Currency, what, "", cmp.Or(t.RefundNo, t.Number), t.TradeNo, ""},
 				"1", money.Format(t.Amount, t.Currency), "")
+		}
+		for _, adjusted := range a.Adjustments {
+			of := Day{Provider: a.Provider, Account: a.Account, Currency: adjusted.Currency}
+			figure(r.Period.String(), "signed ", of, adjusted.Signed)
+			figure(r.Period.String(), "adjustment of ", of, adjusted.Change)
 		}
 		notes := strings.Join(slices.Concat(a.Findings(i18n.English), a.Caveats(i18n.English), a.History(i18n.Locale{})), " ")
 		status := map[bool]string{true: "reconciled", false: "not reconciled"}[a.Reconciled()]

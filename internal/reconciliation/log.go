@@ -25,8 +25,17 @@ type logAmounts struct {
 	Fee, Tax, Withheld statements.Amount
 }
 
-// logRow is a movement or, without a day, a total.
+// The types of a log's rows, in their order.
+const (
+	rowMovement   = "movement"
+	rowTotal      = "total"
+	rowSigned     = "signed"
+	rowAdjustment = "adjustment"
+)
+
+// logRow is a movement or a sum of movements. Among the sums, only an adjustment has a day.
 type logRow struct {
+	Type                                                   string
 	Day, At                                                time.Time
 	Provider, Account, Merchant, Kind, OrderID, MovementID string
 	Number, TradeNo, RefundNo, Currency, FeeIn, Difference string
@@ -35,37 +44,28 @@ type logRow struct {
 }
 
 var readLog = postgres.Named[scope](`
-SELECT day, at, provider, account, coalesce(merchant, '') AS merchant, kind, order_id, coalesce(movement_id, '') AS movement_id,
+SELECT 'movement' AS type, day, at, provider, account, coalesce(merchant, '') AS merchant, kind, order_id, coalesce(movement_id, '') AS movement_id,
        number, trade_no, refund_no, currency, fee_in, coalesce(difference, '') AS difference, booked, 1 AS lines,
        CASE WHEN booked THEN amount ELSE known END AS amount, CASE WHEN booked THEN 0 ELSE known END AS unconfirmed,
        coupon, settled, fee, tax, withheld
   FROM payments.statement_log(...)`)
 
-// forEachLogRow delivers the movements of a period, then their totals.
+// forEachLogRow delivers the movements of a period, their totals, and what has changed in months that are signed off.
 func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, each func(logRow) error) error {
-	totals := map[[4]string]*logRow{}
-	total := func(m logRow, currency string) *logRow {
-		key := [4]string{m.Account, m.Provider, currency, m.Kind}
-		if totals[key] == nil {
-			totals[key] = &logRow{Account: m.Account, Provider: m.Provider, Kind: m.Kind, Currency: currency, FeeIn: currency}
+	totals := logTotals{}
+	var adjustments []logRow
+	err := b.readSnapshot(ctx, func(b *Books) (err error) {
+		if adjustments, err = b.listLogAdjustments(ctx, period); err != nil {
+			return err
 		}
-		return totals[key]
-	}
-	err := forEach(ctx, b, func(m logRow) error {
-		paid, settled := total(m, m.Currency), total(m, m.FeeIn)
-		paid.Lines++
-		paid.Amount += m.Amount
-		paid.Coupon += m.Coupon
-		paid.Unconfirmed += m.Unconfirmed
-		settled.Settled += m.Settled
-		settled.Fee += m.Fee
-		settled.Tax += m.Tax
-		settled.Withheld += m.Withheld
-		return each(m)
-	}, readLog.SQL, readLog.Args(b.scope(period))...)
-	for _, key := range slices.SortedFunc(maps.Keys(totals), func(a, b [4]string) int { return slices.Compare(a[:], b[:]) }) {
+		return forEach(ctx, b, func(m logRow) error {
+			totals.add(rowTotal, time.Time{}, m, 1)
+			return each(m)
+		}, readLog.SQL, readLog.Args(b.scope(period))...)
+	})
+	for _, sum := range append(totals.list(), adjustments...) {
 		if err == nil {
-			err = each(*totals[key])
+			err = each(sum)
 		}
 	}
 	return err
@@ -82,7 +82,7 @@ func (m logRow) amounts() ([]string, error) {
 	}, err
 }
 
-// WriteLogCSV exports each of our movements of a period once, followed by totals.
+// WriteLogCSV exports each of our movements of a period once, followed by totals and adjustments.
 func (b *Books) WriteLogCSV(ctx context.Context, out io.Writer, period statements.Period) error {
 	sheet, err := csvexport.New(out, slices.Concat([]string{
 		"row", "day", "time", "provider", "kind", "order", "payonce number", "number at the provider", "provider's number",
@@ -96,13 +96,16 @@ func (b *Books) WriteLogCSV(ctx context.Context, out io.Writer, period statement
 		if err != nil {
 			return err
 		}
-		row, day, at, booked := "total", "", "", ""
+		day, at, booked := "", "", ""
 		if !m.Day.IsZero() {
-			row, day, at = "movement", m.Day.Format(time.DateOnly), m.At.In(providers.Describe(m.Provider).Zone).Format(time.DateTime)
+			day = m.Day.Format(time.DateOnly)
+		}
+		if m.Type == rowMovement {
+			at = m.At.In(providers.Describe(m.Provider).Zone).Format(time.DateTime)
 			booked = map[bool]string{true: "yes", false: "no"}[m.Booked]
 		}
 		return sheet.Row(
-			[]string{row, day, at, m.Provider, m.Kind, m.OrderID, m.MovementID, m.Number, m.TradeNo, m.RefundNo, booked, m.Difference, m.Currency, m.FeeIn},
+			[]string{m.Type, day, at, m.Provider, m.Kind, m.OrderID, m.MovementID, m.Number, m.TradeNo, m.RefundNo, booked, m.Difference, m.Currency, m.FeeIn},
 			slices.Concat([]string{strconv.FormatInt(m.Lines, 10)}, amounts, []string{csvexport.Text(m.Merchant), csvexport.Text(m.Account)})...)
 	})
 	return cmp.Or(err, sheet.End())
@@ -117,12 +120,15 @@ func (b *Books) WriteLogJSON(ctx context.Context, out io.Writer, period statemen
 			return err
 		}
 		o := object{
-			"row": "total", "provider": m.Provider, "account": m.Account, "merchant": m.Merchant, "kind": m.Kind, "order_id": m.OrderID,
+			"row": m.Type, "provider": m.Provider, "account": m.Account, "merchant": m.Merchant, "kind": m.Kind, "order_id": m.OrderID,
 			"movement_id": m.MovementID, "number": m.Number, "trade_no": m.TradeNo, "refund_no": m.RefundNo, "difference": m.Difference,
 			"lines": m.Lines, "currency": m.Currency, "fee_currency": m.FeeIn,
 		}
 		if !m.Day.IsZero() {
-			o["row"], o["day"], o["at"], o["booked"] = "movement", m.Day.Format(time.DateOnly), m.At.UTC().Format(time.RFC3339), m.Booked
+			o["day"] = m.Day.Format(time.DateOnly)
+		}
+		if m.Type == rowMovement {
+			o["at"], o["booked"] = m.At.UTC().Format(time.RFC3339), m.Booked
 		}
 		for i, name := range logAmountNames {
 			o[name] = amounts[i]

@@ -3,12 +3,9 @@ package reconciliation
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/statements"
@@ -38,6 +35,9 @@ type AccountReport struct {
 	Transit []Transit
 	// SignOffs is the record of the month that contains the period, the oldest first.
 	SignOffs []SignOff
+	// Adjustments are the figures that have changed since the sign-off, and AdjustedDays the days whose sums did.
+	Adjustments  []Adjustment
+	AdjustedDays []time.Time
 	// Unfinished means that the period has days that have not ended. They are not missing.
 	Unfinished bool
 	// Open and Resolved count the differences.
@@ -48,6 +48,7 @@ type AccountReport struct {
 	since                                         time.Time
 	complete, fundsComplete, balanceDays, matched []time.Time
 	transitSums                                   []transitSum
+	sums                                          []sumRow
 }
 
 // Awaited sums the items of one kind that are neither matched nor differences yet.
@@ -60,7 +61,7 @@ type Awaited struct {
 
 // Differs reports whether something is wrong, rather than still to come.
 func (a *AccountReport) Differs() bool {
-	return a.Open > 0 || slices.ContainsFunc(a.Balances, func(b Balance) bool { return b.Unexplained() != 0 })
+	return a.Open > 0 || a.Adjusted() || slices.ContainsFunc(a.Balances, func(b Balance) bool { return b.Unexplained() != 0 })
 }
 
 // Reconciled reports whether the period is complete and everything is accounted for.
@@ -87,12 +88,7 @@ const AllDifferences = math.MaxInt
 // Report reads a period from one snapshot. It lists at most limit differences.
 func (b *Books) Report(ctx context.Context, period statements.Period, limit int) (Report, error) {
 	report := Report{Period: period}
-	err := pgx.BeginFunc(ctx, b.DB, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY"); err != nil {
-			return fmt.Errorf("read the statements: %w", err)
-		}
-		return report.read(ctx, &Books{DB: tx, Account: b.Account}, limit)
-	})
+	err := b.readSnapshot(ctx, func(b *Books) error { return report.read(ctx, b, limit) })
 	return report, err
 }
 
@@ -119,6 +115,9 @@ func (r *Report) read(ctx context.Context, b *Books, limit int) error {
 	}
 	for _, a := range r.Accounts {
 		a.findMissingDays(r.Period)
+		if err := a.findAdjustments(r.Period); err != nil {
+			return err
+		}
 	}
 	var resolved []Difference
 	err = b.forEachDifference(ctx, r.Period.First, r.Period.Last, func(d Difference) error {
@@ -172,6 +171,7 @@ func (a *AccountReport) addFact(row statusRow) error {
 }
 
 func (a *AccountReport) addSum(row sumRow) error {
+	a.sums = append(a.sums, row)
 	at, found := slices.BinarySearchFunc(a.Totals, row.Currency, func(d Day, currency string) int { return cmp.Compare(d.Currency, currency) })
 	if !found {
 		a.Totals = slices.Insert(a.Totals, at, Day{Provider: a.Provider, Account: a.Account, Currency: row.Currency})

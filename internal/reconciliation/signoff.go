@@ -20,6 +20,10 @@ type SignOff struct {
 	Provider, Account, Actor, Reason string
 	SignedOff                        bool
 	At                               time.Time
+	// FiguresAt is when the figures were stored, or nil without any. It is later than At if the sign-off itself stored none.
+	FiguresAt *time.Time
+
+	signed *AccountReport
 }
 
 // SignedOff reports whether the month is locked against imports and undo.
@@ -27,17 +31,32 @@ func (a *AccountReport) SignedOff() bool {
 	return len(a.SignOffs) > 0 && a.SignOffs[len(a.SignOffs)-1].SignedOff
 }
 
-func (r *Report) readSignOffs(ctx context.Context, b *Books) error {
-	return forEach(ctx, b, func(s SignOff) error {
-		a := r.account(s.Provider, s.Account)
-		a.SignOffs = append(a.SignOffs, s)
+// Totals has the stored sums of the report's period, one for each currency.
+func (s SignOff) Totals() []Day {
+	if s.signed == nil {
 		return nil
-	}, `SELECT provider, account, actor, reason, signed_off, at
+	}
+	return s.signed.Totals
+}
+
+func (r *Report) readSignOffs(ctx context.Context, b *Books) error {
+	type signOffRow struct {
+		SignOff
+		Figures *signedFigures
+	}
+	return forEach(ctx, b, func(row signOffRow) (err error) {
+		if row.Figures != nil {
+			row.signed, err = row.Figures.restore(row.Provider, row.Account, r.Period)
+		}
+		a := r.account(row.Provider, row.Account)
+		a.SignOffs = append(a.SignOffs, row.SignOff)
+		return err
+	}, `SELECT provider, account, actor, reason, signed_off, at, figures_at, figures - 'log' AS figures
   FROM payments.statement_list_signoffs(p_month => $1::date, p_account => nullif($2::text, ''))`, r.Period.First, b.Account)
 }
 
-// SignOff locks a reconciled month of the provider's account, or of all providers if provider
-// is empty, and returns those that it locked. If one is not reconciled, it locks none. Unlike in a
+// SignOff locks a reconciled month and stores its figures, for the provider's account, or for all providers
+// if provider is empty. It returns those that it locked. If one is not reconciled, it locks none. Unlike in a
 // report, an empty Account means only the accounts from the environment.
 func (b *Books) SignOff(ctx context.Context, provider string, month statements.Period, actor, note string) ([]string, error) {
 	return b.recordSignOff(ctx, month, SignOff{Provider: provider, Actor: actor, Reason: strings.TrimSpace(note), SignedOff: true})

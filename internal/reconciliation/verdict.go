@@ -16,6 +16,8 @@ func (r Report) Verdict(language i18n.Language) string {
 	switch {
 	case len(r.Accounts) == 0:
 		text = i18n.Text{"No statement of %s was read.", "尚未读取%s的账单。"}
+	case slices.ContainsFunc(r.Accounts, (*AccountReport).Adjusted):
+		text = i18n.Text{"%s has changed since it was signed off.", "%s的数据在结账后发生了变化。"}
 	case !r.Reconciled():
 		text = i18n.Text{"%s is not reconciled.", "%s尚未对平。"}
 	case slices.ContainsFunc(r.Accounts, (*AccountReport).hasOnlyForeignLines):
@@ -36,6 +38,13 @@ var awaitedTexts = map[string]i18n.Text{
 func (a *AccountReport) Findings(language i18n.Language) []string {
 	var findings []string
 	add := func(text i18n.Text, args ...any) { findings = append(findings, language.Sprintf(text, args...)) }
+	if a.Adjusted() {
+		text := i18n.Text{
+			"Adjusted after the sign-off[: {days}]. To accept the adjustments, reopen the month and sign it off again.",
+			"结账后有调整[：{days}]。如需确认这些调整，请反结账后重新结账。",
+		}
+		findings = append(findings, i18n.Locale{Language: language}.Format(text, i18n.Facts{"days": formatDays(a.AdjustedDays)}))
+	}
 	if a.Unfinished {
 		add(i18n.Text{"The period has not ended yet.", "该期间尚未结束。"})
 	}
@@ -116,17 +125,40 @@ func (a *AccountReport) TransitNotes(language i18n.Language) []string {
 	return notes
 }
 
-// History says who signed off and reopened the month.
+// History says who signed off and reopened the month, and what is known of the figures that they signed.
 func (a *AccountReport) History(locale i18n.Locale) []string {
 	var history []string
-	for _, s := range a.SignOffs {
+	for i, s := range a.SignOffs {
 		text := i18n.Text{"Reopened by {actor} on {time}[: {reason}].", "{actor}于{time}反结账[：{reason}]。"}
 		if s.SignedOff {
 			text = i18n.Text{"Signed off by {actor} on {time}[: {reason}].", "{actor}于{time}结账[：{reason}]。"}
 		}
 		history = append(history, locale.Format(text, i18n.Facts{"actor": s.Actor, "time": locale.Moment(s.At), "reason": s.Reason}))
+		if text, facts := s.describeFigures(locale, i == len(a.SignOffs)-1); facts != nil {
+			history = append(history, locale.Format(text, facts))
+		}
 	}
 	return history
+}
+
+// describeFigures returns no facts if the report shows the signed figures already.
+func (s SignOff) describeFigures(locale i18n.Locale, inForce bool) (i18n.Text, i18n.Facts) {
+	switch {
+	case s.SignedOff && s.FiguresAt == nil:
+		return i18n.Text{"That sign-off stored no figures.", "该次结账未保存数据。"}, i18n.Facts{}
+	case s.SignedOff && !s.FiguresAt.Equal(s.At):
+		return i18n.Text{
+			"That sign-off stored no figures. Those of the upgrade on {time} stand in for them, so an earlier change does not show.",
+			"该次结账未保存数据，现以{time}升级时的数据代替，因此无法显示此前的变化。",
+		}, i18n.Facts{"time": locale.Moment(*s.FiguresAt)}
+	case inForce || len(s.Totals()) == 0:
+		return i18n.Text{}, nil
+	}
+	var nets []string
+	for _, total := range s.Totals() {
+		nets = append(nets, total.Net.Text(total.Currency)+" "+total.Currency)
+	}
+	return i18n.Text{"The signed net was {net}.", "当时结账的净变动为{net}。"}, i18n.Facts{"net": strings.Join(nets, ", ")}
 }
 
 // MissingPeriods lists the runs of days that lack one of their reports.

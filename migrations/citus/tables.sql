@@ -4,7 +4,7 @@ DECLARE
     c_keys   CONSTANT text := 'guard.idempotency_keys';
     c_tables CONSTANT regclass[] := '{guard.operator_log, payments.orders, payments.movements, payments.order_items, payments.inventory,
                                       payments.journal, payments.outbox, payments.cases, payments.order_lookups, payments.search_terms,
-                                      payments.late_changes, payments.provider_ids}';
+                                      payments.late_changes, payments.provider_ids, payments.deferred_erasures}';
     v_table  regclass;
     v_name   text;
 BEGIN
@@ -14,6 +14,8 @@ BEGIN
     -- The install that follows creates them again.
     DROP TRIGGER journal_is_append_only ON payments.journal;
     DROP TRIGGER charged_orders_stay ON payments.orders;
+    DROP TRIGGER late_data_is_erased ON payments.orders;
+    DROP TRIGGER late_data_is_erased ON payments.movements;
     DROP TRIGGER only_for_reading ON payments.charges;
     DROP TRIGGER only_for_reading ON payments.refunds;
     -- A unique index must include the merchant. These keep unlisted merchants apart, so all must be listed.

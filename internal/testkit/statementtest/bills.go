@@ -96,3 +96,14 @@ func MidnightRefund() (trade, funds Line) {
 	funds.At, funds.Amount = "2025-11-01 00:00:02", -4970
 	return trade, Book(100, 559_640, funds)[0]
 }
+
+// NovemberWithLateFee has fees only in its funds report. That report also books a payment and its fee of 12.00 in the
+// last second of the month, and late is that payment in the trade bill of 1 December.
+func NovemberWithLateFee() (trades, funds []Line, late Line) {
+	paid := Line{Kind: "payment", At: "2025-11-10 10:00:00", Reference: "till1", Amount: 10_000}
+	late = Line{Kind: "payment", At: "2025-11-30 23:59:59", Reference: "till2", Amount: 200_000}
+	funds = Book(1, 500_000, paid, Line{Kind: "fee", At: paid.At, Reference: paid.Reference, Amount: -60},
+		late, Line{Kind: "fee", At: late.At, Reference: late.Reference, Amount: -1200})
+	late.At = "2025-12-01 00:00:01"
+	return []Line{paid}, funds, late
+}

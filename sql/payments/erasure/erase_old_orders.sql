@@ -1,7 +1,8 @@
--- Applies the retention period to one batch of orders. An order that has a newer charge or refund is left alone,
--- and comes up again when that row is old enough.
+-- Applies the retention period to one batch of orders. A cursor visits each order, charge and refund once, by its start.
+-- Orders that got personal data later come from the queue deferred_erasures.
 --
--- Locks: the advisory lock of update_summaries, without waiting; the orders; at the end, the installation's row.
+-- Locks: its own advisory lock, without waiting; that of update_summaries, which could otherwise index metadata that
+-- is being erased; the orders; at the end, the installation's row.
 CREATE OR REPLACE FUNCTION payments.erase_old_orders(p_age interval, p_batch int DEFAULT 100)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -13,37 +14,43 @@ SET lock_timeout = '250ms'
 AS $function$
 DECLARE
     -- A charge is listed by the time in its ID, which comes from another clock than its created_at.
-    c_skew     CONSTANT interval := interval '5 minutes';
-    v_cutoff   timestamptz := clock_timestamp() - p_age;
-    v_from     timestamptz;
-    v_batch    jsonb;
-    v_merchant text;
-    v_order_id text;
+    c_skew   CONSTANT interval := interval '5 minutes';
+    v_cutoff timestamptz := clock_timestamp() - p_age;
+    v_from   timestamptz;
+    v_batch  jsonb;
+    v_orders jsonb;
+    v_more   boolean;
+    v_order  record;
 BEGIN
     IF (p_age >= interval '1 day') IS NOT TRUE THEN
         RAISE EXCEPTION 'p_age must be at least one day' USING ERRCODE = 'IK101';
     END IF;
-    IF payments.get_node_role() = 'worker' OR NOT pg_try_advisory_xact_lock(9628173550095225) THEN
+    -- A caller that meets another one rests, because that one goes on until nothing is left.
+    IF payments.get_node_role() = 'worker' OR NOT pg_try_advisory_xact_lock(9628173550095227) THEN
         RETURN false;
     END IF;
+    BEGIN
+        PERFORM pg_advisory_xact_lock(9628173550095225);
+    EXCEPTION
+        WHEN lock_not_available THEN
+            RETURN true;
+    END;
+    SELECT coalesce(jsonb_agg(to_jsonb(q.*)), '[]'), count(*) >= p_batch INTO v_orders, v_more
+      FROM (SELECT d.merchant, d.order_id FROM payments.deferred_erasures AS d WHERE d.stored_at <= v_cutoff ORDER BY d.stored_at LIMIT p_batch) AS q;
     SELECT coalesce(i.erased_until, '1970-01-01 00:00+00') INTO v_from FROM payments.installation AS i WHERE i.only_row;
-    IF v_from >= v_cutoff - c_skew THEN
-        RETURN false;
+    IF v_from < v_cutoff - c_skew THEN
+        v_batch := payments.list_started(p_from => v_from, p_until => v_cutoff - c_skew, p_batch => p_batch);
+        v_orders := v_orders || (v_batch -> 'rows');
+        v_from := (v_batch ->> 'until')::timestamptz;
     END IF;
-    v_batch := payments.list_started(p_from => v_from, p_until => v_cutoff - c_skew, p_batch => p_batch);
-    FOR v_merchant, v_order_id IN SELECT DISTINCT r.merchant, r.order_id FROM jsonb_to_recordset(v_batch -> 'rows') AS r (merchant text, order_id text) LOOP
-        PERFORM 1 FROM payments.orders AS o WHERE o.merchant = v_merchant AND o.order_id = v_order_id FOR NO KEY UPDATE;
-        PERFORM 1 FROM payments.movements AS m
-          WHERE m.merchant = v_merchant AND m.order_id = v_order_id AND (m.kind <> 'dispute' AND m.created_at > v_cutoff) IS TRUE;
-        CONTINUE WHEN FOUND;
-        PERFORM payments.erase_personal_data(p_merchant => v_merchant, p_order_id => v_order_id, p_detail => '{"by": "retention"}');
+    FOR v_order IN SELECT DISTINCT r.merchant, r.order_id FROM jsonb_to_recordset(v_orders) AS r (merchant text, order_id text) LOOP
+        PERFORM payments.apply_retention(p_merchant => v_order.merchant, p_order_id => v_order.order_id, p_cutoff => v_cutoff);
     END LOOP;
-    v_from := (v_batch ->> 'until')::timestamptz;
     UPDATE payments.installation AS i SET erased_until = v_from WHERE i.only_row;
-    RETURN v_from < v_cutoff - c_skew;
+    RETURN v_more OR v_from < v_cutoff - c_skew;
 END;
 $function$;
 
 COMMENT ON FUNCTION payments.erase_old_orders(interval, int) IS
-'Does what erase_order does for orders whose newest charge or refund is older than p_age, also if a charge has no final status.
-True: more is left, so call it again. It does nothing on a Citus worker. Raises IK101 for an age below one day.';
+'Does what erase_order does for orders that have had no charge, refund or new personal data for p_age, also if a charge has no final status.
+True: more may be left, so call it again. It does nothing on a Citus worker. Raises IK101 for an age below one day.';

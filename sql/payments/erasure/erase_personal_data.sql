@@ -12,6 +12,8 @@ DECLARE
     v_now    timestamptz := clock_timestamp();
     v_erased boolean;
 BEGIN
+    -- This comes first, so that a write which commits during the erasure stays queued.
+    DELETE FROM payments.deferred_erasures AS d WHERE d.merchant = p_merchant AND d.order_id = p_order_id;
     UPDATE payments.orders AS o SET metadata = NULL WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.metadata IS NOT NULL;
     v_erased := FOUND;
     UPDATE payments.movements AS m

@@ -1,5 +1,5 @@
--- Signs off or reopens a month. The caller holds the import lock, and has checked under it that
--- a month to be signed off is reconciled.
+-- Signs off a month with its figures, or reopens it. The caller holds the import lock, and has checked
+-- under it that a month to be signed off is reconciled.
 CREATE OR REPLACE FUNCTION payments.statement_record_signoff(
     p_provider   text,
     p_account    text,
@@ -19,6 +19,7 @@ AS $function$
 DECLARE
     v_month date := p_month - extract(day FROM p_month)::int + 1;
     v_last  payments.statement_signoffs;
+    v_now   timestamptz := clock_timestamp();
 BEGIN
     SELECT * INTO v_last
       FROM payments.statement_signoffs AS s
@@ -27,8 +28,9 @@ BEGIN
     IF coalesce(v_last.signed_off, false) = p_signed_off THEN
         RETURN false;
     END IF;
-    INSERT INTO payments.statement_signoffs (month, provider, account, step, signed_off, actor, reason, at)
-    VALUES (v_month, p_provider, p_account, coalesce(v_last.step, 0) + 1, p_signed_off, p_actor, p_reason, clock_timestamp());
+    INSERT INTO payments.statement_signoffs (month, provider, account, step, signed_off, actor, reason, at, figures_at, figures)
+    VALUES (v_month, p_provider, p_account, coalesce(v_last.step, 0) + 1, p_signed_off, p_actor, p_reason, v_now, CASE WHEN p_signed_off THEN v_now END,
+            CASE WHEN p_signed_off THEN payments.statement_capture_figures(p_provider => p_provider, p_account => p_account, p_month => v_month) END);
     RETURN true;
 END;
 $function$;

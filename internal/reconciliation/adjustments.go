@@ -1,0 +1,150 @@
+package reconciliation
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/payonce/payonce/internal/statements"
+)
+
+// Adjustment is a figure that has changed since its month was signed off.
+type Adjustment struct {
+	Currency string
+	// Change is Present less Signed. All three have the same name.
+	Signed, Change, Present Figure
+}
+
+// storedDay is a date in the JSON of payments.statement_capture_figures.
+type storedDay struct{ time.Time }
+
+func (d *storedDay) UnmarshalJSON(text []byte) (err error) {
+	d.Time, err = time.Parse(`"`+time.DateOnly+`"`, string(text))
+	return err
+}
+
+// signedFigures are the rows from which a month's report was computed when it was signed off.
+type signedFigures struct {
+	Sums []struct {
+		sumRow
+		Day storedDay
+	}
+	Status []struct {
+		statusRow
+		Day storedDay
+	}
+	Funds []struct {
+		fundsRow
+		Day storedDay
+	}
+}
+
+// restore computes the signed report for a period within the month. A part of the month has no balances,
+// because what is in transit depends on where the period ends.
+func (f *signedFigures) restore(provider, account string, period statements.Period) (*AccountReport, error) {
+	a := &AccountReport{Provider: provider, Account: account}
+	var days []Day
+	var err error
+	if period.IsMonth() {
+		for _, row := range f.Status {
+			row.statusRow.Day = row.Day.Time
+			err = cmp.Or(err, a.addFact(row.statusRow))
+		}
+		for _, row := range f.Funds {
+			row.fundsRow.Day = row.Day.Time
+			err = cmp.Or(err, a.addFundsFact(row.fundsRow, 0))
+		}
+	}
+	for _, row := range f.Sums {
+		if row.sumRow.Day = row.Day.Time; period.Contains(row.Day.Time) {
+			err = cmp.Or(err, addToDays(&days, row.sumRow), a.addSum(row.sumRow))
+		}
+	}
+	for _, day := range days {
+		a.addMovements(day)
+	}
+	return a, err
+}
+
+// findAdjustments compares the account with the sign-off that is in force.
+func (a *AccountReport) findAdjustments(period statements.Period) error {
+	if !a.SignedOff() || a.SignOffs[len(a.SignOffs)-1].signed == nil {
+		return nil
+	}
+	signed := a.SignOffs[len(a.SignOffs)-1].signed
+	changes := slices.Clone(a.sums)
+	for _, row := range signed.sums {
+		changes = append(changes, row.negate())
+	}
+	slices.SortStableFunc(changes, func(x, y sumRow) int { return cmp.Or(x.Day.Compare(y.Day), cmp.Compare(x.Currency, y.Currency)) })
+	var days []Day
+	var changed AccountReport
+	for _, row := range changes {
+		if err := cmp.Or(addToDays(&days, row), changed.addSum(row)); err != nil {
+			return err
+		}
+	}
+	for _, day := range days {
+		if slices.ContainsFunc(day.Figures(), func(f Figure) bool { return !f.IsZero() }) {
+			a.AdjustedDays = slices.CompactFunc(append(a.AdjustedDays, day.Day), time.Time.Equal)
+		}
+	}
+	for _, change := range changed.Totals {
+		a.addAdjustments(change.Currency, signed.getTotal(change.Currency).Figures(), change.Figures(), a.getTotal(change.Currency).Figures())
+	}
+	if period.IsMonth() {
+		a.findBalanceAdjustments(signed)
+	}
+	return nil
+}
+
+func (a *AccountReport) findBalanceAdjustments(signed *AccountReport) {
+	currencies := map[string]bool{}
+	for _, b := range slices.Concat(a.Balances, signed.Balances) {
+		currencies[b.Currency] = true
+	}
+	for _, currency := range slices.Sorted(maps.Keys(currencies)) {
+		then, now := signed.getBalance(currency), a.getBalance(currency)
+		change := Balance{
+			Currency: currency, Opening: now.Opening - then.Opening, Movements: now.Movements - then.Movements, Closing: now.Closing - then.Closing,
+			InTransit: now.InTransit - then.InTransit, Differences: now.Differences - then.Differences,
+		}
+		a.addAdjustments(currency, then.Figures(), change.Figures(), now.Figures())
+	}
+}
+
+func (a *AccountReport) addAdjustments(currency string, signed, changes, present []Figure) {
+	for i, change := range changes {
+		if !change.IsZero() {
+			a.Adjustments = append(a.Adjustments, Adjustment{Currency: currency, Signed: signed[i], Change: change, Present: present[i]})
+		}
+	}
+}
+
+func (a *AccountReport) getTotal(currency string) Day {
+	if at := slices.IndexFunc(a.Totals, func(d Day) bool { return d.Currency == currency }); at >= 0 {
+		return a.Totals[at]
+	}
+	return Day{Currency: currency}
+}
+
+// getBalance omits the previous closing balance, which belongs to another month.
+func (a *AccountReport) getBalance(currency string) Balance {
+	at := slices.IndexFunc(a.Balances, func(b Balance) bool { return b.Currency == currency })
+	if at < 0 {
+		return Balance{Currency: currency}
+	}
+	balance := a.Balances[at]
+	balance.PreviousDay = time.Time{}
+	return balance
+}
+
+// Adjusted reports whether the period has changed since its month was signed off.
+func (a *AccountReport) Adjusted() bool { return len(a.Adjustments)+len(a.AdjustedDays) > 0 }
+
+func (r sumRow) negate() sumRow {
+	r.Entries, r.Amount, r.Known, r.Coupon, r.Settled = -r.Entries, -r.Amount, -r.Known, -r.Coupon, -r.Settled
+	r.Fee, r.Tax, r.Withheld = -r.Fee, -r.Tax, -r.Withheld
+	return r
+}

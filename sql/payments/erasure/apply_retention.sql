@@ -1,0 +1,32 @@
+-- The retention period of an order counts from its newest charge or refund, from the last request that reopened one,
+-- or from the last write of personal data to one of its rows. An order that is not due yet stays queued under that time.
+--
+-- Locks: the order, then as erase_personal_data.
+CREATE OR REPLACE FUNCTION payments.apply_retention(p_merchant text, p_order_id text, p_cutoff timestamptz)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_stored_at timestamptz;
+BEGIN
+    PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
+    SELECT max(d.stored_at) INTO v_stored_at FROM payments.deferred_erasures AS d WHERE d.merchant = p_merchant AND d.order_id = p_order_id;
+    -- A refund that another key reopened before the queue existed has no row there, so its last change counts instead.
+    SELECT greatest(max(m.created_at), coalesce(v_stored_at, max(m.updated_at) FILTER (WHERE m.key_hash <> md5(m.idempotency_key))))
+      INTO v_stored_at
+      FROM payments.movements AS m
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.kind <> 'dispute') IS TRUE;
+    IF v_stored_at > p_cutoff THEN
+        DELETE FROM payments.deferred_erasures AS d WHERE d.merchant = p_merchant AND d.order_id = p_order_id AND d.stored_at < v_stored_at;
+        INSERT INTO payments.deferred_erasures (order_id, merchant, stored_at) VALUES (p_order_id, p_merchant, v_stored_at) ON CONFLICT DO NOTHING;
+    ELSE
+        PERFORM payments.erase_personal_data(p_merchant => p_merchant, p_order_id => p_order_id, p_detail => '{"by": "retention"}');
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.apply_retention(text, text, timestamptz) IS
+'Internal: erases the personal data of an order that has got none since p_cutoff, and otherwise queues it in deferred_erasures.';

@@ -1,0 +1,42 @@
+-- erase_old_orders finds new rows by their start. Personal data that is written to an existing row would stay behind
+-- its cursor for ever, so these triggers queue the order, whichever function writes.
+CREATE OR REPLACE FUNCTION payments.defer_erasure()
+RETURNS trigger
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_now timestamptz := clock_timestamp();
+BEGIN
+    INSERT INTO payments.deferred_erasures (order_id, merchant, stored_at) VALUES (new.order_id, new.merchant, v_now) ON CONFLICT DO NOTHING;
+    RETURN NULL;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.defer_erasure() IS 'Trigger: starts the retention period of an order again when one of its rows gets personal data.';
+
+-- CREATE OR REPLACE would stop all writers of the tables at each install.
+DO $do$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
+                    WHERE t.tgrelid = 'payments.orders'::pg_catalog.regclass AND t.tgname = 'late_data_is_erased') THEN
+        CREATE TRIGGER late_data_is_erased
+            AFTER UPDATE OF metadata ON payments.orders
+            FOR EACH ROW WHEN (new.metadata IS NOT NULL) EXECUTE FUNCTION payments.defer_erasure();
+    END IF;
+    -- The cursor waits five minutes longer than the retention period, so the link of a client's new charge needs no row.
+    -- A new token means that a request has reopened the attempt, which counts even if it stored the same data again.
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
+                    WHERE t.tgrelid = 'payments.movements'::pg_catalog.regclass AND t.tgname = 'late_data_is_erased') THEN
+        CREATE TRIGGER late_data_is_erased
+            AFTER UPDATE OF metadata, subject, reason, next_action ON payments.movements
+            FOR EACH ROW
+            WHEN ((old.origin <> 'client' OR old.created_at < pg_catalog.statement_timestamp() - interval '5 minutes')
+                  AND pg_catalog.num_nonnulls(nullif(new.metadata, old.metadata), nullif(new.subject, old.subject), nullif(new.reason, old.reason),
+                                              nullif(nullif(new.next_action, '{}'), old.next_action), nullif(nullif(new.token, ''), old.token)) > 0)
+            EXECUTE FUNCTION payments.defer_erasure();
+    END IF;
+END;
+$do$;
