@@ -3,7 +3,9 @@
 package migrations_test
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
@@ -18,9 +20,10 @@ import (
 	"github.com/payonce/payonce/sql"
 )
 
-// underWay are calls of schema version 3 on the orders in its recorded database.
-// Each has work before it that the call goes on with.
-var underWay = map[string]struct{ before, call string }{
+// calls are statements of a released server, for its recorded database. A call continues the work of its before statement.
+type calls map[string]struct{ before, call string }
+
+var callsOfSchema3 = calls{
 	"a charge of a new order": {call: `SELECT r.outcome, (r.charge).charge_id, (r.charge).unanswered_at FROM payments.begin_charge(
 		'shop', 'new-key', 'POST /v1/charges', sha256('x'), 'ch_new', 'brand-new', 'wechat', '', 1000, 'CNY') AS r`},
 	"a charge of an order without one": {call: `SELECT r.outcome, (r.charge).charge_id, (r.charge).unanswered_at FROM payments.begin_charge(
@@ -70,9 +73,48 @@ var underWay = map[string]struct{ before, call string }{
 	"the size of a queue": {call: `SELECT count(*) FROM payments.backlog()`},
 }
 
-// triedAgain tells what a released server asks again, or has its client ask again.
-func triedAgain(err error) bool {
-	return err == nil || slices.Contains([]string{"57P03", "40P01", "55P03"}, guard.SQLState(err))
+func startCharge(orderID string) string {
+	return fmt.Sprintf(`SELECT r.outcome, r.may_send FROM payments.start_charge('shop', '%[1]s', 'POST /v1/charges', sha256('x'), '%[1]s', 'ch_%[1]s',
+		'alipay', 1000, 'CNY', '%[1]s', '%[1]s-', true, p_checkout => '1 day') AS r`, orderID)
+}
+
+func startRefund(orderID string) string {
+	return fmt.Sprintf(`SELECT r.outcome FROM payments.start_refund('shop', 'rf_%[1]s', 'POST /v1/refunds', sha256('x'), '%[1]s', 'rf_%[1]s', 't', 100,
+		p_checked => NULL) AS r`, orderID)
+}
+
+func finishAttempt(key, orderID, attemptID, result string) string {
+	return fmt.Sprintf(`SELECT r.outcome FROM payments.finish_attempt('shop', '%[1]s', coalesce((SELECT fence FROM guard.inspect('shop', '%[1]s')), 1),
+		'%[2]s', '%[3]s', '{"result": "%[4]s", "trade_no": "t_%[3]s"}', '%[4]s', 201) AS r`, key, orderID, attemptID, result)
+}
+
+func payOrder(orderID string) string {
+	return startCharge(orderID) + ";" + finishAttempt(orderID, orderID, "ch_"+orderID, "succeeded")
+}
+
+// A function that has waited for the migration continues with its old text. It must still fit the types and functions that it finds.
+var callsOfSchema18 = calls{
+	"a charge of a new order":  {call: startCharge("fresh")},
+	"a charge of a paid order": {before: payOrder("paid"), call: strings.Replace(startCharge("paid"), "'paid'", "'another-key'", 1)},
+	"a charge that succeeds":   {before: startCharge("ends"), call: finishAttempt("ends", "ends", "ch_ends", "succeeded")},
+	"a charge that is pending": {before: startCharge("waits"), call: finishAttempt("waits", "waits", "ch_waits", "pending")},
+	"a new refund":             {before: payOrder("back"), call: startRefund("back")},
+	"a refund that succeeds":   {before: payOrder("done") + ";" + startRefund("done"), call: finishAttempt("rf_done", "done", "rf_done", "succeeded")},
+	"the reconciler":           {before: startCharge("due"), call: `SELECT r.task FROM payments.claim_due_movement('shop', 'due', 'ch_due', p_lease => '1 min') AS r`},
+}
+
+// releasedServer is what a test needs to act as a server of a release.
+type releasedServer struct {
+	release upgrade.Release
+	calls   calls
+	// retried are the SQLSTATEs after which the server repeats its call, or tells its client to.
+	retried []string
+	// keepsWorking says that its calls must succeed after the migration.
+	keepsWorking bool
+}
+
+func (s releasedServer) accepts(err error) bool {
+	return err == nil || slices.Contains(s.retried, guard.SQLState(err))
 }
 
 // knows is what a released server's connection knows of a call when the tables change.
@@ -88,19 +130,25 @@ const (
 // succeed or to say "try again"; any other error is a 500 for a client.
 func TestCallsUnderWay(t *testing.T) {
 	t.Parallel()
-	for name, known := range map[string]knows{"new connections": nothing, "prepared ones": prepared, "used ones": used} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			callsUnderWay(t, known)
-		})
+	for _, server := range []releasedServer{
+		{release: upgrade.Releases[0], calls: callsOfSchema3, retried: []string{"57P03", "40P01", "55P03"}},
+		{release: upgrade.Releases[3], calls: callsOfSchema18, retried: []string{"40P01", "55P03", "42703", "42883"}, keepsWorking: true},
+	} {
+		for name, known := range map[string]knows{"new connections": nothing, "prepared ones": prepared, "used ones": used} {
+			t.Run(server.release.Name()+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				callsUnderWay(t, server, known)
+			})
+		}
 	}
 }
 
-func callsUnderWay(t *testing.T, known knows) {
+func callsUnderWay(t *testing.T, server releasedServer, known knows) {
 	t.Helper()
+	underWay := server.calls
 	db := pgtest.Empty(t)
 	admin := db.Conn(t)
-	require.NoError(t, upgrade.Releases[0].Restore(t.Context(), admin))
+	require.NoError(t, server.release.Restore(t.Context(), admin))
 	_, err := admin.Exec(t.Context(), "SELECT pg_advisory_lock(42)")
 	require.NoError(t, err)
 
@@ -164,13 +212,13 @@ func callsUnderWay(t *testing.T, known knows) {
 	require.NoError(t, <-migrated)
 	for range conns {
 		got := <-answers
-		if !triedAgain(got.err) {
+		if !server.accepts(got.err) {
 			t.Errorf("%s, under way: %v", got.name, got.err)
 		}
 	}
 	for name, conn := range conns {
 		_, err := conn.Exec(t.Context(), "call")
-		if !triedAgain(err) {
+		if !server.accepts(err) || server.keepsWorking && err != nil {
 			t.Errorf("%s, again: %v", name, err)
 		}
 	}
