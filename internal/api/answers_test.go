@@ -68,7 +68,7 @@ func TestEveryOutcomeHasItsResponse(t *testing.T) {
 // apiProblems lists every problem that the payment API answers with.
 func apiProblems() []httpserver.Kind {
 	kinds := append(httpserver.Kinds(), unauthorized, notPermitted, fieldInvalid, declined, refundDeclined, refundNotPossible, notificationInvalid,
-		notificationFailed)
+		notificationFailed, buyerRequired)
 	for _, kind := range problemByOutcome {
 		kinds = append(kinds, kind)
 	}

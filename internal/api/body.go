@@ -107,6 +107,14 @@ func (f *fields) text(name string, need need) string {
 	return text
 }
 
+// flag reads an optional boolean.
+func (f *fields) flag(name string) (set bool) {
+	if value, ok := f.take(name, optional); ok && json.Unmarshal(value, &set) != nil {
+		f.refuse(name, "must be true or false")
+	}
+	return set
+}
+
 // storable reports whether PostgreSQL can store the text, which must not contain U+0000.
 func storable(text string) bool { return !strings.Contains(text, "\x00") }
 

@@ -129,15 +129,36 @@ func TestPaymentClosedAtTheProviderIsNotOfferedAgain(t *testing.T) {
 	})
 }
 
-func TestConfirmationTokenNeedsACardOnlyElement(t *testing.T) {
+func TestConfirmationTokenOfEachStripeJS(t *testing.T) {
 	t.Parallel()
-	p := newPurchase(t, stripeVisa)
-	p.simulator.SetBuyer(pspsim.BuyerAtOnce)
-	payWithToken := func(automatic bool) answer {
-		var token struct{ ID string }
-		p.tellSim(fmt.Sprint("/stripe.js/confirmation_tokens?payment_method=pm_card_visa&automatic_payment_methods=", automatic), nil, &token)
-		return p.charge(token.ID, way("stripe", "card", "order1", `,"confirmation_token":"`+token.ID+`"`))
+	for _, test := range []struct {
+		name, types     string
+		status, charges int
+		ledger          []string
+	}{
+		{"Endive", "allowed_payment_method_types", http.StatusCreated, 1, []string{"charge 1000"}},
+		{"Dahlia", "payment_method_types", http.StatusCreated, 2, []string{"charge 1000"}},
+		{"Elements that are not limited to cards", "", http.StatusPaymentRequired, 2, nil},
+	} {
+		for _, fault := range []string{"", "drop_after", "error_before"} {
+			t.Run(test.name+" "+fault, func(t *testing.T) {
+				t.Parallel()
+				var token struct{ ID string }
+				p := newPurchase(t, stripeVisa)
+				p.simulator.SetBuyer(pspsim.BuyerAtOnce)
+				p.tellSim(fmt.Sprint("/stripe.js/confirmation_tokens?payment_method=pm_card_visa&types=", test.types), nil, &token)
+				p.fields = `,"confirmation_token":"` + token.ID + `"`
+				if fault != "" {
+					p.fail("charge", fault, 1)
+				}
+				p.expect(p.tapUntilFinal("k1"), test.status)
+				p.deliver(p.takeWebhooks())
+				p.expectLedger(test.ledger...)
+				p.expectCases()
+				if fault == "" {
+					require.Equal(t, test.charges, p.sum("SELECT count(*) FROM payments.movements"))
+				}
+			})
+		}
 	}
-	require.Contains(t, p.expect(payWithToken(true), http.StatusPaymentRequired).body, "automatic payment methods")
-	p.expect(payWithToken(false), http.StatusCreated, "status", "succeeded")
 }

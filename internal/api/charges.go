@@ -32,10 +32,14 @@ type chargeBody struct {
 	// DebitInProgress says that a pending charge waits for the bank, not for the buyer to pay.
 	DebitInProgress bool `json:"debit_in_progress,omitempty"`
 	// AwaitingFunds says that the buyer has submitted the payment, and that its money has yet to arrive.
-	AwaitingFunds bool              `json:"awaiting_funds,omitempty"`
-	FailureCode   string            `json:"failure_code,omitempty"`
-	CreatedAt     time.Time         `json:"created_at"`
-	Metadata      map[string]string `json:"metadata,omitempty"`
+	AwaitingFunds bool   `json:"awaiting_funds,omitempty"`
+	FailureCode   string `json:"failure_code,omitempty"`
+	// AdviceCode is the provider's advice on retrying a declined charge.
+	AdviceCode string `json:"advice_code,omitempty"`
+	// SavedMethod is the provider's ID of the payment method that the charge has saved.
+	SavedMethod string            `json:"saved_payment_method,omitempty"`
+	CreatedAt   time.Time         `json:"created_at"`
+	Metadata    map[string]string `json:"metadata,omitempty"`
 }
 
 func chargeBodyOf(charge payments.Movement) chargeBody {
@@ -45,6 +49,7 @@ func chargeBodyOf(charge payments.Movement) chargeBody {
 		Status: charge.Status, Amount: charge.Money.Amount, Currency: charge.Money.Currency, TradeNo: charge.TradeNo,
 		Number: charge.Number, PayableUntil: until.UTC(), NextAction: next, FailureCode: charge.FailureCode, CreatedAt: charge.CreatedAt.UTC(),
 		DebitInProgress: charge.Debiting, AwaitingFunds: charge.Submitted, Metadata: charge.Metadata,
+		AdviceCode: charge.Advice, SavedMethod: charge.SavedMethod,
 	}
 }
 
@@ -87,7 +92,11 @@ func (api *API) readCharge(fields *fields, guarded guard.Request) (payments.Char
 		Metadata: fields.metadata(),
 		Replaces: fields.id("replaces_charge_id", optional),
 	}
+	offSession := fields.flag("off_session")
 	request.Fields = fields.rest()
+	if offSession {
+		request.Fields["off_session"] = "true"
+	}
 	if refused := fields.refused(); refused != nil {
 		return payments.ChargeRequest{}, refused
 	}
@@ -124,7 +133,10 @@ func Stored(m payments.Movement) (guard.Response, error) {
 func storedCharge(charge payments.Movement) (guard.Response, error) {
 	status, contentType, payload := http.StatusCreated, jsonType, any(chargeBodyOf(charge))
 	if charge.Status == payments.Failed {
-		p := problem{Problem: declined.Problem()}
+		p := problem{Problem: declined.Problem(), AdviceCode: charge.Advice}
+		if charge.NeedsBuyer {
+			p.Problem = buyerRequired.Problem()
+		}
 		p.OrderID, p.ChargeID = charge.OrderID, charge.ID
 		p.ProviderCode, p.ProviderMessage = charge.FailureCode, charge.FailureMessage
 		status, contentType, payload = p.Status, httpserver.ProblemType, p

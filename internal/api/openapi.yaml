@@ -306,7 +306,10 @@ paths:
             Idempotency-Replayed: { $ref: '#/components/headers/IdempotencyReplayed' }
           content:
             application/problem+json:
-              schema: { $ref: '#/components/schemas/charge_declined' }
+              schema:
+                oneOf:
+                  - $ref: '#/components/schemas/charge_declined'
+                  - $ref: '#/components/schemas/buyer_required'
         '409':
           description: The key is being worked on, or the order does not take this charge.
           headers:
@@ -1365,6 +1368,8 @@ components:
         payment_method: { type: [string, 'null'], maxLength: 255, description: 'Stripe card. What Stripe.js made of the card, pm_…; or confirmation_token.' }
         confirmation_token: { type: [string, 'null'], maxLength: 255, description: 'Stripe card. What Stripe.js made of the form, ctoken_….' }
         customer: { type: [string, 'null'], maxLength: 255, description: 'Stripe. A customer of the account, cus_….' }
+        setup_future_usage: { type: [string, 'null'], maxLength: 11, description: 'Stripe. off_session or on_session saves the payment method to the customer.' }
+        off_session: { type: [boolean, 'null'], description: 'Stripe card. Charges the customer''s saved payment_method while the buyer is absent.' }
         receipt_email: { type: [string, 'null'], maxLength: 512, description: Stripe. Where the receipt is mailed to. }
       additionalProperties:
         description: The provider's further fields; docs/psp lists them.
@@ -1404,6 +1409,8 @@ components:
           minProperties: 1
           additionalProperties: { type: string }
         failure_code: { type: string, description: The provider's reason. }
+        advice_code: { type: string, description: 'Stripe''s advice after a decline: try_again_later, do_not_try_again or confirm_card_data.' }
+        saved_payment_method: { type: string, description: 'What a successful charge with setup_future_usage has saved. Send it as payment_method.' }
         created_at: { type: string, format: date-time }
     RefundRequest:
       type: object
@@ -1532,6 +1539,7 @@ components:
         reserved: { type: integer, format: int64, minimum: 0, description: "With stock_out_of_range: the units that open charges hold." }
         provider_code: { type: string, description: The provider's code. }
         provider_message: { type: string, description: The provider's explanation. }
+        advice_code: { type: string, description: 'Stripe''s advice after a decline: try_again_later, do_not_try_again or confirm_card_data.' }
     body_malformed:
       externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#body_malformed' }
       unevaluatedProperties: false
@@ -1554,6 +1562,17 @@ components:
             status: { const: 413 }
             code: { const: body_too_large }
             retry: { const: changed_request }
+    buyer_required:
+      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#buyer_required' }
+      unevaluatedProperties: false
+      allOf:
+        - $ref: '#/components/schemas/Problem'
+        - properties:
+            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#buyer_required' }
+            title: { const: 'The saved card cannot be charged without the buyer' }
+            status: { const: 402 }
+            code: { const: buyer_required }
+            retry: { const: never }
     charge_declined:
       externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#charge_declined' }
       unevaluatedProperties: false

@@ -23,6 +23,8 @@ var (
 				Says("provider_code says why. The money stays with you. If you still owe it, repay the buyer in another way and record that in the console.")
 	declined = httpserver.NewKind("charge_declined", http.StatusPaymentRequired, "The provider refused the charge for good", httpserver.RetryNewKey).
 			Says("The buyer did not pay; provider_code says why. For another attempt, such as with another card, use a new key.")
+	buyerRequired = httpserver.NewKind("buyer_required", http.StatusPaymentRequired, "The saved card cannot be charged without the buyer", httpserver.RetryNever).
+			Says("No money moved; provider_code and advice_code say why. Ask the buyer to pay this order, with a new key.")
 )
 
 // problemByOutcome maps each outcome to its problem. Completed and Replay have no entry, because they have a stored
@@ -83,4 +85,5 @@ type problem struct {
 	Reserved        *int64 `json:"reserved,omitempty"`
 	ProviderCode    string `json:"provider_code,omitempty"`
 	ProviderMessage string `json:"provider_message,omitempty"`
+	AdviceCode      string `json:"advice_code,omitempty"`
 }

@@ -50,8 +50,9 @@ func (r ChargeRequest) hashParameters() string {
 // An error means that the database failed. Either nothing was charged, or the charge is in doubt and its key is still held.
 func (s *Service) ChargeOrder(ctx context.Context, request ChargeRequest, respond Respond) (result Result, err error) {
 	for range maxReferences {
+		fallback := result.fallback
 		result, err = s.lookUpFirst(ctx, request.Guard.Scope, request.OrderID, request.Money, func() (Result, error) {
-			return s.chargeOnce(ctx, request, respond)
+			return s.chargeOnce(ctx, request, fallback, respond)
 		})
 		if !result.inUse {
 			break
@@ -63,7 +64,7 @@ func (s *Service) ChargeOrder(ctx context.Context, request ChargeRequest, respon
 // maxReferences bounds how many references one request tries when lost attempts have used them.
 const maxReferences = 4
 
-func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, respond Respond) (Result, error) {
+func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, fallback bool, respond Respond) (Result, error) {
 	accountName := s.AccountOf(request.Guard.Scope)
 	account := s.account(accountName)
 	provider, ok := account.Providers[request.Provider]
@@ -74,7 +75,7 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, respond
 	if err != nil {
 		return Result{}, err
 	}
-	toSend := psp.ChargeRequest{Money: request.Money, Subject: request.Subject, Method: request.Method, Fields: request.Fields}
+	toSend := psp.ChargeRequest{Money: request.Money, Subject: request.Subject, Method: request.Method, Fields: request.Fields, Fallback: fallback}
 	params := startChargeParams{
 		Merchant: request.Guard.Scope, Key: request.Guard.Key, Path: request.Guard.Path, Hash: request.Guard.Hash,
 		OrderID: request.OrderID, ChargeID: NewChargeID(installation, account.NumberPrefix, request.Guard.Scope, request.OrderID, request.Guard.Key),

@@ -42,6 +42,9 @@ type evidence struct {
 	PayableUntil   time.Time       `json:"payable_until,omitzero"`
 	Debiting       bool            `json:"debiting,omitempty"`
 	Submitted      bool            `json:"submitted,omitempty"`
+	SavedMethod    text            `json:"saved_method,omitempty"`
+	Advice         text            `json:"advice,omitempty"`
+	NeedsBuyer     bool            `json:"needs_buyer,omitempty"`
 	Refunded       bool            `json:"refunded,omitempty"`
 	RefundedTotal  int64           `json:"refunded_total,omitempty"`
 	RefundNumber   text            `json:"refund_number,omitempty"`
@@ -162,6 +165,7 @@ func (r report) evidence(m Movement) *evidence {
 	}
 	e.TradeNo, e.Mark, e.PaidAt = text(r.TradeNo), text(r.Mark.ChargeID), r.PaidAt
 	e.PayableUntil, e.Debiting, e.Submitted = r.PayableUntil, r.Debiting, r.Submitted
+	e.SavedMethod, e.Advice, e.NeedsBuyer = text(r.SavedMethod), text(r.Advice), r.NeedsBuyer
 	e.Refunded, e.RefundedTotal = r.Refunded, r.RefundedTotal.Amount
 	if r.Verdict == psp.Succeeded && r.Paid.Currency != "" {
 		e.Amount, e.Currency = &r.Paid.Amount, text(r.Paid.Currency)

@@ -26,6 +26,8 @@ type Result struct {
 
 	// These go with Released. inUse: the charge needs the next reference. spent: the provider has used this one up.
 	inUse, spent bool
+	// fallback goes with inUse, as in psp.Result.
+	fallback bool
 	// err goes with LeftInDoubt: the refund has failed, and the database did not confirm that.
 	err error
 }
@@ -88,6 +90,7 @@ func explain(result Result, r *report) Result {
 	result.Code, result.RetryAfter = result.Movement.FailureCode, max(result.RetryAfter, r.RetryAfter)
 	if result.Outcome == Released {
 		result.Invalid, result.inUse, result.spent = r.invalidField(), r.InUse || r.Repeated, r.Spent
+		result.fallback = r.Fallback
 		if r.Verdict == psp.Transient && r.Err == nil {
 			result.Outcome = Rejected
 		}

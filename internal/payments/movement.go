@@ -70,6 +70,9 @@ type Movement struct {
 	Debiting bool
 	// Submitted says that a pending charge awaits the money of a voucher, a bank transfer or a bank debit.
 	Submitted bool
+	// SavedMethod, Advice and NeedsBuyer are as in psp.Result.
+	SavedMethod, Advice string
+	NeedsBuyer          bool
 	// Manual marks a refund that was made outside the provider, and that an operator recorded.
 	Manual   bool
 	Metadata map[string]string
@@ -161,7 +164,7 @@ func (m *Movement) anticipate(result psp.Result) {
 	default:
 		return
 	}
-	m.TradeNo = result.TradeNo
+	m.TradeNo, m.SavedMethod, m.Advice, m.NeedsBuyer = result.TradeNo, result.SavedMethod, result.Advice, result.NeedsBuyer
 	if until := result.PayableUntil; !until.IsZero() && (m.PayableUntil.IsZero() || until.Before(m.PayableUntil)) {
 		m.PayableUntil = until
 	}

@@ -43,6 +43,9 @@ type MovementRow struct {
 	Direct         bool              `json:"direct"`
 	Debiting       bool              `json:"debiting"`
 	Submitted      bool              `json:"submitted"`
+	SavedMethod    string            `json:"saved_method"`
+	Advice         string            `json:"failure_advice"`
+	NeedsBuyer     bool              `json:"needs_buyer"`
 	Metadata       map[string]string `json:"metadata"`
 	Reason         string            `json:"reason"`
 	EarlierSentAt  time.Time         `json:"earlier_sent_at"`
@@ -75,6 +78,7 @@ func (r *MovementRow) Movement() Movement {
 		CreatedAt: r.CreatedAt, UpdatedAt: r.UpdatedAt, Debiting: r.Debiting, Submitted: r.Submitted, Manual: r.Origin == manual, Metadata: r.Metadata,
 		attemptID: r.ID, Merchant: r.Merchant, Account: r.Account, key: r.Key, origin: r.Origin, fence: r.Fence, direct: r.Direct,
 		sentBefore: !r.EarlierSentAt.IsZero(), sentAt: sentAt, Reason: r.Reason, inquiries: r.Inquiries,
+		SavedMethod: r.SavedMethod, Advice: r.Advice, NeedsBuyer: r.NeedsBuyer,
 	}
 }
 

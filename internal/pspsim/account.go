@@ -57,6 +57,9 @@ func (a Account) checkAlipayTerms(method string, c alipayContent, now time.Time)
 // (docs.stripe.com/changelog/endive/2026-09-30/removes-the-payment-method-types-parameter-from-payment-intents-and-setup-intents).
 const stripeEndive = "2026-09-30"
 
+// stripeAllowedTypes is the first API version that documents allowed_payment_method_types.
+const stripeAllowedTypes = "2026-07-29"
+
 // checkStripeRequest rejects a request that the key, the account or the API version does not allow.
 func (a Account) checkStripeRequest(r *http.Request) (refusal answer, ok bool) {
 	switch params := (stripeParams{r.Form}); {
@@ -66,6 +69,9 @@ func (a Account) checkStripeRequest(r *http.Request) (refusal answer, ok bool) {
 	case a.ManagedPayments && params.Get("mode") == "payment" && params.Get("managed_payments[enabled]") != "false":
 		return stripeFailure(http.StatusBadRequest, *stripeInvalid(stripeLine, "",
 			"The product has no tax code, which Managed Payments requires. Pass managed_payments[enabled]=false to disable it.")), false
+	case cmp.Or(r.Header.Get("Stripe-Version"), stripeVersion) < stripeAllowedTypes && len(params.list("allowed_payment_method_types")) > 0:
+		return stripeFailure(http.StatusBadRequest, *stripeInvalid("allowed_payment_method_types", "parameter_unknown",
+			"Received unknown parameter: allowed_payment_method_types")), false
 	case r.Header.Get("Stripe-Version") >= stripeEndive && len(params.list("payment_method_types")) > 0:
 		return stripeFailure(http.StatusBadRequest, *stripeInvalid("payment_method_types", "payment_method_types_no_longer_supported",
 			"This API version does not support payment_method_types.")), false

@@ -159,7 +159,13 @@ func (s *Simulator) nextNumber() string {
 func (s *Simulator) pay(t *trade) {
 	t.status, t.paidAt = paid, clock.Now()
 	s.record(t, "charge", t.amount, t.paidAt)
+	if observer, ok := s.providers[t.provider].(paymentObserver); ok {
+		observer.paid(t)
+	}
 }
+
+// paymentObserver is a provider that has more to do when a trade is paid.
+type paymentObserver interface{ paid(*trade) }
 
 // turnAway ends a trade that was never paid. The caller holds mu.
 func (s *Simulator) turnAway(t *trade) {

@@ -25,7 +25,7 @@ func (a *stripeAPI) books(t *trade, booked []booking) []booking {
 		}
 	}
 	i := a.intents[t.number]
-	if card, _ := findStripeCard(i.paymentMethod); i.dispute != nil {
+	if card, _ := a.findCard(i.paymentMethod); i.dispute != nil {
 		booked = append(booked, i.dispute.funds...)
 	} else if card.disputed {
 		booked = append(booked, booking{trade: t, kind: bookedDispute, at: t.paidAt, amount: -t.amount})

@@ -35,12 +35,14 @@ type stripeAPI struct {
 	sessions  map[string]*stripeSession
 	customers map[string]map[string]any
 	tokens    map[string]stripeToken // unused ConfirmationTokens
+	methods   map[string]stripeMethod
 }
 
 func newStripe(s *Simulator) *stripeAPI {
 	return &stripeAPI{
 		Simulator: s, keys: stripeKeys{records: map[string]*stripeRecord{}}, intents: map[string]*stripeIntent{},
 		sessions: map[string]*stripeSession{}, customers: map[string]map[string]any{}, tokens: map[string]stripeToken{},
+		methods: map[string]stripeMethod{},
 	}
 }
 
@@ -69,6 +71,21 @@ func (p stripeParams) list(name string) []string {
 		}
 	}
 	return found
+}
+
+// types are the payment method types to which either parameter limits an intent.
+func (p stripeParams) types() []string {
+	return append(p.list("payment_method_types"), p.list("allowed_payment_method_types")...)
+}
+
+// typesParameter names the parameter that sets the types. It is empty for automatic payment methods.
+func (p stripeParams) typesParameter() string {
+	for _, name := range []string{"payment_method_types", "allowed_payment_method_types"} {
+		if len(p.list(name)) > 0 {
+			return name
+		}
+	}
+	return ""
 }
 
 func (p stripeParams) confirms() bool { return p.Get("confirm") == "true" }
@@ -110,7 +127,7 @@ func stripeCreateOp(p stripeParams) string {
 // types, or with a payment method, waits for the server.
 func (p stripeParams) forBuyer() bool {
 	return p.Get("payment_method") == "" && p.Get("confirmation_method") != "manual" &&
-		len(p.list("payment_method_types")) == 0
+		len(p.types()) == 0
 }
 
 func (a *stripeAPI) routes(mux *http.ServeMux) {
@@ -121,7 +138,7 @@ func (a *stripeAPI) routes(mux *http.ServeMux) {
 	}
 	create := append([]string{
 		"amount", "currency", "confirm", "confirmation_method", "capture_method", "automatic_payment_methods", "customer",
-		"description", "metadata", "statement_descriptor", "statement_descriptor_suffix",
+		"description", "metadata", "statement_descriptor", "statement_descriptor_suffix", "allowed_payment_method_types",
 	}, confirm...)
 	none := func(stripeRequest) *stripeError { return nil }
 	for pattern, endpoint := range map[string]stripeEndpoint{
@@ -152,6 +169,7 @@ func (a *stripeAPI) routes(mux *http.ServeMux) {
 		"GET /v1/checkout/sessions/{id}":         {stripeOp(opQuery), []string{"expand"}, none, a.retrieveSession},
 		"POST /v1/checkout/sessions/{id}/expire": {stripeOp(opClose), []string{"expand"}, none, a.expireSession},
 		"POST /v1/customers":                     {stripeOp("customer"), []string{"email", "name", "metadata"}, none, a.createCustomer},
+		"POST /v1/payment_methods/{id}/attach":   {stripeOp("customer"), []string{"customer"}, none, a.attachMethod},
 		"POST /v1/test_helpers/confirmation_tokens": {stripeOp("confirmation_token"), []string{
 			"payment_method", "return_url",
 		}, none, a.createToken},

@@ -11,6 +11,10 @@ type stripeCard struct {
 	code, declineCode string
 	// authenticates: the buyer is asked first; docs.stripe.com/testing#regulatory-cards.
 	authenticates bool
+	// exempt: once the card is saved, an off-session payment needs no authentication.
+	exempt bool
+	// slow: an off-session payment stays processing; docs.stripe.com/india-recurring-payments.
+	slow bool
 	// nineDigits: amounts have at most so many; docs.stripe.com/currencies#minimum-and-maximum-charge-amounts.
 	nineDigits bool
 	// disputed: the buyer disputes the payment at once, after which it cannot be refunded;
@@ -43,23 +47,32 @@ var stripeDeclines = map[string][2]string{
 	"ProcessingError":       {"processing_error", ""},
 }
 
+// stripeAdvice is the advice_code of each decline. At Stripe the issuer chooses it, so this table is the simulator's own.
+var stripeAdvice = map[string]string{
+	"generic_decline": "try_again_later", "insufficient_funds": "try_again_later", "card_velocity_exceeded": "try_again_later",
+	"lost_card": "do_not_try_again", "stolen_card": "do_not_try_again",
+	"expired_card": "confirm_card_data", "incorrect_cvc": "confirm_card_data",
+}
+
 // stripeSpecialCards are those whose names say no more than what they are for.
 var stripeSpecialCards = map[string]stripeCard{
-	"authenticationRequired":          {authenticates: true},
-	"threeDSecureRequired":            {authenticates: true},
-	"threeDSecure2Required":           {authenticates: true},
-	"threeDSecureOptional":            {},
-	"bypassPending":                   {},
-	"createDispute":                   {disputed: true},
-	"createDisputeProductNotReceived": {disputed: true},
-	"pendingRefund":                   {refunds: stripeRefundEnd{first: stripePending, last: stripeSucceeded}},
+	"authenticationRequired":                       {authenticates: true},
+	"authenticationRequiredOnSetup":                {authenticates: true, exempt: true},
+	"chargeCustomerFail":                           {code: "card_declined", declineCode: "generic_decline"},
+	"indiaRecurringMandateSetupAndRenewalsSuccess": {slow: true},
+	"threeDSecureRequired":                         {authenticates: true},
+	"threeDSecure2Required":                        {authenticates: true},
+	"threeDSecureOptional":                         {},
+	"bypassPending":                                {},
+	"createDispute":                                {disputed: true},
+	"createDisputeProductNotReceived":              {disputed: true},
+	"pendingRefund":                                {refunds: stripeRefundEnd{first: stripePending, last: stripeSucceeded}},
 	"refundFail": {refunds: stripeRefundEnd{
 		first: stripeSucceeded, last: stripeFailed, reason: "expired_or_canceled_card",
 	}},
 }
 
-// findStripeCard is the test card with an id. There is no other PaymentMethod:
-// nobody makes one with Stripe.js here.
+// findStripeCard returns the test card with an ID.
 func findStripeCard(id string) (stripeCard, bool) {
 	name, isCard := strings.CutPrefix(id, "pm_card_")
 	if !isCard {

@@ -10,19 +10,25 @@ import (
 
 // createCustomer is docs.stripe.com/api/customers/create.
 func (a *stripeAPI) createCustomer(r stripeRequest, _ bool) answer {
+	return stripeJSON(http.StatusOK, a.customers[a.addCustomer(r.stripeParams)])
+}
+
+func (a *stripeAPI) addCustomer(r stripeParams) string {
 	id := "cus_" + randomHex(7)
 	a.customers[id] = map[string]any{
 		"id": id, "object": "customer", "created": clock.Now().Unix(), "description": nil, "email": stripeNullable(r.Get("email")),
 		"livemode": false, "metadata": r.metadata(), "name": stripeNullable(r.Get("name")), "shipping": nil,
 	}
-	return stripeJSON(http.StatusOK, a.customers[id])
+	return id
 }
 
 // stripeToken is a ConfirmationToken.
 type stripeToken struct {
 	method string
-	// automatic is set if its Payment Element had no paymentMethodTypes.
-	automatic bool
+	// types is the intent's parameter that matches the options of the token's Elements. It is empty if they named no types.
+	types string
+	// anyIntent is set if the token comes from Stripe's test helper, and so from no Elements.
+	anyIntent bool
 }
 
 // stripeTokenLife: docs.stripe.com/api/confirmation_tokens/object#confirmation_token_object-expires_at.
@@ -36,7 +42,7 @@ func (a *stripeAPI) createToken(r stripeRequest, _ bool) answer {
 		return stripeMissing("payment_method", "PaymentMethod", method)
 	}
 	id := "ctoken_" + randomHex(12)
-	a.tokens[id] = stripeToken{method: method, automatic: r.Get("automatic_payment_methods") == "true"}
+	a.tokens[id] = stripeToken{method: method, types: r.Get("types"), anyIntent: !r.Has("types")}
 	now := clock.Now()
 	return stripeJSON(http.StatusOK, map[string]any{
 		"id": id, "object": "confirmation_token", "created": now.Unix(), "expires_at": now.Add(stripeTokenLife).Unix(), "livemode": false,

@@ -112,7 +112,7 @@ func (a *stripeAPI) openIntent(p stripeParams) *stripeIntent {
 func (a *stripeAPI) checkIDs(p stripeParams) *answer {
 	method, customer, token := p.Get("payment_method"), p.Get("customer"), p.Get("confirmation_token")
 	var missing answer
-	if _, known := findStripeCard(method); method != "" && !known {
+	if _, known := a.findCard(method); method != "" && !known {
 		missing = stripeMissing("payment_method", "PaymentMethod", method)
 		return &missing
 	}
@@ -160,21 +160,26 @@ func (a *stripeAPI) confirm(r stripeRequest, declined bool) answer {
 	if refused := i.ofPage(); refused != nil {
 		return *refused
 	}
-	automatic := len(i.list("payment_method_types")) == 0 && len(r.list("payment_method_types")) == 0
-	if problem := r.checkReturn(automatic, i.Get("automatic_payment_methods[allow_redirects]")); problem != nil {
+	types := cmp.Or(r.typesParameter(), i.typesParameter())
+	if problem := r.checkReturn(types == "", i.Get("automatic_payment_methods[allow_redirects]")); problem != nil {
 		return stripeFailure(http.StatusBadRequest, *problem)
 	}
 	if missing := a.checkIDs(r.stripeParams); missing != nil {
 		return *missing
 	}
-	token := a.tokens[r.Get("confirmation_token")]
-	if token.automatic && !automatic {
+	token, byToken := a.tokens[r.Get("confirmation_token")]
+	if byToken && !token.anyIntent && token.types != types {
+		const automatic = "automatic payment methods"
 		return stripeFailure(http.StatusBadRequest, *stripeInvalid("", "",
-			"Payment details collected with automatic payment methods cannot be confirmed with payment_method_types."))
+			"Payment details collected with "+cmp.Or(token.types, automatic)+" cannot be confirmed with "+cmp.Or(types, automatic)+"."))
 	}
 	if method := cmp.Or(r.Get("payment_method"), token.method); method != "" && i.status == waiting {
 		i.paymentMethod = method
 		delete(a.tokens, r.Get("confirmation_token")) // one is used once
+	}
+	if i.status == waiting && r.Has("setup_future_usage") {
+		i.Values = maps.Clone(i.Values)
+		i.Set("setup_future_usage", r.Get("setup_future_usage"))
 	}
 	return a.charge(i, r.stripeParams, declined)
 }
@@ -182,7 +187,9 @@ func (a *stripeAPI) confirm(r stripeRequest, declined bool) answer {
 // charge confirms an intent. An intent is paid once, however often it is
 // confirmed.
 func (a *stripeAPI) charge(i *stripeIntent, p stripeParams, declined bool) answer {
-	card, _ := findStripeCard(i.paymentMethod)
+	card, _ := a.findCard(i.paymentMethod)
+	_, saved := a.methods[i.paymentMethod]
+	misuse := a.checkSavedMethod(i, p)
 	switch {
 	case i.status == paid:
 		return i.unexpected("You cannot confirm this PaymentIntent because it has already succeeded after being previously confirmed.")
@@ -192,6 +199,8 @@ func (a *stripeAPI) charge(i *stripeIntent, p stripeParams, declined bool) answe
 		return i.unexpected("You cannot confirm this PaymentIntent because it has a status of processing.")
 	case i.paymentMethod == "":
 		return i.unexpected("You cannot confirm this PaymentIntent because it's missing a payment method.")
+	case misuse != nil:
+		return stripeFailure(http.StatusBadRequest, *misuse)
 	case card.nineDigits && i.units(i.amount) > stripeMaxAmexAmount:
 		return stripeFailure(http.StatusBadRequest, *stripeInvalid("amount", "amount_too_large",
 			"Amount must be no more than 999999999 for American Express."))
@@ -199,6 +208,13 @@ func (a *stripeAPI) charge(i *stripeIntent, p stripeParams, declined bool) answe
 		return a.decline(i, "card_declined", "insufficient_funds")
 	case card.code != "":
 		return a.decline(i, card.code, card.declineCode)
+	case p.isOffSession() && card.authenticates && (!card.exempt || !saved):
+		return a.decline(i, "authentication_required", "authentication_required")
+	case p.isOffSession() && card.slow:
+		i.phase, i.submittedAt = stripeProcessing, clock.Now()
+		a.announce(i.trade, event{kind: eventWaiting})
+		return a.answerIntent(i, p)
+	case p.isOffSession(): // there is no buyer to wait for
 	case card.authenticates || (a.buyerOf(i.trade) == BuyerWaits && !p.Has("client_secret")): // who confirms on a page is there
 		if p.Get("error_on_requires_action") == "true" {
 			return a.decline(i, "authentication_required", "")
@@ -237,6 +253,7 @@ func (a *stripeAPI) decline(i *stripeIntent, code, declineCode string) answer {
 func stripeDeclined(chargeID, code, declineCode string) stripeError {
 	return stripeError{
 		Type: "card_error", Code: code, DeclineCode: declineCode, Message: "Your card was declined.", Charge: chargeID,
+		AdviceCode: stripeAdvice[cmp.Or(declineCode, code)],
 	}
 }
 

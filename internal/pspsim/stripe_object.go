@@ -2,6 +2,7 @@ package pspsim
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -23,13 +24,16 @@ func (a *stripeAPI) expanded(i *stripeIntent, p stripeParams, prefix string) map
 	}
 	if object["latest_charge"] != nil && slices.Contains(p.list("expand"), prefix+"latest_charge") {
 		object["latest_charge"] = i.chargeObject(a.givenBack(i))
+		if i.status != paid && i.lastError != nil {
+			object["latest_charge"] = i.failedCharge()
+		}
 	}
 	return object
 }
 
 // object is the PaymentIntent in a status: docs.stripe.com/api/payment_intents/object.
 func (i *stripeIntent) object(status string) map[string]any {
-	types := i.list("payment_method_types")
+	types := i.types()
 	object := map[string]any{
 		"id": i.number, "object": "payment_intent", "amount": i.units(i.amount), "amount_capturable": 0, "amount_received": 0,
 		"automatic_payment_methods": nil, "canceled_at": nil, "cancellation_reason": nil,
@@ -39,6 +43,7 @@ func (i *stripeIntent) object(status string) map[string]any {
 		"description": stripeNullable(i.Get("description")), "last_payment_error": nil, "latest_charge": nil, "livemode": false,
 		"metadata": i.metadata(), "next_action": nil, "payment_method": stripeNullable(i.paymentMethod),
 		"payment_method_types": types, "receipt_email": stripeNullable(i.Get("receipt_email")), "shipping": i.shippingObject(), "status": status,
+		"setup_future_usage": stripeNullable(i.Get("setup_future_usage")),
 	}
 	if len(types) == 0 {
 		object["payment_method_types"] = []string{"card"}
@@ -46,7 +51,7 @@ func (i *stripeIntent) object(status string) map[string]any {
 			"enabled": true, "allow_redirects": cmp.Or(i.Get("automatic_payment_methods[allow_redirects]"), "always"),
 		}
 	}
-	if !i.submittedAt.IsZero() { // the buyer can only have chosen a method that the intent allows
+	if !i.submittedAt.IsZero() && (i.session != nil || len(types) == 0) { // the buyer can only have chosen a method that the intent allows
 		object["payment_method_types"] = []string{"card", "us_bank_account"}
 	}
 	if i.attempts > 0 {
@@ -55,7 +60,7 @@ func (i *stripeIntent) object(status string) map[string]any {
 	switch status {
 	case stripeSucceeded:
 		object["amount_received"], object["latest_charge"] = i.units(i.amount), i.chargeID(i.attempts)
-		object["payment_method"] = cmp.Or(i.paymentMethod, "pm_card_visa")
+		object["payment_method"] = cmp.Or(i.paymentMethod, stripeDefaultCard)
 	case stripeCanceled:
 		object["canceled_at"], object["cancellation_reason"] = orCreated(i.trade, i.closedAt).Unix(), stripeNullable(i.reason)
 	case stripeNeedsAction:
@@ -104,6 +109,18 @@ func stripeNullable(text string) any {
 	return text
 }
 
+// failedCharge is the charge of the intent's latest declined attempt.
+func (i *stripeIntent) failedCharge() map[string]any {
+	charge, problem := i.chargeObject(0), i.lastError
+	maps.Copy(charge, map[string]any{
+		"id": problem.Charge, "status": stripeFailed, "paid": false, "captured": false, "amount_captured": 0,
+		"failure_code": problem.Code, "failure_message": problem.Message, "outcome": map[string]any{
+			"type": "issuer_declined", "reason": cmp.Or(problem.DeclineCode, problem.Code), "advice_code": stripeNullable(problem.AdviceCode),
+		},
+	})
+	return charge
+}
+
 // chargeObject is the intent's successful charge: docs.stripe.com/api/charges/object.
 func (i *stripeIntent) chargeObject(refunded int64) map[string]any {
 	return map[string]any{
@@ -111,7 +128,7 @@ func (i *stripeIntent) chargeObject(refunded int64) map[string]any {
 		"amount_refunded": i.units(refunded), "billing_details": map[string]any{"address": nil, "email": nil, "name": nil, "phone": nil},
 		"captured": true, "created": cmp.Or(i.submittedAt, i.paidAt, i.createdAt).Unix(), "currency": strings.ToLower(i.currency),
 		"description": stripeNullable(i.Get("description")), "disputed": i.dispute != nil, "livemode": false, "metadata": i.metadata(),
-		"paid": true, "payment_intent": i.number, "payment_method": cmp.Or(i.paymentMethod, "pm_card_visa"),
+		"paid": true, "payment_intent": i.number, "payment_method": cmp.Or(i.paymentMethod, stripeDefaultCard),
 		"receipt_number": stripeNullable(i.receiptNumber), "refunded": refunded == i.amount, "status": stripeSucceeded,
 	}
 }

@@ -56,7 +56,7 @@ func (a *stripeAPI) refund(r stripeRequest, declined bool) answer {
 		problem.Charge = chargeID
 		return stripeFailure(http.StatusBadRequest, *problem)
 	}
-	card, _ := findStripeCard(i.paymentMethod)
+	card, _ := a.findCard(i.paymentMethod)
 	switch {
 	case i.status != paid:
 		return refuse("", "", "This PaymentIntent ("+i.number+") does not have a successful charge to refund.")

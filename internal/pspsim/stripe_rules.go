@@ -61,7 +61,7 @@ func (a *stripeAPI) validateCreate(r stripeRequest) *stripeError {
 	if _, err := money.Exponent(currency); err != nil {
 		return stripeInvalid("currency", "", "Invalid currency: "+r.Get("currency")+".")
 	}
-	types := r.list("payment_method_types")
+	types := r.types()
 	for _, check := range []func() *stripeError{
 		func() *stripeError { return r.checkTypes(types) },
 		func() *stripeError { return r.checkAmount(currency, types) },
@@ -80,6 +80,9 @@ func (p stripeParams) checkTypes(types []string) *stripeError {
 	if p.Get("automatic_payment_methods[enabled]") == "true" && len(types) > 0 {
 		return stripeInvalid("automatic_payment_methods", "parameters_exclusive",
 			"automatic_payment_methods and payment_method_types exclude each other.")
+	}
+	if len(p.list("payment_method_types")) > 0 && len(p.list("allowed_payment_method_types")) > 0 {
+		return stripeInvalid("allowed_payment_method_types", "parameters_exclusive", "Specify only one list of payment method types.")
 	}
 	for _, each := range types {
 		if !slices.Contains(stripeTypes, each) {

@@ -69,6 +69,8 @@ type ChargeRequest struct {
 	// ExpiresAt is the deadline for paying, if the provider can enforce one. Zero means that the order does
 	// not expire.
 	ExpiresAt time.Time
+	// Fallback repeats the Result.Fallback of the charge that this one replaces within the same client request.
+	Fallback bool
 }
 
 // Trade names a charge that may exist at the provider.
@@ -121,6 +123,8 @@ type Result struct {
 	// Repeated qualifies Spent from Charge: the provider has served this reference before, perhaps for an attempt
 	// whose row was lost, so the next reference is worth trying at once.
 	Repeated bool
+	// Fallback qualifies Repeated: the provider has refused the adapter's preferred parameters, so the next charge needs its others.
+	Fallback bool
 	// Replayed goes with InDoubt: the provider repeated a stored error, so this request
 	// started nothing and does not extend the in-flight window.
 	Replayed bool
@@ -136,6 +140,12 @@ type Result struct {
 	// RefundedTotal is how much, or zero if the provider does not say.
 	Refunded      bool
 	RefundedTotal money.Money
+	// SavedMethod goes with a charge's Succeeded: the provider's ID of the payment method that was saved for later charges.
+	SavedMethod string
+	// Advice goes with a charge's Terminal: the provider's own code for whether to try again.
+	Advice string
+	// NeedsBuyer goes with the Terminal of an off-session charge: its card must not be tried again without the buyer.
+	NeedsBuyer bool
 	// RetryAfter is how long the provider asked us not to repeat this kind of call.
 	RetryAfter time.Duration
 	// RequestID is the provider's ID of the call, which its support asks for.
@@ -230,6 +240,8 @@ type Notification struct {
 	TradeNo string
 	// OtherIDs are as in Result.
 	OtherIDs []string
+	// SavedMethod is as in Result.
+	SavedMethod string
 	// Warning goes with EventOther: the webhook needs a person's attention, and is logged with this text.
 	Warning string
 	// Money is the order's amount as the provider has it.

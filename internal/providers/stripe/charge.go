@@ -33,6 +33,7 @@ func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Res
 	params.AutomaticPaymentMethods = &sdk.PaymentIntentCreateAutomaticPaymentMethodsParams{Enabled: sdk.Bool(true)}
 	params.Description, params.ReceiptEmail = optional(cut(request.Subject, maxDescription)), receiptEmail(request.Fields)
 	params.Customer, params.Shipping = optional(request.Fields[fieldCustomer]), shipping(request.Fields)
+	params.SetupFutureUsage = optional(request.Fields[fieldSave])
 	return p.createOrFind(ctx, request, func(key *string) (psp.Result, error) {
 		params.IdempotencyKey = key
 		intent, err := p.client.V1PaymentIntents.Create(ctx, params)
@@ -75,7 +76,7 @@ func (p *Provider) createOrFind(
 
 // chargeCard makes a PaymentIntent and confirms it, each under its own key.
 func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) psp.Result {
-	intent, err := p.open(ctx, tradeOf(request))
+	intent, err := p.open(ctx, tradeOf(request), chooseLimit(request))
 	switch {
 	case errors.Is(err, errSpent):
 		return spent()
@@ -93,11 +94,15 @@ func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) ps
 
 // confirm charges the card, always under the same key.
 func (p *Provider) confirm(ctx context.Context, intent found, request psp.ChargeRequest) psp.Result {
-	confirmed, err := p.client.V1PaymentIntents.Confirm(ctx, intent.ID, &sdk.PaymentIntentConfirmParams{
+	params := &sdk.PaymentIntentConfirmParams{
 		Params:        sdk.Params{IdempotencyKey: key(request.Number, intent.generation, "confirm")},
 		PaymentMethod: optional(request.Fields[fieldMethod]), ConfirmationToken: optional(request.Fields[fieldToken]),
-		ReturnURL: encodeURL(request.Fields[fieldReturnURL]),
-	})
+		ReturnURL: encodeURL(request.Fields[fieldReturnURL]), SetupFutureUsage: optional(request.Fields[fieldSave]),
+	}
+	if isOffSession(request.Fields) {
+		params.OffSession = sdk.Bool(true)
+	}
+	confirmed, err := p.client.V1PaymentIntents.Confirm(ctx, intent.ID, params)
 	if err == nil {
 		result := classifyIntent(confirmed)
 		switch {
@@ -109,7 +114,13 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 		return result
 	}
 	result := classifyError(charging, err)
+	result = addAdvice(result, result.Advice, isOffSession(request.Fields))
 	result.TradeNo = intent.ID
+	if request.Fields[fieldToken] != "" && !request.Fallback && isTokenMismatch(err) {
+		// No money has moved, and an intent's parameters are fixed. A new charge gets an intent with the other cardLimit.
+		result.Verdict, result.Invalid, result.Repeated, result.Fallback = psp.Transient, nil, true, limitOf(intent.PaymentIntent) == allowedTypes
+		return result
+	}
 	if result.Invalid != nil && (result.Invalid.Field == "amount" || result.Invalid.Field == "currency") {
 		result.Invalid = nil // Stripe accepted both when it created the intent, so another card may work
 	}
@@ -149,6 +160,9 @@ func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRe
 	params := sdk.PaymentIntentUpdateParams{
 		Description: optional(cut(request.Subject, maxDescription)), ReceiptEmail: receiptEmail(request.Fields),
 		Customer: optional(request.Fields[fieldCustomer]), Shipping: shipping(request.Fields),
+	}
+	if isOffSession(request.Fields) {
+		params.AddMetadata(metaOffSession, "true")
 	}
 	mayFail := params.ReceiptEmail == nil && params.Customer == nil && params.Shipping == nil
 	if mayFail && params.Description == nil {

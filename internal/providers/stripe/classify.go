@@ -120,6 +120,7 @@ func classifyResponse(op operation, problem *sdk.Error) psp.Result {
 	result.Spent = byStatus == rejected
 	result.Ended = result.Verdict == psp.Terminal && (problem.Type == sdk.ErrorTypeCard || replayed(problem.LastResponse))
 	if op == charging {
+		result.Advice = readAdvice(problem.LastResponse)
 		return result.Blame(blamedField(problem))
 	}
 	return result

@@ -1,6 +1,7 @@
 package stripe
 
 import (
+	"cmp"
 	"fmt"
 	"net/mail"
 	"net/url"
@@ -28,12 +29,14 @@ const (
 
 // These request fields are passed to Stripe.
 const (
-	fieldMethod    = "payment_method"
-	fieldToken     = "confirmation_token"
-	fieldReturnURL = "return_url"
-	fieldCancelURL = "cancel_url"
-	fieldReceipt   = "receipt_email"
-	fieldCustomer  = "customer"
+	fieldMethod     = "payment_method"
+	fieldToken      = "confirmation_token"
+	fieldReturnURL  = "return_url"
+	fieldCancelURL  = "cancel_url"
+	fieldReceipt    = "receipt_email"
+	fieldCustomer   = "customer"
+	fieldSave       = "setup_future_usage"
+	fieldOffSession = "off_session"
 )
 
 // maxField bounds a request field, in characters.
@@ -49,12 +52,12 @@ var (
 	country = regexp.MustCompile(`^[A-Z]{2}$`)
 
 	everyMethod = []string{
-		fieldReceipt, fieldCustomer, "shipping_name", "shipping_phone", "shipping_line1", "shipping_line2", "shipping_city",
+		fieldReceipt, fieldCustomer, fieldSave, "shipping_name", "shipping_phone", "shipping_line1", "shipping_line2", "shipping_city",
 		"shipping_state", "shipping_postal_code", "shipping_country",
 	}
 	// methodFields lists the fields that only some payment methods accept.
 	methodFields = map[string][]string{
-		methodCard: {fieldMethod, fieldToken, fieldReturnURL}, methodElement: {}, methodCheckout: {fieldReturnURL, fieldCancelURL},
+		methodCard: {fieldMethod, fieldToken, fieldReturnURL, fieldOffSession}, methodElement: {}, methodCheckout: {fieldReturnURL, fieldCancelURL},
 	}
 )
 
@@ -86,7 +89,7 @@ func (p *Provider) Validate(request psp.ChargeRequest) error {
 			return &psp.FieldError{Field: name, Problem: problem}
 		}
 	}
-	return missingField(resolveMethod(request.Method), request.Fields)
+	return cmp.Or(missingField(resolveMethod(request.Method), request.Fields), validateSavedCard(request.Fields))
 }
 
 func fieldProblem(name, value string) string {
@@ -100,6 +103,8 @@ func fieldProblem(name, value string) string {
 		return "must be an id of stripe's, such as " + map[string]string{fieldMethod: "pm_…", fieldToken: "ctoken_…", fieldCustomer: "cus_…"}[name]
 	case name == fieldReceipt && strings.TrimSpace(value) != "" && !isEmailAddress(strings.TrimSpace(value)):
 		return "must be one email address, such as ann@example.com"
+	case name == fieldSave && value != "off_session" && value != "on_session":
+		return "must be off_session or on_session"
 	case name == "shipping_country" && !country.MatchString(value):
 		return "must be a country's two capital letters"
 	case name == fieldReturnURL || name == fieldCancelURL:
@@ -143,7 +148,7 @@ func encodeURL(address string) *string {
 // paramFields maps the last part of a parameter's name at Stripe to the request field that supplies it.
 var paramFields = map[string]string{
 	"amount": "amount", "unit_amount": "amount", "currency": "currency",
-	fieldMethod: fieldMethod, fieldToken: fieldToken, fieldCustomer: fieldCustomer,
+	fieldMethod: fieldMethod, fieldToken: fieldToken, fieldCustomer: fieldCustomer, fieldSave: fieldSave,
 	fieldReceipt: fieldReceipt, "customer_email": fieldReceipt,
 	fieldReturnURL: fieldReturnURL, "success_url": fieldReturnURL, fieldCancelURL: fieldCancelURL,
 }

@@ -21,6 +21,9 @@ const (
 	metaAttempt = "attempt" // of charges that schema version 3 made, instead of their id
 	metaRefund  = "refund_id"
 	metaReason  = "reason"
+	// These record how payonce confirms an intent.
+	metaMethod     = "payonce_method"
+	metaOffSession = "payonce_off_session"
 )
 
 const (
@@ -88,19 +91,18 @@ func intentParams(trade psp.Trade) (*sdk.PaymentIntentCreateParams, error) {
 }
 
 // open creates the intent of a card charge, or finds the existing one: the same key returns the same intent.
-// A replayed response is stale, so the intent is then read again. The parameters depend only on the
-// psp.Trade, so that recovery can repeat them after a lost response.
-func (p *Provider) open(ctx context.Context, trade psp.Trade) (found, error) {
+// A replayed response is stale, so the intent is then read again. Apart from the limit, which only a new
+// intent follows, the parameters depend only on the psp.Trade, so that recovery can repeat them after a lost response.
+func (p *Provider) open(ctx context.Context, trade psp.Trade, limit cardLimit) (found, error) {
 	params, err := intentParams(trade)
 	if err != nil {
 		return found{}, err
 	}
-	// API versions from 2026-09-30.endive on reject this parameter, so an SDK that pins one needs another way
-	// to tell these intents from those that a page confirms.
-	params.PaymentMethodTypes = []*string{sdk.String(methodCard)}
 	for generation := 1; generation <= maxGenerations; generation++ {
 		params.IdempotencyKey = key(trade.Number, generation, "create")
-		intent, err := p.client.V1PaymentIntents.Create(ctx, params)
+		intent, err := createWithVariants(func(variant cardLimit) (*sdk.PaymentIntent, error) {
+			return p.client.V1PaymentIntents.Create(ctx, variant.apply(*params))
+		}, limit, !limit)
 		if classifyError(charging, err).Replayed {
 			continue
 		}
@@ -140,7 +142,7 @@ func attempted(intent *sdk.PaymentIntent) bool {
 func classifyIntent(intent *sdk.PaymentIntent) psp.Result {
 	result := psp.Result{TradeNo: intent.ID, Code: string(intent.Status), RequestID: requestID(intent.LastResponse)}
 	_, result.Mark, _ = readOwner(intent.Metadata)
-	result.OtherIDs = chargeIDs(intent.LatestCharge)
+	result.OtherIDs, result.SavedMethod = chargeIDs(intent.LatestCharge), savedMethod(intent)
 	switch intent.Status {
 	case sdk.PaymentIntentStatusSucceeded:
 		return paid(addChargeDetails(result, intent.LatestCharge), intent.AmountReceived, string(intent.Currency))
@@ -152,6 +154,7 @@ func classifyIntent(intent *sdk.PaymentIntent) psp.Result {
 		return unpaid(result, intent)
 	case sdk.PaymentIntentStatusCanceled:
 		result.Verdict, result.Ended, result.Message = psp.Terminal, true, cancelled
+		return restoreDecline(result, intent)
 	case sdk.PaymentIntentStatusRequiresCapture:
 		result.Message = "the payment intent is authorized and not captured, which is not how payonce makes them"
 	}
@@ -193,6 +196,7 @@ func unpaid(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
 		result.Verdict, result.Next = psp.Pending, nextAction(intent)
 	case attempted(intent):
 		result.Verdict, result.Ended = psp.Terminal, true
+		return addAdvice(result, readAdvice(intent.LastResponse), wasOffSession(intent))
 	default:
 		result.Verdict = psp.NotFound
 	}
@@ -201,7 +205,7 @@ func unpaid(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
 
 // isClientConfirmed reports whether the merchant's page confirms the intent instead of payonce.
 func isClientConfirmed(intent *sdk.PaymentIntent) bool {
-	return intent.AutomaticPaymentMethods != nil && intent.AutomaticPaymentMethods.Enabled
+	return intent.AutomaticPaymentMethods != nil && intent.AutomaticPaymentMethods.Enabled && intent.Metadata[metaMethod] != methodCard
 }
 
 // nextAction is what the buyer's page needs to pay or to authenticate.

@@ -135,7 +135,7 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 		return n, err
 	}
 	n.Event, n.Number, n.Mark, n.TradeNo, n.Money = psp.EventPaid, number, mark, intent.ID, received
-	n.PaidAt = eventTime(event)
+	n.PaidAt, n.SavedMethod = eventTime(event), savedMethod(&intent)
 	// A bank debit succeeds days after the buyer submitted it, and only its charge has that
 	// time. If the look-up fails, the payment still counts, at an unknown time.
 	if slices.ContainsFunc(intent.PaymentMethodTypes, func(method string) bool { return method != methodCard }) {
@@ -162,7 +162,8 @@ func eventTime(event sdk.Event) time.Time {
 
 // parseUnpaidIntent closes the charge of a cancelled intent. Any other status may be out
 // of date, and so only triggers a query. So does a cancel in schema version 3, whose
-// attempts continued with another intent.
+// attempts continued with another intent, and the cancel of a declined off-session
+// intent, whose event lacks the decline's code and advice.
 func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var intent sdk.PaymentIntent
 	if err := json.Unmarshal(object, &intent); err != nil {
@@ -174,7 +175,7 @@ func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notifica
 	}
 	n.Event, n.Number, n.Mark = psp.EventWaiting, number, mark
 	n.Debiting = intent.Status == sdk.PaymentIntentStatusProcessing
-	if intent.Status == sdk.PaymentIntentStatusCanceled && !isLegacyReference(number) {
+	if intent.Status == sdk.PaymentIntentStatusCanceled && !isLegacyReference(number) && (!wasOffSession(&intent) || !attempted(&intent)) {
 		n.Event, n.TradeNo = psp.EventClosed, intent.ID
 	}
 	var err error
@@ -201,7 +202,7 @@ func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, reported 
 		return false, lookupError("payment intent "+of.ID, err)
 	}
 	// This event may be the first report of the payment, and the payment's time decides whether it pays a cancelled order.
-	reported.TradeNo, reported.PaidAt = intent.ID, classifyIntent(intent).PaidAt
+	reported.TradeNo, reported.PaidAt, reported.SavedMethod = intent.ID, classifyIntent(intent).PaidAt, savedMethod(intent)
 	reported.Number, reported.Mark, ours = readOwner(intent.Metadata)
 	return ours, nil
 }

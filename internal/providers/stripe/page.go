@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,7 +29,10 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 	}
 	return p.createOrFind(ctx, request, func(key *string) (psp.Result, error) {
 		params.IdempotencyKey = key
-		page, err := p.client.V1CheckoutSessions.Create(ctx, params)
+		page, err := createWithVariants(func(name string) (*sdk.CheckoutSession, error) {
+			params.LineItems[0].PriceData.ProductData.Name = sdk.String(name)
+			return p.client.V1CheckoutSessions.Create(ctx, params)
+		}, productNames(request)...)
 		switch {
 		case err != nil:
 			return psp.Result{}, err
@@ -37,6 +41,15 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 		}
 		return classifyPage(page), nil
 	})
+}
+
+// maxProductName is in characters. Stripe's specification allows more, but integrations report this limit.
+const maxProductName = 250
+
+// productNames returns the variants of a session's product name. Earlier versions of payonce cut it at maxDescription.
+func productNames(request psp.ChargeRequest) []string {
+	name := cmp.Or(request.Subject, request.Mark.OrderID)
+	return slices.Compact([]string{cut(name, maxProductName), cut(name, maxDescription)})
 }
 
 // pageParams sets the charge's metadata twice, because Stripe does not copy it from the session to the
@@ -57,11 +70,11 @@ func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionC
 		Customer: optional(request.Fields[fieldCustomer]), ClientReferenceID: optional(request.Mark.OrderID),
 		LineItems: []*sdk.CheckoutSessionCreateLineItemParams{{Quantity: sdk.Int64(1), PriceData: &sdk.CheckoutSessionCreateLineItemPriceDataParams{
 			Currency: sdk.String(strings.ToLower(request.Money.Currency)), UnitAmount: sdk.Int64(amount),
-			ProductData: &sdk.CheckoutSessionCreateLineItemPriceDataProductDataParams{Name: sdk.String(cmp.Or(description, request.Mark.OrderID))},
+			ProductData: &sdk.CheckoutSessionCreateLineItemPriceDataProductDataParams{Name: sdk.String(productNames(request)[0])},
 		}}},
 		PaymentIntentData: &sdk.CheckoutSessionCreatePaymentIntentDataParams{
 			Metadata: joins, Description: optional(description), ReceiptEmail: receiptEmail(request.Fields),
-			Shipping: shipping(request.Fields),
+			Shipping: shipping(request.Fields), SetupFutureUsage: optional(request.Fields[fieldSave]),
 		},
 	}
 	if params.Customer == nil {

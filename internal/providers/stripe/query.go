@@ -40,7 +40,7 @@ func (p *Provider) findIntent(ctx context.Context, trade psp.Trade) (*sdk.Paymen
 		return p.retrieve(ctx, trade.TradeNo)
 	}
 	if resolveMethod(trade.Method) == methodCard && trade.Money.Amount > 0 && clock.Now().Sub(trade.StartedAt) < keyTTL {
-		intent, err := p.open(ctx, trade)
+		intent, err := p.open(ctx, trade, namedTypes)
 		if !errors.Is(err, errSpent) && classifyError(charging, err).Verdict != psp.Terminal {
 			return intent.PaymentIntent, err
 		}
@@ -66,7 +66,7 @@ func (p *Provider) findListedIntent(ctx context.Context, trade psp.Trade) (*sdk.
 			best, furthest = intent, reached
 		}
 	}
-	if best != nil && best.Status == sdk.PaymentIntentStatusSucceeded && best.LatestCharge != nil {
+	if best != nil && best.LatestCharge != nil && (best.Status == sdk.PaymentIntentStatusSucceeded || wasOffSession(best)) {
 		return p.retrieve(ctx, best.ID) // for the details of its charge
 	}
 	return best, nil

@@ -79,7 +79,8 @@
 
       async createConfirmationToken({ elements }) {
         const told = await ask('/stripe.js/confirmation_tokens', {
-          payment_method: elements.element.choice.value, automatic_payment_methods: !elements.options.paymentMethodTypes,
+          payment_method: elements.element.choice.value,
+          types: elements.options.allowedPaymentMethodTypes ? 'allowed_payment_method_types' : elements.options.paymentMethodTypes ? 'payment_method_types' : '',
         })
         return told.error ? { error: told.error } : { confirmationToken: told }
       },

@@ -1,4 +1,5 @@
 -- Removes the text that an order's merchant supplied. A payment link goes too, because it can contain the subject.
+-- The ID of a saved card identifies its buyer. It becomes empty instead of null, so that a late report does not restore it.
 --
 -- Locks: the order's movements and events. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.erase_personal_data(p_merchant text, p_order_id text, p_detail jsonb)
@@ -17,12 +18,13 @@ BEGIN
     UPDATE payments.orders AS o SET metadata = NULL WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.metadata IS NOT NULL;
     v_erased := FOUND;
     UPDATE payments.movements AS m
-       SET metadata = NULL, subject = NULL, reason = NULL, next_action = '{}'
-     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (num_nonnulls(m.metadata, m.subject, m.reason) > 0 OR m.next_action <> '{}');
+       SET metadata = NULL, subject = NULL, reason = NULL, next_action = '{}', saved_method = left(m.saved_method, 0)
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id
+       AND (num_nonnulls(m.metadata, m.subject, m.reason, nullif(m.saved_method, '')) > 0 OR m.next_action <> '{}');
     v_erased := v_erased OR FOUND;
     UPDATE payments.outbox AS e
-       SET snapshot = e.snapshot - 'metadata'
-     WHERE e.merchant = p_merchant AND e.order_id = p_order_id AND e.snapshot ? 'metadata';
+       SET snapshot = e.snapshot - '{metadata,saved_payment_method}'::text[]
+     WHERE e.merchant = p_merchant AND e.order_id = p_order_id AND e.snapshot ?| '{metadata,saved_payment_method}';
     v_erased := v_erased OR FOUND;
     DELETE FROM payments.search_terms AS t WHERE t.merchant = p_merchant AND t.order_id = p_order_id;
     IF v_erased THEN
@@ -33,4 +35,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.erase_personal_data(text, text, jsonb) IS
-'Internal: erases the metadata, subjects, refund reasons and payment links of an order, and journals order_erased with p_detail. False: it had none.';
+'Internal: erases the metadata, subjects, refund reasons, payment links and saved card IDs of an order, and
+journals order_erased with p_detail. False: it had none.';

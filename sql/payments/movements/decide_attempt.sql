@@ -59,12 +59,15 @@ BEGIN
         attempt.unmarked := attempt.kind = 'charge' AND attempt.status = 'succeeded' AND attempt.number = attempt.order_id IS TRUE;
         attempt.debiting := false;
         attempt.submitted := false;
+        attempt.failure_advice := CASE WHEN attempt.status = 'failed' THEN evidence.advice END;
+        attempt.needs_buyer := attempt.status = 'failed' AND evidence.needs_buyer IS TRUE;
     END IF;
 
     -- Only a report that agrees with the attempt's state contributes details, so a late one overwrites nothing.
     IF attempt.status = evidence.result OR v_moved AND evidence.result NOT IN ('unknown', 'not_applied') THEN
         v_trade_no := CASE WHEN attempt.kind = 'charge' THEN evidence.trade_no ELSE evidence.refund_trade_no END;
         attempt.trade_no := CASE WHEN v_moved THEN coalesce(v_trade_no, attempt.trade_no) ELSE coalesce(attempt.trade_no, v_trade_no) END;
+        attempt.saved_method := coalesce(attempt.saved_method, evidence.saved_method);
         attempt.next_action := coalesce(nullif(attempt.next_action, '{}'), evidence.next_action, '{}');
         -- It starts as the order's expiry, at which the charge is closed whatever its provider would allow.
         attempt.payable_until := least(evidence.payable_until, attempt.payable_until);

@@ -67,7 +67,7 @@ BEGIN
         IF FOUND THEN
             UPDATE payments.movements AS m
                SET status = 'succeeded', trade_no = v_trade_no, due_at = NULL, request_state = 'settled', debiting = false,
-                   failure_code = NULL, failure_message = NULL, updated_at = v_now
+                   failure_code = NULL, failure_message = NULL, saved_method = p_evidence ->> 'saved_method', updated_at = v_now
              WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
             INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
             VALUES (p_merchant, p_order_id, p_movement_id, 'charge_succeeded', jsonb_build_object('trade_no', v_trade_no), v_now);

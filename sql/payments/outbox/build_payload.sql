@@ -46,7 +46,8 @@ BEGIN
                                       'failure_code', CASE WHEN p_kind = 'refund_failed' THEN v_movement.failure_code END,
                                       'manual', nullif(v_movement.origin = 'manual', false));
     ELSE
-        v_facts := jsonb_build_object('charge_id', coalesce(nullif(p_reference, ''), v_order.paid_charge_id));
+        v_facts := jsonb_build_object('charge_id', coalesce(nullif(p_reference, ''), v_order.paid_charge_id),
+                                      'saved_payment_method', nullif(v_movement.saved_method, ''));
     END IF;
     RETURN jsonb_strip_nulls(v_facts || jsonb_build_object(
         'order_id', p_order_id, 'amount', coalesce(v_movement.amount, v_order.amount),

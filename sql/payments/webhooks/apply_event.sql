@@ -24,8 +24,8 @@ BEGIN
     IF v_match.outcome NOT IN ('matched', 'other_payment') THEN
         PERFORM payments.apply_evidence(p_merchant => v_charge.merchant, p_movement_id => v_charge.movement_id, p_evidence => p_evidence);
         RETURN CASE WHEN v_match.outcome = 'foreign' THEN 'foreign' ELSE 'recorded' END;
-    ELSIF v_charge.direct AND v_charge.debiting AND p_event = 'paid' THEN
-        -- A cancel that may be running would reverse this payment. The result of the cancel decides.
+    ELSIF v_charge.direct AND v_charge.debiting AND NOT v_charge.submitted AND p_event = 'paid' THEN
+        -- A cancel that may be running would reverse this payment. The result of the cancel decides. A submitted debit is never cancelled.
         SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id;
         IF payments.closes_at(p_order => v_order, p_charge => v_charge) <= v_now THEN
             RETURN 'conflict';

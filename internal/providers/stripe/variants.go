@@ -1,0 +1,67 @@
+package stripe
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	sdk "github.com/stripe/stripe-go/v85"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// createWithVariants makes a create call with the first variant of its parameters that its idempotency key accepts. An unused
+// key accepts the first. A used key accepts only the variant of its first request, which an earlier version of payonce may have
+// sent. So a charge always repeats its own parameters, although nothing stores them.
+func createWithVariants[Variant, Object any](create func(Variant) (Object, error), variants ...Variant) (object Object, err error) {
+	for _, variant := range variants {
+		object, err = create(variant)
+		var problem *sdk.Error
+		if !errors.As(err, &problem) || problem.Type != sdk.ErrorTypeIdempotency {
+			break
+		}
+	}
+	return object, err
+}
+
+// cardLimit is the parameter that limits an intent to cards. Stripe confirms a confirmation token only on an intent whose
+// parameter matches the option of the token's Elements, and the token does not show which option that was.
+type cardLimit bool
+
+const (
+	// namedTypes is payment_method_types. It matches paymentMethodTypes, which Stripe.js accepts up to Dahlia.
+	namedTypes cardLimit = false
+	// allowedTypes is allowed_payment_method_types. It matches allowedPaymentMethodTypes, which Stripe.js requires from Endive on.
+	allowedTypes cardLimit = true
+)
+
+// allowedTypesVersion is the first API version with allowed_payment_method_types. It differs from the SDK's version only by
+// additions (docs.stripe.com/changelog/dahlia/2026-07-29/allowed-payment-method-types-parameter).
+const allowedTypesVersion = "2026-07-29.dahlia"
+
+// chooseLimit assumes that a token comes from the current Stripe.js, until Stripe has refused it.
+func chooseLimit(request psp.ChargeRequest) cardLimit {
+	return cardLimit(request.Fields[fieldToken] != "" && !request.Fallback)
+}
+
+// apply returns a copy of the parameters that is limited to cards.
+func (limit cardLimit) apply(params sdk.PaymentIntentCreateParams) *sdk.PaymentIntentCreateParams {
+	if limit == namedTypes {
+		params.PaymentMethodTypes = []*string{sdk.String(methodCard)}
+		return &params
+	}
+	params.Headers = http.Header{"Stripe-Version": {allowedTypesVersion}}
+	params.AddExtra("allowed_payment_method_types[0]", methodCard)
+	params.AddExtra("metadata["+metaMethod+"]", methodCard)
+	return &params
+}
+
+// limitOf reads the metadata that apply sets.
+func limitOf(intent *sdk.PaymentIntent) cardLimit { return intent.Metadata[metaMethod] == methodCard }
+
+// isTokenMismatch recognizes Stripe's refusal of a token whose Elements do not match the intent. The error has no code.
+func isTokenMismatch(err error) bool {
+	var problem *sdk.Error
+	return errors.As(err, &problem) && problem.HTTPStatusCode == http.StatusBadRequest && problem.Type == sdk.ErrorTypeInvalidRequest &&
+		strings.Contains(problem.Msg, "payment_method_types")
+}
