@@ -17,7 +17,7 @@ func TestInstallGo(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	p.run("go mod init shop")
-	p.followReadme("go", "main.go", "", "go build; exec ./shop")
+	p.followReadme("go", "main.go", "go build; exec ./shop")
 	require.Equal(t, "2", p.run(`psql -XAtc 'SELECT count(*) FROM charges' "$DATABASE_URL"`), "one charge for each user")
 	require.NotRegexp(t, "gin-gonic|labstack|gorm", p.run("go list -deps"), "a net/http program compiles no framework")
 	require.Equal(t, strings.TrimSpace(readFile(t, "../../LICENSE")),

@@ -83,14 +83,21 @@ func (p *project) readBlock(page, text string) string {
 	return ""
 }
 
-// followReadme installs a package, then runs the README's app, with the manual's /orders if given.
-func (p *project) followReadme(language, file, orders, start string) {
-	t, page := p.t, "clients/"+language+"/README.md"
+// followReadme installs a package as its README says, then runs the README's app.
+func (p *project) followReadme(language, file, start string) {
+	page := "clients/" + language + "/README.md"
 	source := p.readBlock(page, " added\n")
-	require.LessOrEqual(t, strings.Count(source, " added\n"), 5)
+	require.LessOrEqual(p.t, strings.Count(source, " added\n"), 5)
 	p.publish()
 	p.run(p.readBlock(page, " install\n"))
-	p.write(file, source+orders)
+	p.write(file, source)
+	p.checkReadmeApp(page, start)
+}
+
+// checkReadmeApp starts the README's app without stored keys, and makes one charge for each of two users.
+func (p *project) checkReadmeApp(page, start string) {
+	t := p.t
+	p.run(`psql -c 'DELETE FROM guard.idempotency_keys' "$DATABASE_URL"`)
 	app, err := clientapps.Start(t.Context(), p.shell(start), createLog(t))
 	require.NoError(t, err)
 	defer app.Kill()
@@ -99,11 +106,6 @@ func (p *project) followReadme(language, file, orders, start string) {
 	curl := strings.Replace(p.readBlock(page, "curl"), "http://127.0.0.1:8000", "--retry 9 http://"+app.Address, 1)
 	require.Contains(t, p.run(curl), strings.TrimSpace(first.body))
 	s.expect(t, r.with("X-User", "bob"), "201")
-	if orders != "" {
-		p.run(`psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"`)
-		s.expect(t, newRequest("/orders").with("X-Tenant", "acme").with("X-User", "alice"), "201", "201 replay")
-		require.Equal(t, "1", p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`))
-	}
 }
 
 // checkScript compares what a package prints with `payonce sql`.

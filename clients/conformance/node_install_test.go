@@ -31,7 +31,7 @@ func TestInstallNode(t *testing.T) {
 	p := newNodeProject(t)
 	p.run(`echo {} >package.json; npm install express@5.3.0 pg`)
 	p.run(p.readBlock("clients/node/README.md", "CREATE TABLE"))
-	p.followReadme("node", "main.mjs", "", "exec node main.mjs")
+	p.followReadme("node", "main.mjs", "exec node main.mjs")
 	const countCharges = `psql -XAtc 'SELECT count(*) FROM public.charges' "$DATABASE_URL"`
 	require.Equal(t, "2", p.run(countCharges))
 	p.run(`cmp node_modules/payonce/LICENSE "$ROOT/LICENSE"`)
@@ -46,4 +46,7 @@ func TestInstallNode(t *testing.T) {
 	p.write("pnpm/package.json", "{}")
 	p.run(`cd pnpm; "$MODULES/.bin/pnpm" add "git+file://$ORIGIN#path:clients/node"`)
 	p.checkScript("pnpm/node_modules/.bin/payonce-guard")
+	// Node.js finds the package from the git URL in this folder, and Express and pg in the one above.
+	p.checkReadmeApp(nodeReadme, "cp main.mjs pnpm; exec node pnpm/main.mjs")
+	require.Equal(t, "6", p.run(countCharges))
 }

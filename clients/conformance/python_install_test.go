@@ -21,7 +21,7 @@ const pythonReadme = "clients/python/README.md"
 func TestInstallPython(t *testing.T) {
 	t.Parallel()
 	p := newPythonProject(t)
-	p.followReadme("python", "main.py", "", "exec python -m uvicorn main:app")
+	p.followReadme("python", "main.py", "exec python -m uvicorn main:app")
 	require.Equal(t, "2", p.countOrders(), "one for each user")
 	p.run(`"$VENV/bin/uv" pip install --python venv --target uv --no-cache --no-index --no-deps --no-build-isolation \
 		"payonce @ git+file://$ORIGIN#subdirectory=clients/python"`)
@@ -29,6 +29,8 @@ func TestInstallPython(t *testing.T) {
 	p.run(`pip wheel --no-deps "$ROOT/clients/python"; pip install --no-deps --force-reinstall payonce-*.whl
 		test -f venv/lib/*/site-packages/payonce/py.typed
 		cmp "$ROOT/LICENSE" venv/lib/*/site-packages/payonce-*.dist-info/licenses/LICENSE`)
+	p.checkReadmeApp(pythonReadme, "exec python -m uvicorn main:app")
+	require.Equal(t, "4", p.countOrders(), "two more, with the package from the wheel")
 	checkFastAPIExamples(t, p)
 	checkDjangoExamples(t, p)
 	checkPythonMigrations(p)
@@ -65,7 +67,7 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	signature.Write([]byte(event.body))
 	s.expect(t, event.with("X-Signature", "forged"), "401")
 	s.expect(t, event.with("X-Signature", hex.EncodeToString(signature.Sum(nil))), "204", "204")
-	require.Equal(t, "3", p.countOrders(), "two from /charges and one from the webhook")
+	require.Equal(t, "5", p.countOrders(), "four from /charges and one from the webhook")
 }
 
 // checkDjangoExamples runs the README's views in a new project, under Django's test runner.
