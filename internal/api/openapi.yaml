@@ -1357,7 +1357,8 @@ components:
         buyer_open_id: { type: [string, 'null'], maxLength: 128, description: Alipay create. The buyer in this application. }
         op_app_id: { type: [string, 'null'], maxLength: 32, description: Alipay create. The mini program. }
         op_buyer_open_id: { type: [string, 'null'], maxLength: 128, description: Alipay create. The buyer in the mini program of op_app_id. }
-        auth_code: { type: [string, 'null'], maxLength: 64, description: Alipay pay. The code that the buyer shows. }
+        auth_code: { type: [string, 'null'], maxLength: 64, description: 'Alipay pay, WeChat Pay codepay. The payment code that the buyer shows.' }
+        store_id: { type: [string, 'null'], maxLength: 32, description: 'Alipay, WeChat Pay. Your own code for the store, which codepay requires.' }
         timeout_express: { type: [string, 'null'], maxLength: 6, description: 'Alipay. An end before the order''s, such as 15m.' }
         appid: { type: [string, 'null'], maxLength: 32, description: WeChat Pay. The application that the buyer uses. }
         openid: { type: [string, 'null'], maxLength: 128, description: WeChat Pay jsapi. The buyer in that application. }

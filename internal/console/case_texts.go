@@ -23,6 +23,7 @@ var caseTexts = map[string]i18n.Text{
 	},
 
 	"event.charge_submitted": {"Payment submitted, awaiting its money", "付款已提交，等待到账"},
+	"event.charge_reversing": {"Reversal requested", "已请求撤销"},
 	"state.submitted":        {"awaiting money", "等待到账"},
 	"open.charge_submitted": {
 		"The buyer has submitted %s with %s. A voucher, bank transfer or bank debit can take days, so wait for the money.",

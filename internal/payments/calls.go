@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -23,7 +24,11 @@ func (s *Service) queryStatus(ctx context.Context, m Movement) report {
 
 // closeCharge asks the provider to make a charge unpayable. code becomes its failure code.
 func (s *Service) closeCharge(ctx context.Context, m Movement, code string) report {
+	began := clock.Now()
 	result := s.logResult(ctx, m, "close", s.providerOf(ctx, m).Close(ctx, m.Trade()))
+	if result.Reversible {
+		result = s.reverseCharge(ctx, m, result, began)
+	}
 	if result.Verdict == psp.Terminal && !result.Reversed {
 		result.Code = code
 	}

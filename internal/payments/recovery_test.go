@@ -19,7 +19,7 @@ func lookedUp(unchecked string) step {
 	return step{`payments.record_lookup('m', 'o', ` + openWindow + `, '` + unchecked + `')`, "true"}
 }
 
-func TestOnlyAlipayPaymentsNearALossAreRechecked(t *testing.T) {
+func TestOnlyReversiblePaymentsNearALossAreRechecked(t *testing.T) {
 	t.Parallel()
 	rechecks := func(want string) step { return step{`rechecks FROM payments.movements WHERE kind = 'charge'`, want} }
 	paid := step{`test.event('paid')`, "applied"}
@@ -30,9 +30,13 @@ func TestOnlyAlipayPaymentsNearALossAreRechecked(t *testing.T) {
 			step{`test.event('paid', jsonb_build_object('order_id', 'o', 'mark', ` + ownMark + `))`, "applied"}, rechecks("3")),
 		"a page from long after the loss": then(codeShown,
 			step{`count(*) FROM guard.mark_loss(now() - interval '1 hour')`, "1"}, paid, rechecks("0")),
-		"another provider's payment": {
+		"a payment at WeChat Pay": {
 			{`test.start('o', 'k', 'wechat', false)`, "claimed"}, commitsLost,
-			{`test.event('paid', '{"provider": "wechat"}')`, "applied"}, rechecks("0"),
+			{`test.event('paid', '{"provider": "wechat"}')`, "applied"}, rechecks("3"),
+		},
+		"a provider whose close returns nothing": {
+			{`test.start('o', 'k', '2c2p', false)`, "claimed"}, commitsLost,
+			{`test.event('paid', '{"provider": "2c2p"}')`, "applied"}, rechecks("0"),
 		},
 		"a full refund of our own that has no result yet is no reversal": then(codeShown, commitsLost, paid, lookedUp("{}"),
 			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000, p_checked => 'ch_k')`, "claimed"},

@@ -284,6 +284,12 @@ func (s *Simulator) readStale(c call, lag time.Duration) answer {
 		if t.status == paid && t.paidAt.After(since) {
 			t.status, t.paidAt = waiting, time.Time{}
 		}
+		if t.reversedAt.After(since) {
+			t.reversedAt = time.Time{}
+			if t.status == closed && t.closedAt.After(since) {
+				t.status = waiting
+			}
+		}
 		t.refunds = slices.DeleteFunc(slices.Clone(t.refunds), func(r refund) bool { return r.at.After(since) })
 	}
 	stale := c.do()

@@ -52,6 +52,7 @@ type trade struct {
 	createdAt  time.Time
 	paidAt     time.Time
 	closedAt   time.Time
+	reversedAt time.Time // when WeChat Pay reversed it, whether or not it was paid
 	expiresAt  time.Time // zero: never
 	payUntil   time.Time // when the code or link stops to work; zero: never
 	returnURL  string    // where the payment page sends the buyer back to

@@ -2,6 +2,7 @@ package pspsim
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha1" //nolint:gosec // WeChat Pay tells this hash and no other
 	"encoding/hex"
@@ -101,13 +102,16 @@ func (a *wechatAPI) tradeBill(booked []booking) string {
 			state, payment, given = "REFUND", "0.00", yuan(-b.amount)
 			refund = []string{b.refund.ownNumber, b.refund.number, given, "0.00", "ORIGINAL", "SUCCESS"}
 			refundedSum -= b.amount
+			if !b.reversedAt.IsZero() {
+				state = "REVOKED"
+			}
 		default:
 			continue
 		}
 		count, fees = count+1, fees+b.fee
 		keys := a.options.Keys
 		cells := []string{
-			wechatBillTime(b.at), keys.WeChatAppID, keys.WeChatMchID, "0", "", b.tradeNo, b.outTradeNo, "oSIMULATED", "NATIVE", state,
+			wechatBillTime(b.at), keys.WeChatAppID, keys.WeChatMchID, "0", "", b.tradeNo, b.outTradeNo, "oSIMULATED", cmp.Or(b.method, "NATIVE"), state,
 			"OTHERS", "CNY", yuan(max(b.amount-b.coupon, 0)), yuan(b.coupon),
 		}
 		cells = append(append(cells, refund...), b.subject, b.attach, yuan(b.fee)+"000", "0.60%", payment, given, "")

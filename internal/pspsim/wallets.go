@@ -19,6 +19,12 @@ type WalletRules struct {
 	OneQRCode bool
 	// PaceRefunds makes WeChat Pay respond 429 to a second refund of one order within a minute.
 	PaceRefunds bool
+	// RefuseReversalWhilePaying makes WeChat Pay refuse a reversal with USERPAYING for as long as the password prompt lasts.
+	RefuseReversalWhilePaying bool
+	// ReversalBarsReference makes WeChat Pay accept the reversal of an unknown out_trade_no, and reject a later payment under it.
+	ReversalBarsReference bool
+	// OmitReversedPayment leaves the payment out of WeChat Pay's query response for an order that was paid and reversed.
+	OmitReversedPayment bool
 }
 
 // walletRefundPeriod is how long after a payment both wallets accept refunds. At

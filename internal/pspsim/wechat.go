@@ -36,6 +36,7 @@ type wechatAPI struct {
 	rules       WalletRules
 	holdRefunds bool
 	unpaid      []*wechatUnpaidRefund // oldest first
+	usedCodes   map[string]bool
 }
 
 func (a *wechatAPI) routes(mux *http.ServeMux) {
@@ -58,6 +59,8 @@ func (a *wechatAPI) routes(mux *http.ServeMux) {
 	for path, product := range wechatProducts {
 		handle("POST /v3/pay/transactions/"+path, opCharge, func(r wechatRequest) answer { return a.prepay(r, product) })
 	}
+	handle("POST /v3/pay/transactions/codepay", opCharge, a.payByCode)
+	handle("POST /v3/pay/transactions/out-trade-no/{number}/reverse", opClose, a.reverse)
 	handle("GET /v3/pay/transactions/out-trade-no/{number}", opQuery, a.query)
 	handle("GET /v3/pay/transactions/id/{transaction}", opQuery, a.query)
 	handle("POST /v3/pay/transactions/out-trade-no/{number}/close", opClose, a.close)

@@ -28,6 +28,9 @@ func (a *wechatAPI) message(t *trade, e event) (message, error) {
 	url := t.notifyURL
 	switch e.kind {
 	case eventPaid:
+		if t.method == wechatMicropay { // A payment code's request has no notify_url.
+			return message{}, noEvent(wechatName, e.kind)
+		}
 		notification["event_type"], notification["summary"] = "TRANSACTION.SUCCESS", "支付成功"
 		notification["create_time"] = wechatTime(orCreated(t, t.paidAt))
 		originalType, content = "transaction", a.transaction(t)

@@ -134,11 +134,8 @@ func (a *wechatAPI) prepay(r wechatRequest, product wechatProduct) answer {
 	if err != nil {
 		return a.parameterError("", err.Error())
 	}
-	if order.MchID != a.options.Keys.WeChatMchID {
-		return a.error(http.StatusBadRequest, "MCH_NOT_EXISTS", "商户号不存在")()
-	}
-	if order.AppID != a.options.Keys.WeChatAppID && order.AppID != WeChatMiniProgram {
-		return a.error(http.StatusBadRequest, "APPID_MCHID_NOT_MATCH", "appid和mch_id不匹配，请检查后再试")()
+	if reject := a.checkMerchant(order.MchID, order.AppID); reject != nil {
+		return reject()
 	}
 	if field := order.invalid(product); field != "" {
 		return a.parameterError(field, "the value is missing or not allowed")
@@ -171,6 +168,17 @@ func (a *wechatAPI) prepay(r wechatRequest, product wechatProduct) answer {
 	response := a.json(http.StatusOK, product.answer(t, a.payPage(t)))
 	a.offerOnDelivery(t, string(response.body))
 	return response
+}
+
+// checkMerchant returns the rejection of another merchant or of an application that is not bound to it, or nil.
+func (a *wechatAPI) checkMerchant(mchID, appID string) func() answer {
+	switch {
+	case mchID != a.options.Keys.WeChatMchID:
+		return a.error(http.StatusBadRequest, "MCH_NOT_EXISTS", "商户号不存在")
+	case appID != a.options.Keys.WeChatAppID && appID != WeChatMiniProgram:
+		return a.error(http.StatusBadRequest, "APPID_MCHID_NOT_MATCH", "appid和mch_id不匹配，请检查后再试")
+	}
+	return nil
 }
 
 // wechatOrderLife is when an order that nobody paid or closed ends.
@@ -222,7 +230,7 @@ func (a *wechatAPI) close(r wechatRequest) answer {
 		MchID string `json:"mchid"`
 	}
 	t := a.byNumber[tradeKey{wechatName, r.PathValue("number")}]
-	if t != nil {
+	if t != nil && t.method != wechatMicropay {
 		a.givenUp(t)
 	}
 	switch err := json.Unmarshal(r.body, &request); {
@@ -232,6 +240,8 @@ func (a *wechatAPI) close(r wechatRequest) answer {
 		return a.error(http.StatusBadRequest, "MCH_NOT_EXISTS", "商户号不存在")()
 	case t == nil:
 		return a.error(http.StatusNotFound, "ORDER_NOT_EXIST", "订单不存在")()
+	case t.method == wechatMicropay:
+		return a.error(http.StatusBadRequest, "INVALID_REQUEST", "付款码订单不能关闭，请调用撤销")()
 	case t.status == paid:
 		return a.error(http.StatusBadRequest, "ORDERPAID", "该订单已支付")()
 	case t.status == waiting:
@@ -243,6 +253,12 @@ func (a *wechatAPI) close(r wechatRequest) answer {
 // state is the trade_state and its description. A refund of any part is REFUND.
 func (a *wechatAPI) state(t *trade) (state, description string) {
 	switch {
+	case !t.reversedAt.IsZero():
+		return "REVOKED", "订单已撤销"
+	case t.method == wechatMicropay && t.status == waiting:
+		return "USERPAYING", "需要用户输入支付密码"
+	case t.method == wechatMicropay && t.status == closed:
+		return "PAYERROR", "支付失败"
 	case t.status == waiting:
 		return "NOTPAY", "订单未支付"
 	case t.status == closed:
@@ -262,7 +278,7 @@ func (a *wechatAPI) transaction(t *trade) map[string]any {
 		"trade_state": state, "trade_state_desc": description,
 		"amount": map[string]any{"total": t.amount, "currency": "CNY"},
 	}
-	if t.status == paid {
+	if t.status == paid && (t.reversedAt.IsZero() || !a.rules.OmitReversedPayment) {
 		a.tellPaid(told, t)
 	}
 	return told

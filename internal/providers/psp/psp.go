@@ -92,6 +92,8 @@ type Trade struct {
 	SentAt time.Time
 	// ExpiresAt is as in ChargeRequest.
 	ExpiresAt time.Time
+	// Reverse allows Close to send a reversal, which the caller has recorded. See Result.Reversible.
+	Reverse bool
 }
 
 // Result is a provider's classified response.
@@ -134,8 +136,13 @@ type Result struct {
 	// Submitted goes with a charge's Pending: the buyer has chosen a voucher, a bank transfer or a bank debit, and
 	// its money can arrive days after the page has ended.
 	Submitted bool
-	// Reversed goes with a charge's Terminal: it was paid, and our cancel returned the money.
+	// Reversed goes with a charge's Terminal: our cancel or reversal has returned whatever was paid.
 	Reversed bool
+	// Reversible goes with a result of Close that only reports the charge's status: nothing but a reversal can end the
+	// charge, and that would also return a payment. The caller records it, and calls Close again with Trade.Reverse.
+	Reversible bool
+	// ReversalRefused goes with the result of that second call: this reversal was not applied and never will be.
+	ReversalRefused bool
 	// Refunded goes with a charge's Succeeded: some or all of it has been refunded since.
 	// RefundedTotal is how much, or zero if the provider does not say.
 	Refunded      bool

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/wechatpay-apiv3/wechatpay-go/core"
@@ -29,7 +30,7 @@ var (
 	// (pages 4012791856, 4012791834).
 	knownFields = map[string]int{
 		fieldAppID: 32, fieldOpenID: 128, fieldClientIP: 45, fieldH5Type: 32, fieldTimeExpire: 64,
-		"attach": 128, "goods_tag": 32, "device_id": 32,
+		fieldAuthCode: 64, fieldStoreID: 32, "attach": 128, "goods_tag": 32, "device_id": 32,
 	}
 	// h5Types are the scenes of an H5 payment (page 4012791834).
 	h5Types = map[string]bool{"iOS": true, "Android": true, "Wap": true}
@@ -42,21 +43,25 @@ const (
 	fieldClientIP   = "payer_client_ip"
 	fieldH5Type     = "h5_type"
 	fieldTimeExpire = "time_expire"
+	fieldAuthCode   = "auth_code"
+	fieldStoreID    = "store_id"
 )
 
-// The payment methods: a QR code, a page or mini program inside WeChat, an app, and a mobile browser.
+// The payment methods: a QR code, a page or mini program inside WeChat, an app, a mobile browser, and the
+// payment code that a buyer shows at a till.
 const (
-	methodNative = "native"
-	methodJSAPI  = "jsapi"
-	methodApp    = "app"
-	methodH5     = "h5"
+	methodNative  = "native"
+	methodJSAPI   = "jsapi"
+	methodApp     = "app"
+	methodH5      = "h5"
+	methodCodePay = "codepay"
 )
 
 func methodOf(request psp.ChargeRequest) string {
-	if request.Method == "" {
-		return methodNative
+	if request.Fields[fieldAuthCode] != "" {
+		return cmp.Or(request.Method, methodCodePay)
 	}
-	return request.Method
+	return cmp.Or(request.Method, methodNative)
 }
 
 // subjectOf falls back to the merchant reference, because WeChat Pay requires a description.
@@ -115,8 +120,17 @@ func validateMethod(request psp.ChargeRequest) error {
 		if !h5Types[fields[fieldH5Type]] {
 			return &psp.FieldError{Field: fieldH5Type, Problem: "must be iOS, Android or Wap for method h5"}
 		}
+	case methodCodePay:
+		if err := validatePaymentCode(fields); err != nil {
+			return err
+		}
 	default:
-		return &psp.FieldError{Field: "method", Problem: "must be native, jsapi, app or h5 for wechat"}
+		return &psp.FieldError{Field: "method", Problem: "must be native, jsapi, app, h5 or codepay for wechat"}
+	}
+	for _, name := range []string{fieldAuthCode, fieldStoreID} {
+		if method != methodCodePay && fields[name] != "" {
+			return &psp.FieldError{Field: name, Problem: "is only for method codepay"}
+		}
 	}
 	if method != methodJSAPI && fields[fieldOpenID] != "" {
 		return &psp.FieldError{Field: fieldOpenID, Problem: "is only for method jsapi"}
@@ -170,10 +184,10 @@ func payableUntil(request psp.ChargeRequest, now time.Time) time.Time {
 	return last
 }
 
-// Charge implements psp.Provider. It creates an order for the buyer to pay, so it returns Succeeded only if
-// the order was already paid. The caller must compare Paid with the order's amount.
+// Charge implements psp.Provider. It creates an order for the buyer to pay, so it returns Succeeded only for a
+// payment code, or if the order was already paid. The caller must compare Paid with the order's amount.
 //
-// Resending the same parameters returns the same order and reissues what the buyer needs to pay (page
+// Except for a payment code, resending the same parameters returns the same order and reissues what the buyer needs to pay (page
 // 4012791877).
 func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
 	if err := p.Validate(request); err != nil {
@@ -181,6 +195,9 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	}
 	if err := p.checkReady(ctx); err != nil {
 		return psp.Result{Verdict: psp.Transient, Err: err, Message: "WeChat Pay's platform certificates could not be had"}
+	}
+	if p.DebitsDirectly(request) {
+		return p.payByCode(ctx, request)
 	}
 	next, response, err := p.prepay(ctx, request)
 	if err == nil {
@@ -201,6 +218,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 var pointerFields = map[string]string{
 	"/description": "subject", "/amount/total": "amount", "/payer/openid": fieldOpenID, "/time_expire": fieldTimeExpire,
 	"/attach": "attach", "/goods_tag": "goods_tag", "/scene_info/payer_client_ip": fieldClientIP, "/scene_info/device_id": "device_id",
+	"/payer/auth_code": fieldAuthCode, "/scene_info/store_info/out_id": fieldStoreID,
 }
 
 // blamedField returns the request field that a rejection is about, or "".
@@ -213,6 +231,9 @@ func blamedField(code string, err error, request psp.ChargeRequest) string {
 	}
 	detail, _ := reported.Detail.(map[string]any)
 	pointer, _ := detail["field"].(string)
+	if pointer == "/out_trade_no" && strings.Contains(request.Number, "|") {
+		return "order_id" // The page of the payment code does not list the vertical bar, which the other methods allow.
+	}
 	field := pointerFields[pointer]
 	if _, own := knownFields[field]; own && request.Fields[field] == "" {
 		return "" // payonce supplied the value
@@ -240,7 +261,7 @@ func (p *Provider) resolveUsedReference(ctx context.Context, request psp.ChargeR
 	if reported.Verdict == psp.InDoubt {
 		refusal.Verdict, refusal.Err = psp.InDoubt, reported.Err
 	}
-	if reported.Barred || reported.Verdict == psp.Terminal { // open or closed
+	if reported.Barred || reported.Verdict == psp.Terminal || reported.Verdict == psp.Pending { // open or closed
 		refusal.Verdict, refusal.InUse = psp.Transient, true
 	}
 	if reported.Verdict == psp.Succeeded && reported.Paid == request.Money {
@@ -260,10 +281,19 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	reported, response, err := service.QueryOrderByOutTradeNo(ctx, native.QueryOrderByOutTradeNoRequest{
 		OutTradeNo: core.String(trade.Number), Mchid: core.String(p.config.MchID),
 	})
-	switch {
-	case err != nil:
-		return p.failure(ctx, askingOrder, response, err)
-	case text(reported.OutTradeNo) != trade.Number || text(reported.Mchid) != p.config.MchID:
+	if err != nil {
+		result := p.failure(ctx, askingOrder, response, err)
+		// A payment code's request may still arrive, and a second request under its reference would prove nothing.
+		result.Spent = trade.Direct && result.Verdict == psp.NotFound
+		return result
+	}
+	return p.readOrder(reported, response, trade)
+}
+
+// readOrder classifies an order that WeChat Pay reports. An unpaid payment code ends only with a reversal, because no
+// page says that NOTPAY or PAYERROR is final. In those states the buyer has no prompt, so the reversal is due sooner.
+func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIResult, trade psp.Trade) psp.Result {
+	if text(reported.OutTradeNo) != trade.Number || text(reported.Mchid) != p.config.MchID {
 		return psp.Result{Err: errors.New("wechat: the response is about another order")}
 	}
 	state := text(reported.TradeState)
@@ -271,11 +301,20 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 		Verdict: tradeStates[state], TradeNo: text(reported.TransactionId), Code: state, Message: text(reported.TradeStateDesc),
 		Mark: psp.ParseMark(text(reported.Attach)), PaidAt: parseTime(text(reported.SuccessTime)), Refunded: state == "REFUND",
 	}, response)
+	switch {
+	case result.Verdict == psp.Succeeded:
+		return paid(result, reported.Amount)
+	case state == stateRevoked:
+		return reversed(result, trade)
+	case trade.Direct && result.Verdict == psp.Pending:
+		result.TradeNo = "" // It is kept as the sign of a payment.
+		return awaitBuyer(result, trade, passwordTime)
+	case trade.Direct && (state == stateNotPaid || state == statePayError):
+		result.TradeNo = ""
+		return awaitBuyer(result, trade, earliestReversal)
+	}
 	// A delayed request can only create an order. No money moves without the buyer.
 	result.Barred = result.Verdict == psp.NotFound
-	if result.Verdict == psp.Succeeded {
-		return paid(result, reported.Amount)
-	}
 	return result
 }
 
@@ -290,9 +329,20 @@ func paid(result psp.Result, amount *payments.TransactionAmount) psp.Result {
 	return result
 }
 
-// Close implements psp.Provider. An order that is already paid or closed cannot be closed, so its status is
-// queried instead (page 4012791860).
+// Close implements psp.Provider. WeChat Pay does not close the order of a payment code, which must be reversed instead.
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
+	switch {
+	case trade.Reverse:
+		return p.reverse(ctx, trade)
+	case trade.Direct:
+		return p.closePaymentCode(ctx, trade)
+	}
+	return p.closeOrder(ctx, trade)
+}
+
+// closeOrder closes an unpaid order. One that is already paid or closed cannot be closed, so its status is
+// queried instead (page 4012791860).
+func (p *Provider) closeOrder(ctx context.Context, trade psp.Trade) psp.Result {
 	service := native.NativeApiService{Client: p.client}
 	response, err := service.CloseOrder(ctx, native.CloseOrderRequest{
 		OutTradeNo: core.String(trade.Number), Mchid: core.String(p.config.MchID),

@@ -25,6 +25,20 @@ const (
 	codeOrderNotExist     = "ORDER_NOT_EXIST"
 	codeOrderNotExistOld  = "ORDERNOTEXIST"
 	codeResourceNotExists = "RESOURCE_NOT_EXISTS"
+	// An earlier request under the same reference can cause these for a payment code.
+	codeOrderReversed   = "ORDERREVERSED"
+	codeBuyerMismatch   = "BUYER_MISMATCH"
+	codeAuthCodeInvalid = "AUTH_CODE_INVALID"
+	codeAuthCodeError   = "AUTH_CODE_ERROR"
+	codeTradeError      = "TRADE_ERROR"
+)
+
+// These values of trade_state need special handling.
+const (
+	stateNotPaid    = "NOTPAY"
+	stateUserPaying = "USERPAYING"
+	statePayError   = "PAYERROR"
+	stateRevoked    = "REVOKED"
 )
 
 // outcomes are what a code means for a charge and for a refund. The zero value, in doubt, applies where the
@@ -78,7 +92,16 @@ var codes = map[string]outcomes{
 	codeOrderClosedOld: {charge: psp.Terminal},
 	codeOrderClosed:    {charge: psp.Terminal},
 	codeNumberUsed:     {charge: psp.Terminal},
-	"TRADE_ERROR":      {charge: psp.Terminal},
+	codeTradeError:     {charge: psp.Terminal},
+
+	// Permanent rejections of a payment code or of its reversal, as API v2 spells them.
+	"AUTHCODEEXPIRE":    {charge: psp.Terminal},
+	codeAuthCodeError:   {charge: psp.Terminal},
+	codeAuthCodeInvalid: {charge: psp.Terminal},
+	codeBuyerMismatch:   {charge: psp.Terminal},
+	codeOrderReversed:   {charge: psp.Terminal},
+	"NOTSUPORTCARD":     {charge: psp.Terminal},
+	"REVERSE_EXPIRE":    {charge: psp.Terminal},
 
 	// Permanent rejections of refunds.
 	codeResourceNotExists:   {refund: psp.Terminal},
@@ -98,16 +121,16 @@ var codes = map[string]outcomes{
 // tradeStates maps a trade_state to an outcome (pages 4012791859, 4012556352). An unlisted state is in doubt.
 // REFUND means that the order was paid and then partly or fully refunded. An unpaid order is NotFound,
 // because a query does not return what the buyer needs to pay, whereas resending the charge returns that for
-// the same order.
+// the same order. readOrder states what differs for a payment code.
 var tradeStates = map[string]psp.Verdict{
-	"SUCCESS":    psp.Succeeded,
-	"REFUND":     psp.Succeeded,
-	"NOTPAY":     psp.NotFound,
-	"USERPAYING": psp.Pending,
-	"ACCEPT":     psp.Pending,
-	"CLOSED":     psp.Terminal,
-	"REVOKED":    psp.Terminal,
-	"PAYERROR":   psp.Terminal,
+	"SUCCESS":       psp.Succeeded,
+	"REFUND":        psp.Succeeded,
+	stateNotPaid:    psp.NotFound,
+	stateUserPaying: psp.Pending,
+	"ACCEPT":        psp.Pending,
+	"CLOSED":        psp.Terminal,
+	stateRevoked:    psp.Terminal,
+	statePayError:   psp.Terminal,
 }
 
 // Refund states (page 4013071031).
@@ -132,6 +155,7 @@ type operation int
 const (
 	charging operation = iota
 	refunding
+	reversing
 	askingOrder
 	askingRefund
 )
@@ -158,6 +182,11 @@ func classifyRejection(op operation, r refusal) psp.Result {
 		result.Verdict = known.charge
 	case refunding:
 		result.Verdict, result.Again = known.refund, known.again
+	case reversing:
+		// Any verdict but InDoubt says that the reversal was not applied.
+		if result.Verdict = known.charge; r.code == codeOrderNotExist || r.code == codeOrderNotExistOld {
+			result.Verdict = psp.NotFound
+		}
 	case askingOrder:
 		if r.status == http.StatusNotFound && (r.code == codeOrderNotExist || r.code == codeOrderNotExistOld) {
 			result.Verdict = psp.NotFound

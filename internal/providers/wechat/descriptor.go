@@ -33,8 +33,12 @@ var Descriptor = psp.Descriptor{
 	New: newFromSettings,
 	Declines: map[psp.DeclineReason][]string{
 		psp.DeclineInsufficientFunds: {"NOTENOUGH", "NOT_ENOUGH"},
+		psp.DeclinePaymentCode:       {"AUTHCODEEXPIRE", codeAuthCodeError, codeAuthCodeInvalid},
+		psp.DeclineUnsupportedMethod: {"NOTSUPORTCARD"},
+		psp.DeclineOtherBuyer:        {codeBuyerMismatch},
 		psp.DeclineBuyerAccount:      {"ACCOUNTERROR", "ACCOUNT_ERROR"},
 		psp.DeclineClosed:            {"ORDERCLOSED", "ORDER_CLOSED"},
+		psp.DeclineTimeout:           {stateRevoked},
 		psp.DeclineMerchantAccount:   {"NO_AUTH", "NOAUTH"},
 	},
 	RefundFailures: map[psp.RefundFailure][]string{

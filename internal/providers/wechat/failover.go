@@ -92,9 +92,12 @@ func failFast(request *http.Request) *http.Request {
 	}))
 }
 
-// movesMoney is false for queries, and for creating and closing an order, which WeChat Pay de-duplicates.
+// movesMoney is false for queries, and for creating and closing an order that waits for its buyer, which WeChat Pay
+// de-duplicates.
 func movesMoney(request *http.Request) bool {
-	return request.Method != http.MethodGet && !strings.HasPrefix(request.URL.Path, "/v3/pay/transactions/")
+	path := request.URL.Path
+	return request.Method != http.MethodGet &&
+		(!strings.HasPrefix(path, "/v3/pay/transactions/") || path == codePayPath || strings.HasSuffix(path, reverseSuffix))
 }
 
 func (f *failover) send(request *http.Request, useBackup bool) (*http.Response, error) {

@@ -6,8 +6,15 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// inFlightWindow is payonce's own assumption: WeChat Pay documents no limit.
-const inFlightWindow = 10 * time.Minute
+const (
+	// inFlightWindow and queryLag are payonce's own assumptions: WeChat Pay documents no limit for either.
+	inFlightWindow = 10 * time.Minute
+	queryLag       = 25 * time.Second
+	// passwordTime is how long a payment by payment code is polled before it is reversed (v2 page 4011937125).
+	passwordTime = 45 * time.Second
+	// earliestReversal is how long after the payment request WeChat Pay wants a reversal at the earliest (v2 page 4011937361).
+	earliestReversal = 15 * time.Second
+)
 
 // Policy implements psp.Provider. The refund limits are those of page 4013071036.
 // WeChat Pay allows 300 refund queries a second, which several servers share.
@@ -16,8 +23,11 @@ func (p *Provider) Policy() psp.Policy {
 		ChargeWindow: inFlightWindow, RefundWindow: inFlightWindow, ResendCharge: true, ResendRefund: true,
 		LostRefundWait: inFlightWindow,
 		RefundGap:      time.Minute, FailedRefundsPerSecond: 6, QueriesPerSecond: 50, Currencies: []string{currency},
+		CancelAfter: passwordTime, QueryLag: queryLag,
 	}
 }
 
-// DebitsDirectly implements psp.Provider: every supported method waits for the buyer.
-func (p *Provider) DebitsDirectly(psp.ChargeRequest) bool { return false }
+// DebitsDirectly implements psp.Provider. A payment code is the only direct debit, so Trade.Direct identifies it later.
+func (p *Provider) DebitsDirectly(request psp.ChargeRequest) bool {
+	return methodOf(request) == methodCodePay
+}

@@ -1,5 +1,5 @@
--- Only Alipay's cancel returns money: it refunds whatever is paid under its reference when it arrives, even a later
--- charge that was given the same reference.
+-- Only Alipay's cancel and WeChat Pay's reversal return money. Each refunds whatever is paid under its reference when it
+-- arrives, even a later charge that was given the same reference.
 CREATE OR REPLACE FUNCTION payments.is_reversed_by_cancel(p_charge payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -8,7 +8,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN p_charge.kind = 'charge' AND p_charge.provider = 'alipay';
+    RETURN p_charge.kind = 'charge' AND p_charge.provider IN ('alipay', 'wechat');
 END;
 $function$;
 

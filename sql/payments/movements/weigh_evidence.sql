@@ -8,6 +8,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
+    c_reversal_time CONSTANT interval := interval '15 minutes'; -- This is a reversal's in-flight window with a margin for the deadlines.
     v_evidence payments.evidence := p_evidence;
 BEGIN
     IF p_evidence.result IN ('declined', 'not_applied') AND p_evidence.conclusive IS NOT TRUE
@@ -22,6 +23,14 @@ BEGIN
         -- The payment's webhook arrived before the result of the cancel that reversed it, and the order is confirmed.
         v_evidence.result := 'succeeded';
         v_evidence.refunded_total := p_attempt.amount;
+    ELSIF p_evidence.result = 'succeeded' AND p_attempt.status <> 'succeeded' AND p_attempt.reversal_sent_at IS NOT NULL
+        AND (p_evidence.source <> 'operator' OR p_attempt.reversal_sent_at > p_now - c_reversal_time)
+    THEN
+        -- A reversal may have returned this payment, or may still return it. The charge is due to be closed, and
+        -- start_reversal then decides between another reversal and the payment.
+        v_evidence.result := 'pending';
+        v_evidence.debiting := true;
+        v_evidence.payable_until := p_now;
     END IF;
     RETURN v_evidence;
 END;

@@ -9,7 +9,7 @@
 --   pending refund        The wait doubles from 1 minute up to 1 day.
 --   pending charge        The wait grows by half from 5 seconds up to 1 day. It is cut short when the charge should close,
 --                         and the close is then repeated until it succeeds. The wait is 4 seconds for a debit in progress that
---                         expires within 2 minutes.
+--                         expires within 2 minutes, and for a direct debit in the 2 minutes after it has expired.
 --   succeeded, failed     There is no query, unless needs_rechecks asks for three: after waits of 10 minutes, 2 hours and 1 day.
 -- A failed query uses up no recheck. Unless the attempt is in doubt, it is repeated after as long as queries have been
 -- failing, at least 1 minute, if that is sooner. Rechecks are dropped after 30 days of failed queries (decide_check).

@@ -23,8 +23,10 @@ BEGIN
         RETURN p_attempt.due_at; -- queue_refund has set its turn.
     ELSIF p_attempt.kind = 'refund' THEN
         RETURN v_now + least(interval '1 minute' * pow(2, v_count), '1 day');
-    ELSIF p_attempt.debiting AND p_attempt.payable_until BETWEEN v_now AND v_now + interval '2 minutes' THEN
-        -- A debit that expires this soon has a buyer waiting for it, as at a point of sale.
+    ELSIF p_attempt.debiting AND p_attempt.payable_until <= v_now + interval '2 minutes'
+        AND p_attempt.payable_until >= v_now - (CASE WHEN p_attempt.direct THEN interval '2 minutes' ELSE interval '0' END)
+    THEN
+        -- A debit that expires this soon has a buyer waiting for it, as at a point of sale. That buyer also waits for its close.
         RETURN v_now + interval '4 seconds';
     END IF;
 

@@ -1,0 +1,69 @@
+package payments
+
+import (
+	"context"
+	"time"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+type startReversalParams struct {
+	Merchant       string        `sql:"p_merchant,text"`
+	OrderID        string        `sql:"p_order_id,text"`
+	MovementID     string        `sql:"p_movement_id,text"`
+	Paid           bool          `sql:"p_paid,boolean"`
+	QueryAge       time.Duration `sql:"p_query_age,interval"`
+	InFlightWindow time.Duration `sql:"p_in_flight_window,interval"`
+}
+
+var startReversal = postgres.Named[startReversalParams](`SELECT r.sent_at, r.earlier_sent_at FROM payments.start_reversal(...) AS r`)
+
+const withdrawReversalSQL = `SELECT payments.withdraw_reversal(p_merchant => $1::text, p_order_id => $2::text, p_movement_id => $3::text,
+       p_sent_at => $4::timestamptz, p_earlier_sent_at => $5::timestamptz)`
+
+// reverseCharge sends a reversal if SQL has allowed and recorded it. Otherwise it returns status, the result of the query
+// that began at queriedAt. The header of sql/payments/charges/start_reversal.sql states the rules.
+func (s *Service) reverseCharge(ctx context.Context, m Movement, status psp.Result, queriedAt time.Time) psp.Result {
+	if status.Verdict == psp.Succeeded && status.Mark.ChargeID != "" && OwnerDigits(status.Mark.ChargeID) != OwnerDigits(m.ID) {
+		return status // Another system's payment has our reference.
+	}
+	policy, deadline := s.policyOf(m), s.config.Deadline
+	isLate := func() bool { return clock.Now().Sub(queriedAt) > deadline } // This server was paused.
+	if isLate() {
+		return status
+	}
+	var sentAt, earlierSentAt *time.Time
+	err := s.finishing(m.OrderID, busyWait).QueryRow(ctx, startReversal.SQL, startReversal.Args(startReversalParams{
+		Merchant: m.Merchant, OrderID: m.OrderID, MovementID: m.attemptID, Paid: status.Verdict == psp.Succeeded,
+		QueryAge: policy.QueryLag + deadline, InFlightWindow: policy.ChargeWindow + deadline,
+	})...).Scan(&sentAt, &earlierSentAt)
+	if err != nil {
+		s.log.WarnContext(ctx, "could not record a reversal, so it was not sent", "charge_id", m.ID, "error", err)
+	}
+	if err != nil || sentAt == nil {
+		return status
+	}
+
+	result, unapplied := status, true
+	if !isLate() {
+		trade := m.Trade()
+		trade.Reverse = true
+		if status.Verdict == psp.Succeeded {
+			trade.TradeNo = status.TradeNo
+		}
+		result = s.logResult(ctx, m, "reverse", s.providerOf(ctx, m).Close(ctx, trade))
+		unapplied = result.ReversalRefused
+	}
+	if unapplied {
+		// If this fails, a payment is reversed that could have been kept, which is safe.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
+		defer cancel()
+		err := s.finishing(m.OrderID, busyWait).QueryRow(ctx, withdrawReversalSQL, m.Merchant, m.OrderID, m.attemptID, sentAt, earlierSentAt).Scan(new(bool))
+		if err != nil {
+			s.log.WarnContext(ctx, "could not record that a reversal was refused", "charge_id", m.ID, "error", err)
+		}
+	}
+	return result
+}

@@ -1,0 +1,209 @@
+package wechat
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/wechatpay-apiv3/wechatpay-go/core"
+	"github.com/wechatpay-apiv3/wechatpay-go/core/consts"
+	"github.com/wechatpay-apiv3/wechatpay-go/services/payments"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// The official SDK has neither of these calls, so this file builds their bodies (page 4012382150).
+const (
+	codePayPath   = "/v3/pay/transactions/codepay"
+	reverseSuffix = "/reverse"
+)
+
+var (
+	// paymentCode accepts any prefix from 10 to 19, because WeChat Pay's pages disagree about the last one in use.
+	paymentCode = regexp.MustCompile(`^1[0-9]{17}$`)
+	storeID     = regexp.MustCompile(`^[A-Za-z0-9]+$`)
+)
+
+// validatePaymentCode never repeats the code in its error.
+func validatePaymentCode(fields map[string]string) error {
+	switch {
+	case !paymentCode.MatchString(fields[fieldAuthCode]):
+		return &psp.FieldError{Field: fieldAuthCode, Problem: "must be a WeChat Pay payment code: 18 digits that begin with 1"}
+	case !storeID.MatchString(fields[fieldStoreID]):
+		return &psp.FieldError{Field: fieldStoreID, Problem: "must be your own code for the store, in letters and digits, for method codepay"}
+	}
+	// A reversal must name the payment's application, which is not stored, so both use the first one.
+	for _, name := range []string{fieldAppID, fieldClientIP, fieldTimeExpire} {
+		if fields[name] != "" {
+			return &psp.FieldError{Field: name, Problem: "is not for method codepay"}
+		}
+	}
+	return nil
+}
+
+type codePayRequest struct {
+	AppID       string  `json:"appid"`
+	MchID       string  `json:"mchid"`
+	Description string  `json:"description"`
+	OutTradeNo  string  `json:"out_trade_no"`
+	Attach      *string `json:"attach,omitempty"`
+	GoodsTag    *string `json:"goods_tag,omitempty"`
+	Payer       struct {
+		AuthCode string `json:"auth_code"`
+	} `json:"payer"`
+	Amount struct {
+		Total    int64  `json:"total"`
+		Currency string `json:"currency"`
+	} `json:"amount"`
+	SceneInfo struct {
+		DeviceID  *string `json:"device_id,omitempty"`
+		StoreInfo struct {
+			OutID string `json:"out_id"`
+		} `json:"store_info"`
+	} `json:"scene_info"`
+}
+
+// codeResponse is the body of a 2xx. It has an order, or an error code: a password prompt may arrive in either form.
+type codeResponse struct {
+	payments.Transaction
+
+	Code    string `json:"code"`
+	Message string `json:"message"`
+}
+
+// post makes a payment or a reversal. If it is not accepted, failed is the classified result.
+func (p *Provider) post(ctx context.Context, op operation, path string, body any) (reported codeResponse, response *core.APIResult, failed *psp.Result, err error) {
+	response, err = p.client.Post(ctx, consts.WechatPayAPIServer+path, body)
+	if err == nil && response.Response.StatusCode != http.StatusNoContent {
+		err = core.UnMarshalResponse(response.Response, &reported)
+	}
+	switch {
+	case err != nil:
+		failed = new(p.failure(ctx, op, response, err))
+	case reported.Code != "":
+		failed = new(annotate(classifyRejection(op, refusal{response.Response.StatusCode, reported.Code, reported.Message}), response))
+	}
+	return reported, response, failed, err
+}
+
+// payByCode debits the buyer who shows a payment code. The caller must never repeat it under the same reference after an
+// unknown result, because WeChat Pay does not promise to return the first result.
+func (p *Provider) payByCode(ctx context.Context, request psp.ChargeRequest) psp.Result {
+	code := request.Fields[fieldAuthCode]
+	body := codePayRequest{
+		AppID: p.appIDs[0], MchID: p.config.MchID, Description: subjectOf(request), OutTradeNo: request.Number,
+		Attach: attachOf(request), GoodsTag: given(request, "goods_tag"),
+	}
+	body.Payer.AuthCode, body.Amount.Total, body.Amount.Currency = code, request.Money.Amount, currency
+	body.SceneInfo.DeviceID, body.SceneInfo.StoreInfo.OutID = given(request, "device_id"), request.Fields[fieldStoreID]
+	trade := psp.Trade{Number: request.Number, Money: request.Money, Direct: true, SentAt: clock.Now()}
+
+	reported, response, failed, err := p.post(ctx, charging, codePayPath, body)
+	var result psp.Result
+	switch {
+	case failed == nil:
+		if result = p.readOrder(&reported.Transaction, response, trade); result.Verdict == psp.Succeeded {
+			result.Mark = cmp.Or(result.Mark, request.Mark) // This very request made the debit.
+		}
+	case failed.Verdict == psp.Pending:
+		result = awaitBuyer(*failed, trade, passwordTime)
+	default:
+		result = p.examineCodeRejection(ctx, trade, failed.Blame(blamedField(failed.Code, err, request)))
+	}
+	result.Message = strings.ReplaceAll(result.Message, code, "[auth_code]")
+	return result
+}
+
+var (
+	// usedReferenceCodes say that an order with this reference exists.
+	usedReferenceCodes = []string{codeOrderPaid, codeNumberUsed, codeOrderClosed, codeOrderClosedOld, codeOrderReversed, codeBuyerMismatch}
+	// ambiguousCodes can be caused by such an order too, but usually have another cause.
+	ambiguousCodes = []string{codeInvalidRequest, codeAuthCodeInvalid, codeAuthCodeError, codeTradeError}
+)
+
+// examineCodeRejection queries the reference after a rejection that an earlier request can cause, such as one whose row
+// a failover lost. Such a rejection says nothing about the money of that request.
+func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, rejection psp.Result) psp.Result {
+	isUsed := slices.Contains(usedReferenceCodes, rejection.Code)
+	if !isUsed && !slices.Contains(ambiguousCodes, rejection.Code) {
+		return rejection
+	}
+	status := p.Query(ctx, trade)
+	switch {
+	case status.Verdict == psp.Succeeded && status.Paid == trade.Money, status.Code == stateUserPaying:
+		return status
+	case status.Verdict == psp.InDoubt, status.Verdict == psp.NotFound && isUsed:
+		rejection.Verdict, rejection.Err = psp.InDoubt, status.Err
+	case isUsed && rejection.Verdict == psp.Terminal:
+		// The order under this reference is not being paid, so the charge takes the next reference.
+		rejection.Verdict, rejection.InUse, rejection.Spent = psp.Transient, true, true
+	}
+	return rejection
+}
+
+// awaitBuyer marks a payment by code that must be reversed unless it is paid within a time after its request.
+func awaitBuyer(result psp.Result, trade psp.Trade, within time.Duration) psp.Result {
+	result.Verdict, result.Debiting, result.PayableUntil = psp.Pending, true, lastSentAt(trade).Add(within)
+	return result
+}
+
+func lastSentAt(trade psp.Trade) time.Time {
+	if trade.SentAt.After(trade.StartedAt) {
+		return trade.SentAt
+	}
+	return trade.StartedAt
+}
+
+// closePaymentCode only queries. It marks the result as reversible unless the charge has ended, its state is unknown, or
+// WeChat Pay advises against a reversal yet.
+func (p *Provider) closePaymentCode(ctx context.Context, trade psp.Trade) psp.Result {
+	status := p.Query(ctx, trade)
+	status.Reversible = status.Verdict != psp.Terminal && status.Verdict != psp.InDoubt && clock.Now().Sub(lastSentAt(trade)) >= earliestReversal
+	return status
+}
+
+// reverse closes an unpaid order and refunds a paid one. The response does not say which, so only the query after it
+// confirms the end of the charge.
+func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.Result {
+	path := "/v3/pay/transactions/out-trade-no/" + url.PathEscape(trade.Number) + reverseSuffix
+	_, _, failed, _ := p.post(ctx, reversing, path, map[string]string{"appid": p.appIDs[0], "mchid": p.config.MchID})
+	isRefused := failed != nil && failed.Verdict != psp.InDoubt
+	result := p.Query(ctx, trade)
+	switch {
+	case failed == nil && result.Refunded:
+		result = reversed(result, trade)
+	case result.Verdict == psp.Terminal, result.Verdict == psp.Succeeded:
+	case isRefused && failed.Verdict == psp.Terminal && result.Code == statePayError:
+		// WeChat Pay says that the payment has failed, and that there is nothing to reverse.
+		result = psp.Result{Verdict: psp.Terminal, Code: result.Code, Message: result.Message, RequestID: result.RequestID}
+	case isRefused && result.Code == stateNotPaid:
+		// A QR code whose row was lost may have this reference. It can only be closed, which never moves money.
+		result = p.closeOrder(ctx, trade)
+	case failed != nil:
+		result = *failed
+		result.Verdict = psp.InDoubt
+	default:
+		result = psp.Result{Err: cmp.Or(result.Err, errors.New("wechat: the status query does not show the reversal yet"))}
+	}
+	result.ReversalRefused = isRefused
+	return result
+}
+
+// reversed reports an order that a reversal has ended. It has a transaction ID only if the buyer had paid.
+func reversed(status psp.Result, trade psp.Trade) psp.Result {
+	result := psp.Result{
+		Verdict: psp.Terminal, Reversed: true, Code: stateRevoked, TradeNo: cmp.Or(status.TradeNo, trade.TradeNo), Mark: status.Mark,
+		RequestID: status.RequestID, Message: "the payment was reversed, and the buyer is not charged",
+	}
+	if result.TradeNo != "" {
+		result.Message = "the payment was reversed, and WeChat Pay returned what the buyer had paid"
+	}
+	return result
+}

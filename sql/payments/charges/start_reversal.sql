@@ -1,0 +1,70 @@
+-- Decides whether a server may reverse a direct debit that it has just queried, and records the reversal before it is sent.
+-- A reversal returns whatever has been paid when it arrives. The order's lock therefore decides between a payment and a
+-- reversal: no reversal starts once the charge has succeeded, and weigh_evidence credits no payment once one has started.
+-- The first rule that applies decides:
+--   1. The charge has a final state: nothing is sent.
+--   2. The charge is paid, and no earlier reversal can still arrive: nothing is sent, and the payment can be credited.
+--   3. Lost commits may hide that the shop was told of a payment: nothing is sent yet. That holds for a paid charge whose
+--      reversal began before the loss, and for an unpaid one whose query may show a state from before the loss.
+--   4. Otherwise the reversal is sent, also for a paid charge, because only a confirmed reversal ends the doubt at once.
+--
+-- Locks: the order, the attempt.
+CREATE OR REPLACE FUNCTION payments.start_reversal(
+    p_merchant          text,
+    p_order_id          text,
+    p_movement_id       text,
+    p_paid              boolean,
+    p_query_age         interval,
+    p_in_flight_window  interval,
+    OUT sent_at         timestamptz,
+    OUT earlier_sent_at timestamptz
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    v_now     timestamptz;
+    v_lost_at timestamptz;
+    v_row     payments.movements;
+BEGIN
+    PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
+    SELECT * INTO STRICT v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id FOR NO KEY UPDATE;
+    IF v_row.status IN ('succeeded', 'failed') THEN
+        RETURN;
+    END IF;
+    PERFORM payments.get_recovery();
+    SELECT max(r.detected_at) INTO v_lost_at FROM payments.recoveries AS r WHERE r.detected_at >= v_row.created_at;
+    v_now := clock_timestamp();
+
+    -- The lost commits may have included repetitions of the reversal. One that the query has outlasted was never applied.
+    IF v_row.reversal_sent_at IS NOT NULL AND greatest(v_row.reversal_sent_at, v_lost_at) + p_in_flight_window >= v_now - p_query_age THEN
+        earlier_sent_at := greatest(v_row.reversal_sent_at, v_lost_at);
+    END IF;
+    IF p_paid AND earlier_sent_at IS NULL THEN
+        UPDATE payments.movements AS m SET reversal_sent_at = NULL WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
+        RETURN;
+    ELSIF v_lost_at >= (CASE WHEN p_paid THEN v_row.reversal_sent_at ELSE v_now - p_query_age END) THEN
+        RETURN;
+    END IF;
+
+    -- The time also identifies this reversal to withdraw_reversal, so it must differ from that of an earlier one.
+    sent_at := greatest(v_now, earlier_sent_at + interval '1 microsecond');
+    UPDATE payments.movements AS m SET reversal_sent_at = start_reversal.sent_at WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
+    -- The fast path of finish_attempt does not weigh evidence.
+    UPDATE payments.orders AS o SET fast_path = false WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.fast_path;
+    PERFORM 1 FROM payments.journal AS j
+      WHERE j.merchant = p_merchant AND j.order_id = p_order_id AND j.charge_id = p_movement_id AND j.event = 'charge_reversing';
+    IF NOT FOUND THEN
+        PERFORM payments.write_journal(p_attempt => v_row, p_event => 'charge_reversing');
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.start_reversal(text, text, text, boolean, interval, interval) IS
+'Call this after a status query that shows the charge as not reversed, and send the reversal only if sent_at is not null. p_paid: the query
+shows a payment. p_query_age: the state that it shows is at most this old. p_in_flight_window: how long a reversal may take to arrive.
+earlier_sent_at: an earlier reversal may still arrive. If the provider refuses this one, pass both times to withdraw_reversal.';
