@@ -17,11 +17,14 @@ func (s setup) withBackOffice(seed uint64) setup {
 	r := newRandom(seed, "back office setup")
 	s.backOffice, s.providers, s.methods = true, pickSome(r, pick(r, 1, 1, 2), stripe, stripe, stripe, stripe, twoctwop, wechat), nil
 	for _, provider := range s.providers {
-		offered := slices.DeleteFunc(slices.Clone(methods), func(m method) bool { return m.provider != provider })
+		offered := listMethods(provider, methods)
 		s.methods = append(s.methods, pick(r, offered...), offered[len(offered)-1])
 	}
 	s.faults, s.faultRate = append(s.faults[:1], "pending", "pending", "pending"), pick(r, 0.3, 0.6)
-	s.holdRate, s.loseWebhooks, s.losesCommits = pick(r, 0, 0, 0.3), chance(r, 0.1), s.losesCommits && chance(r, 0.3)
+	s.holdRate, s.loseWebhooks = pick(r, 0, 0, 0.3), chance(r, 0.1)
+	if s.losses > 0 && !chance(r, 0.3) {
+		s.losses = 0
+	}
 	s.neighbor, s.listed, s.singleRefund = false, nil, chance(r, 0.5)
 	s.plans = []orderPlan{{items: chance(r, 0.7), lifetime: pick(r, 0, 40*time.Minute, 7*day)}}
 	for kind, weight := range map[string]int{

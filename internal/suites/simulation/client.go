@@ -169,6 +169,9 @@ func (w *world) chargeBy(o *order, m method) *intent {
 	if start, ok := body["auth_code"]; ok {
 		body["auth_code"] = fmt.Sprintf("%s%06d", start, w.step)
 	}
+	if body["off_session"] != nil {
+		body["customer"], body["payment_method"] = w.saveCard(body["payment_method"])
+	}
 	w.count("method", m.provider, m.name)
 	i := &intent{name: w.newName(opCharge), op: opCharge, order: o, method: m, amount: price, body: body}
 	w.begin(i)

@@ -30,8 +30,8 @@ CREATE FUNCTION simulation.time() RETURNS timestamptz LANGUAGE sql
 CREATE FUNCTION simulation.uuid() RETURNS uuid LANGUAGE sql
     AS $$ SELECT md5(nextval('simulation.microseconds')::text)::uuid $$;
 CREATE SEQUENCE simulation.starts;
-CREATE FUNCTION simulation.started() RETURNS timestamptz LANGUAGE sql
-    AS $$ SELECT to_timestamp(last_value + is_called::int) FROM simulation.starts $$;
+CREATE FUNCTION simulation.started() RETURNS timestamptz LANGUAGE plpgsql
+    AS $$ BEGIN RETURN (SELECT to_timestamp(last_value + is_called::int) FROM simulation.starts); END $$;
 GRANT USAGE ON SCHEMA simulation TO PUBLIC;
 GRANT ALL ON SEQUENCE simulation.microseconds TO PUBLIC`
 
@@ -89,18 +89,26 @@ func newDatabase(t *testing.T) *database {
 		}
 	}
 	d.prepareBackups()
-	config, err := pgxpool.ParseConfig(made.AppURL)
-	require.NoError(t, err)
-	config.MaxConns = 1 // one backend keeps all plans warm
-	config.ConnConfig.RuntimeParams["plan_cache_mode"] = "force_generic_plan"
-	config.ConnConfig.RuntimeParams["jit"] = "off"
-	d.link.attach(config.ConnConfig)
-	d.pool, err = postgres.OpenConfig(t.Context(), config)
-	require.NoError(t, err)
-	t.Cleanup(d.pool.Close)
-	d.desk, err = operator.New(t.Context(), made.Pool(t), api.Stored)
+	d.pool = openPool(t, made.AppURL, d.link.attach)
+	var err error
+	d.desk, err = operator.New(t.Context(), openPool(t, made.URL, func(*pgx.ConnConfig) {}), api.Stored)
 	require.NoError(t, err)
 	return d
+}
+
+// openPool opens a pool of one connection, whose backend keeps all plans warm.
+func openPool(t *testing.T, url string, configure func(*pgx.ConnConfig)) *pgxpool.Pool {
+	t.Helper()
+	config, err := pgxpool.ParseConfig(url)
+	require.NoError(t, err)
+	config.MaxConns = 1
+	config.ConnConfig.RuntimeParams["plan_cache_mode"] = "force_generic_plan"
+	config.ConnConfig.RuntimeParams["jit"] = "off"
+	configure(config.ConnConfig)
+	pool, err := postgres.OpenConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	return pool
 }
 
 // rewrite edits the installed definitions and returns the originals of those that changed.
@@ -137,6 +145,11 @@ func (d *database) crash() {
 	if !d.logged {
 		d.exec("DELETE FROM guard.continuity")
 	}
+}
+
+// promote makes the database a promoted standby that has all commits.
+func (d *database) promote() {
+	d.exec("SELECT nextval('simulation.starts'); UPDATE guard.continuity SET lineage = 'the old primary'")
 }
 
 // prepareBackups creates a copy of each table. With crash, its restore is that of a disk snapshot, which is the hardest to detect.

@@ -5,7 +5,6 @@ package simulation
 import (
 	"regexp"
 	"slices"
-	"time"
 
 	"github.com/payonce/payonce/internal/clock"
 )
@@ -24,9 +23,9 @@ var exemptions = []struct {
 
 // notPromisedAfterLoss are the violations that docs/failover.md allows after lost commits, because no
 // provider knows of cancels, responses, delivered webhooks or requests still in flight.
-// A second debit must still be refunded or have a case, and a retry must not cause one.
+// A second debit must still be refunded or have a case, a retry must not cause one, and two Stripe cards are never both debited.
 var notPromisedAfterLoss = regexp.MustCompile(
-	`^(confirmed_after_cancel|double_debit|false_denial/charge|shop_state|refund_lost|false_case/(unknown_|paid_after_close))`)
+	`^(confirmed_after_cancel|double_debit/(payment_code|bank_debit)|false_denial/charge|shop_state|refund_lost|false_case/(unknown_|paid_after_close))`)
 
 // promisedUnmarked are the violations that count even in an unmarked collision. The rest cannot be
 // avoided there: the other installation's payment looks exactly like our own with a lost webhook.
@@ -35,11 +34,9 @@ var promisedUnmarked = regexp.MustCompile(`^foreign_payment_|/(wechat|stripe|2c2
 // touch notes that something happened to an order.
 func (o *order) touch() { o.touchedAt = append(o.touchedAt, clock.Now()) }
 
-// hasLostCommits reports whether anything happened to the order in the period that its database lost.
-// That includes the webhooks that follow the backup within its step, before the clock has moved.
+// hasLostCommits reports whether anything happened to the order in a period that its database lost.
 func (w *world) hasLostCommits(o *order) bool {
-	return o.shop.installation == w.installations[0] &&
-		slices.ContainsFunc(o.touchedAt, func(at time.Time) bool { return !at.Before(w.backedUpAt) && !at.After(w.lostAt) })
+	return o.shop.installation == w.installations[0] && slices.ContainsFunc(o.touchedAt, w.wasLost)
 }
 
 // hasUnmarkedCollision reports whether the order shares its reference with another installation's, at an

@@ -49,14 +49,24 @@ type history struct {
 	stopAt string
 	// A history that checks progress also has faults of the database.
 	ending ending
-	// backOffice selects withBackOffice.
-	backOffice bool
+	theme  theme
 }
 
-// newHistory gives four seeds in ten a back office.
+// theme names the part of payonce on which a history concentrates. A plain history has none.
+type theme string
+
+const (
+	backOfficeTheme theme = "back-office"
+	failoverTheme   theme = "failovers"
+	debitTheme      theme = "direct-debits"
+)
+
+// newHistory gives four seeds in ten a back office, and a quarter of the others each of the remaining themes.
 func newHistory(seed uint64) history {
 	h := newPlainHistory(seed)
-	h.backOffice = chance(newRandom(seed, "back office"), 0.4)
+	if h.theme = pick(newRandom(seed, "theme"), "", "", debitTheme, failoverTheme); chance(newRandom(seed, "back office"), 0.4) {
+		h.theme = backOfficeTheme
+	}
 	return h
 }
 
@@ -67,10 +77,16 @@ func newPlainHistory(seed uint64) history {
 }
 
 func (h history) setup() setup {
-	if h.backOffice {
-		return newSetup(h.seed).withBackOffice(h.seed)
+	s := newSetup(h.seed)
+	switch h.theme {
+	case backOfficeTheme:
+		return s.withBackOffice(h.seed)
+	case failoverTheme:
+		return s.withFailovers(h.seed)
+	case debitTheme:
+		return s.withDirectDebits(h.seed)
 	}
-	return newSetup(h.seed)
+	return s
 }
 
 func (l *lab) run(h history) result {
@@ -114,6 +130,9 @@ func (w *world) settle() {
 		return
 	}
 	w.logf("faults stop")
+	if w.canEndRecovery() && chance(newRandom(w.seed, "end recovery"), 0.8) {
+		w.endRecovery()
+	}
 	for _, o := range w.orders {
 		o.shop.failing = false
 	}

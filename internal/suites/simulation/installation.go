@@ -137,7 +137,7 @@ func (d *database) hasWork(sql string) bool {
 // reconcile runs one round of the reconciler and returns the number of provider calls.
 func (w *world) reconcile(in *installation) int {
 	// The end of a history has many rounds without work. Each would cost eight calls to the database.
-	if w.aborted || !w.losesCommits && !w.databaseFailed && !in.db.hasWork(dueWorkSQL) {
+	if w.aborted || w.losses == 0 && !w.hasRecovered() && !w.databaseFailed && !in.db.hasWork(dueWorkSQL) {
 		return 0
 	}
 	ctx, stop := context.WithCancel(w.t.Context())

@@ -21,7 +21,11 @@ func (w *world) checkDebit(t *trade) {
 	}
 	for _, other := range t.order.payments() {
 		if other != t && other.debit != nil && other.Kept() > 0 && !other.overdue && !t.overdue {
-			w.violateOrderf(t.order, "double_debit/"+t.Provider, "%s was debited by %s and %s", t.order, other.name, t.name)
+			kind := "payment_code"
+			if t.Provider == stripe && other.Provider == stripe {
+				kind = stripe
+			}
+			w.violateOrderf(t.order, "double_debit/"+kind, "%s was debited by %s and %s", t.order, other.name, t.name)
 			if other.debit.intent == t.debit.intent && other.paidAt.Before(w.lostAt) && clock.Now().Sub(w.lostAt) < keyTTL {
 				w.violateOrderf(t.order, "retry_debited/"+t.Provider, "the retry of %s debited the buyer again", t.debit.intent.name)
 			}
@@ -63,6 +67,9 @@ func (w *world) checkResponse(i *intent) {
 	}
 	if i.last.Problem == "charge_in_progress" && !i.order.mayBlock && !w.mayMeetBankDebit(i) && !w.wouldDebitAgain(i) {
 		w.violateOrderf(i.order, "needless_block/"+i.provider(), "%s is blocked, although nothing can debit its buyer", i.order)
+	}
+	if i.last.Problem == "recovery_in_progress" && !w.suspectsLoss() {
+		w.violateOrderf(i.order, "needless_block/recovery", "%s has to wait, although the operator has declared that nothing was lost", i.name)
 	}
 	i.order.mayBlock = i.order.mayBlock || i.method.direct || i.last.code == 0
 	if i.last.Status != "succeeded" {

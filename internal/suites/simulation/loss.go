@@ -13,30 +13,44 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// addLossActions lets the first installation's database lose all steps since a backup, once.
+// period is the time from a backup to its restore.
+type period struct{ from, to time.Time }
+
+// wasLost reports whether the commits of that moment were lost. That includes the webhooks that follow
+// a backup within its step, before the clock has moved.
+func (w *world) wasLost(at time.Time) bool {
+	return slices.ContainsFunc(w.lost, func(p period) bool { return !at.Before(p.from) && !at.After(p.to) })
+}
+
+// addLossActions lets the first installation's database lose all steps since a backup. A second loss goes back to
+// a newer backup, or to the same one, which also loses the record of the first loss.
 func (w *world) addLossActions(a actions) {
-	if !w.losesCommits {
+	if w.losses == 0 {
 		return
 	}
 	in := w.installations[0]
-	a.addIf(w.backedUpAt.IsZero(), "back up", "", func(*rand.Rand) {
+	mayLose := len(w.lost) < w.losses
+	reusesBackup := len(w.lost) > 0 && chance(newRandom(w.seed, "same backup"), 0.5)
+	a.addIf(mayLose && !reusesBackup && !w.backedUpAt.After(w.lostAt), "back up", "", func(*rand.Rand) {
 		w.logf("the database of %s is backed up", in.name)
 		w.checkIn(in)
 		in.db.exec(in.db.backupSQL)
 		w.backedUpAt = clock.Now()
 	})
-	a.addIf(!w.backedUpAt.IsZero() && w.lostAt.IsZero() && len(w.trades) > 0, "lose commits", "", func(r *rand.Rand) {
+	a.addIf(mayLose && !w.backedUpAt.IsZero() && len(w.trades) > 0, "lose commits", "", func(r *rand.Rand) {
 		w.logf("the database of %s loses everything since the backup", in.name)
 		in.db.exec(in.db.restoreSQL)
 		in.db.crash()
 		w.lostAt = clock.Now()
+		w.lost = append(w.lost, period{w.backedUpAt, w.lostAt})
+		w.count("loss number", strconv.Itoa(len(w.lost)))
 		if chance(r, 0.5) {
 			w.startServer(in)
 		}
 	})
 	// The shop is told to repeat its requests of that time with the same keys.
 	for _, i := range w.intents {
-		lost := i.order.shop.installation == in && i.sentAt.After(w.backedUpAt) && i.sentAt.Before(w.lostAt)
+		lost := i.order.shop.installation == in && w.wasLost(i.sentAt)
 		a.addIf(lost && clock.Now().Sub(i.keySince) < keyTTL, "retry", i.name, func(*rand.Rand) { w.send(i) })
 	}
 }
@@ -52,7 +66,7 @@ func (w *world) checkIn(in *installation) {
 func (w *world) crashHarmlessly(r *rand.Rand) {
 	in := pick(r, w.installations...)
 	// A server that has just died still counts as running, and cannot testify.
-	if !chance(r, 0.08) || clock.Now().Sub(in.restartedAt) < time.Minute || clock.Now().Sub(w.lostAt) < time.Minute {
+	if !chance(r, 0.08) || clock.Now().Sub(in.restartedAt) < time.Minute || clock.Now().Sub(w.lostAt) < time.Minute || clock.Now().Sub(w.failover.at) < time.Minute {
 		return
 	}
 	const windowsSQL = "SELECT count(*) FROM payments.recoveries"
@@ -70,19 +84,21 @@ func (w *world) crashHarmlessly(r *rand.Rand) {
 // importAfterLoss interrupts a wait to read the statements 34 days after a loss, since
 // payonce looks for lost payments in them for 35 days. It returns the time that has passed.
 func (w *world) importAfterLoss(wait time.Duration) time.Duration {
-	due := w.lostAt.Add(34 * day).Sub(clock.Now())
-	if due <= 0 || due > wait {
-		return 0
+	start, in := clock.Now(), w.installations[0]
+	for _, p := range w.lost {
+		due := p.to.Add(34 * day)
+		if !due.After(clock.Now()) || due.Sub(start) > wait {
+			continue
+		}
+		w.advance(due.Sub(clock.Now()))
+		w.disarmFaults()
+		w.reconcile(in)
+		for _, s := range in.shops {
+			w.importStatements(s)
+		}
+		w.readStatements = true // the later days must follow
 	}
-	w.advance(due)
-	w.disarmFaults()
-	in := w.installations[0]
-	w.reconcile(in)
-	for _, s := range in.shops {
-		w.importStatements(s)
-	}
-	w.readStatements = true // the later days must follow
-	return due
+	return min(clock.Now().Sub(start), wait)
 }
 
 // refundedOnlyExtraPayment reports whether a lost refund went to a payment that no longer pays its order. That payment is

@@ -34,6 +34,7 @@ const (
 	loseAll     = "lose all commits"
 	loseLast    = "lose the last step"
 	repeatLast  = "repeat the request"
+	failOver    = "fail over harmlessly"
 )
 
 // path is a short history of one order for the last item in stock.
@@ -70,7 +71,7 @@ func (p path) endsWith(kinds ...string) bool {
 
 func (p path) setup() setup {
 	s := setup{start: time.Date(2040, time.March, 1, 9, 0, 0, 0, time.UTC), plans: []orderPlan{{items: true}}, stock: 1, autoRefund: true}
-	s.walletRules.PaceRefunds, s.losesCommits = true, p.count(loseAll, loseLast) > 0
+	s.walletRules.PaceRefunds, s.losses, s.listLag = true, p.count(loseAll, loseLast), longestListLag
 	if s.loseWebhooks = p.losesWebhooks; s.loseWebhooks {
 		s.holdRate = 1
 	}
@@ -98,6 +99,10 @@ func (w *world) listMoves(p path, allowed *regexp.Regexp) (moves []move) {
 	switch {
 	case len(p.moves) == maxMoves || lost && !p.endsWith(loseAll, loseLast) || charges == 2 && !p.endsWith(opCharge, payFirst):
 		return nil
+	case p.endsWith(failOver):
+		return []move{{kind: opRefund}}
+	case p.count(failOver) > 0:
+		return nil
 	case lost:
 		return []move{{kind: waitMinute}, {kind: repeatLast}}
 	case charges == 0 || charges == 1 && p.endsWith(opCharge, startDebit):
@@ -116,12 +121,13 @@ func (w *world) listMoves(p path, allowed *regexp.Regexp) (moves []move) {
 		addIf(len(possible["end refund"]) > 0 && o.view.payment != nil, failRefund)
 		addIf(!p.losesWebhooks && p.endsWith(opCharge, payLast, opRefund) && len(p.moves) < maxMoves-1, loseAll)
 		addIf(!p.losesWebhooks && p.endsWith(opRefund) && len(p.moves) < maxMoves-1, loseLast)
+		addIf(!p.losesWebhooks && p.endsWith(opCharge, payLast) && o.view.payment != nil, failOver)
 	}
 	return moves
 }
 
 func listCharges(allowed *regexp.Regexp) (moves []move) {
-	for _, m := range methods {
+	for _, m := range allMethods {
 		if allowed.MatchString(m.provider + " " + m.name) {
 			moves = append(moves, move{opCharge, m})
 		}
@@ -153,6 +159,9 @@ func (w *world) makeMove(p path, n int) {
 		w.wait(25 * time.Hour)
 	case loseAll, loseLast:
 		w.perform("lose commits")
+	case failOver:
+		w.failOver(false)
+		w.endRecovery()
 	case repeatLast:
 		w.send(w.intents[len(w.intents)-1])
 	default:

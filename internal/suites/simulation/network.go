@@ -29,9 +29,9 @@ const callsPerAttempt = 10
 
 func (w *world) callLimit(in *installation) int {
 	units := len(in.states) + 1
-	if !w.lostAt.IsZero() {
-		// Recovery also lists each day since the backup, and queries the trades and events that it finds.
-		units += len(in.shops) * (len(w.trades) + len(w.webhooks) + int(clock.Now().Sub(w.backedUpAt)/day))
+	if w.hasRecovered() {
+		// Recovery also lists each day since its window began, and queries the trades and events that it finds.
+		units += len(in.shops) * (len(w.trades) + len(w.webhooks) + int(clock.Now().Sub(w.start)/day))
 	}
 	return callsPerAttempt * units
 }
@@ -53,7 +53,7 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 		return servertest.Serve(http.HandlerFunc(respondUnavailable), r)
 	}
 	// Recovery calls providers from goroutines that a crash would not freeze.
-	canCrash := w.cause.request != nil && w.lostAt.IsZero()
+	canCrash := w.cause.request != nil && !w.hasRecovered()
 	if canCrash && w.strikes(crashBefore) {
 		w.crash()
 	}

@@ -119,7 +119,7 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 		return
 	}
 	// No provider knows of a transfer, so lost commits would lose its record for good.
-	if startOver := chance(r, 0.3); w.backOffice && !w.losesCommits && chance(r, 0.5) {
+	if startOver := chance(r, 0.3); w.backOffice && w.losses == 0 && chance(r, 0.5) {
 		w.transfer(k, i)
 	} else if i != nil && !i.handedOver && w.readsFailed(i) {
 		w.closeCase(k)

@@ -89,7 +89,7 @@ func (w *world) checkProgress() {
 		}
 	}
 	limit := promptly
-	if !w.lostAt.IsZero() {
+	if w.suspectsLoss() {
 		limit = afterWindow + backoff
 	} else if w.leased {
 		limit = afterLease
@@ -175,7 +175,7 @@ func (w *world) canRefund(i *intent) bool {
 }
 
 func (w *world) isRefundOwed(i *intent) bool {
-	return w.canRefund(i) && i.wasAccepted() && !i.bounced && !i.order.view.failed[i.amount] && w.lostAt.IsZero()
+	return w.canRefund(i) && i.wasAccepted() && !i.bounced && !i.order.view.failed[i.amount] && !w.suspectsLoss()
 }
 
 // countQueuedRefunds returns the most refunds that one WeChat Pay payment still owes. They can only go out one after another.
@@ -205,7 +205,7 @@ func (w *world) checkRefundRetries() {
 func (w *world) repeatRefundsLate() {
 	var repeated []*intent
 	for _, i := range w.intents {
-		if i.body["refund_id"] != nil && i.sentAt.After(w.backedUpAt) && i.sentAt.Before(w.lostAt) {
+		if i.body["refund_id"] != nil && w.wasLost(i.sentAt) {
 			repeated = append(repeated, i)
 		}
 	}
@@ -226,7 +226,7 @@ func (w *world) watchReservation(i *intent) (check func()) {
 			shown = offered
 		}
 	}
-	if i.op != opCharge || !o.items || shown == nil || !o.cancelledAt.IsZero() || !w.lostAt.IsZero() ||
+	if i.op != opCharge || !o.items || shown == nil || !o.cancelledAt.IsZero() || w.suspectsLoss() ||
 		shown.intent.method.provider == i.method.provider && shown.intent.method.name == i.method.name {
 		return func() {}
 	}

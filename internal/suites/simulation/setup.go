@@ -24,6 +24,9 @@ const (
 	// Every order costs the same, so that an amount never hides a mix-up.
 	price    = 5000
 	currency = "CNY"
+
+	// longestListLag is a little shorter than what the manual assumes of Alipay and Stripe.
+	longestListLag = 24 * time.Second
 )
 
 // method is a payment method with the request fields that select it.
@@ -36,6 +39,7 @@ type method struct {
 
 const passwordCode = "payment code with password"
 
+// methods are those of every history. A new method belongs in directDebits, so that the regression seeds keep their histories.
 var methods = []method{
 	{alipay, "QR code", false, nil},
 	{alipay, "page", false, map[string]any{"method": "page"}},
@@ -47,6 +51,10 @@ var methods = []method{
 	{stripe, "element", false, map[string]any{"method": "element"}},
 	{stripe, "checkout", false, map[string]any{"method": "checkout", "return_url": shopURL}},
 	{twoctwop, "page", false, nil},
+}
+
+func listMethods(provider string, from []method) []method {
+	return slices.DeleteFunc(slices.Clone(from), func(m method) bool { return m.provider != provider })
 }
 
 // inFlightWindow is how long a request without a definite response may still take
@@ -71,8 +79,11 @@ type setup struct {
 
 	faultRate, holdRate float64
 	loseWebhooks        bool
-	losesCommits        bool
 	autoRefund          bool
+	// losses is how often the database may lose commits.
+	losses int
+	// listLag is how long the providers' lists lack a new entry.
+	listLag time.Duration
 	// backOffice is set by withBackOffice.
 	backOffice bool
 	// singleRefund lets a shop refund an order only once, so that no other refund explains the advice.
@@ -108,7 +119,7 @@ func newSetup(seed uint64) setup {
 		cardRules: pspsim.CardRules{NullInvoiceNo: chance(r, 0.5), UnsignedErrors: chance(r, 0.3)},
 	}
 	for _, provider := range s.providers {
-		offered := slices.DeleteFunc(slices.Clone(methods), func(m method) bool { return m.provider != provider })
+		offered := listMethods(provider, methods)
 		s.methods = append(s.methods, pick(r, offered...), pick(r, offered...))
 	}
 	// These two start the longest sequences, so they get histories of their own.
@@ -124,13 +135,16 @@ func newSetup(seed uint64) setup {
 	if !s.neighbor && chance(r, 0.15) {
 		s.listed, s.prefixes, s.plans = []string{"m", "n"}, true, s.plans[:1]
 	}
-	s.losesCommits = chance(r, 0.2)
+	if chance(r, 0.2) {
+		s.losses = 1
+	}
+	s.listLag = pick(r, 0, 5*time.Second, longestListLag)
 	return s
 }
 
 func (s setup) String() string {
-	return fmt.Sprintf("start %s, automatic refunds %t, second installation %t, prefixes %t, Stripe endpoint version %s\nwallets: %+v, cards: %+v",
-		s.start.Format(time.DateTime), s.autoRefund, s.neighbor, s.prefixes, cmp.Or(s.stripeVersion, "current"), s.walletRules, s.cardRules)
+	return fmt.Sprintf("start %s, automatic refunds %t, second installation %t, prefixes %t, Stripe endpoint version %s, lists lag %s\nwallets: %+v, cards: %+v",
+		s.start.Format(time.DateTime), s.autoRefund, s.neighbor, s.prefixes, cmp.Or(s.stripeVersion, "current"), s.listLag, s.walletRules, s.cardRules)
 }
 
 // newRandom returns a generator that depends only on its arguments.

@@ -17,13 +17,13 @@ import (
 )
 
 var (
-	firstSeed  = flag.Uint64("seed", 1, "seed of the first history, at least 1")
-	histories  = flag.Uint64("histories", 400, "number of histories, with consecutive seeds")
-	shrinks    = flag.Uint("shrinks", 3, "number of different violations to shrink")
-	timelines  = flag.Bool("timelines", false, "print the timeline of every history")
-	losses     = flag.Bool("losses", false, "skip the seeds whose database never loses commits")
-	backOffice = flag.Bool("back-office", false, "skip the seeds without a back office")
-	only       = flag.String("only", "", "print only the timelines of violations that match this expression")
+	firstSeed = flag.Uint64("seed", 1, "seed of the first history, at least 1")
+	histories = flag.Uint64("histories", 400, "number of histories, with consecutive seeds")
+	shrinks   = flag.Uint("shrinks", 3, "number of different violations to shrink")
+	timelines = flag.Bool("timelines", false, "print the timeline of every history")
+	losses    = flag.Bool("losses", false, "skip the seeds whose database never loses commits")
+	themes    = flag.String("theme", "", "skip the seeds with another theme than this: back-office, direct-debits or failovers")
+	only      = flag.String("only", "", "print only the timelines of violations that match this expression")
 )
 
 func TestMain(m *testing.M) {
@@ -38,7 +38,7 @@ func TestHistories(t *testing.T) {
 	wanted, found, l := compileFlag(t, *only), newFindings(), newLab(t)
 	for seed := *firstSeed; seed < *firstSeed+*histories; seed++ {
 		h := newHistory(seed)
-		if *losses && !h.setup().losesCommits || *backOffice && !h.backOffice {
+		if *losses && h.setup().losses == 0 || *themes != "" && h.theme != theme(*themes) {
 			continue
 		}
 		got := l.run(h)

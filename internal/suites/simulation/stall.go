@@ -125,7 +125,7 @@ func (c *linkedConn) Read(into []byte) (int, error) {
 // exposeToFaults lets the step's database fault strike during do. It returns the fault if one did.
 func (w *world) exposeToFaults(in *installation, do func()) (struck string) {
 	// Recovery calls the database from several goroutines, in no fixed order.
-	if in.db.link.intercept != nil || !w.lostAt.IsZero() || !w.recording && !slices.Contains(databaseFaults, w.trouble.fault) {
+	if in.db.link.intercept != nil || w.hasRecovered() || !w.recording && !slices.Contains(databaseFaults, w.trouble.fault) {
 		do()
 		return ""
 	}

@@ -131,7 +131,7 @@ func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 		}
 		// Most pairs of methods differ in nothing that a later move would show.
 		isWorthExtending := p.count(opCharge) == 1 || len(injections) > 0 || !p.endsWith(opCharge)
-		if isWorthExtending && isNew(w.describeState(), p.losesWebhooks, p.count(waitDay), p.count(loseAll, loseLast)) {
+		if isWorthExtending && isNew(w.describeState(), p.losesWebhooks, p.count(waitDay), p.count(loseAll, loseLast), p.count(failOver)) {
 			for _, m := range w.listMoves(p, allowed) {
 				queue = append(queue, p.then(m))
 			}
@@ -179,7 +179,7 @@ func describeSituation(p path, state []fact, c call) string {
 		return c.name
 	}
 	last := p.moves[len(p.moves)-1]
-	parts := []string{c.provider, c.name, last.kind, fmt.Sprint(last.method.direct, p.count(loseAll, loseLast))}
+	parts := []string{c.provider, c.name, last.kind, fmt.Sprint(last.method.direct, p.count(loseAll, loseLast), p.count(failOver))}
 	if c.provider != "" && c.provider == last.method.provider && c.name == opCharge {
 		return strings.Join(append(parts, last.method.name, fmt.Sprint(p.count(opCharge))), "|")
 	}

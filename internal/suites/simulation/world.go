@@ -65,9 +65,12 @@ type world struct {
 	over     chan struct{}
 	handlers sync.WaitGroup
 
-	step               int
-	names              map[string]int
+	step  int
+	names map[string]int
+	// backedUpAt is the time of the latest backup, and lostAt the end of the last of the lost periods.
 	backedUpAt, lostAt time.Time
+	lost               []period
+	failover           failover
 	trouble            trouble
 	cause              cause
 	// aborted ends a history at stopAt, or if payonce does not stop calling a provider.
@@ -120,6 +123,8 @@ func (l *lab) newWorld(seed uint64, s setup) *world {
 	w.psp = pspsim.New(options)
 	w.psp.SetWalletRules(w.walletRules)
 	w.psp.SetCardRules(w.cardRules)
+	w.psp.SetListLag(stripe, w.listLag)
+	w.psp.SetListLag(alipay, w.listLag)
 	w.pspHandler = w.psp.Handler()
 	return w
 }
@@ -154,6 +159,8 @@ func (w *world) count(parts ...string) { w.coverage[strings.Join(parts, " ")]++ 
 func (w *world) violatef(signature, format string, args ...any) {
 	if !w.lostAt.IsZero() {
 		signature += "/after_loss"
+	} else if w.hasRecovered() {
+		signature += "/after_failover"
 	}
 	w.aborted = w.aborted || signature == w.stopAt
 	if _, seen := w.violations[signature]; !seen {

@@ -1,0 +1,96 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/operator"
+)
+
+// failoverKinds are the actions that only histories with a harmless failover have.
+var failoverKinds = []string{"fail over", "end recovery"}
+
+// withFailovers turns a setup into one whose database fails while buyers are debited and refunded. It loses commits
+// up to twice, or fails over to a synchronous standby, or both.
+func (s setup) withFailovers(seed uint64) setup {
+	r := newRandom(seed, "failover setup")
+	s.methods = nil
+	for _, provider := range s.providers {
+		offered := listMethods(provider, allMethods)
+		s.methods = append(s.methods, pick(r, offered...), pick(r, preferDirect(offered)...))
+	}
+	s.losses = pick(r, 0, 0, 1, 2, 2)
+	s.walletRules.PaceRefunds = chance(r, 0.5)
+	for kind, weight := range map[string]int{"pay": 12, "refund": pick(r, 2, 8), "back up": 20, "lose commits": pick(r, 4, 8), "wait": 2} {
+		s.weights[kind] = weight
+	}
+	if s.losses == 0 || chance(r, 0.2) {
+		s.weights["fail over"], s.weights["end recovery"] = 6, pick(r, 2, 60)
+		s.prefixes = true // Without them, a collision with the second installation would be exempt.
+	}
+	return s
+}
+
+// failover is the promotion of a synchronous standby, which loses nothing. No exemption applies to it.
+type failover struct {
+	at time.Time
+	// ended means that the operator has run `recover --end`, and harmless that payonce has accepted that nothing was lost.
+	ended, harmless bool
+}
+
+// addFailoverActions lets the first installation's database fail over once, when no other window is open.
+func (w *world) addFailoverActions(a actions) {
+	in := w.installations[0]
+	calm := w.weights["fail over"] > 0 && w.failover.at.IsZero() && clock.Now().Sub(w.lostAt) > 2*day
+	a.addIf(calm && len(w.trades) > 0 && !w.hasOpenWindow(in), "fail over", "", func(r *rand.Rand) { w.failOver(chance(r, 0.3)) })
+	a.addIf(w.canEndRecovery(), "end recovery", "", func(*rand.Rand) { w.endRecovery() })
+}
+
+func (w *world) failOver(restartsServer bool) {
+	in := w.installations[0]
+	w.logf("the database of %s fails over to its synchronous standby", in.name)
+	w.checkIn(in)
+	in.db.promote()
+	w.failover.at = clock.Now()
+	w.noteFault("failover")
+	if restartsServer {
+		w.startServer(in)
+	}
+	w.checkIn(in)
+}
+
+func (w *world) hasOpenWindow(in *installation) bool {
+	return queryAll[bool](in.db, "SELECT EXISTS (SELECT FROM payments.recoveries WHERE ended_at IS NULL)")[0]
+}
+
+// canEndRecovery reports whether the operator knows that the open window has lost nothing.
+func (w *world) canEndRecovery() bool {
+	return !w.failover.at.IsZero() && !w.failover.ended && w.lostAt.Before(w.failover.at) && w.hasOpenWindow(w.installations[0])
+}
+
+func (w *world) endRecovery() {
+	in := w.installations[0]
+	w.logf("the operator of %s runs recover --end", in.name)
+	in.db.syncClock()
+	verdict, err := in.db.desk.EndRecovery(w.t.Context())
+	require.NoError(w.t, err)
+	w.notef("verdict: %s", verdict)
+	w.count("verdict after a harmless failover:", string(verdict))
+	w.failover.ended, w.failover.harmless = true, verdict == operator.Harmless
+	if !w.failover.harmless && w.lostAt.IsZero() {
+		w.violatef("needless_block/verdict", "nothing was lost, but the verdict is %q", verdict)
+	}
+}
+
+// hasRecovered reports whether a recovery window was ever opened, with or without a loss.
+func (w *world) hasRecovered() bool { return !w.lostAt.IsZero() || !w.failover.at.IsZero() }
+
+// suspectsLoss reports whether payonce has to assume that commits were lost, which lets it make clients wait.
+func (w *world) suspectsLoss() bool {
+	return !w.lostAt.IsZero() || !w.failover.at.IsZero() && !w.failover.harmless
+}
