@@ -3,6 +3,7 @@ package payments_test
 import (
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
@@ -20,16 +21,22 @@ SELECT to_jsonb(d.attempt) || jsonb_build_object('ignored', d.ignored, 'journal'
            p_evidence => jsonb_populate_record(NULL::payments.evidence, '{"source": "query"}' || $2::jsonb),
            p_fence => 1, p_now => '2026-01-01T12:00:00Z') AS d`
 
-func TestDecideAttempt(t *testing.T) {
-	t.Parallel()
-	type fields = map[string]any
+// connectWithoutTables connects as a role that may call every function, and may not touch any table.
+func connectWithoutTables(t *testing.T) *pgx.Conn {
+	t.Helper()
 	conn := pgtest.New(t).Conn(t)
-	// The decision runs as a role that may not touch any table.
 	_, err := conn.Exec(t.Context(), `DO $$ DECLARE v regprocedure; BEGIN
 		FOR v IN SELECT oid FROM pg_proc WHERE pronamespace = 'payments'::regnamespace AND prokind = 'f' LOOP
 			EXECUTE format('ALTER FUNCTION %1$s SECURITY INVOKER; GRANT EXECUTE ON FUNCTION %1$s TO payonce_app', v);
 		END LOOP; END $$; SET ROLE payonce_app`)
 	require.NoError(t, err)
+	return conn
+}
+
+func TestDecideAttempt(t *testing.T) {
+	t.Parallel()
+	type fields = map[string]any
+	conn := connectWithoutTables(t)
 
 	for name, example := range map[string]struct {
 		attempt, evidence string

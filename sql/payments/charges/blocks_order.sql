@@ -1,6 +1,6 @@
 -- Reports whether a charge may be moving money without further action by its buyer: its debit is in progress, or it is
 -- a direct or legacy charge whose result is unknown. A QR code or payment link that only waits for its buyer does not
--- count. The header of charge_known_order lists all rules that prevent a second charge.
+-- count. The headers of charge_known_order and decide_charge list all rules that prevent a second charge.
 CREATE OR REPLACE FUNCTION payments.blocks_order(p_charge payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql

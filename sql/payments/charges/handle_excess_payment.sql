@@ -17,7 +17,6 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    c_skew   CONSTANT interval := interval '10 seconds';
     v_now    timestamptz := clock_timestamp();
     v_reason text := CASE WHEN p_paid_by.movement_id IS NULL THEN 'paid_after_close' ELSE 'second_payment' END;
     v_refund payments.movements;
@@ -25,11 +24,7 @@ BEGIN
     PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'payment_not_taken',
                                 p_reference => p_charge.movement_id);
     -- If both payments may predate a loss of commits, the refund of either may be lost with them.
-    IF p_charge.unmarked OR p_paid_by.unmarked OR EXISTS (
-        SELECT 1 FROM payments.recoveries AS r
-         WHERE r.ended_at IS NULL AND p_paid_by.created_at < r.detected_at AND greatest(p_charge.created_at, p_paid_at - c_skew) < r.detected_at
-           AND p_paid_by.updated_at >= r.detected_at)
-    THEN
+    IF p_charge.unmarked OR p_paid_by.unmarked OR payments.may_both_predate_loss(p_charge => p_charge, p_paid_by => p_paid_by, p_paid_at => p_paid_at) THEN
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'unverified_payment', p_paid_by => p_paid_by.movement_id);
     ELSIF NOT p_auto_refund OR p_charge.number IS NULL THEN
         -- Without a reference of its own, a refund could hit the payment beside it.

@@ -128,5 +128,4 @@ After all but claimed, the key is free again. Raises 55P03 if the order stays lo
 uses p_number: call again without it. p_number: the preferred reference; p_stem: the start of derived ones. p_direct: the request alone
 can move money. p_terms: a hash of the provider''s own fields. p_checkout: the order''s lifetime unless its merchant set one; null: no
 limit. p_again: the response to this same call was lost. p_bank_debits: the providers, separated by commas, on whose pages a buyer can
-start a bank debit. Without it, as for a server of schema 12, charge_open is reported as claimed. p_replaces: a charge whose code or link
-must not be handed out again.';
+start a bank debit. p_replaces: a charge whose code or link must not be handed out again.';

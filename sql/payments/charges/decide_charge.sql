@@ -1,0 +1,75 @@
+-- Decides whether an existing order takes a new charge. It reads and writes no table, so it is tested as a table of
+-- examples. charge_known_order reads its inputs and carries out the result. The first rule that applies decides:
+--   1. The order is paid: order_paid. It is closed, cancelled or expired: order_closed.
+--   2. The request matches the pending open charge, or a debit is in progress: query_first, unless the caller has just
+--      checked or the charge was queried in the last three seconds. A matching request then gets charge_open. It does not match
+--      a charge that it asks to replace, or whose link is about to expire (leaves_time_to_pay).
+--   3. Another charge may be moving money (blocks_order), the open charge's first request is still running (at another
+--      provider: for five seconds at most), or the open charge is pending after the caller's check and is either
+--      direct or not among those that were checked: charge_in_progress.
+--   4. The open charge is pending and the caller has checked nothing: close_first.
+--   5. The request is a direct debit, and any charge is pending at a provider whose pages can start a bank debit:
+--      close_first, or charge_in_progress if the caller could not close it.
+--   6. The request is a direct debit that could repeat a lost one (may_repeat_lost_debit): charge_in_progress.
+--   7. Otherwise the outcome is claimed, even if an earlier payment page could not be closed.
+CREATE OR REPLACE FUNCTION payments.decide_charge(
+    p_order      payments.orders,
+    p_request    payments.movements,
+    p_current    payments.movements,
+    p_page       payments.movements,
+    p_may_repeat boolean,
+    p_checked    text[],
+    p_replaces   text,
+    p_now        timestamptz,
+    OUT outcome  text,
+    OUT charge   payments.movements
+)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+-- @plpgsql_check_options: extra_warnings = off
+DECLARE
+    c_query_gap CONSTANT interval := interval '3 seconds';
+    c_patience  CONSTANT interval := interval '5 seconds';
+    v_same      boolean := p_current.status = 'pending' AND p_current.movement_id = p_order.open_charge_id
+        AND p_current.movement_id IS DISTINCT FROM p_replaces
+        AND payments.leaves_time_to_pay(p_charge => p_current, p_order => p_order, p_request => p_request, p_now => p_now)
+        AND (p_current.provider, p_current.method, p_current.parameter_hash) = (p_request.provider, p_request.method, p_request.parameter_hash);
+BEGIN
+    charge := p_current;
+    IF p_order.paid_charge_id IS NOT NULL THEN
+        outcome := 'order_paid';
+    ELSIF p_order.status = 'closed' OR p_order.cancelled_at IS NOT NULL OR p_order.expires_at <= p_now THEN
+        outcome := 'order_closed';
+        charge := NULL;
+    ELSIF (v_same OR p_current.debiting) AND p_checked IS NULL AND coalesce(p_current.queried_at < p_now - c_query_gap, true) THEN
+        outcome := 'query_first';
+    ELSIF v_same THEN
+        outcome := 'charge_open';
+    ELSIF payments.blocks_order(p_charge => p_current)
+        -- A second request waits while the open charge's first request is running. After c_patience, the buyer may
+        -- switch to another provider.
+        OR p_current.status = 'processing' AND p_current.earlier_sent_at IS NULL
+           AND (p_current.provider = p_request.provider OR p_current.sent_at > p_now - c_patience)
+        -- A card that awaited authentication may have been debited, unless its close is confirmed.
+        OR p_current.status = 'pending' AND p_checked IS NOT NULL AND (p_current.direct OR p_current.movement_id <> ALL (p_checked))
+    THEN
+        outcome := 'charge_in_progress';
+    ELSIF p_current.status = 'pending' AND p_checked IS NULL THEN
+        outcome := 'close_first';
+    ELSIF p_page.movement_id IS NOT NULL THEN
+        -- The buyer may have started a bank debit there whose webhook is lost. Only a confirmed close rules that out.
+        outcome := CASE WHEN p_page.movement_id = ANY (p_checked) THEN 'charge_in_progress' ELSE 'close_first' END;
+        charge := p_page;
+    ELSE
+        outcome := CASE WHEN p_may_repeat THEN 'charge_in_progress' ELSE 'claimed' END;
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.decide_charge(payments.orders, payments.movements, payments.movements, payments.movements, boolean, text[], text, timestamptz) IS
+'Internal: the outcome of start_charge for p_request, and the charge that it concerns. p_current: the charge that paid the order, blocks it
+or is open. For a direct debit only, p_page is the oldest pending page that can start a bank debit, and p_may_repeat is the result of
+may_repeat_lost_debit. p_checked and p_replaces are as in start_charge.';

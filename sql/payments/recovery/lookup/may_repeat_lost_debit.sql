@@ -1,0 +1,25 @@
+-- Reports whether a direct debit could repeat a lost one. In a recovery window, a payment without proof of ownership may be
+-- the lost first try of this very debit. Its reference would make the provider refuse the debit, but only the order's
+-- first attempt at that provider gets that reference.
+CREATE OR REPLACE FUNCTION payments.may_repeat_lost_debit(p_request payments.movements)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF (payments.get_recovery()).detected_at IS NULL THEN
+        RETURN false;
+    END IF;
+    PERFORM 1 FROM payments.cases AS c
+      WHERE c.kind IN ('unverified_payment', 'earlier_payment') AND c.order_id = p_request.order_id
+        AND c.merchant IN (p_request.merchant, p_request.account) AND c.resolved_at IS NULL AND c.detail ->> 'provider' = p_request.provider;
+    RETURN FOUND AND EXISTS (
+        SELECT 1 FROM payments.movements AS m
+         WHERE m.merchant = p_request.merchant AND m.order_id = p_request.order_id AND (m.provider = p_request.provider) IS TRUE);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.may_repeat_lost_debit(payments.movements) IS
+'Internal: whether the direct debit p_request must wait until the case about an unproven payment of its order is resolved.';
