@@ -3,6 +3,7 @@ package payments
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -87,6 +88,23 @@ func (s *Service) lookUpUnknown(ctx context.Context, merchant, orderID string) b
 // QueryStatus asks the provider about a movement, which may have no row. It records nothing.
 func (s *Service) QueryStatus(ctx context.Context, m Movement) psp.Result {
 	return s.queryStatus(ctx, m).Result
+}
+
+// StopDebit closes a direct debit, which may have no row. Without an error, the debit has either succeeded or can
+// never move money. The caller records a success. A failed charge is marked so that no retry reuses its reference.
+func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error) {
+	closed := s.closeCharge(ctx, m, "closed").Result
+	switch {
+	case closed.Verdict == psp.Succeeded:
+		return closed, nil
+	case closed.Verdict != psp.Terminal && !closed.Barred:
+		return closed, errors.Join(fmt.Errorf("close charge %s: it can still be paid: %s %s", m.ID, closed.Code, closed.Message), closed.Err)
+	case m.Status != Failed:
+		return closed, nil
+	}
+	spent := report{psp.Result{Verdict: psp.NotFound, Barred: true, Spent: true}, closeCall}
+	_, err := s.recordEvidence(ctx, m, spent.evidence(m), nil)
+	return closed, err
 }
 
 // AdoptPayment applies a payment that was found under the reference of m, which may have no row.

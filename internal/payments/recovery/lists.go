@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -24,11 +23,14 @@ const (
 	listLease = 30 * time.Second
 	// listRetries is how often one call is repeated before the failure is recorded for operators.
 	listRetries = 4
+	// listConcurrency reaches Stripe's rate for a list even if each call takes a second.
+	listConcurrency = 16
 
 	findChargeOwnerSQL = `SELECT coalesce(payments.find_charge_owner(p_charge_id => $1::text, p_prefix => $2::text, p_order_id => $3::text), '')`
 	isRecordedSQL      = `SELECT payments.is_payment_recorded(p_provider => $1::text, p_account => $2::text, p_number => $3::text)`
 	claimListSQL       = `SELECT c.state, coalesce(c.since, 'epoch') FROM payments.claim_list(p_detected_at => $1::timestamptz, p_provider => $2::text,
-       p_account => $3::text, p_required => $4::boolean, p_reader => $5::text, p_lease => $6::interval, p_node => $7::text) AS c`
+       p_account => $3::text, p_required => $4::boolean, p_reader => $5::text, p_lease => $6::interval, p_node => $7::text,
+       p_lag => $8::interval) AS c`
 	reportListSQL = `SELECT payments.report_list(p_detected_at => $1::timestamptz, p_provider => $2::text, p_account => $3::text,
        p_reader => $4::text, p_outcome => $5::text, p_wait => $6::interval, p_error => $7::text, p_node => $8::text)`
 )
@@ -38,9 +40,11 @@ type eventList struct {
 	psp.EventLister
 
 	account, provider string
+	// debits is nil if the provider cannot list its direct debits.
+	debits psp.DebitLister
 	// required: its references cannot be derived from an order ID, so only the list finds them.
 	required bool
-	// lag is how long the provider may not know a completed debit.
+	// lag is how long after a loss a reading must begin to be final.
 	lag time.Duration
 }
 
@@ -50,10 +54,18 @@ func (r *Recovery) findEventList(account, name string) (eventList, bool) {
 	provider := r.service.Adapter(account, name)
 	lister, ok := provider.(psp.EventLister)
 	list := eventList{EventLister: lister, account: account, provider: name}
-	if ok {
-		list.required, list.lag = provider.Numbers("").Max == 0, provider.Policy().QueryLag
+	if !ok {
+		return list, false
 	}
-	return list, ok
+	list.required, list.lag = provider.Numbers("").Max == 0, lister.ListLag()
+	if list.debits, ok = provider.(psp.DebitLister); ok {
+		// A request that began before the loss can create its debit until its deadline.
+		list.lag = max(list.lag, r.service.Policy().Deadline)
+	}
+	if r.listLag != nil {
+		list.lag = *r.listLag
+	}
+	return list, true
 }
 
 func (r *Recovery) listEventLists() (lists []eventList) {
@@ -75,7 +87,7 @@ type eventLists struct {
 	finished sync.Map
 }
 
-// awaitList has a list applied for the window, and tells whether that is done soon enough for a look-up.
+// awaitList starts a reading if one is due, and reports whether the final reading has been applied in time for a look-up.
 func (r *Recovery) awaitList(ctx context.Context, window lossWindow, list eventList) bool {
 	if window.DetectedAt == nil || slices.Contains(window.Listed, list.name()) {
 		return true
@@ -94,7 +106,8 @@ func awaitReading(ctx context.Context, done <-chan singleflight.Result) bool {
 	}
 }
 
-// startList reads a list in the background, if it is due and no other server has it. The result says whether it has been applied.
+// startList reads a list in the background, if it is due and no other server has it. The result says whether
+// its final reading has been applied.
 func (r *Recovery) startList(window lossWindow, list eventList) <-chan singleflight.Result {
 	key := fmt.Sprint(window.DetectedAt.UnixMicro(), list.name())
 	return r.lists.running.DoChan(key, func() (any, error) {
@@ -113,7 +126,7 @@ func (r *Recovery) startList(window lossWindow, list eventList) <-chan singlefli
 func (r *Recovery) claimList(ctx context.Context, key string, window lossWindow, list eventList) (applied bool, err error) {
 	var state string
 	var since time.Time
-	err = r.service.PatientDatabase().QueryRow(ctx, claimListSQL, window.DetectedAt, list.provider, list.account, list.required, r.id, listLease, window.node).
+	err = r.service.PatientDatabase().QueryRow(ctx, claimListSQL, window.DetectedAt, list.provider, list.account, list.required, r.id, listLease, window.node, list.lag).
 		Scan(&state, &since)
 	if state == "finished" || state == "over" {
 		r.lists.progress.Delete(key)
@@ -121,7 +134,8 @@ func (r *Recovery) claimList(ctx context.Context, key string, window lossWindow,
 	if state == "finished" {
 		r.lists.finished.Store(key, true)
 	}
-	if state != "claimed" {
+	isFinal := state == "claimed"
+	if !isFinal && state != "claimed_early" {
 		return state == "finished" || state == "read", err
 	}
 
@@ -147,42 +161,42 @@ func (r *Recovery) claimList(ctx context.Context, key string, window lossWindow,
 			}
 		}
 	})
-	outcome, err := r.readList(reading, progress, list, since)
+	err = r.readList(progress.Attach(reading), list, since.Add(-listMargin))
+	if err == nil && isFinal && list.debits != nil {
+		err = r.stopLostDebits(progress.Attach(reading), window, list, since.Add(-listMargin))
+	}
 	stop()
 	renewing.Wait()
 	if err != nil {
 		_, errReport := report("failed", progress.RetryAfter(), err.Error())
 		return false, errors.Join(err, errReport)
 	}
-	return report(outcome, list.lag, "")
+	held, err := report("read", list.lag, "")
+	return held && isFinal, err
 }
 
 func (r *Recovery) newProgress(list eventList) *psp.ListProgress {
 	progress := &psp.ListProgress{IsRecorded: func(ctx context.Context, number string) (recorded bool) {
 		return r.service.PatientDatabase().QueryRow(ctx, isRecordedSQL, list.provider, list.account, number).Scan(&recorded) == nil && recorded
 	}}
-	if !clock.Simulated { // its pauses are in real time
-		progress.Retries = listRetries
+	if !clock.Simulated { // A repeatable run has one call at a time, and no pauses in real time.
+		progress.Retries, progress.Concurrency = listRetries, listConcurrency
+		progress.AwaitTurn = func(ctx context.Context) bool { return r.service.AwaitTurn(ctx, list.account, list.provider) }
 	}
 	return progress
 }
 
-// readList applies a list, and returns the outcome for payments.report_list. A payment without a mark may be
-// ours, and only a search by order can tell.
-func (r *Recovery) readList(ctx context.Context, progress *psp.ListProgress, list eventList, since time.Time) (outcome string, err error) {
+// readList reads a whole list, and then applies it.
+func (r *Recovery) readList(ctx context.Context, list eventList, since time.Time) error {
 	var events []psp.Notification
-	outcome, prefix := "conclusive", r.service.NumberPrefixes()[list.account]
-	err = list.ListEvents(progress.Attach(ctx), since.Add(-listMargin), func(n psp.Notification) error {
-		if n.Mark.ChargeID == "" && strings.HasPrefix(n.Number, prefix) {
-			outcome = "read"
-		}
+	err := list.ListEvents(ctx, since, func(n psp.Notification) error {
 		events = append(events, n)
 		return nil
 	})
 	if err != nil {
-		return "", err
+		return err
 	}
-	return outcome, r.applyEvents(ctx, list, events)
+	return r.applyEvents(ctx, list, events)
 }
 
 // applyEvents applies a list in order, except for payments that payonce refunded automatically.

@@ -47,6 +47,7 @@ type Recovery struct {
 	lists   eventLists
 	pacers  sync.Map // of *pacer, by PROVIDER/ACCOUNT
 	log     *slog.Logger
+	listLag *time.Duration // nil: each provider's own
 
 	// windowSeenAt is when a call last found a window that is not narrowed.
 	windowSeenAt atomic.Pointer[time.Time]
@@ -63,13 +64,19 @@ func (r *Recovery) WithWitness(witness *Witness) *Recovery {
 	return r
 }
 
+// WithListLag replaces the lag of all event lists, for tests that run in real time. With a real
+// provider, a shorter lag can debit a card twice.
+func (r *Recovery) WithListLag(lag time.Duration) *Recovery {
+	r.listLag = &lag
+	return r
+}
+
 // lossWindow is a row of payments.recoveries. DetectedAt is nil if no window is open.
 type lossWindow struct {
 	DetectedAt *time.Time `json:"detected_at"`
 	Since      time.Time  `json:"since"`
 	SweptTo    *string    `json:"swept_to"`
 	Listed     []string   `json:"listed"`
-	Conclusive []string   `json:"conclusive"`
 	Awaited    []string   `json:"awaited"`
 	NarrowedAt *time.Time `json:"narrowed_at"`
 	// node selects the Citus worker that has this window.

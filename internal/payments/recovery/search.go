@@ -76,8 +76,8 @@ func allHold(checks ...func() bool) bool {
 	return !failed.Load()
 }
 
-// mayLag tells whether a search that began then and found no payment came too soon after the
-// loss to prove that there is none.
+// mayLag reports whether a search found no payment, but began so soon after the loss that the provider's
+// queries may not show one yet. The provider then stays unchecked.
 func (o *orderSearch) mayLag(lost payments.Movement, began time.Time) bool {
 	provider, configured := o.service.Provider(lost.Account, lost.Provider)
 	if !configured || o.dryRun || o.plan.Window.DetectedAt == nil {
@@ -98,18 +98,28 @@ func (o *orderSearch) queryKnown(ctx context.Context, provider string) bool {
 		if _, configured := o.service.Provider(m.Account, provider); m.Provider != provider || !configured {
 			continue
 		}
-		if list, _ := o.findEventList(m.Account, provider); list.required && !o.dryRun && !o.awaitList(ctx, o.plan.Window, list) {
+		list, _ := o.findEventList(m.Account, provider)
+		if list.required && !o.dryRun && !o.awaitList(ctx, o.plan.Window, list) {
 			return false
 		}
-		if m.Status == payments.Succeeded && !o.listRefunds(ctx, m) || m.Status != payments.Succeeded && o.query(ctx, m, false) == psp.InDoubt {
+		var responded bool
+		switch {
+		case m.Status == payments.Succeeded:
+			responded = o.listRefunds(ctx, m)
+		case list.debits != nil && o.mayHaveLostResend(m):
+			responded = o.stopLostResend(ctx, m)
+		default:
+			responded = o.query(ctx, m, false) != psp.InDoubt
+		}
+		if !responded {
 			return false
 		}
 	}
 	return true
 }
 
-// searchLost looks for charges that have no row: in the provider's list, or under each reference
-// that the order may have used.
+// searchLost looks for charges that have no row, under each reference that the order may have used. It relies on the provider's
+// list only if the references cannot be derived. Alipay's list may lack payments that were settled to a bank account.
 func (o *orderSearch) searchLost(ctx context.Context, installation string, lost payments.Movement) bool {
 	provider, configured := o.service.Provider(lost.Account, lost.Provider)
 	if !configured {
@@ -122,9 +132,6 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 	list, hasList := o.findEventList(lost.Account, lost.Provider)
 	if provider.Numbers("").Max == 0 {
 		return !hasList || o.dryRun || o.awaitList(ctx, o.plan.Window, list)
-	}
-	if !o.again && slices.Contains(o.plan.Window.Conclusive, list.name()) {
-		return true
 	}
 
 	verdicts := map[string]psp.Verdict{}

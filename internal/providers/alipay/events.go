@@ -21,11 +21,13 @@ import (
 var _ psp.EventLister = (*Provider)(nil)
 
 const (
-	// logPageSize is Alipay's smallest page, which stays below the limit on responses.
+	// logPageSize is Alipay's smallest page.
 	logPageSize = 1000
+	// logPageBytes allows 16 KiB for each entry, because several of its fields are free text.
+	logPageBytes = logPageSize << 14
 	// logSpan is how much of the account log is held and sorted at a time: its order is not documented.
 	logSpan = 24 * time.Hour
-	// logCallTime bounds one page, or the queries for one entry. Calls are made one at a time.
+	// logCallTime bounds one page, or the queries for one entry.
 	logCallTime = 30 * time.Second
 	// halfFen, in yuan, separates a sum of zero from the smallest amount.
 	halfFen = 0.005
@@ -45,17 +47,19 @@ func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(p
 		if err != nil {
 			return err
 		}
-		for _, entry := range entries {
-			n, err := psp.ReadListEntry(ctx, entry.number+" "+entry.refundID, func() (psp.Notification, error) { return p.confirmEntry(ctx, entry) })
-			switch {
-			case err != nil, n.Event == psp.EventOther:
-			case n.Event == psp.EventRefundFull && n.RefundID == "":
+		confirmed, err := psp.LookUpEach(ctx, entries, func(entry logEntry) (psp.Notification, error) {
+			return psp.ReadListEntry(ctx, entry.number+" "+entry.refundID, func() (psp.Notification, error) { return p.confirmEntry(ctx, entry) })
+		})
+		if err != nil {
+			return err
+		}
+		for _, n := range confirmed {
+			if n.Event == psp.EventRefundFull && n.RefundID == "" {
 				totals = append(totals, n)
-			default:
-				err = apply(n)
-			}
-			if err != nil {
-				return err
+			} else if n.Event != psp.EventOther {
+				if err := apply(n); err != nil {
+					return err
+				}
 			}
 		}
 	}
@@ -67,13 +71,16 @@ func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(p
 	return nil
 }
 
+// ListLag implements psp.EventLister. Alipay states none, so the log is assumed to lag as its queries do.
+func (p *Provider) ListLag() time.Duration { return queryLag }
+
 // readAccountLog lists the distinct entries of a half-open period, oldest first. It leaves out the payments that
 // the reader has recorded, unless they have been refunded in full, which may have happened without a refund number.
 func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]logEntry, error) {
 	var items []sdk.AccountLogItem
 	for page := 1; len(items) == (page-1)*logPageSize; page++ {
 		err := psp.RetryListCall(ctx, func() error {
-			ctx, cancel := context.WithTimeout(ctx, logCallTime)
+			ctx, cancel := context.WithTimeout(psp.WithResponseLimit(ctx, logPageBytes), logCallTime)
 			defer cancel()
 			response, err := send[struct {
 				sdk.Error
@@ -124,6 +131,9 @@ var reference = regexp.MustCompile(`^[\w-]{1,64}$`)
 func (p *Provider) confirmEntry(ctx context.Context, entry logEntry) (psp.Notification, error) {
 	ctx, cancel := context.WithTimeout(ctx, logCallTime)
 	defer cancel()
+	if !psp.AwaitListTurn(ctx) {
+		return psp.Notification{}, fmt.Errorf("alipay: query trade %s: the rate limit leaves no time for it", entry.number)
+	}
 	status := p.Query(ctx, psp.Trade{Number: entry.number})
 	if status.Verdict == psp.InDoubt || status.Verdict == psp.Transient {
 		return psp.Notification{}, describeFailure("query trade "+entry.number, status)

@@ -19,11 +19,18 @@ import (
 var ErrUnsent = errors.New("no connection to the provider could be made")
 
 // ErrAnswerTooLarge means that a response exceeded the size limit.
-var ErrAnswerTooLarge = fmt.Errorf("the response is larger than %d bytes", maxResponseSize)
+var ErrAnswerTooLarge = errors.New("the response is too large")
 
 // maxResponseSize is in bytes. The largest expected response, an expanded Stripe object, has about ten
 // thousand.
 const maxResponseSize = 1 << 20
+
+type responseLimitKey struct{}
+
+// WithResponseLimit sets the most bytes that a response may have, for the requests under the returned context.
+func WithResponseLimit(ctx context.Context, limit int) context.Context {
+	return context.WithValue(ctx, responseLimitKey{}, limit)
+}
 
 // IsAddress reports whether text is an http or https URL. The scheme is required, because url.Parse finds no
 // host without it.
@@ -116,7 +123,8 @@ type bounded struct{ next http.RoundTripper }
 func (b bounded) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := b.next.RoundTrip(request)
 	if err == nil {
-		response.Body = &boundedBody{response.Body, maxResponseSize}
+		limit, _ := request.Context().Value(responseLimitKey{}).(int)
+		response.Body = &boundedBody{response.Body, cmp.Or(limit, maxResponseSize)}
 	}
 	return response, err
 }

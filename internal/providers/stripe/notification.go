@@ -142,10 +142,8 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 		n.PaidAt = time.Time{}
 		if !psp.IsRecorded(ctx, number) {
 			_ = psp.RetryListCall(ctx, func() error {
-				current, err := p.retrieve(ctx, intent.ID)
-				if err == nil {
-					n.PaidAt = classifyIntent(current).PaidAt
-				}
+				current, err := p.identifyIntent(ctx, intent.ID)
+				n.PaidAt = current.paidAt
 				return err
 			})
 		}
@@ -194,7 +192,7 @@ func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, reported 
 	if of == nil {
 		return false, nil
 	}
-	intent, err := p.retrieve(ctx, of.ID)
+	intent, err := p.identifyIntent(ctx, of.ID)
 	if hasStatus(err, http.StatusNotFound) {
 		return false, nil
 	}
@@ -202,9 +200,27 @@ func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, reported 
 		return false, lookupError("payment intent "+of.ID, err)
 	}
 	// This event may be the first report of the payment, and the payment's time decides whether it pays a cancelled order.
-	reported.TradeNo, reported.PaidAt, reported.SavedMethod = intent.ID, classifyIntent(intent).PaidAt, savedMethod(intent)
-	reported.Number, reported.Mark, ours = readOwner(intent.Metadata)
+	reported.TradeNo, reported.PaidAt, reported.SavedMethod = intent.id, intent.paidAt, intent.savedMethod
+	reported.Number, reported.Mark, ours = readOwner(intent.metadata)
 	return ours, nil
+}
+
+// intentIdentity is what events need of an intent. A reading keeps it for all its intents, so it is small.
+type intentIdentity struct {
+	id          string
+	metadata    map[string]string
+	paidAt      time.Time
+	savedMethod string
+}
+
+func (p *Provider) identifyIntent(ctx context.Context, id string) (intentIdentity, error) {
+	return readOnce(ctx, "intent "+id, func() (intentIdentity, error) {
+		intent, err := p.retrieve(ctx, id)
+		if err != nil {
+			return intentIdentity{}, err
+		}
+		return intentIdentity{intent.ID, intent.Metadata, classifyIntent(intent).PaidAt, savedMethod(intent)}, nil
+	})
 }
 
 // lookupError asks Stripe to deliver the event again.

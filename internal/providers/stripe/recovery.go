@@ -9,7 +9,6 @@ import (
 	"time"
 
 	sdk "github.com/stripe/stripe-go/v85"
-	"golang.org/x/time/rate"
 
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -24,6 +23,8 @@ const (
 	listCallTime = 30 * time.Second
 	// listRate leaves charges some of the 25 calls a second that one endpoint allows.
 	listRate = 15
+	// listLag is an assumption: Stripe states no limit, and integrators report some seconds.
+	listLag = 30 * time.Second
 )
 
 // moneyEvents are the events that report a payment, a refund or a dispute.
@@ -36,7 +37,7 @@ var moneyEvents = []sdk.EventType{
 // ListEvents implements psp.EventLister. Stripe keeps events for 30 days, and a restricted
 // key may not read them. Without events, it lists the payments and refunds themselves.
 func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
-	ctx = context.WithValue(ctx, limiterKey{}, rate.NewLimiter(listRate, listRate))
+	ctx = startReading(ctx)
 	created := &sdk.RangeQueryParams{GreaterThanOrEqual: max(1, since.Unix())}
 	var types []*string
 	for _, kind := range moneyEvents {
@@ -50,6 +51,9 @@ func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(p
 	}
 	return err
 }
+
+// ListLag implements psp.EventLister.
+func (p *Provider) ListLag() time.Duration { return listLag }
 
 // listObjects reports the present state of each payment and refund as an event.
 func (p *Provider) listObjects(ctx context.Context, created *sdk.RangeQueryParams, apply func(psp.Notification) error) error {
@@ -98,6 +102,28 @@ func applyOldestFirst[T any](
 	list func(context.Context, sdk.ListParams) *sdk.V1List[T], describe func(T) (string, *sdk.Event),
 ) error {
 	var found []psp.Notification
+	err := readPages(ctx, list, func(page []T) (string, error) {
+		parsed, err := psp.LookUpEach(ctx, page, func(item T) (psp.Notification, error) {
+			_, event := describe(item)
+			return p.parseListed(ctx, event)
+		})
+		found = append(found, slices.DeleteFunc(parsed, func(n psp.Notification) bool { return n.Event == psp.EventOther })...)
+		lastID, _ := describe(page[len(page)-1])
+		return lastID, err
+	})
+	if err != nil {
+		return err
+	}
+	for _, n := range slices.Backward(found) {
+		if err := apply(n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readPages passes each page of a list to read, newest first. read never gets an empty page, and returns the ID of its last item.
+func readPages[T any](ctx context.Context, list func(context.Context, sdk.ListParams) *sdk.V1List[T], read func([]T) (string, error)) error {
 	for next, more := (sdk.ListParams{Limit: sdk.Int64(pageSize)}), true; more; {
 		var page *sdk.V1List[T]
 		_ = psp.RetryListCall(ctx, func() error { // the page keeps its error
@@ -115,22 +141,14 @@ func applyOldestFirst[T any](
 		if page.Err() != nil {
 			return fmt.Errorf("stripe: read a list: %w", page.Err())
 		}
-		for _, item := range page.Data() {
-			id, event := describe(item)
-			n, err := p.parseListed(ctx, event)
-			if err != nil {
-				return err
-			}
-			if next.StartingAfter = sdk.String(id); n.Event != psp.EventOther {
-				found = append(found, n)
-			}
+		if len(page.Data()) == 0 {
+			break
 		}
-		more = page.Meta().HasMore && len(page.Data()) > 0
-	}
-	for _, n := range slices.Backward(found) {
-		if err := apply(n); err != nil {
+		lastID, err := read(page.Data())
+		if err != nil {
 			return err
 		}
+		next.StartingAfter, more = sdk.String(lastID), page.Meta().HasMore
 	}
 	return nil
 }
@@ -138,14 +156,4 @@ func applyOldestFirst[T any](
 // isLasting reports an error that the same call would get again.
 func isLasting(err error) bool {
 	return errors.Is(err, psp.ErrAnswerTooLarge) || hasStatus(err, http.StatusUnauthorized) || hasStatus(err, http.StatusForbidden)
-}
-
-type limiterKey struct{}
-
-// waitForRateLimit limits the rate of the calls that ListEvents makes, including the look-ups for its events.
-func waitForRateLimit(ctx context.Context) error {
-	if limiter, ok := ctx.Value(limiterKey{}).(*rate.Limiter); ok {
-		return limiter.Wait(ctx)
-	}
-	return nil
 }

@@ -26,7 +26,7 @@ func (p *Provider) parseRefund(ctx context.Context, ignored psp.Notification, ob
 	}
 	// A failure is final. A success may have turned into one since the event was written.
 	if refund.Status == sdk.RefundStatusSucceeded {
-		current, err := p.client.V1Refunds.Retrieve(ctx, refund.ID, nil)
+		current, err := readOnce(ctx, "refund "+refund.ID, func() (*sdk.Refund, error) { return p.client.V1Refunds.Retrieve(ctx, refund.ID, nil) })
 		switch {
 		case err == nil && !isOpenRefund(current):
 			refund = current
@@ -69,7 +69,7 @@ func (p *Provider) ListRefunds(ctx context.Context, trade psp.Trade) ([]psp.Noti
 
 // reportRefunds returns one event for each refund of a payment.
 func (p *Provider) reportRefunds(ctx context.Context, payment psp.Notification) ([]psp.Notification, error) {
-	refunds, err := p.listRefunds(ctx, payment.TradeNo)
+	refunds, err := readOnce(ctx, "refunds of "+payment.TradeNo, func() ([]*sdk.Refund, error) { return p.listRefunds(ctx, payment.TradeNo) })
 	if err != nil {
 		return nil, lookupError("the refunds of "+payment.TradeNo, err)
 	}

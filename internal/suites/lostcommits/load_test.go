@@ -53,7 +53,7 @@ func TestMeasureNewOrdersInAWindow(t *testing.T) {
 	for phase, name := range []string{"without a window", "in a window"} {
 		if phase > 0 {
 			w.openOldWindow("1 minute")
-			w.await("cardinality(conclusive) = 2 FROM payments.get_recovery()")
+			w.await("cardinality(listed) = 2 FROM payments.get_recovery()")
 		}
 		statuses, before := make([]int, 400), w.countQueries()
 		median := measureMedian(len(statuses), time.Second/50, func(n int) {

@@ -163,31 +163,16 @@ func paymentCode(n int) method {
 // openOldWindow opens a window whose first 25 seconds are over.
 func (w *world) openOldWindow(age string) { w.ask("guard.mark_loss(now() - interval '" + age + "')") }
 
-func TestReadListReplacesTheSearchByOrder(t *testing.T) {
+// Alipay's account log may lack payments that were settled to a bank account, so it proves nothing about an order.
+func TestOnlyStripesListReplacesTheSearchByOrder(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct {
-		age               string
-		unmarked          bool
-		wantAlipayQueries int
-	}{
-		"conclusive":                      {"1 minute", false, 0},
-		"read while queries may lag":      {"-1 hour", false, 3},
-		"with a payment that may be ours": {"1 minute", true, 3},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			w := newWorld(t, pgtest.New(t))
-			if test.unmarked {
-				w.payElsewhere(1)
-			}
-			w.openOldWindow(test.age)
-			w.settle()
-			before := w.simulator.Requests()
-			require.Equal(t, http.StatusCreated, w.sendOnce(http.MethodPost, "/v1/charges", "k", wechat.body("order1")).HTTPStatus)
-			require.Equal(t, test.wantAlipayQueries, w.simulator.Requests()["alipay/query"]-before["alipay/query"])
-			require.Equal(t, before["stripe/query"], w.simulator.Requests()["stripe/query"])
-		})
-	}
+	w := newWorld(t, pgtest.New(t))
+	w.openOldWindow("1 minute")
+	w.settle()
+	before := w.simulator.Requests()
+	require.Equal(t, http.StatusCreated, w.sendOnce(http.MethodPost, "/v1/charges", "k", wechat.body("order1")).HTTPStatus)
+	require.Equal(t, 3, w.simulator.Requests()["alipay/query"]-before["alipay/query"])
+	require.Equal(t, before["stripe/query"], w.simulator.Requests()["stripe/query"])
 }
 
 // payElsewhere books another program's payments on the Alipay account, before the period that a loss would concern.
@@ -222,9 +207,9 @@ func readFlakyList(t *testing.T, entries int) {
 	w.inBackground(w.served.Recovery.Run)
 	w.inBackground(w.newServer().Recovery.Run)
 	w.await("listed @> '{alipay/,stripe/}' FROM payments.recovery_status()")
-	// Each payment has a second row for its fee. Stripe's list is one call. The recorded payment needs none.
+	// Each payment has a second row for its fee. Stripe's events and intents are one call each. The recorded payment needs none.
 	pages := 2*(entries+1)/1000 + 1
-	require.EqualValues(t, entries+pages+1, calls.Load()-failures.Load())
+	require.EqualValues(t, entries+pages+2, calls.Load()-failures.Load())
 	require.GreaterOrEqual(t, failures.Load(), int64(entries/50))
 	require.Equal(t, "0", w.ask("count(*) FROM payments.cases"), "the other program's payments precede the lost period")
 	t.Logf("%d calls, of which %d failed", calls.Load(), failures.Load())

@@ -109,6 +109,7 @@ func (w *world) newServer() *server.Server {
 	served, err := server.New(w.t.Context(), w.pool, merchants.Set{"": {Providers: w.providers}}, settings, slog.New(slog.DiscardHandler))
 	require.NoError(w.t, err)
 	w.t.Cleanup(served.Service.Halt)
+	served.Recovery.WithListLag(0) // The simulator's lists are current unless a test makes them lag.
 	return served
 }
 

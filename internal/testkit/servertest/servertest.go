@@ -23,5 +23,6 @@ func New(t testing.TB, url string, providers []psp.Provider, config server.Confi
 	t.Cleanup(pool.Close)
 	served, err := server.New(t.Context(), pool, merchants.Set{"": {Providers: providers}}, config, log)
 	require.NoError(t, err)
+	served.Recovery.WithListLag(0) // The simulator's lists are current unless a test makes them lag.
 	return served, pool
 }

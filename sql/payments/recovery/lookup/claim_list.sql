@@ -1,4 +1,5 @@
--- One server at a time reads a list, because the provider's rate limit is the account's.
+-- One server at a time reads a list, because the provider's rate limit is the account's. The list is read at once,
+-- so that most lost payments are adopted early. Only a reading that begins p_lag after the loss is final.
 CREATE OR REPLACE FUNCTION payments.claim_list(
     p_detected_at timestamptz,
     p_provider    text,
@@ -6,7 +7,8 @@ CREATE OR REPLACE FUNCTION payments.claim_list(
     p_required    boolean,
     p_reader      text,
     p_lease       interval,
-    p_node        text DEFAULT ''
+    p_node        text DEFAULT '',
+    p_lag         interval DEFAULT '0'
 )
 RETURNS TABLE (state text, since timestamptz)
 LANGUAGE plpgsql
@@ -28,7 +30,8 @@ BEGIN
         PERFORM payments.add_list(p_window => v_window, p_list => p_provider || '/' || p_account, p_required => p_required);
         UPDATE payments.recovery_lists AS l SET reader = p_reader, began_at = v_now, due_at = v_now + p_lease
          WHERE l.detected_at = p_detected_at AND l.account = p_account AND l.provider = p_provider AND (l.due_at <= v_now OR l.reader = p_reader)
-        RETURNING 'claimed', l.since INTO state, since;
+        RETURNING CASE WHEN p_lag > interval '0' AND v_now < p_detected_at + p_lag THEN 'claimed_early' ELSE 'claimed' END, l.since
+             INTO state, since;
         IF NOT FOUND THEN
             SELECT CASE WHEN l.due_at IS NULL THEN 'finished' WHEN l.is_read THEN 'read' ELSE 'unread' END INTO state
               FROM payments.recovery_lists AS l WHERE l.detected_at = p_detected_at AND l.account = p_account AND l.provider = p_provider;
@@ -38,6 +41,7 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.claim_list(timestamptz, text, text, boolean, text, interval, text) IS
-'Claims an account''s event list. state: claimed, read it from since and call report_list; unread, another server has it or it is in its
-backoff; read, it will be read once more; finished; over, that is not the open window. On Citus, p_node selects the worker.';
+COMMENT ON FUNCTION payments.claim_list(timestamptz, text, text, boolean, text, interval, text, interval) IS
+'Claims an account''s event list. state: claimed, make the final reading from since and call report_list; claimed_early, the same, but the
+reading is not final; unread, another server has the list or it is not due; read, a released version has marked it as applied; finished;
+over, that is not the open window. On Citus, p_node selects the worker.';

@@ -1,4 +1,4 @@
--- An account's list of events is applied once per window.
+-- Records the final reading of an account's event list, which ends the wait of its debits and refunds.
 CREATE OR REPLACE FUNCTION payments.record_list(p_detected_at timestamptz, p_list text, p_node text DEFAULT '')
 RETURNS boolean
 LANGUAGE plpgsql

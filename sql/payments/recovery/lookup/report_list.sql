@@ -1,4 +1,5 @@
--- The reader of a list extends its lease or ends it.
+-- Extends or ends the lease of a list's reader. The list counts as read only after a reading that began when the provider's
+-- lag after the loss had passed. Until then, the debits and refunds that need the list wait, and so does recover --wait.
 --
 -- Locks: the window, then the list, as track_recovery does.
 CREATE OR REPLACE FUNCTION payments.report_list(
@@ -50,14 +51,13 @@ BEGIN
                                          CASE WHEN v_required THEN interval '15 seconds' ELSE interval '1 hour' END));
         v_failures := v_failures + 1;
         v_error := left(p_error, 300);
+    ELSIF p_wait > interval '0' AND v_began_at < p_detected_at + p_wait THEN
+        v_due_at := p_detected_at + p_wait;
+        v_error := NULL;
     ELSE
         PERFORM payments.record_list(p_detected_at => p_detected_at, p_list => v_name, p_node => p_node);
         UPDATE payments.recovery_lists AS l SET is_read = true WHERE l.detected_at < p_detected_at AND l.account = p_account AND l.provider = p_provider;
         v_error := NULL;
-        -- A reading that began right after the loss may have missed the last debits.
-        v_due_at := CASE WHEN p_wait > interval '0' AND v_began_at < p_detected_at + p_wait THEN p_detected_at + p_wait END;
-        UPDATE payments.recoveries AS r SET conclusive = r.conclusive || v_name
-         WHERE r.detected_at = p_detected_at AND p_outcome = 'conclusive' AND v_due_at IS NULL;
     END IF;
     UPDATE payments.recovery_lists AS l
        SET reader = CASE WHEN p_outcome = 'reading' THEN p_reader END, failures = v_failures, error = v_error, due_at = v_due_at
@@ -67,5 +67,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.report_list(timestamptz, text, text, text, text, interval, text, text) IS
-'p_outcome, with the meaning of p_wait: reading (the new lease); failed (the provider''s Retry-After); read, or conclusive if every
-payment in it could be attributed (how long the provider''s queries lag). False: the caller no longer has the list.';
+'p_outcome, with the meaning of p_wait: reading (the new lease); failed (the provider''s Retry-After); read (p_lag of claim_list).
+Any other outcome counts as read. False: the caller no longer has the list.';

@@ -1,0 +1,88 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+// A direct debit that was sent before a loss can take effect minutes later. Where the provider allows it, recovery closes
+// every such debit before its order takes another. The provider's list finds those that have no row, and the
+// look-up of an order finds those whose row does not show that they were sent again.
+
+const isChargeLostSQL = `SELECT payments.is_charge_lost(p_charge_id => $1::text, p_order_id => $2::text, p_account => $3::text,
+       p_prefix => $4::text, p_detected_at => $5::timestamptz)`
+
+// stopLostDebits closes the account's direct debits that have no row, and adopts those that turn out to be paid.
+func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list eventList, since time.Time) error {
+	debits, err := list.debits.ListDebits(ctx, since)
+	if err != nil {
+		return err
+	}
+	var lost []payments.Movement
+	for _, debit := range debits {
+		var isLost bool
+		err := r.service.PatientDatabase().QueryRow(ctx, isChargeLostSQL,
+			debit.Mark.ChargeID, debit.Mark.OrderID, list.account, r.service.NumberPrefixes()[list.account], window.DetectedAt).Scan(&isLost)
+		if err != nil {
+			return fmt.Errorf("look for charge %s: %w", debit.Mark.ChargeID, err)
+		}
+		if isLost {
+			lost = append(lost, payments.Movement{
+				ID: debit.Mark.ChargeID, Kind: payments.Charge, OrderID: debit.Mark.OrderID, Provider: list.provider, Account: list.account,
+				Number: debit.Number, TradeNo: debit.TradeNo, CreatedAt: debit.StartedAt,
+			})
+		}
+	}
+	results, err := psp.LookUpEach(ctx, lost, func(m payments.Movement) (result psp.Result, err error) {
+		err = psp.RetryListCall(ctx, func() (err error) {
+			ctx, cancel := context.WithTimeout(ctx, minSweepTime)
+			defer cancel()
+			if !psp.AwaitListTurn(ctx) {
+				return fmt.Errorf("close charge %s: the rate limit leaves no time for it", m.ID)
+			}
+			result, err = r.service.StopDebit(ctx, m)
+			return err
+		})
+		return result, err
+	})
+	if err != nil {
+		return err
+	}
+	for i, result := range results {
+		if result.Verdict != psp.Succeeded {
+			continue
+		}
+		if _, err := r.service.AdoptPayment(ctx, lost[i], result); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mayHaveLostResend reports whether a lost request may have sent this unpaid charge again. A pending charge is never sent again.
+func (o *orderSearch) mayHaveLostResend(m payments.Movement) bool {
+	lostAt := o.plan.Window.DetectedAt
+	return !o.dryRun && lostAt != nil && !m.CreatedAt.After(*lostAt) && m.Trade().Direct && m.Status != payments.Pending
+}
+
+// stopLostResend closes such a charge if it has failed, and reports whether no lost request can pay it any more. An unresolved
+// charge that the provider has not tried stays unchecked until the reconciler has failed it. Closing it here would look like a decline.
+func (o *orderSearch) stopLostResend(ctx context.Context, m payments.Movement) bool {
+	if m.Status != payments.Failed {
+		verdict := o.query(ctx, m, false)
+		return verdict != psp.NotFound && verdict != psp.InDoubt
+	}
+	if !o.awaitTurn(ctx, m) {
+		return false
+	}
+	result, err := o.service.StopDebit(ctx, m)
+	if err != nil {
+		o.noteFailure(m.Provider, err.Error())
+		return false
+	}
+	return result.Verdict != psp.Succeeded || o.query(ctx, m, false) == psp.Succeeded
+}

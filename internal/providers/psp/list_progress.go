@@ -1,0 +1,148 @@
+package psp
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/payonce/payonce/internal/clock"
+)
+
+// ListProgress lets ListEvents retry single calls and make several at once. It also spares a later call of ListEvents
+// the entries that an earlier one has read. Without one in its context, ListEvents makes one call at a time and tries
+// each once. It serves one call of ListEvents at a time.
+type ListProgress struct {
+	// Retries is how often a failed call is repeated before ListEvents gives up.
+	Retries int
+	// Concurrency is how many entries are looked up at a time. Zero means one.
+	Concurrency int
+	// AwaitTurn waits for the account's rate limit, and returns false if ctx ends first.
+	AwaitTurn func(ctx context.Context) bool
+	// IsRecorded reports whether the payment with this merchant reference is stored already.
+	IsRecorded func(ctx context.Context, number string) bool
+
+	mu          sync.Mutex
+	pausedUntil time.Time
+	entries     map[string]Notification
+}
+
+const (
+	firstListPause = 100 * time.Millisecond
+	// maxListPause is the longest Retry-After that ListEvents waits for. A longer one is left to its caller.
+	maxListPause = 10 * time.Second
+)
+
+type listProgressKey struct{}
+
+// Attach returns the context for a call of ListEvents.
+func (p *ListProgress) Attach(ctx context.Context) context.Context {
+	return context.WithValue(ctx, listProgressKey{}, p)
+}
+
+// RetryAfter is what remains of the longest pause that the provider has asked for.
+func (p *ListProgress) RetryAfter() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return max(p.pausedUntil.Sub(clock.Now()), 0)
+}
+
+// progressOf returns an empty ListProgress outside a list.
+func progressOf(ctx context.Context) *ListProgress {
+	if progress, ok := ctx.Value(listProgressKey{}).(*ListProgress); ok {
+		return progress
+	}
+	return new(ListProgress)
+}
+
+// RetryListCall makes one call of a list, and repeats it with backoff as the context's ListProgress allows.
+func RetryListCall(ctx context.Context, call func() error) error {
+	progress, err := progressOf(ctx), call()
+	for n := 0; err != nil && n < progress.Retries && progress.RetryAfter() <= maxListPause; n++ {
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(max(firstListPause<<n, progress.RetryAfter())):
+			err = call()
+		}
+	}
+	return err
+}
+
+// ReadListEntry is RetryListCall for the look-ups of one entry, whose result is kept under key. An entry
+// without an event is read again, because a provider may not have known it yet.
+func ReadListEntry(ctx context.Context, key string, read func() (Notification, error)) (n Notification, err error) {
+	progress := progressOf(ctx)
+	progress.mu.Lock()
+	n, known := progress.entries[key]
+	progress.mu.Unlock()
+	if known {
+		return n, nil
+	}
+	err = RetryListCall(ctx, func() (err error) {
+		n, err = read()
+		return err
+	})
+	if err == nil && n.Event != EventOther {
+		progress.mu.Lock()
+		defer progress.mu.Unlock()
+		if progress.entries == nil {
+			progress.entries = map[string]Notification{}
+		}
+		progress.entries[key] = n
+	}
+	return n, err
+}
+
+// LookUpEach calls lookUp for the entries of a list, as many at a time as the context's ListProgress allows, and
+// returns the results in the list's order. After an error it starts no further call.
+func LookUpEach[Entry, Found any](ctx context.Context, entries []Entry, lookUp func(Entry) (Found, error)) ([]Found, error) {
+	var group errgroup.Group
+	group.SetLimit(cmp.Or(progressOf(ctx).Concurrency, 1))
+	var failed atomic.Bool
+	found := make([]Found, len(entries))
+	for i, entry := range entries {
+		group.Go(func() (err error) {
+			if failed.Load() {
+				return nil
+			}
+			if found[i], err = lookUp(entry); err != nil {
+				failed.Store(true)
+			}
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return found, nil
+}
+
+// AwaitListTurn delays a look-up for a provider whose adapter has no rate limit of its own. It returns false if ctx ends first.
+func AwaitListTurn(ctx context.Context) bool {
+	progress := progressOf(ctx)
+	return progress.AwaitTurn == nil || progress.AwaitTurn(ctx)
+}
+
+// IsRecorded reports whether the reader of a list has this payment already. Outside a list it is false.
+func IsRecorded(ctx context.Context, number string) bool {
+	progress := progressOf(ctx)
+	return progress.IsRecorded != nil && progress.IsRecorded(ctx, number)
+}
+
+func reportRetryAfter(ctx context.Context, response *http.Response) {
+	pause := RetryAfter(response.Header)
+	if pause == 0 {
+		return
+	}
+	progress, until := progressOf(ctx), clock.Now().Add(pause)
+	progress.mu.Lock()
+	defer progress.mu.Unlock()
+	if until.After(progress.pausedUntil) {
+		progress.pausedUntil = until
+	}
+}

@@ -1,0 +1,44 @@
+package stripe
+
+import (
+	"context"
+	"sync"
+
+	"golang.org/x/time/rate"
+)
+
+// reading is one pass through a list. Its calls share a rate limit, and each object is read once.
+type reading struct {
+	limiter *rate.Limiter
+	objects sync.Map // the results of readOnce, by key
+}
+
+type readingKey struct{}
+
+func startReading(ctx context.Context) context.Context {
+	return context.WithValue(ctx, readingKey{}, &reading{limiter: rate.NewLimiter(listRate, listRate)})
+}
+
+// waitForRateLimit delays the calls of a reading, including the look-ups for its entries.
+func waitForRateLimit(ctx context.Context) error {
+	if r, ok := ctx.Value(readingKey{}).(*reading); ok {
+		return r.limiter.Wait(ctx)
+	}
+	return nil
+}
+
+// readOnce shares the result of read among the entries of a reading that use the same key. It does not keep
+// a failure. Outside a reading, it only calls read.
+func readOnce[T any](ctx context.Context, key string, read func() (T, error)) (T, error) {
+	r, ok := ctx.Value(readingKey{}).(*reading)
+	if !ok {
+		return read()
+	}
+	stored, _ := r.objects.LoadOrStore(key, new(sync.OnceValues(read)))
+	shared, _ := stored.(*func() (T, error))
+	object, err := (*shared)()
+	if err != nil {
+		r.objects.CompareAndDelete(key, stored)
+	}
+	return object, err
+}
