@@ -131,7 +131,7 @@ func TestStatementsPageShowsAdjustments(t *testing.T) {
 	importBills(statements.OneDay(november.Last.AddDate(0, 0, 1)), []statementtest.Line{late}, nil)
 	for language, want := range map[string]string{
 		"en": "2025-11 has changed since it was signed off.* Signed Adjustment Now Fees -¥0.60 -¥12.00 -¥12.60 Net change ¥99.40 -¥12.00 ¥87.40",
-		"zh": "2025-11的数据在结账后发生了变化.* 结账时 调整 当前 手续费 -¥0.60 -¥12.00 -¥12.60 净变动 ¥99.40 -¥12.00 ¥87.40",
+		"zh": "2025-11 的数据在结账后发生了变化.* 结账时 调整 当前 手续费 -¥0.60 -¥12.00 -¥12.60 净变动 ¥99.40 -¥12.00 ¥87.40",
 	} {
 		require.Regexp(t, want, ann.get("/console/statements?month=2025-11&lang="+language).text())
 	}
