@@ -61,7 +61,7 @@ func (s *Service) ChargeOrder(ctx context.Context, request ChargeRequest, respon
 	return result, err
 }
 
-// maxReferences bounds how many references one request tries when lost attempts have used them.
+// maxReferences bounds how many references one request tries. Attempts whose commits were lost may have used the first ones.
 const maxReferences = 4
 
 func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, fallback bool, respond Respond) (Result, error) {
@@ -127,7 +127,7 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, fallbac
 		if result.Outcome == ChargeInProgress {
 			result.RetryAfter = max(result.RetryAfter, checked.RetryAfter)
 		}
-		// The provider refuses a second request under an earlier request's reference.
+		// This request continued an earlier charge, whose reference the provider no longer accepts. Try again with the next one.
 		result.inUse = result.inUse || result.spent && charge.ID != params.ChargeID
 		return result, nil
 	}

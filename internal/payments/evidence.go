@@ -81,7 +81,7 @@ func (i interval) String() string { return fmt.Sprintf("%d ms", time.Duration(i)
 
 func (i interval) MarshalText() ([]byte, error) { return []byte(i.String()), nil }
 
-// encode returns JSON for a parameter of type jsonb; empty for no evidence.
+// encode returns JSON for a parameter of type jsonb, or an empty string if e is nil.
 func (e *evidence) encode() (string, error) {
 	if e == nil {
 		return "", nil
@@ -100,7 +100,7 @@ const (
 	sendCall call = iota
 	queryCall
 	closeCall
-	operatorCall // An operator looked it up.
+	operatorCall // An operator looked the result up at the provider.
 )
 
 // report is a provider's result with the call that returned it.
@@ -118,7 +118,7 @@ func (r report) decisive() bool {
 // wasChecked reports whether a query or close reached the provider and got a state, or "not found".
 func (r report) wasChecked() bool { return r.decisive() || r.Verdict == psp.NotFound }
 
-// errorCode is the code of an undecided query, unless that only says "not found".
+// errorCode returns the code of an undecided query, or an empty string for "not found", which is no error.
 func (r report) errorCode() string {
 	if r.Verdict == psp.NotFound {
 		return ""
@@ -199,7 +199,7 @@ func (r report) classify(m Movement) (result string, conclusive bool) {
 			return "returned", true
 		case r.call == closeCall:
 			return "closed", true
-		case r.Again && m.origin == automatic: // an automatic refund waits, such as for funds
+		case r.Again && m.origin == automatic: // An automatic refund that may succeed later, such as with more funds, stays open.
 			return "not_applied", false
 		}
 		return "declined", ended

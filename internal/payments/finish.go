@@ -19,16 +19,18 @@ type Result struct {
 	Movement Movement
 	// Code is the provider's code behind Released, Rejected and LeftInDoubt.
 	Code string
-	// Invalid goes with Released: the provider can never accept this field of the request.
+	// Invalid is a field of the request that the provider can never accept. It is set only with Released.
 	Invalid *psp.FieldError
-	// Recovered says that an earlier holder's work was ended without sending it again.
+	// Recovered says that this request finished an earlier holder's attempt without sending it to the provider again.
 	Recovered bool
 
-	// These go with Released. inUse: the charge needs the next reference. spent: the provider has used this one up.
+	// inUse says that the reference belongs to another payment, so the charge needs the next one. spent says that the
+	// provider accepts no further request under the reference. Both are set only with Released.
 	inUse, spent bool
 	// fallback goes with inUse, as in psp.Result.
 	fallback bool
-	// err goes with LeftInDoubt: the refund has failed, and the database did not confirm that.
+	// err is the database's error if a refund failed at the provider and storing that failure was not confirmed. RefundOrder
+	// returns it, so that the client retries instead of waiting for a webhook that may never come.
 	err error
 }
 
@@ -43,7 +45,8 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 	a.log.ErrorContext(ctx, "could not store a payment's outcome; will keep trying", "error", err)
 	result = Result{Outcome: LeftInDoubt, Movement: a.movement, RetryAfter: time.Second}
 	if a.movement.Kind == Refund && r != nil && !a.inFlight && (r.Verdict == psp.Transient || r.Verdict == psp.Terminal) {
-		// The failure may be stored as one that the client has seen. So the client must retry, and not leave the refund to us.
+		// The write may have succeeded, and SQL then assumes that the client has seen the failure: it opens no case, and may send no
+		// webhook. After a 504 the client could leave the refund to us, so it gets an error that makes it retry.
 		result.err = err
 	} else {
 		later.unattended = true
@@ -59,8 +62,8 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 // caller makes a database call, and decides how often to try it.
 type caller func(ctx context.Context, call func(context.Context) error) error
 
-// conclude hands a report to SQL. To save a round trip it sends along the response that the report suggests;
-// if SQL decides otherwise, it sends another.
+// conclude hands a report to SQL. To save a round trip, it sends along the response that the report suggests. If SQL
+// decides on another status, conclude builds the response for that status and calls again.
 func (a *attempt) conclude(ctx context.Context, r *report, try caller) (Result, error) {
 	var e *evidence
 	if r != nil {

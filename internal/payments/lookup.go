@@ -22,7 +22,7 @@ const (
 
 // Witness remembers a server's latest writes, so that it can tell after a crash whether the database has lost any.
 type Witness interface {
-	// Note is called after a commit, and before anybody acts on it.
+	// Note remembers a write. It is called after the commit, and before a provider or a client learns of the write.
 	Note(Receipt)
 	// CheckInIfOverdue looks for those writes if the server has been out of contact with the database.
 	CheckInIfOverdue(context.Context) error

@@ -138,7 +138,7 @@ func (m Movement) Trade() psp.Trade {
 
 func (m Movement) refund(reason string) psp.RefundRequest {
 	request := psp.RefundRequest{RefundID: m.Number, Money: m.Money, Reason: reason}
-	if m.origin != legacy { // a released version may have stored the ID of an earlier try
+	if m.origin != legacy { // A legacy row may hold the provider's ID of an earlier try.
 		request.TradeNo = m.TradeNo
 	}
 	if m.Parent != nil {
@@ -147,11 +147,11 @@ func (m Movement) refund(reason string) psp.RefundRequest {
 	return request
 }
 
-// movesMoney reports whether our request alone can move the money. For an attempt of a released
-// version that is unknown, and so assumed.
+// movesMoney reports whether our request alone can move the money. A legacy attempt did not record
+// that, so it is assumed to, which is the safe side.
 func (m Movement) movesMoney() bool { return m.direct || m.origin == legacy }
 
-// anticipate sets the state that a provider's result usually leads to, for the response.
+// anticipate sets the state that a provider's result usually leads to, so that the response can be built before SQL decides.
 func (m *Movement) anticipate(result psp.Result) {
 	switch result.Verdict {
 	case psp.Succeeded:

@@ -61,7 +61,7 @@ func (c *movementColumns) movement() Movement {
 	return m
 }
 
-// Movement returns the zero Movement for a null, and for a row of nulls.
+// Movement converts the row. It returns the zero Movement for a null, and for a row of nulls.
 func (r *MovementRow) Movement() Movement {
 	if r == nil || r.ID == "" {
 		return Movement{}
@@ -113,7 +113,7 @@ func (r *resultRow) result() Result {
 	return result
 }
 
-// newCharge is the first charge of a new order, which start_charge does not send back.
+// newCharge builds the first charge of a new order from the request, because start_charge does not send that row back.
 func (r *resultRow) newCharge(p startChargeParams, metadata map[string]string) Movement {
 	charge := Movement{
 		ID: p.ChargeID, Kind: Charge, OrderID: p.OrderID, Provider: p.Provider, Number: *r.number, Method: p.Method,

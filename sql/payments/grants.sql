@@ -1,4 +1,4 @@
--- What the server calls, as a member of payonce_app. It may do nothing else here.
+-- Grants payonce_app, the server's role, what the server calls. The role may do nothing else in this schema.
 GRANT USAGE ON SCHEMA payments TO payonce_app;
 -- The server refuses to start on a schema that it was not made for.
 GRANT SELECT ON public.payonce_schema_version TO payonce_app;

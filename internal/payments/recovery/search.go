@@ -18,7 +18,7 @@ import (
 const (
 	// maxUnknown is how many references in a row the provider must not know to end a search.
 	maxUnknown = 3
-	// maxOrdinal ends it in any case.
+	// maxOrdinal is the most references that one search tries.
 	maxOrdinal = 100
 )
 
@@ -202,7 +202,7 @@ func (o *orderSearch) queryStatus(ctx context.Context, m payments.Movement) (psp
 	return found, responded
 }
 
-// query notes a payment under the reference of m. InDoubt: the provider did not say.
+// query notes a payment under the reference of m. It returns InDoubt if the provider gave no result.
 func (o *orderSearch) query(ctx context.Context, m payments.Movement, derived bool) psp.Verdict {
 	found, responded := o.queryStatus(ctx, m)
 	if !responded {

@@ -23,7 +23,7 @@ BEGIN
             PERFORM payments.settle_order(p_merchant => p_after.merchant, p_order_id => p_after.order_id);
         END IF;
         IF p_before.debiting AND NOT p_after.debiting AND (p_after.direct IS NOT TRUE OR p_before.submitted) THEN
-            -- The buyer left days ago, and believes that the order is paid.
+            -- A bank debit has failed. The buyer may have left days ago and believes that the order is paid, so the shop is told.
             PERFORM payments.emit_event(p_merchant => p_after.merchant, p_order_id => p_after.order_id, p_kind => 'debit_failed',
                                         p_reference => p_after.movement_id,
                                         p_facts => jsonb_build_object('failure_code', p_evidence.code, 'advice_code', p_evidence.advice));

@@ -41,7 +41,8 @@ BEGIN
     END IF;
     v_now := clock_timestamp();
 
-    -- The key's own attempt goes first: one without a response, or its payment after the response has expired.
+    -- Look for this key's own attempt first: one without a stored response, or the order's payment if its
+    -- response has expired. The request continues that attempt instead of starting another.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND m.kind = 'charge'

@@ -23,11 +23,12 @@ DECLARE
 BEGIN
     PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'payment_not_taken',
                                 p_reference => p_charge.movement_id);
-    -- If both payments may predate a loss of commits, the refund of either may be lost with them.
+    -- If both payments may predate a loss of commits, a refund of either may be among the lost commits. An
+    -- automatic refund could then return the only payment that is left, so a person decides.
     IF p_charge.unmarked OR p_paid_by.unmarked OR payments.may_both_predate_loss(p_charge => p_charge, p_paid_by => p_paid_by, p_paid_at => p_paid_at) THEN
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'unverified_payment', p_paid_by => p_paid_by.movement_id);
     ELSIF NOT p_auto_refund OR p_charge.number IS NULL THEN
-        -- Without a reference of its own, a refund could hit the payment beside it.
+        -- A charge without its own reference shares one with another payment, and a refund could return that payment instead.
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => v_reason, p_paid_by => p_paid_by.movement_id);
     ELSE
         v_refund := payments.add_automatic_refund(p_charge => p_charge, p_now => v_now);

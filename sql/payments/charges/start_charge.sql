@@ -54,7 +54,7 @@ BEGIN
         PERFORM payments.check_order(p_order_id => p_order_id, p_amount => p_amount, p_currency => p_currency);
     END IF;
 
-    -- As in guard.claim, which a test compares the row with.
+    -- This inserts the row that guard.claim would, without the cost of the call. A test compares the two rows.
     INSERT INTO guard.idempotency_keys (
         scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
     VALUES (
@@ -73,7 +73,7 @@ BEGIN
     -- This query finds a row unless commits may have been lost.
     PERFORM 1 FROM guard.continuity AS c WHERE c.only_row AND c.xmin = c.stamp AND c.loss_detected_at IS NULL
                                            AND c.started_at = pg_postmaster_start_time();
-    -- Without a transaction ID, Citus wrote the key on another node, which needs_lookup refuses.
+    -- If this transaction has no ID, Citus wrote the key on another node. needs_lookup then raises an error.
     IF NOT FOUND OR pg_current_xact_id_if_assigned() IS NULL THEN
         IF payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => CASE WHEN p_direct THEN p_provider END) THEN
             PERFORM guard.release(p_scope => p_merchant, p_key => p_key, p_fence => v_fence);
@@ -87,7 +87,7 @@ BEGIN
         p_order_id, p_merchant, p_account <> '', p_amount, p_currency, 'processing', p_charge_id, true, p_metadata, v_now + p_checkout, v_now, v_now)
     ON CONFLICT DO NOTHING;
     IF FOUND AND p_number IS NOT NULL THEN
-        -- due_at is the first status query of schedule_query.
+        -- due_at repeats the first wait of schedule_query, to save the call.
         INSERT INTO payments.movements (
             movement_id, order_id, merchant, idempotency_key, fence, provider, account, method, parameter_hash, number, direct, amount, currency,
             metadata, subject, status, payable_until, due_at, request_state, sent_at, created_at, updated_at)

@@ -25,7 +25,7 @@ BEGIN
     IF (p_age >= interval '1 day') IS NOT TRUE THEN
         RAISE EXCEPTION 'p_age must be at least one day' USING ERRCODE = 'IK101';
     END IF;
-    -- A caller that meets another one rests, because that one goes on until nothing is left.
+    -- If another call is running, return false: that call's server continues until nothing is left.
     IF payments.get_node_role() = 'worker' OR NOT pg_try_advisory_xact_lock(9628173550095227) THEN
         RETURN false;
     END IF;

@@ -23,7 +23,7 @@ BEGIN
     IF NOT FOUND THEN
         RETURN 'order_unknown';
     END IF;
-    -- The buyer still needs such a charge's link, or its provider's response is about to store one.
+    -- An unfinished charge blocks the erasure: its buyer still needs the link, or the provider's response is about to store one.
     PERFORM 1 FROM payments.movements AS m
       WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.kind = 'charge' AND m.status IN ('processing', 'pending', 'in_doubt')) IS TRUE;
     IF FOUND THEN

@@ -25,7 +25,8 @@ DECLARE
 BEGIN
     SELECT * INTO STRICT v_old FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id FOR NO KEY UPDATE;
     v_evidence := payments.screen_evidence(p_attempt => v_old, p_evidence => p_evidence);
-    -- An operator who releases a refund may repay the buyer in another way, so that refund ends here.
+    -- A refund that was not applied and has no waiting client stays open if the reconciler may resend it. One that an
+    -- operator releases is never resent, because the operator may repay the buyer in another way.
     IF v_old.kind = 'refund' AND v_evidence.result = 'not_applied' AND v_evidence.source <> 'operator'
         AND (v_evidence.unattended OR v_old.origin = 'automatic')
     THEN
@@ -38,7 +39,7 @@ BEGIN
     v_decision := payments.decide_attempt(p_attempt => v_old, p_evidence => v_evidence, p_fence => p_fence, p_now => v_now, p_lost_cancel => v_at_risk);
     v_row := v_decision.attempt;
     v_evidence := v_decision.evidence;
-    -- An ID that the provider has shown still finds the order after another has replaced it.
+    -- Keep every ID that the provider has shown, so that a search still finds the order after trade_no has changed.
     v_ids := array_remove(array_remove(v_evidence.other_ids || CASE WHEN v_row.kind = 'charge' THEN ARRAY[v_old.trade_no, v_evidence.trade_no] END,
                                        v_row.trade_no), NULL);
     IF cardinality(v_ids) > 0 THEN
@@ -49,7 +50,7 @@ BEGIN
     END IF;
 
     IF v_decision.reschedule THEN
-        -- The key of a successful attempt may still wait for its response. If not, the reconciler only clears the time.
+        -- A successful attempt stays due, because its key may still lack a response. If the key has one, the reconciler only clears due_at.
         v_row.due_at := coalesce(payments.schedule_query(p_attempt => v_row, p_in_flight_window => v_evidence.in_flight_window),
                                  CASE WHEN v_old.status = 'succeeded' AND p_fence IS NULL THEN v_old.due_at END);
     END IF;

@@ -28,15 +28,16 @@ DECLARE
 BEGIN
     attempt := p_attempt;
     IF v_is_holder AND p_evidence.in_flight IS NOT TRUE THEN
-        -- This holder left nothing in flight, but an earlier one may have.
+        -- This holder left nothing in flight, so the attempt is in flight only if an earlier holder's request is.
         attempt.sent_at := p_attempt.earlier_sent_at;
         attempt.request_state := CASE WHEN attempt.sent_at IS NULL THEN 'settled'::payments.request_state ELSE 'in_flight' END;
     END IF;
     evidence := payments.weigh_evidence(p_attempt => attempt, p_evidence => p_evidence, p_now => p_now);
     ignored := CASE
-        -- Only the holder knows whether it is about to send.
+        -- Only the holder knows whether it is about to send the request, so anybody else's "not found" proves nothing.
         WHEN v_unresolved AND NOT v_is_holder AND evidence.result IN ('unknown', 'not_applied') THEN true
-        -- The holder may have cancelled the debit to end its doubt, which is no decline. Its result, or a query, decides.
+        -- The holder may have cancelled the debit to end its doubt, and the webhook for that cancel must not
+        -- count as a decline. The holder's own result, or a later query, decides.
         WHEN evidence.source = 'webhook' AND evidence.result = 'closed' AND p_attempt.status = 'processing' AND p_attempt.direct
             AND p_attempt.earlier_sent_at IS NOT NULL THEN true
         ELSE false END;
@@ -69,7 +70,8 @@ BEGIN
         attempt.trade_no := CASE WHEN v_moved THEN coalesce(v_trade_no, attempt.trade_no) ELSE coalesce(attempt.trade_no, v_trade_no) END;
         attempt.saved_method := coalesce(attempt.saved_method, evidence.saved_method);
         attempt.next_action := coalesce(nullif(attempt.next_action, '{}'), evidence.next_action, '{}');
-        -- It starts as the order's expiry, at which the charge is closed whatever its provider would allow.
+        -- payable_until starts as the order's expiry and only moves earlier, because the charge is closed then
+        -- whatever its provider would allow.
         attempt.payable_until := least(evidence.payable_until, attempt.payable_until);
         attempt.debiting := attempt.status = 'pending' AND evidence.debiting IS TRUE;
         attempt.unmarked := attempt.unmarked AND evidence.mark IS NULL AND evidence.source <> 'operator';
@@ -78,7 +80,8 @@ BEGIN
         attempt.submitted := evidence.submitted IS TRUE;
     END IF;
     IF attempt.submitted THEN
-        -- Its page no longer limits when the money can arrive, so the charge is neither overdue nor replaced by a new link.
+        -- The buyer has submitted the payment. The page's expiry no longer limits when the money can arrive,
+        -- so the charge is neither overdue nor replaced by a new link.
         attempt.payable_until := NULL;
         journal_event := CASE WHEN NOT p_attempt.submitted THEN 'charge_submitted' END;
     END IF;

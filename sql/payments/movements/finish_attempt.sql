@@ -43,7 +43,8 @@ BEGIN
         RAISE EXCEPTION 'p_status must be pending, succeeded or failed, p_response_status 100 to 599, p_response_headers an object'
             USING ERRCODE = 'IK101';
     ELSE
-        -- As in guard.complete, which a test compares the row with, and which explains a missing row.
+        -- This stores the row that guard.complete would, without the cost of the call. A test compares the two
+        -- rows. If no row matches, guard.complete finds the reason.
         UPDATE guard.idempotency_keys AS k
            SET response_status = p_response_status, response_headers = coalesce(p_response_headers, '{}'),
                response_body = coalesce(p_response_body, ''), completed_at = v_now,
@@ -58,7 +59,7 @@ BEGIN
         END IF;
     END IF;
 
-    -- The fast path: the usual results of a first charge. A test compares it with apply_evidence.
+    -- This fast path stores the usual results of a first charge. A test compares it with apply_evidence.
     IF p_status = 'succeeded' AND p_evidence ->> 'mark' = p_movement_id AND NOT p_evidence ? 'refunded' THEN
         UPDATE payments.orders AS o
            SET status = 'paid', paid_charge_id = p_movement_id, open_charge_id = NULL, updated_at = v_now

@@ -20,7 +20,8 @@ BEGIN
         v_evidence.result := CASE WHEN p_evidence.resending THEN 'unknown' ELSE 'declined' END;
         v_evidence.conclusive := true;
     ELSIF p_evidence.result = 'returned' AND p_attempt.kind = 'charge' AND p_attempt.status = 'succeeded' THEN
-        -- The payment's webhook arrived before the result of the cancel that reversed it, and the order is confirmed.
+        -- A cancel reversed this payment, but the payment's webhook arrived first and confirmed the order. The
+        -- charge therefore stays succeeded, and the reversal is recorded as a full refund.
         v_evidence.result := 'succeeded';
         v_evidence.refunded_total := p_attempt.amount;
     ELSIF p_evidence.result = 'succeeded' AND p_attempt.status <> 'succeeded' AND p_attempt.reversal_sent_at IS NOT NULL

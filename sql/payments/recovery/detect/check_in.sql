@@ -1,4 +1,5 @@
--- A server's heartbeat, about once a second, and its testimony after a restart of the database.
+-- Records a server's heartbeat, about once a second. After a restart of the database, it also checks
+-- that the writes which this server saw confirmed still exist.
 --
 -- PostgreSQL loses commits only from the end. So a server that finds its last confirmed check-in has everything that was
 -- confirmed before it. For the writes that were confirmed later, it keeps receipts.

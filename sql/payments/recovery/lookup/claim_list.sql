@@ -1,5 +1,5 @@
--- One server at a time reads a list, because the provider's rate limit is the account's. The list is read at once,
--- so that most lost payments are adopted early. Only a reading that begins p_lag after the loss is final.
+-- Claims an account's event list. One server at a time reads it, because all servers share the account's rate limit. The list is read
+-- at once, so that most lost payments are adopted early. Only a reading that begins p_lag after the loss is final.
 CREATE OR REPLACE FUNCTION payments.claim_list(
     p_detected_at timestamptz,
     p_provider    text,

@@ -46,7 +46,7 @@ BEGIN
     IF p_outcome = 'reading' THEN
         v_due_at := v_now + p_wait;
     ELSIF p_outcome = 'failed' THEN
-        -- Card payments wait for a required list.
+        -- Card payments wait for a required list, so its backoff stays short.
         v_due_at := v_now + greatest(least(p_wait, interval '1 hour'), least(interval '1 second' * (pow(2, least(v_failures, 12)) - 1),
                                          CASE WHEN v_required THEN interval '15 seconds' ELSE interval '1 hour' END));
         v_failures := v_failures + 1;
