@@ -79,11 +79,12 @@ func TestRefundsAreQueuedAgainAfterTheWindow(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)
 	p.complete()
+	p.age(time.Hour)
 	p.loseRefunds()
+	p.execOnEachNode("UPDATE payments.recoveries SET detected_at = detected_at - interval '11 minutes'") // No lost refund is in flight any more.
 	p.expect(p.refund("k1", "R1"), http.StatusCreated)
 	p.expect(p.refund("k2", "R2"), http.StatusCreated, "status", "pending")
 	require.Equal(t, 1, p.calls("refund"))
-	p.exec("UPDATE payments.movements SET created_at = now() + interval '1 hour' WHERE movement_id = 'R2'") // Ageing would move it before the loss.
 	p.advance(61 * time.Second)
 	p.expectLedger("charge 1000", "refund 300", "refund 300")
 }
