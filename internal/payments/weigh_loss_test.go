@@ -11,7 +11,7 @@ import (
 
 func TestChargesAndRefundsDoNotReadTheRecoveryWindows(t *testing.T) {
 	t.Parallel()
-	for _, folder := range []string{"refunds", "reconciler", "movements"} {
+	for _, folder := range []string{"charges", "refunds", "reconciler", "movements"} {
 		files, err := fs.Glob(sql.Files, "payments/"+folder+"/*.sql")
 		require.NoError(t, err)
 		require.NotEmpty(t, files, folder)
