@@ -99,8 +99,20 @@ func TestAgainstStripeMock(t *testing.T) {
 	asked.TradeNo, asked.StartedAt = "", asked.StartedAt.AddDate(0, 0, -2)
 	require.Equal(t, psp.NotFound, provider.Query(t.Context(), asked).Verdict, "the list has none of this order")
 
+	for _, fields := range []map[string]string{
+		{"payment_method": "pm_1", "customer": "cus_1", "setup_future_usage": "off_session"},
+		{"payment_method": "pm_1", "customer": "cus_1", "off_session": "true"},
+		{"confirmation_token": "ctoken_1"},
+	} {
+		card := request
+		card.Fields = fields
+		require.NoError(t, provider.Validate(card))
+		require.Equal(t, psp.Terminal, provider.Charge(t.Context(), card).Verdict)
+	}
+
 	// The example of a new page of Checkout is an open one, of nobody's.
 	fields := map[string]string{"customer": "cus_1", "receipt_email": "buyer@shop.example", "shipping_name": "Somchai", "shipping_line1": "1 Silom"}
+	fields["setup_future_usage"] = "off_session"
 	buying := by("checkout", request)
 	buying.Fields = map[string]string{"return_url": "https://shop.example/thanks", "cancel_url": "https://shop.example/cart"}
 	maps.Copy(buying.Fields, fields)
