@@ -23,8 +23,8 @@ var declines = map[psp.DeclineReason]i18n.Text{
 	psp.DeclineWrongPIN:    {"The PIN was wrong.", "支付密码错误。"},
 	psp.DeclinePINAttempts: {"The PIN was wrong too often. The buyer has to ask the bank, or take another card.", "支付密码错误次数过多，请买家联系银行或更换银行卡。"},
 	psp.DeclineAuthentication: {
-		"The buyer did not pass the bank's security check (3-D Secure). Trying again may work.",
-		"买家未通过银行的安全验证（3-D Secure），可重新尝试。",
+		"The bank asked for a security check (3-D Secure), which the buyer has not passed. The buyer can try again.",
+		"银行要求安全验证（3-D Secure），买家尚未通过。买家可重新付款。",
 	},
 	psp.DeclineByIssuer: {
 		"The buyer's bank refused the card and gave no reason. The buyer can ask the bank, or pay another way.",

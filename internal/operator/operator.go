@@ -278,6 +278,10 @@ type Movement struct {
 	Debiting bool `json:"debiting,omitempty"`
 	// Submitted says that a pending charge awaits the money of a voucher, a bank transfer or a bank debit.
 	Submitted bool `json:"submitted,omitempty"`
+	// SavedMethod, Advice and NeedsBuyer are as in psp.Result.
+	SavedMethod string `json:"saved_method,omitempty"`
+	Advice      string `json:"failure_advice,omitempty"`
+	NeedsBuyer  bool   `json:"needs_buyer,omitempty"`
 	// Origin says who started it. OriginManual marks a repayment outside the provider.
 	Origin string `json:"origin,omitempty"`
 	// Superseded marks a refund attempt that another attempt has replaced.

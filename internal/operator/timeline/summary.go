@@ -85,6 +85,10 @@ var (
 	doRetry = i18n.Text{
 		"The buyer can try again in your shop, with another card or in another way.", "买家可在店铺中重新付款，或更换银行卡、付款方式。",
 	}
+	doAskBuyer = i18n.Text{
+		"Do not charge the saved card again. Ask the buyer to pay this order in your shop.",
+		"请勿再对已保存的银行卡扣款，请买家到店铺中支付本订单。",
+	}
 	doRepay = i18n.Text{
 		"The provider cannot make the last refund. If the buyer is still owed it, repay in another way, such as by bank transfer, and record that on this order.",
 		"支付渠道无法完成最近一笔退款。如仍应退给买家，请改用银行转账等方式，并在本订单中登记线下退款。",
@@ -194,6 +198,9 @@ func (t describer) unpaid() (Line, i18n.Text) {
 	case "failed":
 		facts = t.facts(last)
 		facts["why"] = casetext.ExplainDecline(t.Locale, last.Provider, orEmpty(last.FailureCode), orEmpty(last.FailureMessage))
+		if last.NeedsBuyer {
+			return Line{last.UpdatedAt, t.Format(isFailed, facts), Bad}, doAskBuyer
+		}
 		return Line{last.UpdatedAt, t.Format(isFailed, facts), Bad}, doRetry
 	}
 	return Line{t.order.UpdatedAt, t.Format(isUntried, facts), Waiting}, doPay

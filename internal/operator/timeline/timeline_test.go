@@ -75,6 +75,8 @@ func TestNext(t *testing.T) {
 		require.Contains(t, timeline.Next(english, order), want)
 	}
 	require.Contains(t, timeline.Next(english, operator.Order{Status: "closed"}), "a new order")
+	renewal := read(t, `{"charges":[{"charge_id":"c1","status":"failed","needs_buyer":true}]}`)
+	require.Contains(t, timeline.Next(english, renewal), "Do not charge the saved card again.")
 }
 
 func TestLines(t *testing.T) {
