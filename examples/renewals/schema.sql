@@ -1,0 +1,20 @@
+-- The shop's own tables, for SQLite. The shop adds one row to renewals for each subscription and billing period.
+CREATE TABLE renewals (
+    order_id       text PRIMARY KEY,            -- such as sub42-2027-01
+    amount         integer NOT NULL,
+    currency       text NOT NULL,
+    customer       text NOT NULL,
+    payment_method text NOT NULL,               -- the saved_payment_method of an earlier charge
+    due_at         integer NOT NULL,            -- seconds since 1970
+    expires_at     text NOT NULL,               -- the end of the grace period, such as 2027-01-15T00:00:00Z
+    status         text NOT NULL DEFAULT 'due', -- due, paid, needs_buyer or expired
+    attempt        integer NOT NULL DEFAULT 1,
+    charge_id      text                         -- a charge that waits for the bank
+);
+
+-- The job adds one row for each decline. Send the buyer's email from this table.
+CREATE TABLE declines (
+    order_id text NOT NULL REFERENCES renewals,
+    attempt  integer NOT NULL,
+    reason   text
+);
