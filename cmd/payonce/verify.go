@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -69,7 +70,7 @@ interrupted, 2 a step failed, 3 none failed but one was not checked.`,
 	s.merchantsFlag(flags)
 	flags.StringVar(&options.URL, "url", "http://127.0.0.1:8080", "address of the running server")
 	flags.StringVar(&options.APIKey, "api-key", "", "API key of the merchant whose account is tested")
-	flags.StringVar(&options.Method, "method", "", "payment method with a QR code or link, such as page at Alipay; empty: the most convenient one")
+	flags.StringVar(&options.Method, "method", "", "payment method with a QR code or link, such as page at Alipay, or WeChat Pay's codepay; empty: the most convenient one")
 	flags.Int64Var(&options.Amount, "amount", 0, "amount in minor units; 0: 1 at Alipay and WeChat Pay, otherwise 100")
 	flags.StringVar(&options.Currency, "currency", "", "currency code; needed for 2C2P")
 	flags.DurationVar(&options.PaymentTimeout, "payment-timeout", 10*time.Minute, "how long to wait for you to pay")
@@ -97,21 +98,23 @@ func (s *settings) verify(cmd *cobra.Command, options verify.Options, yes bool) 
 	options.Accounts = set.Providers()
 	options.OnStep = func(step verify.Step) { printStep(out, step) }
 	options.ShowPayment = func(link string, isQRCode bool) { printPayment(out, link, isQRCode) }
+	// One reader serves all questions, so that none loses a line that an earlier one has buffered.
+	in := bufio.NewReader(cmd.InOrStdin())
+	options.ReadPaymentCode = func(ctx context.Context, purpose string) string {
+		return awaitAnswer(ctx, func() string {
+			_, _ = fmt.Fprintf(out, "\nScan or type a fresh payment code %s. Then enter the password if the phone asks for it: ", purpose)
+			line, _ := in.ReadString('\n')
+			_, _ = fmt.Fprintln(out)
+			return strings.Join(strings.Fields(line), "")
+		})
+	}
 	options.Confirm = func(ctx context.Context, amount money.Money) bool {
 		if yes || simulated {
 			return true
 		}
 		question := fmt.Sprintf("These are not a sandbox's settings. You will pay %s of real money, which is then refunded.\n"+
 			"The provider may keep its fee, and your shop gets the order's events. Type yes to continue: ", amount)
-		// Reading the terminal does not end on Ctrl-C.
-		answer := make(chan bool, 1)
-		go func() { answer <- confirmed(out, cmd.InOrStdin(), question) }()
-		select {
-		case agreed := <-answer:
-			return agreed
-		case <-ctx.Done():
-			return false
-		}
+		return awaitAnswer(ctx, func() bool { return confirmed(out, in, question) })
 	}
 	err = s.withPool(ctx, func(pool *pgxpool.Pool) (err error) {
 		options.DB = pool
@@ -119,6 +122,17 @@ func (s *settings) verify(cmd *cobra.Command, options verify.Options, yes bool) 
 		return err
 	})
 	return report, err
+}
+
+// awaitAnswer returns the zero value when ctx ends, because reading the terminal does not end on Ctrl-C.
+func awaitAnswer[T any](ctx context.Context, ask func() T) (answer T) {
+	answered := make(chan T, 1)
+	go func() { answered <- ask() }()
+	select {
+	case answer = <-answered:
+	case <-ctx.Done():
+	}
+	return answer
 }
 
 func printStep(out io.Writer, step verify.Step) {

@@ -83,9 +83,16 @@ func (r *run) createCharge(ctx context.Context) Step {
 	case r.plan.Live && !r.Confirm(ctx, amount):
 		return notChecked("the payment of real money was not confirmed: type yes, or add --yes")
 	}
+	how := r.plan.Paid
+	if r.plan.PaymentCode != nil {
+		var failure *Step
+		if how, failure = r.scanPaymentCode(ctx, "to pay "+amount.String()); failure != nil {
+			return *failure
+		}
+	}
 	r.startedAt, r.rejectedBefore = time.Now(), r.server.countRejectedWebhooks(ctx, r.Provider)
 	var failure *Step
-	if r.chargeRequest, r.chargeResponse, failure = r.openCharge(ctx, r.plan.Paid, "payonce verify", &r.charge); failure != nil {
+	if r.chargeRequest, r.chargeResponse, failure = r.openCharge(ctx, how, "payonce verify", &r.charge); failure != nil {
 		return *failure
 	}
 	r.charged = true
@@ -107,7 +114,7 @@ func (r *run) repeatCharge(ctx context.Context) Step {
 // awaitPayment leaves an unpaid order to expire. A cancellation would turn a late payment into a case, whereas
 // the next run refunds a paid order.
 func (r *run) awaitPayment(ctx context.Context) Step {
-	if r.charge.Status == "pending" {
+	if r.charge.Status == "pending" && r.plan.PaymentCode == nil {
 		code, link := r.charge.NextAction["code_url"], r.charge.NextAction["payment_url"]
 		if code+link == "" {
 			return failed("this method has no QR code or link to show", Problem{Do: "choose another one with --method"})

@@ -62,6 +62,8 @@ type Options struct {
 	Confirm func(context.Context, money.Money) bool
 	// ShowPayment presents a link that the buyer opens, or the content of a QR code.
 	ShowPayment func(link string, isQRCode bool)
+	// ReadPaymentCode asks for the buyer's payment code, and says what it is for. It returns "" if none is given.
+	ReadPaymentCode func(ctx context.Context, purpose string) string
 	// OnStep gets each step when it has ended.
 	OnStep func(Step)
 }
@@ -138,6 +140,10 @@ func (r *run) listSteps() []stepPlan {
 		{"event list", &r.refunded, psp.ListingEvents, r.listEvents},
 		{"statement", &r.accountWorks, psp.DownloadingStatements, r.downloadStatements},
 		{"merchant webhook", &r.paid, 0, r.awaitMerchantWebhooks},
+	}
+	if r.plan.PaymentCode != nil {
+		// A close is a call of the other methods, which a till's account may not have.
+		steps[slices.IndexFunc(steps, func(s stepPlan) bool { return s.name == "close" })] = stepPlan{"reversal", &r.refunded, 0, r.reversePayment}
 	}
 	for _, assumption := range r.plan.Assumptions {
 		steps = append(steps, stepPlan{assumption.Name, &r.refunded, 0, func(ctx context.Context) Step { return r.testAssumption(ctx, assumption) }})

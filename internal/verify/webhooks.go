@@ -18,6 +18,9 @@ const (
 )
 
 func (r *run) awaitPaymentWebhook(ctx context.Context) Step {
+	if r.plan.PaymentCode != nil {
+		return notApplicable("the provider sends none for a payment code")
+	}
 	step := r.awaitWebhook(ctx, r.WebhookTimeout, psp.EventPaid, psp.EventFinished)
 	if r.notified = step.Status == Passed; step.Status == NotChecked {
 		return r.explainMissingWebhook(ctx)
@@ -27,7 +30,7 @@ func (r *run) awaitPaymentWebhook(ctx context.Context) Step {
 
 func (r *run) awaitRefundWebhook(ctx context.Context) Step {
 	timeout := r.WebhookTimeout
-	if r.plan.NoRefundWebhook != "" || !r.notified {
+	if r.plan.NoRefundWebhook != "" || !r.notified && r.plan.PaymentCode == nil {
 		timeout = 0
 	}
 	switch step := r.awaitWebhook(ctx, timeout, psp.EventRefundFull, psp.EventRefundPartial); {
@@ -35,6 +38,8 @@ func (r *run) awaitRefundWebhook(ctx context.Context) Step {
 		return step
 	case r.plan.NoRefundWebhook != "":
 		return notApplicable(r.plan.NoRefundWebhook)
+	case r.plan.PaymentCode != nil:
+		return r.explainMissingWebhook(ctx) // It is the first webhook of this run.
 	case !r.notified:
 		return dependsOnEarlier
 	}

@@ -22,6 +22,8 @@ type RoundTrip struct {
 	Paid, Unpaid ChargeRequest
 	// NeedsShop means that Paid gives no QR code or link: only the shop's own app or page can complete it.
 	NeedsShop bool
+	// PaymentCode is set if the buyer pays by showing a payment code. Paid then has a placeholder for the code.
+	PaymentCode *PaymentCodeTest
 	// WebhookURLs are where the provider is known to send its webhooks.
 	WebhookURLs []string
 	// WebhookAdvice says what to change if the server rejects them.
@@ -38,6 +40,14 @@ type RoundTrip struct {
 	// MarkIsOptional means that a status query may omit the passback metadata.
 	MarkIsOptional bool
 	Assumptions    []Assumption
+}
+
+// PaymentCodeTest describes a method that debits a payment code, sends no payment webhook, and ends a charge by a reversal.
+type PaymentCodeTest struct {
+	// Field is the request field that takes the code.
+	Field string
+	// ReversalWait is how long after a payment the provider accepts its reversal.
+	ReversalWait time.Duration
 }
 
 // RefundedPayment is a test payment after its full refund.
