@@ -36,8 +36,7 @@ BEGIN
     IF v_row.status IN ('succeeded', 'failed') THEN
         RETURN;
     END IF;
-    PERFORM payments.get_recovery();
-    SELECT max(r.detected_at) INTO v_lost_at FROM payments.recoveries AS r WHERE r.detected_at >= v_row.created_at;
+    SELECT w.lost_at INTO v_lost_at FROM payments.weigh_loss(p_charge => v_row, p_refund => NULL) AS w WHERE w.lost_at >= v_row.created_at;
     v_now := clock_timestamp();
 
     -- The lost commits may have included repetitions of the reversal. One that the query has outlasted was never applied.

@@ -1,4 +1,4 @@
--- Tells the refund paths what lost commits mean for one payment and its refund. They read the recovery windows in no other way.
+-- Tells refunds and reversals what lost commits mean for one payment and its refund. They read the recovery windows in no other way.
 CREATE OR REPLACE FUNCTION payments.weigh_loss(
     p_charge            payments.movements,
     p_refund            payments.movements,
