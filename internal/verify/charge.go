@@ -95,7 +95,7 @@ func (r *run) createCharge(ctx context.Context) Step {
 	if r.chargeRequest, r.chargeResponse, failure = r.openCharge(ctx, how, "payonce verify", &r.charge); failure != nil {
 		return *failure
 	}
-	r.charged = true
+	r.charged, r.debitListFailure = true, r.checkDebitList(ctx)
 	return passed("%s for order %s", amount, r.chargeRequest.body["order_id"])
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/payonce/payonce/internal/providers"
@@ -21,15 +22,40 @@ const (
 
 var errListed = errors.New("the list has the payment")
 
-// listEvents reads the list that a recovery from lost commits would read. It applies nothing.
+// checkDebitList reads the provider's list of direct debits right after the charge, because a recovery relies on that
+// list not to lag. It returns nil unless the list fails, which the step "event list" then reports.
+func (r *run) checkDebitList(ctx context.Context) *Step {
+	lister, ok := r.provider.(psp.DebitLister)
+	if !ok || !r.provider.DebitsDirectly(r.plan.Paid) {
+		return nil
+	}
+	ctx, last := psp.WatchResponses(ctx)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	switch debits, err := lister.ListDebits(ctx, r.startedAt.Add(-psp.MaxSkew)); {
+	case err != nil:
+		return new(failed("the list of payments could not be read", Problem{Detail: err.Error(), RequestID: last().RequestID}))
+	case !slices.ContainsFunc(debits, func(debit psp.Trade) bool { return debit.Number == r.charge.Number }):
+		return new(failed("the list of payments lacked this one right after the charge, so a recovery could miss a debit",
+			Problem{RequestID: last().RequestID, Do: reportIt}))
+	}
+	return nil
+}
+
+// listEvents reads the list that a recovery from lost commits would read, and waits no longer for it than a recovery would.
+// It applies nothing.
 func (r *run) listEvents(ctx context.Context) Step {
+	if r.debitListFailure != nil {
+		return *r.debitListFailure
+	}
 	ctx, last := psp.WatchResponses(ctx)
 	ctx, cancel := context.WithTimeout(ctx, 3*stepTimeout)
 	defer cancel()
-	trade := r.charge.trade()
+	trade, lag := r.charge.trade(), stepTimeout
 	var find func() (bool, error)
 	switch lister := r.provider.(type) {
 	case psp.EventLister:
+		lag = lister.ListLag()
 		find = func() (bool, error) {
 			err := lister.ListEvents(ctx, r.startedAt.Add(-psp.MaxSkew), func(n psp.Notification) error {
 				if n.Number == trade.Number {
@@ -50,13 +76,14 @@ func (r *run) listEvents(ctx context.Context) Step {
 	default:
 		return notApplicable("the provider has no such list")
 	}
-	switch found, err := poll(ctx, listInterval, stepTimeout, find); {
+	switch found, err := poll(ctx, listInterval, lag, find); {
 	case !found && r.plan.DoubtfulList != "":
 		return notChecked(r.plan.DoubtfulList)
 	case err != nil:
 		return failed("the list could not be read", Problem{Detail: err.Error(), RequestID: last().RequestID})
 	case !found:
-		return failed("the list lacks this order, so a recovery would miss recent payments", Problem{RequestID: last().RequestID, Do: reportIt})
+		return failed(fmt.Sprintf("the list lacks this order after %s, so a recovery would miss recent payments", lag),
+			Problem{RequestID: last().RequestID, Do: reportIt})
 	}
 	return passed("the list that a recovery reads has this order")
 }

@@ -112,6 +112,8 @@ type run struct {
 	charge         movement
 	// payment is the provider's own report of the charge.
 	payment psp.Result
+	// debitListFailure is the result of checkDebitList.
+	debitListFailure *Step
 }
 
 // stepPlan is one step of the sequence.

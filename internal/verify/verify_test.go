@@ -43,6 +43,9 @@ type setup struct {
 	skew               time.Duration
 	blocked, unwelcome bool // the webhook path, and the events at the shop
 	listed             bool
+	// hidesIntents makes Stripe's list of PaymentIntents empty.
+	hidesIntents bool
+	listLag      time.Duration
 }
 
 // unclaimedKey is the key of a Stripe sandbox that nobody has claimed.
@@ -72,11 +75,16 @@ func install(t *testing.T, s setup) *installation {
 	t.Cleanup(shop.Close)
 	s.sim.Keys, s.sim.NotifyURL = keys, strings.Replace(cmp.Or(s.sim.NotifyURL, url), "shop", shop.URL, 1)
 	in.simulator = pspsim.New(s.sim)
+	in.simulator.SetListLag(s.provider, s.listLag)
 	handler := in.simulator.Handler()
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Date", time.Now().Add(s.skew).UTC().Format(http.TimeFormat))
 		if r.Header.Get("Authorization") == "Bearer "+unclaimedKey {
 			r.Header.Set("Authorization", "Bearer "+keys.StripeSecretKey)
+		}
+		if s.hidesIntents && r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, "/v1/payment_intents") {
+			_, _ = io.WriteString(w, `{"object": "list", "data": []}`)
+			return
 		}
 		handler.ServeHTTP(w, r)
 	}))
@@ -210,6 +218,8 @@ func TestBrokenSetupFailsAtItsStep(t *testing.T) {
 		"stripe read-only":     {setup{sim: forbid("stripe POST")}, "charge", `RequestID:req_.*write on PaymentIntents`},
 		"stripe no refunds":    {setup{sim: forbid("stripe POST /v1/refunds")}, "refund", "write on Refunds"},
 		"stripe no statements": {setup{sim: forbid("stripe GET /v1/balance")}, "statement", "Balance Transaction Sources"},
+		"stripe late intents":  {setup{hidesIntents: true}, "event list", "lacked this one right after the charge"},
+		"stripe late events":   {setup{listLag: time.Hour}, "event list", "lacks this order after 30s"},
 		"stripe wrong secret":  {setup{settings: set{"webhook_secret": "other"}}, webhook, "server rejected.*PAYONCE_STRIPE_WEBHOOK_SECRET.*sandbox and live"},
 		"stripe another host":  {setup{settings: set{"webhook_secret": "other"}, sim: pspsim.Options{NotifyURL: "shop"}}, webhook, "not payonce's response.*to this server"},
 		"stripe swapped key":   {setup{settings: set{"secret_key": "other"}}, "account", "copy the secret key"},
