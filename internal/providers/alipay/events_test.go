@@ -3,11 +3,16 @@ package alipay_test
 import (
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/providers/alipay"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
 )
@@ -53,4 +58,23 @@ func TestListEventsStartsAtTheOldestOfSeveralPages(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.EqualError(t, provider.ListEvents(t.Context(), since, func(n psp.Notification) error { return errors.New(n.Number) }), "order-0")
+}
+
+func TestAccountLogPageMayExceedTheUsualLimit(t *testing.T) {
+	t.Parallel()
+	_, simulator, server := setup(t, nil)
+	_, err := simulator.Pay(pspsim.Payment{Provider: "alipay", OutTradeNo: "order-1", Amount: 1000, Currency: "CNY"})
+	require.NoError(t, err)
+	relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		response := httptest.NewRecorder()
+		server.Config.Handler.ServeHTTP(response, r)
+		_, _ = w.Write(response.Body.Bytes())
+		if strings.Contains(response.Body.String(), "accountlog") {
+			_, _ = io.WriteString(w, strings.Repeat(" ", 2<<20))
+		}
+	}))
+	t.Cleanup(relay.Close)
+	provider, _, _ := setup(t, func(config *alipay.Config, _ *pspsim.Options) { config.GatewayURL = relay.URL + "/alipay/gateway.do" })
+	err = provider.ListEvents(t.Context(), time.Now().Add(-time.Hour), func(n psp.Notification) error { return errors.New(n.Number) })
+	require.EqualError(t, err, "order-1")
 }

@@ -3,12 +3,16 @@ package stripe_test
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/providers/stripe"
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
@@ -62,6 +66,49 @@ func TestListRepeatsOnlyItsFailedCalls(t *testing.T) {
 	}
 	require.Equal(t, usual+2, countCalls(progress))
 	require.Equal(t, 1, countCalls(progress), "a second reading needs only the page")
+}
+
+// Each look-up is held until all of them have arrived, which never happens if they are made one at a time.
+func TestListLooksUpConcurrentlyAndReadsEachObjectOnce(t *testing.T) {
+	t.Parallel()
+	const orders = 4
+	provider, simulator, server := setup(t, nil)
+	var want []string
+	for n := range orders {
+		provider.Charge(t.Context(), order(fmt.Sprint("order-", n), 1000))
+		require.NoError(t, simulator.Act("stripe", fmt.Sprint("order-", n), "inquiry"))
+		want = append(want, fmt.Sprint("paid order-", n), fmt.Sprint("fraud_warning order-", n))
+	}
+	for _, id := range []string{"r1", "r2"} {
+		provider.Refund(t.Context(), refundOf(id, 300))
+		want = append(want, "refund_partial order-1")
+	}
+	var intents atomic.Int32
+	arrived := make(chan struct{})
+	relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/payment_intents/") {
+			if intents.Add(1) == orders {
+				close(arrived)
+			}
+			select {
+			case <-arrived:
+			case <-r.Context().Done():
+				t.Error("a look-up waited in vain for the others")
+			}
+		}
+		server.Config.Handler.ServeHTTP(w, r)
+	}))
+	t.Cleanup(relay.Close)
+	lister, _, _ := setup(t, func(config *stripe.Config, _ *pspsim.Options) { config.BaseURL = relay.URL + "/stripe" })
+
+	var found []string
+	progress := &psp.ListProgress{Concurrency: 16}
+	require.NoError(t, lister.ListEvents(progress.Attach(t.Context()), time.Now().Add(-time.Hour), func(n psp.Notification) error {
+		found = append(found, string(n.Event)+" "+n.Mark.OrderID)
+		return nil
+	}))
+	require.Equal(t, want, found)
+	require.EqualValues(t, orders, intents.Load())
 }
 
 func TestObjectsAreListedWithoutPermissionToReadEvents(t *testing.T) {
