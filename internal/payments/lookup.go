@@ -90,12 +90,12 @@ func (s *Service) QueryStatus(ctx context.Context, m Movement) psp.Result {
 	return s.queryStatus(ctx, m).Result
 }
 
-// StopDebit closes a direct debit, which may have no row. Without an error, the debit has either succeeded or can
-// never move money. The caller records a success. A failed charge is marked so that no retry reuses its reference.
+// StopDebit closes a direct debit, which may have no row. Without an error, the debit has succeeded, is in progress, or can
+// never move money. The caller records the first two. A failed charge is marked so that no retry reuses its reference.
 func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error) {
 	closed := s.closeCharge(ctx, m, "closed").Result
 	switch {
-	case closed.Verdict == psp.Succeeded:
+	case closed.Verdict == psp.Succeeded, closed.Debiting:
 		return closed, nil
 	case closed.Verdict != psp.Terminal && !closed.Barred:
 		return closed, errors.Join(fmt.Errorf("close charge %s: it can still be paid: %s %s", m.ID, closed.Code, closed.Message), closed.Err)
@@ -107,12 +107,15 @@ func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error)
 	return closed, err
 }
 
-// AdoptPayment applies a payment that was found under the reference of m, which may have no row.
+// AdoptPayment applies a payment, or a debit in progress, that was found under the reference of m, which may have no row.
 // It returns the charge, without an ID if the payment is not provably ours.
 func (s *Service) AdoptPayment(ctx context.Context, m Movement, paid psp.Result) (Movement, error) {
 	e := report{paid, queryCall}.evidence(m)
 	e.Provider, e.Account, e.Prefix = m.Provider, m.Account, s.account(m.Account).NumberPrefix
 	e.Number, e.OrderID = text(m.Number), text(cmp.Or(paid.Mark.OrderID, m.OrderID))
+	if paid.Debiting { // Only the report of a success has the amount that restores the order.
+		e.Amount, e.Currency = &m.Money.Amount, text(m.Money.Currency)
+	}
 	encoded, err := e.encode()
 	if err != nil {
 		return Movement{}, err

@@ -16,7 +16,8 @@ import (
 const isChargeLostSQL = `SELECT payments.is_charge_lost(p_charge_id => $1::text, p_order_id => $2::text, p_account => $3::text,
        p_prefix => $4::text, p_detected_at => $5::timestamptz)`
 
-// stopLostDebits closes the account's direct debits that have no row, and adopts those that turn out to be paid.
+// stopLostDebits closes the account's direct debits that have no row, and adopts those that are paid or in progress.
+// A card that needs a pre-debit notice stays in progress for a day, and its row then blocks only its own order.
 func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list eventList, since time.Time) error {
 	debits, err := list.debits.ListDebits(ctx, since)
 	if err != nil {
@@ -33,7 +34,7 @@ func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list e
 		if isLost {
 			lost = append(lost, payments.Movement{
 				ID: debit.Mark.ChargeID, Kind: payments.Charge, OrderID: debit.Mark.OrderID, Provider: list.provider, Account: list.account,
-				Number: debit.Number, TradeNo: debit.TradeNo, CreatedAt: debit.StartedAt,
+				Number: debit.Number, Money: debit.Money, TradeNo: debit.TradeNo, CreatedAt: debit.StartedAt,
 			})
 		}
 	}
@@ -53,7 +54,7 @@ func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list e
 		return err
 	}
 	for i, result := range results {
-		if result.Verdict != psp.Succeeded {
+		if result.Verdict != psp.Succeeded && !result.Debiting {
 			continue
 		}
 		if _, err := r.service.AdoptPayment(ctx, lost[i], result); err != nil {
@@ -84,5 +85,8 @@ func (o *orderSearch) stopLostResend(ctx context.Context, m payments.Movement) b
 		o.noteFailure(m.Provider, err.Error())
 		return false
 	}
-	return result.Verdict != psp.Succeeded || o.query(ctx, m, false) == psp.Succeeded
+	if result.Verdict == psp.Succeeded {
+		return o.query(ctx, m, false) == psp.Succeeded
+	}
+	return !result.Debiting
 }

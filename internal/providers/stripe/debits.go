@@ -8,7 +8,6 @@ import (
 
 	sdk "github.com/stripe/stripe-go/v85"
 
-	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -36,10 +35,7 @@ func (p *Provider) ListDebits(ctx context.Context, since time.Time) ([]psp.Trade
 // readDebit returns the zero Trade for an intent that ListDebits leaves out.
 func (p *Provider) readDebit(ctx context.Context, intent *sdk.PaymentIntent) (psp.Trade, error) {
 	number, mark, ours := readOwner(intent.Metadata)
-	createdAt := time.Unix(intent.Created, 0)
-	// A card that needs a pre-debit notice stays processing for a day. Waiting for it would hold all cards of the account.
-	isSlow := intent.Status == sdk.PaymentIntentStatusProcessing && clock.Now().Sub(createdAt) > chargeWindow
-	if !ours || mark.ChargeID == "" || isClientConfirmed(intent) || isSlow ||
+	if !ours || mark.ChargeID == "" || isClientConfirmed(intent) ||
 		intent.Status == sdk.PaymentIntentStatusCanceled || intent.Status == sdk.PaymentIntentStatusRequiresCapture {
 		return psp.Trade{}, nil
 	}
@@ -48,7 +44,8 @@ func (p *Provider) readDebit(ctx context.Context, intent *sdk.PaymentIntent) (ps
 			return psp.Trade{}, err
 		}
 	}
-	return psp.Trade{Number: number, Mark: mark, TradeNo: intent.ID, StartedAt: createdAt, Direct: true}, nil
+	price, _ := minor(intent.Amount, string(intent.Currency)) // An unreadable amount must not stop the list, and restores no order.
+	return psp.Trade{Number: number, Mark: mark, Money: price, TradeNo: intent.ID, StartedAt: time.Unix(intent.Created, 0), Direct: true}, nil
 }
 
 // belongsToPage reports whether a Checkout Session made the intent. Such an intent can look like that of a card

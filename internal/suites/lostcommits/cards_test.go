@@ -3,6 +3,7 @@
 package lostcommits
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -82,6 +83,54 @@ func TestCardIsDebitedOnceAfterASecondLoss(t *testing.T) {
 		w.passListLag()
 		require.Equal(t, "succeeded", w.send(http.MethodPost, "/v1/charges", "k", card.body("order1")).Status)
 		require.Len(t, w.simulator.Ledger(), 1)
+	}
+}
+
+func TestSavedCardIsDebitedOnce(t *testing.T) {
+	t.Parallel()
+	w, primary := newLaggingWorld(t)
+	customer, saved, err := w.simulator.SaveStripeCard("pm_card_visa")
+	require.NoError(t, err)
+	renewal := method{"saved card", "stripe", fmt.Sprintf(`,"customer":%q,"payment_method":%q,"off_session":true`, customer, saved)}
+	lose := makeDump(w, primary)
+	require.Equal(t, "succeeded", w.sendOnce(http.MethodPost, "/v1/charges", "paid", renewal.body("paid")).Status)
+	w.deliverWebhooks()
+	require.NoError(t, w.simulator.Arm(pspsim.Fault{Provider: "stripe", Op: "charge", Fault: "drop_then_apply", DelayMS: 300_000}))
+	require.Equal(t, http.StatusGatewayTimeout, w.sendOnce(http.MethodPost, "/v1/charges", "flying", renewal.body("flying")).HTTPStatus)
+	lose()
+
+	require.Equal(t, "recovery_in_progress", w.send(http.MethodPost, "/v1/charges", "paid", renewal.body("paid")).Code)
+	w.passListLag()
+	for _, orderID := range []string{"paid", "flying"} {
+		require.Equal(t, "succeeded", w.send(http.MethodPost, "/v1/charges", orderID, renewal.body(orderID)).Status)
+	}
+	w.deliverWebhooks()
+	require.Len(t, w.simulator.Ledger(), 2)
+}
+
+func TestLostProcessingCardBlocksOnlyItsOrder(t *testing.T) {
+	t.Parallel()
+	for end, want := range map[string]string{"debit_succeeds": "order_paid", "debit_fails": ""} {
+		t.Run(end, func(t *testing.T) {
+			t.Parallel()
+			w, primary := newLaggingWorld(t)
+			customer, saved, err := w.simulator.SaveStripeCard("pm_card_indiaRecurringMandateSetupAndRenewalsSuccess")
+			require.NoError(t, err)
+			renewal := method{"saved card", "stripe", fmt.Sprintf(`,"customer":%q,"payment_method":%q,"off_session":true`, customer, saved)}
+			lose := makeDump(w, primary)
+			require.Equal(t, "pending", w.sendOnce(http.MethodPost, "/v1/charges", "k1", renewal.body("order1")).Status)
+			w.deliverWebhooks()
+			lose()
+
+			w.passListLag()
+			require.Equal(t, "charge_in_progress", w.send(http.MethodPost, "/v1/charges", "k1", renewal.body("order1")).Code)
+			require.Equal(t, "succeeded", w.send(http.MethodPost, "/v1/charges", "k2", card.body("order2")).Status)
+			require.NoError(t, w.simulator.Act("stripe", "order1", end))
+			w.settle()
+			require.Equal(t, want, w.send(http.MethodPost, "/v1/charges", "k3", card.body("order1")).Code)
+			require.Len(t, w.simulator.Ledger(), 2)
+			require.Equal(t, "0", w.ask("count(*) FROM payments.cases"))
+		})
 	}
 }
 

@@ -1,5 +1,5 @@
--- Restores the row of a charge that the provider reports as paid with our mark, and its order if
--- that is lost too. The caller applies the evidence next, by the usual rules.
+-- Restores the row of a charge that the provider reports with our mark as paid, or in a query as a debit in progress,
+-- and its order if that is lost too. The caller applies the evidence next, by the usual rules.
 --
 -- Locks: the order.
 CREATE OR REPLACE FUNCTION payments.adopt_charge(p_evidence payments.evidence)
@@ -16,7 +16,9 @@ DECLARE
     v_order      payments.orders;
     v_charge     payments.movements;
 BEGIN
-    IF (v_merchant <> '' AND p_evidence.account IN ('', v_merchant) AND p_evidence.result = 'succeeded' AND p_evidence.number <> '') IS NOT TRUE THEN
+    IF (v_merchant <> '' AND p_evidence.account IN ('', v_merchant) AND p_evidence.number <> ''
+        AND (p_evidence.result = 'succeeded' OR p_evidence.source = 'query' AND p_evidence.debiting)) IS NOT TRUE
+    THEN
         RETURN NULL;
     END IF;
     -- A report with two currencies does not say which one was the order's, so it cannot restore the order.
