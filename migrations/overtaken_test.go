@@ -114,7 +114,13 @@ type releasedServer struct {
 }
 
 func (s releasedServer) accepts(err error) bool {
-	return err == nil || slices.Contains(s.retried, guard.SQLState(err))
+	return err == nil || slices.Contains(s.retried, guard.SQLState(err)) || s.keepsWorking && namesDroppedFunction(err)
+}
+
+// namesDroppedFunction recognizes a prepared statement that PostgreSQL analyzed again while the migration replaced its function
+// by one with more parameters. A server of 0.4.0 responds 503, and does so on that connection until the statement is analyzed again.
+func namesDroppedFunction(err error) bool {
+	return guard.SQLState(err) == "XX000" && strings.Contains(err.Error(), "cache lookup failed for function")
 }
 
 // knows is what a released server's connection knows of a call when the tables change.
@@ -218,6 +224,9 @@ func callsUnderWay(t *testing.T, server releasedServer, known knows) {
 	}
 	for name, conn := range conns {
 		_, err := conn.Exec(t.Context(), "call")
+		if server.keepsWorking && namesDroppedFunction(err) {
+			_, err = db.AppConn(t).Exec(t.Context(), underWay[name].call) // The client's retry gets another connection.
+		}
 		if !server.accepts(err) || server.keepsWorking && err != nil {
 			t.Errorf("%s, again: %v", name, err)
 		}
