@@ -4,6 +4,7 @@ package simulation
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -82,7 +83,9 @@ func (w *world) endRecovery() {
 	w.notef("verdict: %s", verdict)
 	w.count("verdict after a harmless failover:", string(verdict))
 	w.failover.ended, w.failover.harmless = true, verdict == operator.Harmless
-	if !w.failover.harmless && w.lostAt.IsZero() {
+	// payonce cannot tell a refund in a provider's dashboard from a lost one.
+	looksLost := slices.ContainsFunc(w.trades, func(t *trade) bool { return t.staffRefunded })
+	if !w.failover.harmless && w.lostAt.IsZero() && !looksLost {
 		w.violatef("needless_block/verdict", "nothing was lost, but the verdict is %q", verdict)
 	}
 }

@@ -68,7 +68,8 @@ func (w *world) checkResponse(i *intent) {
 	if i.last.Problem == "charge_in_progress" && !i.order.mayBlock && !w.mayMeetBankDebit(i) && !w.wouldDebitAgain(i) {
 		w.violateOrderf(i.order, "needless_block/"+i.provider(), "%s is blocked, although nothing can debit its buyer", i.order)
 	}
-	if i.last.Problem == "recovery_in_progress" && !w.suspectsLoss() {
+	// Even after a harmless failover, a refund needs its provider's response to a query first.
+	if i.last.Problem == "recovery_in_progress" && !w.suspectsLoss() && (i.op != opRefund || !w.metFault(i)) {
 		w.violateOrderf(i.order, "needless_block/recovery", "%s has to wait, although the operator has declared that nothing was lost", i.name)
 	}
 	i.order.mayBlock = i.order.mayBlock || i.method.direct || i.last.code == 0
@@ -82,10 +83,13 @@ func (w *world) checkResponse(i *intent) {
 
 // mayMeetBankDebit reports whether the last request would debit the buyer beside a Stripe page that payonce could not close.
 func (w *world) mayMeetBankDebit(i *intent) bool {
-	last := i.requests[len(i.requests)-1]
-	paused := clock.Now().Sub(w.rateLimitedAt) < rateLimitPause
-	return i.method.direct && (last.calls == 0 || last.faulted || paused) &&
+	return i.method.direct && (i.requests[len(i.requests)-1].calls == 0 || w.metFault(i)) &&
 		slices.ContainsFunc(i.order.trades, func(t *trade) bool { return t.Provider == stripe && t.debit == nil })
+}
+
+// metFault reports whether a provider call of the last request failed, or was left out because of a rate limit.
+func (w *world) metFault(i *intent) bool {
+	return i.requests[len(i.requests)-1].faulted || clock.Now().Sub(w.rateLimitedAt) < rateLimitPause
 }
 
 // wouldDebitAgain reports whether i is a direct debit of a buyer who has paid at that provider already, while an
