@@ -132,6 +132,9 @@ func apply(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS) error {
 	if err != nil {
 		return err
 	}
+	if err := discardPlans(ctx, conn); err != nil {
+		return err
+	}
 	return prepareWorkers(ctx, conn)
 }
 
@@ -173,9 +176,10 @@ BEGIN
 END;
 $do$`
 
+var upgradeOptions = pgx.TxOptions{IsoLevel: pgx.ReadCommitted, AccessMode: pgx.ReadWrite}
+
 func upgrade(ctx context.Context, conn *pgx.Conn, steps []*migrate.Migration, install string) error {
-	options := pgx.TxOptions{IsoLevel: pgx.ReadCommitted, AccessMode: pgx.ReadWrite}
-	err := pgx.BeginTxFunc(ctx, conn, options, func(tx pgx.Tx) error {
+	err := pgx.BeginTxFunc(ctx, conn, upgradeOptions, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, begin+sql.Before(sql.GuardVersion, "guard", "payments")); err != nil {
 			return err
 		}

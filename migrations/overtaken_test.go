@@ -118,7 +118,7 @@ func (s releasedServer) accepts(err error) bool {
 }
 
 // namesDroppedFunction recognizes a prepared statement that PostgreSQL analyzed again while the migration replaced its function
-// by one with more parameters. A server of 0.4.0 responds 503, and does so on that connection until the statement is analyzed again.
+// by one with more parameters. A server of 0.4.0 responds 503 to that one call.
 func namesDroppedFunction(err error) bool {
 	return guard.SQLState(err) == "XX000" && strings.Contains(err.Error(), "cache lookup failed for function")
 }
@@ -224,8 +224,8 @@ func callsUnderWay(t *testing.T, server releasedServer, known knows) {
 	}
 	for name, conn := range conns {
 		_, err := conn.Exec(t.Context(), "call")
-		if server.keepsWorking && namesDroppedFunction(err) {
-			_, err = db.AppConn(t).Exec(t.Context(), underWay[name].call) // The client's retry gets another connection.
+		if err == nil && server.keepsWorking {
+			_, err = conn.Exec(t.Context(), "first")
 		}
 		if !server.accepts(err) || server.keepsWorking && err != nil {
 			t.Errorf("%s, again: %v", name, err)
