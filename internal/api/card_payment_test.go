@@ -136,8 +136,8 @@ func TestConfirmationTokenOfEachStripeJS(t *testing.T) {
 		status, charges int
 		ledger          []string
 	}{
-		{"Endive", "allowed_payment_method_types", http.StatusCreated, 1, []string{"charge 1000"}},
-		{"Dahlia", "payment_method_types", http.StatusCreated, 2, []string{"charge 1000"}},
+		{"Endive", "allowed_payment_method_types", http.StatusCreated, 2, []string{"charge 1000"}},
+		{"Dahlia", "payment_method_types", http.StatusCreated, 1, []string{"charge 1000"}},
 		{"Elements that are not limited to cards", "", http.StatusPaymentRequired, 2, nil},
 	} {
 		for _, fault := range []string{"", "drop_after", "error_before"} {
@@ -157,6 +157,11 @@ func TestConfirmationTokenOfEachStripeJS(t *testing.T) {
 				p.expectCases()
 				if fault == "" {
 					require.Equal(t, test.charges, p.sum("SELECT count(*) FROM payments.movements"))
+				}
+				if test.status == http.StatusCreated { // The server now knows which kind of page the merchant has.
+					p.tellSim(fmt.Sprint("/stripe.js/confirmation_tokens?payment_method=pm_card_visa&types=", test.types), nil, &token)
+					p.expect(p.charge("k2", way("stripe", "card", "order2", `,"confirmation_token":"`+token.ID+`"`)), http.StatusCreated)
+					require.Equal(t, 1, p.sum("SELECT count(*) FROM payments.movements WHERE order_id = 'order2'"))
 				}
 			})
 		}

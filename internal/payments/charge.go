@@ -64,7 +64,7 @@ func (s *Service) ChargeOrder(ctx context.Context, request ChargeRequest, respon
 // maxReferences bounds how many references one request tries. Attempts whose commits were lost may have used the first ones.
 const maxReferences = 4
 
-func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, fallback bool, respond Respond) (Result, error) {
+func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, fallback string, respond Respond) (Result, error) {
 	accountName := s.AccountOf(request.Guard.Scope)
 	account := s.account(accountName)
 	provider, ok := account.Providers[request.Provider]

@@ -28,7 +28,7 @@ type Result struct {
 	// provider accepts no further request under the reference. Both are set only with Released.
 	inUse, spent bool
 	// fallback goes with inUse, as in psp.Result.
-	fallback bool
+	fallback string
 	// err is the database's error if a refund failed at the provider and storing that failure was not confirmed. RefundOrder
 	// returns it, so that the client retries instead of waiting for a webhook that may never come.
 	err error

@@ -70,7 +70,7 @@ type ChargeRequest struct {
 	// not expire.
 	ExpiresAt time.Time
 	// Fallback repeats the Result.Fallback of the charge that this one replaces within the same client request.
-	Fallback bool
+	Fallback string
 }
 
 // Trade names a charge that may exist at the provider.
@@ -125,8 +125,8 @@ type Result struct {
 	// Repeated qualifies Spent from Charge: the provider has served this reference before, perhaps for an attempt
 	// whose row was lost, so the next reference is worth trying at once.
 	Repeated bool
-	// Fallback qualifies Repeated: the provider has refused the adapter's preferred parameters, so the next charge needs its others.
-	Fallback bool
+	// Fallback qualifies Repeated: the provider has refused the adapter's preferred parameters, and this names the others, for the next charge.
+	Fallback string
 	// Replayed goes with InDoubt: the provider repeated a stored error, so this request
 	// started nothing and does not extend the in-flight window.
 	Replayed bool

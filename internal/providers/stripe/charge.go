@@ -76,7 +76,7 @@ func (p *Provider) createOrFind(
 
 // chargeCard makes a PaymentIntent and confirms it, each under its own key.
 func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) psp.Result {
-	intent, err := p.open(ctx, tradeOf(request), chooseLimit(request))
+	intent, err := p.open(ctx, tradeOf(request), p.chooseLimit(request))
 	switch {
 	case errors.Is(err, errSpent):
 		return spent()
@@ -116,10 +116,14 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 	result := classifyError(charging, err)
 	result = addAdvice(result, result.Advice, isOffSession(request.Fields))
 	result.TradeNo = intent.ID
-	if request.Fields[fieldToken] != "" && !request.Fallback && isTokenMismatch(err) {
-		// No money has moved, and an intent's parameters are fixed. A new charge gets an intent with the other cardLimit.
-		result.Verdict, result.Invalid, result.Repeated, result.Fallback = psp.Transient, nil, true, limitOf(intent.PaymentIntent) == allowedTypes
-		return result
+	if request.Fields[fieldToken] != "" && isTokenMismatch(err) {
+		next := limitOf(intent.PaymentIntent).other()
+		p.prefersAllowedTypes.Store(next == allowedTypes)
+		if request.Fallback == "" {
+			// No money has moved, and an intent's parameters are fixed. A new charge gets an intent with the other cardLimit.
+			result.Verdict, result.Invalid, result.Repeated, result.Fallback = psp.Transient, nil, true, string(next)
+			return result
+		}
 	}
 	if result.Invalid != nil && (result.Invalid.Field == "amount" || result.Invalid.Field == "currency") {
 		result.Invalid = nil // Stripe accepted both when it created the intent, so another card may work

@@ -102,7 +102,7 @@ func (p *Provider) open(ctx context.Context, trade psp.Trade, limit cardLimit) (
 		params.IdempotencyKey = key(trade.Number, generation, "create")
 		intent, err := createWithVariants(func(variant cardLimit) (*sdk.PaymentIntent, error) {
 			return p.client.V1PaymentIntents.Create(ctx, variant.apply(*params))
-		}, limit, !limit)
+		}, limit, limit.other())
 		if classifyError(charging, err).Replayed {
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	sdk "github.com/stripe/stripe-go/v85"
 
@@ -63,6 +64,8 @@ type Provider struct {
 	webhookSecrets []string
 	// unclaimed means a sandbox that Stripe's CLI created. Until somebody claims it, it has no dashboard in which to edit its key.
 	unclaimed bool
+	// prefersAllowedTypes is what chooseLimit has learned from the last confirmation token that Stripe refused.
+	prefersAllowedTypes atomic.Bool
 }
 
 var _ psp.Provider = (*Provider)(nil)

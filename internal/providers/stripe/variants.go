@@ -26,22 +26,36 @@ func createWithVariants[Variant, Object any](create func(Variant) (Object, error
 
 // cardLimit is the parameter that limits an intent to cards. Stripe confirms a confirmation token only on an intent whose
 // parameter matches the option of the token's Elements, and the token does not show which option that was.
-type cardLimit bool
+type cardLimit string
 
 const (
 	// namedTypes is payment_method_types. It matches paymentMethodTypes, which Stripe.js accepts up to Dahlia.
-	namedTypes cardLimit = false
+	namedTypes cardLimit = "named"
 	// allowedTypes is allowed_payment_method_types. It matches allowedPaymentMethodTypes, which Stripe.js requires from Endive on.
-	allowedTypes cardLimit = true
+	allowedTypes cardLimit = "allowed"
 )
 
 // allowedTypesVersion is the first API version with allowed_payment_method_types. It differs from the SDK's version only by
 // additions (docs.stripe.com/changelog/dahlia/2026-07-29/allowed-payment-method-types-parameter).
 const allowedTypesVersion = "2026-07-29.dahlia"
 
-// chooseLimit assumes that a token comes from the current Stripe.js, until Stripe has refused it.
-func chooseLimit(request psp.ChargeRequest) cardLimit {
-	return cardLimit(request.Fields[fieldToken] != "" && !request.Fallback)
+func (limit cardLimit) other() cardLimit {
+	if limit == namedTypes {
+		return allowedTypes
+	}
+	return namedTypes
+}
+
+// chooseLimit begins with namedTypes, so that a page for an older Stripe.js never depends on a refusal. After a refusal, it
+// assumes that the merchant's next tokens come from the same kind of page.
+func (p *Provider) chooseLimit(request psp.ChargeRequest) cardLimit {
+	switch {
+	case request.Fallback != "":
+		return cardLimit(request.Fallback)
+	case request.Fields[fieldToken] != "" && p.prefersAllowedTypes.Load():
+		return allowedTypes
+	}
+	return namedTypes
 }
 
 // apply returns a copy of the parameters that is limited to cards.
@@ -57,7 +71,12 @@ func (limit cardLimit) apply(params sdk.PaymentIntentCreateParams) *sdk.PaymentI
 }
 
 // limitOf reads the metadata that apply sets.
-func limitOf(intent *sdk.PaymentIntent) cardLimit { return intent.Metadata[metaMethod] == methodCard }
+func limitOf(intent *sdk.PaymentIntent) cardLimit {
+	if intent.Metadata[metaMethod] == methodCard {
+		return allowedTypes
+	}
+	return namedTypes
+}
 
 // isTokenMismatch recognizes Stripe's refusal of a token whose Elements do not match the intent. The error has no code.
 func isTokenMismatch(err error) bool {

@@ -21,7 +21,7 @@ func TestTokenChargeRepeatsTheParametersOfItsFirstCreate(t *testing.T) {
 	request := order("order-1", 1000)
 	request.Fields = map[string]string{"confirmation_token": "ctoken_1"}
 	require.Equal(t, psp.Succeeded, s.provider.Charge(t.Context(), request).Verdict)
-	current, earlier := s.requests()[0], s.requests()[1]
+	earlier, current := s.requests()[0], s.requests()[1]
 	require.Equal(t, current.key, earlier.key)
 	require.Equal(t, "card", current.form.Get("allowed_payment_method_types[0]"))
 	require.NotContains(t, current.form, "payment_method_types[0]")
