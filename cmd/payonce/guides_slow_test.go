@@ -71,6 +71,7 @@ func TestGuides(t *testing.T) {
 		"second merchant": read("merchants.md", "payonce dev") + withOwnKey + chargeWithOwnKey + awaitPaid +
 			strings.ReplaceAll(read("merchants.md", "orders show"), "1001", "order-1") +
 			`grep -q '"tea-shop":{[^}]*LINK_LIFETIME":"30m"' .payonce/keys/simulator.json`,
+		"saved card": "start payonce dev\n{\n" + read("psp/simulator.md", "/attach") + `} | grep '"customer":"cus_.*"id":"pm_'`,
 		"proxy": read("proxy.md", "payonce proxy") +
 			`for _ in 1 2; do curl -si -d '' -H 'Authorization: a' -H 'Idempotency-Key: 1' 127.0.0.1:8080; done | grep 'Idempotency-Replayed: true'`,
 		"without containers": simulator + `echo "$DATABASE_URL" | tee owner-url.txt >server-url.txt; unset PAYONCE_DATABASE_URL

@@ -13,6 +13,7 @@ import sqlite3
 import sys
 import time
 import urllib.error
+import urllib.parse
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -49,6 +50,10 @@ def charge(row):
         return send(f"/v1/charges/{row['charge_id']}")
     order = {name: row[name] for name in ("order_id", "amount", "currency")}
     created = send("/v1/orders", f"{row['order_id']}/order", order | {"expires_at": row["expires_at"]})
+    if created.get("field") == "expires_at" and row["expires_at"] <= time.time():  # An earlier run may have charged it in time.
+        created = send("/v1/orders/" + urllib.parse.quote(row["order_id"], safe=""))
+        if created.get("code") == "not_found":
+            return {"code": "order_closed"}
     if "status" not in created or created.get("code") not in (None, "order_taken"):
         return created
     card = {"provider": "stripe", "customer": row["customer"], "payment_method": row["payment_method"], "off_session": True}
@@ -63,8 +68,9 @@ def renew(row):
     if status == "succeeded" or code == "order_paid":
         outcome = "paid"
     elif declined:
-        outcome = "due" if result.get("retry") == "new_key" and row["attempt"] < MAX_ATTEMPTS else "needs_buyer"
-    elif code == "order_closed" or result.get("field") == "expires_at":
+        may_retry = result.get("retry") == "new_key" or (status == "failed" and result.get("advice_code") == "try_again_later")
+        outcome = "due" if may_retry and row["attempt"] < MAX_ATTEMPTS else "needs_buyer"
+    elif code == "order_closed":
         outcome = "expired"
     elif status == "pending":  # The bank decides later, so the next run reads this charge.
         outcome = "due"

@@ -83,8 +83,8 @@ func newShop(t *testing.T, cards ...string) *shop {
 		customer, method, err := simulator.SaveStripeCard(card)
 		require.NoError(t, err)
 		s.methods = append(s.methods, method)
-		rows = append(rows, fmt.Sprintf("('%s', %d, 'USD', '%s', '%s', 0, '%s')",
-			orderID(i), 1000+i, customer, method, time.Now().AddDate(0, 0, 14).UTC().Format(time.RFC3339)))
+		rows = append(rows, fmt.Sprintf("('%s', %d, 'USD', '%s', '%s', 0, %d)",
+			orderID(i), 1000+i, customer, method, time.Now().AddDate(0, 0, 14).Unix()))
 	}
 	s.sql(string(schema) + "PRAGMA journal_mode = WAL; INSERT INTO renewals (order_id, amount, currency, customer, payment_method, due_at, expires_at) VALUES " +
 		strings.Join(rows, ","))
@@ -225,7 +225,7 @@ func TestDeclinedRenewalsAreRetriedAsStripeAdvises(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, emptyCard, emptyCard, lostCard, emptyCard, slowCard, slowCard, goodCard, goodCard)
 	s.sql(fmt.Sprintf(`UPDATE renewals SET payment_method = 'pm_removed' WHERE order_id = '%s';
-		UPDATE renewals SET expires_at = '2020-01-01T00:00:00Z' WHERE order_id = '%s'`, orderID(6), orderID(7)))
+		UPDATE renewals SET expires_at = 1577836800 WHERE order_id = '%s'`, orderID(6), orderID(7)))
 	require.ErrorContains(t, s.run(t.Context(), "sk_test_wrong"), "unauthorized")
 	_, declines := s.sql("")
 	require.Empty(t, declines, "a wrong API key is not the buyer's fault")
@@ -240,6 +240,7 @@ func TestDeclinedRenewalsAreRetriedAsStripeAdvises(t *testing.T) {
 	for i, action := range map[int]string{4: "debit_succeeds", 5: "debit_fails"} {
 		psptest.Control(t, s.simURL+"/buyer", fmt.Sprintf(`{"provider":"stripe","out_trade_no":%q,"action":%q}`, orderID(i), action), nil)
 	}
+	require.NoError(t, s.simulator.SetStripeCard(s.methods[5], goodCard)) // The bank's late decline advises a retry.
 	var statuses map[string]string
 	giveUp := time.Now().Add(5 * time.Minute)
 	for runs := 0; runs < 5 || statuses[orderID(4)] == "due" || statuses[orderID(5)] == "due"; runs++ {
@@ -249,7 +250,7 @@ func TestDeclinedRenewalsAreRetriedAsStripeAdvises(t *testing.T) {
 		statuses, declines = s.sql("")
 	}
 
-	require.Equal(t, map[string]int{orderID(0): 1, orderID(3): 1, orderID(4): 1}, s.countPayments())
+	require.Equal(t, map[string]int{orderID(0): 1, orderID(3): 1, orderID(4): 1, orderID(5): 1}, s.countPayments())
 	const noFunds = "insufficient_funds"
 	for i, want := range []struct {
 		status   string
@@ -260,11 +261,45 @@ func TestDeclinedRenewalsAreRetriedAsStripeAdvises(t *testing.T) {
 		{"needs_buyer", []string{"stolen_card"}},
 		{"paid", []string{noFunds}},
 		{"paid", nil},
-		{"needs_buyer", []string{noFunds}},
+		{"paid", []string{noFunds}},
 		{"needs_buyer", []string{"resource_missing"}},
 		{"expired", nil},
 	} {
 		require.Equal(t, want.status, statuses[orderID(i)], orderID(i))
 		require.Equal(t, want.declines, declines[orderID(i)], orderID(i))
 	}
+}
+
+// A job that was killed before it stored an outcome may next run after the grace period, when its keys have expired.
+func TestRenewalPaidInTimeIsNotExpiredByALateRun(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, goodCard, goodCard, goodCard)
+	api := apiclient.Client{URL: s.url, APIKey: apiKey}
+	paid := api.Post(t.Context(), "/v1/charges", "expired key",
+		fmt.Sprintf(`{"order_id":%q,"provider":"stripe","amount":1000,"currency":"USD","payment_method":%q}`, orderID(0), goodCard))
+	require.Equal(t, http.StatusCreated, paid.Status)
+	created := api.Post(t.Context(), "/v1/orders", "order", fmt.Sprintf(`{"order_id":%q,"amount":1001,"currency":"USD"}`, orderID(1)))
+	require.Equal(t, http.StatusCreated, created.Status)
+	require.Equal(t, http.StatusOK, api.Post(t.Context(), "/v1/orders/"+orderID(1)+"/cancel", "cancel", "{}").Status)
+	s.sql("UPDATE renewals SET expires_at = 1577836800")
+	_, err := s.payments.Exec(t.Context(), "UPDATE payments.orders SET expires_at = to_timestamp(1577836800)")
+	require.NoError(t, err)
+
+	s.finish()
+
+	statuses, declines := s.sql("")
+	require.Equal(t, map[string]string{orderID(0): "paid", orderID(1): "expired", orderID(2): "expired"}, statuses)
+	require.Empty(t, declines)
+	require.Equal(t, map[string]int{orderID(0): 1}, s.countPayments())
+}
+
+func TestWrongExpiryIsReportedAndStaysDue(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, goodCard)
+	s.sql("UPDATE OR IGNORE renewals SET expires_at = '2027-01-15'; UPDATE renewals SET expires_at = expires_at * 1000000")
+
+	require.ErrorContains(t, s.run(t.Context(), apiKey), "expires_at must be")
+
+	statuses, _ := s.sql("")
+	require.Equal(t, map[string]string{orderID(0): "due"}, statuses)
 }

@@ -6,10 +6,11 @@ CREATE TABLE renewals (
     customer       text NOT NULL,
     payment_method text NOT NULL,               -- the saved_payment_method of an earlier charge
     due_at         integer NOT NULL,            -- seconds since 1970
-    expires_at     text NOT NULL,               -- the end of the grace period, such as 2027-01-15T00:00:00Z
+    expires_at     integer NOT NULL,            -- the end of the grace period, in seconds since 1970
     status         text NOT NULL DEFAULT 'due', -- due, paid, needs_buyer or expired
     attempt        integer NOT NULL DEFAULT 1,
-    charge_id      text                         -- a charge that waits for the bank
+    charge_id      text,                        -- a charge that waits for the bank
+    CHECK (typeof(due_at) = 'integer' AND typeof(expires_at) = 'integer') -- SQLite would accept a date as text.
 );
 
 -- The job adds one row for each decline. Send the buyer's email from this table.
