@@ -238,6 +238,8 @@ func TestSavedCardFieldsAreChecked(t *testing.T) {
 	} {
 		p.expect(p.chargeBy("k1", payMethod{"", test.provider, test.method, test.fields}), http.StatusBadRequest, "field", test.field)
 	}
+	p.expect(p.chargeBy("k1", payMethod{"", "stripe", "", `,"customer":"cus_1","payment_method":null,"off_session":true`}), http.StatusBadRequest,
+		"detail", "payment_method is required with off_session: send the ID of the saved card.")
 	p.expectLedger()
 	p.fields = renewal
 	p.expect(p.tap("k1"), http.StatusCreated, "status", "succeeded")

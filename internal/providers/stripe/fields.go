@@ -172,6 +172,8 @@ func blamedField(problem *sdk.Error) string {
 func missingField(method string, fields map[string]string) error {
 	byMethod, byToken := fields[fieldMethod] != "", fields[fieldToken] != ""
 	switch {
+	case isOffSession(fields) && !byMethod && !byToken:
+		return &psp.FieldError{Field: fieldMethod, Problem: "is required with off_session: send the ID of the saved card"}
 	case method == methodCard && byMethod == byToken:
 		return &psp.FieldError{
 			Field: fieldMethod, Problem: "must be the id of the buyer's payment method, pm_…, for stripe, or confirmation_token given instead",

@@ -127,6 +127,9 @@ func validateMethod(request psp.ChargeRequest) error {
 	default:
 		return &psp.FieldError{Field: "method", Problem: "must be native, jsapi, app, h5 or codepay for wechat"}
 	}
+	if request.Method == "" && fields[fieldStoreID] != "" && fields[fieldAuthCode] == "" {
+		return &psp.FieldError{Field: fieldAuthCode, Problem: "is missing: store_id is only for a charge of the buyer's payment code"}
+	}
 	for _, name := range []string{fieldAuthCode, fieldStoreID} {
 		if method != methodCodePay && fields[name] != "" {
 			return &psp.FieldError{Field: name, Problem: "is only for method codepay"}

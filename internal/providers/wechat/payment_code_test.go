@@ -42,7 +42,7 @@ func TestValidatePaymentCode(t *testing.T) {
 	provider, _, _ := setup(t, nil)
 	require.NoError(t, provider.Validate(scanned(nil)))
 	for field, values := range map[string][]string{
-		"auth_code":   {"13000000000000000", "1300000000000000011", "280000000000000001", buyersCode + "\n", "１30000000000000001"},
+		"auth_code":   {"", "13000000000000000", "1300000000000000011", "280000000000000001", buyersCode + "\n", "１30000000000000001"},
 		"store_id":    {"", "store 1"},
 		"time_expire": {"2026-01-02T15:04:05+08:00"},
 		"openid":      {"o1"},
