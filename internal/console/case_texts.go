@@ -46,7 +46,7 @@ var caseTexts = map[string]i18n.Text{
 
 	"webhook_kind.order_confirmation": {"Order paid", "订单已支付"},
 	"webhook_kind.order_closed":       {"Order closed", "订单已关闭"},
-	"webhook_kind.debit_failed":       {"Bank debit failed", "银行扣款失败"},
+	"webhook_kind.debit_failed":       {"Payment failed", "扣款失败"},
 	"webhook_kind.payment_not_taken":  {"Extra payment", "多付的款项"},
 	"webhook_kind.refund_notice":      {"Refund succeeded", "退款成功"},
 	"webhook_kind.refund_failed":      {"Refund failed", "退款失败"},

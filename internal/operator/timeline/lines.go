@@ -36,7 +36,7 @@ var events = map[string]eventText{
 	"charge_failed/asked":    {i18n.Text{"We asked; the payment had not gone through.[ {why}]", "经查询，付款未成功。[{why}]"}, Bad},
 	"charge_failed/closed":   {i18n.Text{"This payment was closed; nobody had paid it.", "该笔付款已关闭，未收款。"}, Calm},
 	"charge_failed/replaced": {i18n.Text{"The buyer switched to {next}.", "买家改用{next}付款。"}, Calm},
-	"charge_reversing":       {i18n.Text{"The payment was not confirmed in time, so we asked {provider} to reverse it.", "付款未能及时确认，已请求{provider}撤销。"}, Waiting},
+	"charge_reversing":       {i18n.Text{"The payment was not confirmed, so we asked {provider} to reverse it.", "付款未得到确认，已请求{provider}撤销。"}, Waiting},
 	"charge_failed/reversed": {i18n.Text{"{provider} reversed the payment. The buyer is not charged.", "{provider}已撤销该笔付款，买家未被扣款。"}, Calm},
 	"charge_failed/returned": {i18n.Text{"The buyer paid too late. {provider} reversed the payment and returned {amount}.", "买家付款过晚，{provider}已撤销该笔付款并退回{amount}。"}, Calm},
 	"charge_adopted":         {i18n.Text{"The database had lost this payment. It was recovered from {provider}.", "数据库曾丢失该笔付款记录，已从{provider}找回。"}, Calm},
