@@ -1388,7 +1388,8 @@ components:
         status:
           description: |
             `pending`: the provider has the trade and the buyer has still to pay. `in_doubt`: nobody knows yet whether the
-            money moved; it is being asked about.
+            money moved; it is being asked about. `succeeded`: the buyer paid. If the order was already paid, cancelled or
+            closed, this can be an extra payment; the order's `paid_charge_id` names the charge that counts.
           enum: [processing, pending, succeeded, failed, in_doubt]
         amount: { $ref: '#/components/schemas/Amount' }
         currency: { $ref: '#/components/schemas/Currency' }
