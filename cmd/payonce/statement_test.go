@@ -175,6 +175,8 @@ func TestStatementCheckReportsAnAdjustment(t *testing.T) {
 	trades, funds, late := statementtest.NovemberWithLateFee()
 	importBills("2025-11", trades, funds)
 	run(0, "sign-off", "2025-11")
+	require.Contains(t, run(exitFailed, "sign-off", "2025-11"), "is already signed off; to sign it off again, reopen it first")
+	require.Contains(t, run(exitFailed, "sign-off", "2020-01"), "2020-01 has no statements")
 	run(0, "show", "2025-11", "--check")
 	importBills("2025-12-01", []statementtest.Line{late}, nil)
 	require.Regexp(t, `(?s)SIGNED +ADJUSTMENT +NOW\nfees +CNY +0.60 +12.00 +12.60\nnet +CNY +99.40 +-12.00 +87.40\n.*Adjusted after the sign-off: 2025-11-30.`,

@@ -84,8 +84,13 @@ func (b *Books) recordSignOff(ctx context.Context, month statements.Period, s Si
 		if err := report.read(ctx, &Books{DB: tx, Account: b.Account}, 0); err != nil {
 			return err
 		}
+		var unchanged bool
 		for _, a := range report.Accounts {
-			if a.Account != b.Account || s.Provider != "" && a.Provider != s.Provider || a.SignedOff() == s.SignedOff {
+			if a.Account != b.Account || s.Provider != "" && a.Provider != s.Provider {
+				continue
+			}
+			if a.SignedOff() == s.SignedOff {
+				unchanged = true
 				continue
 			}
 			if s.SignedOff && !a.Reconciled() {
@@ -103,8 +108,10 @@ func (b *Books) recordSignOff(ctx context.Context, month statements.Period, s Si
 		switch {
 		case len(changed) > 0:
 			return nil
+		case s.SignedOff && unchanged:
+			return refusef(i18n.Text{"%s is already signed off; to sign it off again, reopen it first", "%s 已经结账；如需重新结账，请先反结账"}, month)
 		case s.SignedOff:
-			return refusef(i18n.Text{"%s has no statements, or is already signed off", "%s 没有账单，或已经结账"}, month)
+			return refusef(i18n.Text{"%s has no statements", "%s 没有账单"}, month)
 		}
 		return refusef(i18n.Text{"%s is not signed off", "%s 尚未结账"}, month)
 	})
