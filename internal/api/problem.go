@@ -59,7 +59,7 @@ var problemByOutcome = map[guard.Outcome]httpserver.Kind{
 	payments.RefundExists: httpserver.NewKind("refund_exists", http.StatusConflict, "The refund was made under another key", httpserver.RetryNever).
 		Says("Do not refund again. GET /v1/refunds/{id} shows its status."),
 	payments.RefundInProgress: httpserver.NewKind("refund_in_progress", http.StatusConflict, "Another request works on this refund", httpserver.RetrySameKey).
-		Says("Retry with the same key in a moment, when the other refund has its result."),
+		Says("Retry with the same key when the other refund has its result. If that one is in doubt, this can take a day."),
 	payments.ChargeDisputed: httpserver.NewKind("charge_disputed", http.StatusConflict, "The buyer's bank is taking the money back", httpserver.RetryNever).
 		Says("Do not refund it, or the buyer gets the money twice. Respond to the dispute in the provider's dashboard."),
 	payments.OrderBusy: httpserver.NewKind("order_busy", http.StatusConflict, "Other requests are at work on this order; nothing was begun", httpserver.RetrySameKey).
@@ -71,7 +71,7 @@ var problemByOutcome = map[guard.Outcome]httpserver.Kind{
 	payments.Rejected: httpserver.NewKind("provider_rejected", http.StatusBadGateway, "The provider would not take the request; no money moved", httpserver.RetrySameKey).
 		Says("The provider's rate limit was reached, or its settings are wrong: the server's log has its code. Retry with the same key."),
 	payments.LeftInDoubt: httpserver.NewKind("outcome_unknown", http.StatusGatewayTimeout, "Whether the money moved is not known yet; the retry will ask the provider", httpserver.RetrySameKey).
-		Says("Retry with the same key. With a new key the buyer could pay twice."),
+		Says("Retry with the same key. With a new key the money could move twice."),
 }
 
 // problem extends httpserver.Problem with the details of a payment.
