@@ -169,9 +169,7 @@ func (c *recoverCall) applyChanges(cmd *cobra.Command, desk *operator.Desk, wind
 	case c.orderIDs != nil && !window.IsOpen():
 		err = errors.New("no recovery window is open: add --since")
 	case c.end && (window.IsOpen() || window.IsBusy()):
-		if err = c.confirm(cmd, "This declares that nothing was lost. If commits were lost, a charge or refund can then be paid twice."); err == nil {
-			_, err = desk.EndRecovery(ctx) // The report states the verdict.
-		}
+		err = c.endWindow(cmd, desk)
 	}
 	if err == nil && c.automatic != "" {
 		err = desk.SetAutomaticRecovery(ctx, c.automatic == "on")
@@ -180,6 +178,18 @@ func (c *recoverCall) applyChanges(cmd *cobra.Command, desk *operator.Desk, wind
 		return err
 	}
 	return desk.QueueLookups(ctx, c.merchant, c.orderIDs)
+}
+
+func (c *recoverCall) endWindow(cmd *cobra.Command, desk *operator.Desk) error {
+	report, err := desk.ReportRecovery(cmd.Context())
+	if err != nil || report.Window == nil {
+		return err
+	}
+	if err := c.confirm(cmd, askToEnd(report)); err != nil {
+		return err
+	}
+	_, err = desk.EndRecovery(cmd.Context()) // The final report states the verdict.
+	return err
 }
 
 func (c *recoverCall) awaitLookups(cmd *cobra.Command, desk *operator.Desk) error {

@@ -45,21 +45,30 @@ var verdictTexts = map[operator.LossVerdict]string{
 	operator.TookOver:     "It is not harmless: it took over an earlier window that was still open." + refundsStayCautious,
 }
 
+const endedTooEarly = "Warning: the window was ended early, so a retry of a lost charge can now debit the buyer twice.\n" +
+	"To open it again, run: payonce recover --since "
+
 const manualSteps = `
 Open cases: %d (payonce cases list).
 
 Repeat what was done between %s and %s:
   - API key revocations and creations (payonce apikey list)
   - order cancellations
-  - refunds, with the same idempotency key or refund_id (after a 503, wait for Retry-After)
+  - refunds, with the same idempotency key or refund_id (at Stripe and 2C2P they can get 503 for 10 minutes)
   - POST /v1/orders, which restores the items and metadata of a recovered order
   - stock changes and case resolutions
 `
 
 func describeProgress(window *operator.RecoveryWindow) string {
 	progress := fmt.Sprintf("Orders: %d checked, %d waiting", window.Checked, window.Waiting)
-	if i := slices.IndexFunc(window.Outstanding, func(o operator.Outstanding) bool { return o.Orders == 0 }); i >= 0 {
-		progress += "; an event list of " + window.Outstanding[i].Provider + " is unread"
+	var unread []string
+	for _, o := range window.Outstanding {
+		if o.Orders == 0 && !slices.Contains(unread, o.Provider) {
+			unread = append(unread, o.Provider)
+		}
+	}
+	if len(unread) > 0 {
+		progress += "; unread event lists: " + strings.Join(unread, ", ")
 	}
 	switch {
 	case window.EndsAfter == nil:
@@ -68,6 +77,18 @@ func describeProgress(window *operator.RecoveryWindow) string {
 		return progress + ", more are being queued."
 	}
 	return progress + "."
+}
+
+// askToEnd words the question before --end. It begins with any proof of a loss, because the window ends regardless of it.
+func askToEnd(report operator.RecoveryReport) string {
+	const proven = " Ending the window now lets a retry pay a lost charge or refund twice. Left open, it ends by itself."
+	switch {
+	case report.Window.Verdict == operator.MissedCommit:
+		return "Commits were lost: a server found one of its commits missing." + proven
+	case len(report.Recovered) > 0:
+		return "Commits were probably lost: a provider reported a payment or refund that the database did not have." + proven
+	}
+	return "This declares that nothing was lost. If commits were lost, a charge or refund can then be paid twice."
 }
 
 func printRecovery(out io.Writer, report operator.RecoveryReport) error {
@@ -87,6 +108,9 @@ func printRecovery(out io.Writer, report operator.RecoveryReport) error {
 	}
 	if window != nil && window.Verdict != "" {
 		lines = append(lines, verdictTexts[window.Verdict])
+	}
+	if window.EndedDespiteLoss() {
+		lines = append(lines, endedTooEarly+at(window.Since))
 	}
 	if !report.Automatic {
 		lines = append(lines, "Automatic recovery is off: after a restore, run payonce recover --since.")

@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
+	"github.com/payonce/payonce/internal/database/localpg"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
@@ -47,7 +49,8 @@ func TestFailoverRunbook(t *testing.T) {
 	conn := restored.Conn(t)
 	require.Equal(t, "1", one(t, conn, "SELECT count(*)::text FROM payments.orders"))
 
-	server := openPrefixedServer(t, restored.AppURL).Recovery
+	served := openPrefixedServer(t, restored.AppURL)
+	server := served.Recovery
 	require.NoError(t, server.Recover(t.Context()))
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -60,7 +63,13 @@ func TestFailoverRunbook(t *testing.T) {
 	defer stop()
 	require.Regexp(t, "Recovered from the providers"+lost, runNextBlock())
 	require.Contains(t, runRunbookLine(t, "payonce recover --dry-run --orders orders.txt"), "Missing from the database: 0")
-	require.Contains(t, runNextBlock(), "No recovery window is open")
+	// Step 6 repeats the lost refund, which stays in the report. A new refund does not enter it.
+	for key, amount := range map[string]string{"k3": "300", "new": "100"} {
+		got := servertest.NewClient(served.API, "sk_test_shop").Post(t.Context(), "/v1/refunds", key, `{"order_id":"order-alipay","amount":`+amount+`}`)
+		require.Equal(t, http.StatusCreated, got.Status, got)
+	}
+	require.Regexp(t, "Recovered from the providers"+lost, runRunbookLine(t, "payonce recover"))
+	require.Regexp(t, "(?s)Commits were probably lost.*No recovery window is open.*To open it again", runNextBlock())
 	require.Contains(t, runNextBlock(), "Automatic recovery is off")
 	text, code := command(t, "", "detach-copy", "--yes")
 	require.Equal(t, exitRefused, code, text)
@@ -71,7 +80,29 @@ func TestFailoverRunbook(t *testing.T) {
 	require.NotEqual(t, one(t, conn, installation), one(t, staging.Conn(t), installation))
 	require.Contains(t, runRunbookLine(t, "payonce recover --dry-run --since 1h"), "Missing from the database: 0")
 	require.Empty(t, blocks)
-	require.Len(t, simulator.Ledger(), 4)
+	require.Len(t, simulator.Ledger(), 5)
+}
+
+func TestRecoverOnAStandbySaysToPromoteIt(t *testing.T) {
+	t.Parallel()
+	primary := pgtest.Server(t, pgtest.Durable(), pgtest.WithSetting("shared_preload_libraries", ""))
+	database := primary.New(t).Conn(t).Config().Database
+	dir, err := os.MkdirTemp("", "payonce-standby-")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	require.NoError(t, os.Chmod(dir, 0o755)) // PostgreSQL's account has to pass through
+	standby, err := primary.Replicate(t.Context(), "standby", "", localpg.Options{
+		DataDir: dir, Settings: map[string]string{"max_connections": "300", "shared_preload_libraries": ""},
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = standby.Stop(context.WithoutCancel(t.Context())) })
+	address, err := url.Parse(standby.URL())
+	require.NoError(t, err)
+	address.Path = "/" + database
+
+	text, code := command(t, "", "recover", "--database-url", address.String())
+	require.Equal(t, exitFailed, code, text)
+	require.Contains(t, text, "is a standby: promote it first")
 }
 
 func runRunbookLine(t *testing.T, line string) string {
@@ -87,12 +118,12 @@ func runRunbookLine(t *testing.T, line string) string {
 	return string(output)
 }
 
-func openPrefixedServer(t *testing.T, url string) *server.Server {
+func openPrefixedServer(t *testing.T, databaseURL string) *server.Server {
 	t.Helper()
 	s := parseServerFlags(t, "--number-prefix", "t")
-	merchants, err := s.loadMerchants(url)
+	merchants, err := s.loadMerchants(databaseURL)
 	require.NoError(t, err)
-	served, _ := servertest.New(t, url, merchants[""].Providers, s.config, newWarningLog())
+	served, _ := servertest.New(t, databaseURL, merchants[""].Providers, s.config, newWarningLog())
 	return served
 }
 

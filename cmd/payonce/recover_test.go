@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
+	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
@@ -48,6 +49,7 @@ func TestRecoverOpensAndEndsAWindow(t *testing.T) {
 		{"--since 1h", 0, "has been open"},
 		{"--since 1h", 0, "has been open"},
 		{"--end --yes", 0, "took over an earlier window"},
+		{"", 0, "can now debit the buyer twice.\nTo open it again, run: payonce recover --since 20"},
 		{"--json", 0, `"verdict": "took_over"`},
 		{"--automatic off", 0, "The last one ended"},
 		{"", 0, "Automatic recovery is off"},
@@ -55,6 +57,7 @@ func TestRecoverOpensAndEndsAWindow(t *testing.T) {
 		text, code := command(t, "no\n", append([]string{"recover", "--database-url", db.URL}, strings.Fields(step.args)...)...)
 		require.Equal(t, step.code, code, text)
 		require.Contains(t, text, step.want, step.args)
+		require.False(t, strings.Contains(text, "declared harmless") && strings.Contains(text, "ended early"), text)
 	}
 }
 
@@ -73,6 +76,34 @@ func TestRecoverNamesWhatIsOutstandingAndWarnsOfStrangeIDs(t *testing.T) {
 		text, code := command(t, "", "recover", "--database-url", db.URL, "--orders", writeOrders(t, ids))
 		require.Zero(t, code, text)
 		require.Regexp(t, `shop +stripe +event list +the key has expired\nshop +wechat +orders: 1 +SIGN_ERROR`, text)
+		require.Contains(t, text, "unread event lists: stripe")
 		require.Equal(t, warned, strings.Contains(text, "looks like"), text)
 	}
+}
+
+func TestRecoverEndNamesProofOfALossBeforeItAsks(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	_, err := db.Conn(t).Exec(t.Context(), `SELECT payments.open_recovery(now())`)
+	require.NoError(t, err)
+	text, code := command(t, "no\n", "recover", "--database-url", db.URL, "--end")
+	require.Equal(t, exitRefused, code, text)
+	require.Contains(t, text, "This declares that nothing was lost")
+
+	_, err = db.Conn(t).Exec(t.Context(), `UPDATE payments.recoveries SET verdict = 'missed_commit' WHERE ended_at IS NULL`)
+	require.NoError(t, err)
+	text, code = command(t, "no\n", "recover", "--database-url", db.URL, "--end")
+	require.Equal(t, exitRefused, code, text)
+	require.Contains(t, text, "Commits were lost")
+	text, code = command(t, "yes\n", "recover", "--database-url", db.URL, "--end")
+	require.Zero(t, code, text)
+	require.Contains(t, text, "To open it again")
+}
+
+func TestRecoveryProgressNamesEveryUnreadList(t *testing.T) {
+	t.Parallel()
+	window := operator.RecoveryWindow{Outstanding: []operator.Outstanding{
+		{Provider: "alipay"}, {Provider: "stripe"}, {Provider: "stripe", Merchant: "shop"}, {Provider: "wechat", Orders: 1},
+	}}
+	require.Contains(t, describeProgress(&window), "unread event lists: alipay, stripe.")
 }

@@ -62,6 +62,11 @@ func (w *RecoveryWindow) IsBusy() bool {
 	return w != nil && len(w.Outstanding) > 0 || w.IsOpen() && (!w.Swept || w.Waiting > 0)
 }
 
+// EndedDespiteLoss reports whether an operator ended the window before its time, although it is not harmless.
+func (w *RecoveryWindow) EndedDespiteLoss() bool {
+	return w != nil && w.EndedAt != nil && w.Verdict != "" && w.Verdict != Harmless && (w.EndsAfter == nil || w.EndedAt.Before(*w.EndsAfter))
+}
+
 // RecoveredMovement is a payment or refund that only its provider knew.
 type RecoveredMovement struct {
 	Merchant string `json:"merchant"`
@@ -107,11 +112,20 @@ func (d *Desk) ListWaitingOrders(ctx context.Context) (orders []string, err erro
 	return orders, wrapError("list the orders that wait for a look-up", err)
 }
 
+var errStandby = errors.New("this database is a standby: promote it first, or connect to the primary")
+
 // GetRecovery returns the latest window or nil, after noticing a loss that no server has seen yet. Right after
 // a crash it waits for the few seconds in which the servers can prove that nothing was lost.
 func (d *Desk) GetRecovery(ctx context.Context) (window *RecoveryWindow, err error) {
 	if !d.payments {
 		return nil, ErrNoPayments
+	}
+	var isStandby bool
+	if err = d.pool.QueryRow(ctx, `SELECT pg_catalog.pg_is_in_recovery()`).Scan(&isStandby); err != nil {
+		return nil, wrapError("read the recovery window", err)
+	}
+	if isStandby {
+		return nil, errStandby
 	}
 	for {
 		var provisional bool
@@ -190,12 +204,16 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	if err != nil || report.Window == nil {
 		return report, wrapError("report on the recovery", err)
 	}
-	// An adopted charge has the time in its ID, which a server's clock may have set early.
+	// An adopted charge has the time in its ID, which a server's clock may have set early. A client's retry changes the origin of an
+	// adopted refund, so that is recognized as in payments.has_adopted: the journal does not have its start.
 	rows, err := d.pool.Query(ctx, `
 		SELECT m.merchant, m.order_id, m.kind, m.provider, m.number, m.amount, m.currency
 		  FROM payments.movements AS m
 		 WHERE m.created_at BETWEEN $1::timestamptz - interval '1 hour' AND coalesce($2::timestamptz, 'infinity') AND m.status = 'succeeded'
-		   AND (m.kind = 'refund' AND m.origin = 'external' AND m.created_at >= $1
+		   AND (m.kind = 'refund' AND m.origin IN ('external', 'client') AND m.created_at >= $1
+		        AND NOT EXISTS (SELECT FROM payments.journal AS j
+		                         WHERE j.merchant = m.merchant AND j.order_id = m.order_id AND j.event = 'refund_started' AND j.at >= m.created_at
+		                           AND j.detail ->> 'refund_id' = coalesce(m.retry_of, m.movement_id))
 		        OR EXISTS (SELECT FROM payments.journal AS j
 		                    WHERE j.merchant = m.merchant AND j.order_id = m.order_id AND j.charge_id = m.movement_id
 		                      AND j.event = 'charge_adopted' AND j.at >= $1))
