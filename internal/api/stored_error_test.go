@@ -13,59 +13,35 @@ func (p *purchase) refundAmount(idempotencyKey, refundID string, amount int) ans
 	return p.post("/v1/refunds", idempotencyKey, refundBody("order1", refundID, amount))
 }
 
-// Stripe completes the first request after the second, and must refuse it because too little is left.
-func TestLargeRefundGetsPastAStoredError(t *testing.T) {
+func TestQueryEndsTheDoubtAfterAStoredError(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)
 	p.complete()
 	p.fail("refund", "error_then_apply", 1)
-	p.expect(p.refundAmount("k1", "R1", 501), http.StatusGatewayTimeout)
+	p.expect(p.refundAmount("k1", "R1", 500), http.StatusGatewayTimeout)
 	p.advance(time.Minute)
-	p.expect(p.get("/v1/refunds/R1"), http.StatusOK, "status", "succeeded")
 	p.runLateWork()
-	p.deliver(p.takeWebhooks())
-	p.expect(p.refundAmount("k1", "R1", 501), http.StatusCreated, "status", "succeeded")
-	p.expectLedger("charge 1000", "refund 501")
-	p.expectOrder("refunded", 501)
+	p.takeWebhooks()
+	p.advance(5 * time.Minute)
+	p.expect(p.get("/v1/refunds/R1"), http.StatusOK, "status", "succeeded")
+	p.expect(p.refundAmount("k2", "R2", 500), http.StatusCreated, "status", "succeeded")
+	p.expectLedger("charge 1000", "refund 500", "refund 500")
 	p.expectCases()
 }
 
-func TestLargeRefundOutlastsSeveralStoredErrors(t *testing.T) {
+// Stripe may complete the first request at any time. A full refund under another key could fail, be repaid, and then be followed by it.
+func TestFullRefundIsNotSentPastAStoredError(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)
 	p.complete()
-	p.fail("refund", "error_then_apply", 3)
+	p.fail("refund", "error_then_apply", 1)
 	for range 3 {
 		p.expect(p.refundAmount("k1", "R1", 1000), http.StatusGatewayTimeout)
+		p.advance(time.Minute)
 	}
-	p.expect(p.refundAmount("k1", "R1", 1000), http.StatusCreated, "status", "succeeded")
-	p.runLateWork()
-	p.deliver(p.takeWebhooks())
-	p.expectLedger("charge 1000", "refund 1000")
-	p.expectCases()
+	p.expectLedger("charge 1000")
 }
 
-func TestRefusalUnderANewKeyDoesNotEndTheDoubt(t *testing.T) {
-	t.Parallel()
-	for _, fault := range []string{"decline", "rate_limit"} {
-		t.Run(fault, func(t *testing.T) {
-			t.Parallel()
-			p := newPurchase(t, stripeElement)
-			p.complete()
-			p.fail("refund", "error_then_apply", 1)
-			p.expect(p.refundAmount("k1", "R1", 1000), http.StatusGatewayTimeout)
-			p.fail("refund", fault, 1)
-			p.expect(p.refundAmount("k1", "R1", 1000), http.StatusGatewayTimeout)
-			p.runLateWork()
-			p.deliver(p.takeWebhooks())
-			p.expect(p.get("/v1/refunds/R1"), http.StatusOK, "status", "succeeded")
-			p.expectLedger("charge 1000", "refund 1000")
-			p.expectEvents("refund_failed", 0)
-		})
-	}
-}
-
-// Half of a payment fits twice, so that refund is not sent under another key.
 func TestStoredErrorHoldsOnlyItsOwnAmount(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)

@@ -11,7 +11,6 @@ import (
 
 	sdk "github.com/stripe/stripe-go/v85"
 
-	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -19,7 +18,7 @@ import (
 const maxReason = 500
 
 // Refund implements psp.Provider. Only the idempotency key tells a retry from a second
-// refund, so one reference has the same key, unless fitsOnlyOnce makes another one safe.
+// refund, so one reference always has the same key.
 func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	amount, err := units(request.Money)
 	if err = cmp.Or(validateMoney(request.Money), err); err != nil {
@@ -32,11 +31,7 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	request.Trade.TradeNo = intentID
 	refund, err := p.client.V1Refunds.Create(ctx, refundParams(request, amount))
 	if err != nil {
-		failure := classifyError(refunding, err)
-		if failure.Replayed && fitsOnlyOnce(request) {
-			return p.refundUnderNewKey(ctx, request, amount, failure)
-		}
-		return p.resolveRefundError(ctx, request, failure)
+		return p.resolveRefundError(ctx, request, classifyError(refunding, err))
 	}
 	if replayed(refund.LastResponse) { // the refund may have failed since
 		if refund, err = p.client.V1Refunds.Retrieve(ctx, refund.ID, nil); err != nil {
@@ -44,31 +39,6 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 		}
 	}
 	return classifyRefund(refund, request)
-}
-
-// fitsOnlyOnce reports whether two such refunds would exceed their payment. Stripe refunds no more than what is
-// left of a payment (docs.stripe.com/api/refunds/create), so it applies at most one of them, whatever their keys.
-func fitsOnlyOnce(request psp.RefundRequest) bool {
-	paid := request.Trade.Money
-	return paid.Amount > 0 && paid.Currency == request.Money.Currency && request.Money.Amount > paid.Amount/2
-}
-
-// refundUnderNewKey gets past a server error that Stripe has stored under the refund's key. Stripe may still complete
-// that first request (docs.stripe.com/error-low-level), so only a refund that this one creates ends the doubt.
-func (p *Provider) refundUnderNewKey(ctx context.Context, request psp.RefundRequest, amount int64, stored psp.Result) psp.Result {
-	params := refundParams(request, amount)
-	params.SetIdempotencyKey(fmt.Sprintf("payonce-refund/again/%s/%d", request.Trade.TradeNo, clock.Now().UnixNano()))
-	refund, err := p.client.V1Refunds.Create(ctx, params)
-	if err == nil {
-		return classifyRefund(refund, request)
-	}
-	failure := classifyError(refunding, err)
-	if failure.Verdict == psp.InDoubt {
-		failure.Spent = false // The next try has another key.
-		return failure
-	}
-	stored.Spent, stored.RetryAfter = failure.Verdict == psp.Terminal, failure.RetryAfter
-	return stored
 }
 
 // resolveRefundError looks the refund up if an earlier request for it may have caused the error.
