@@ -323,7 +323,10 @@ var cases = map[string]advice{
 			"{provider}'s statement[ of {day}] returns a chargeback[ of {amount}] that is not recorded as won here.",
 			"{provider}[ {day}]的账单退回了一笔拒付款项[{amount}]，而本系统未记录申诉成功。",
 		},
-		i18n.Text{"Check the result of the dispute in {portal}.", "请在{portal}核实拒付的处理结果。"},
+		i18n.Text{
+			"Check the result of the dispute in {portal}. If it was won, the buyer is owed any refund of this order that had failed.",
+			"请在{portal}核实拒付的处理结果。如果申诉成功，本订单此前失败的退款仍应退给买家。",
+		},
 	},
 	"payment_reversed": {
 		i18n.Text{"Payment reversed", "付款被冲正"},

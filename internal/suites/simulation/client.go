@@ -124,6 +124,8 @@ type intent struct {
 	bounced bool
 	// handedOver means that finance has replaced this refund in the dashboard, and transferred that the operator has repaid it.
 	handedOver, transferred bool
+	// startedOver means that it has a new refund_id, under which no request was accepted yet.
+	startedOver bool
 }
 
 // request is one HTTP request of an intent.
@@ -230,6 +232,7 @@ func (w *world) send(i *intent) {
 	if w.strikes(responseLost) {
 		i.last = response{}
 	}
+	i.startedOver = i.startedOver && i.last.code != http.StatusCreated
 	w.recordTransitions(o.shop.installation)
 	w.notef("%s %s", i.last, i.last.ProviderCode)
 	w.count("response", i.op, i.last.String())
@@ -268,7 +271,7 @@ func (w *world) retry(i *intent, startOver bool) {
 		w.send(i)
 	case i.last.deniesMovement() || w.readsFailed(i):
 		if startOver {
-			i.body["refund_id"] = i.order.shop.newRefundID(w.prefixes)
+			i.body["refund_id"], i.startedOver = i.order.shop.newRefundID(w.prefixes), true
 		}
 		w.sendWithNewKey(i)
 	}

@@ -171,6 +171,8 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	if t.reversed && t.Refunded == t.Paid && o.view.confirmed && !returnedByStaff && !reported {
 		add("payment_returned/"+t.Provider, "payonce returned %s, which pays the order", t.name)
 	}
+	// A lost dispute resolves the case of a failed refund. If only a statement shows that it was won after all, that case says to repay.
+	wonUnreported := t.everLost && !t.disputeLost && recorded.Disputed > 0 && final.HasOpenCase("disputed")
 	for _, i := range w.intents {
 		lacksCase := func(kinds ...string) bool {
 			return !slices.ContainsFunc(cases, func(c ledger.Case) bool {
@@ -182,7 +184,7 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		case i.moved > 1 && i.overdue > 0 && lacksCase("refunded_twice", "unknown_refund"):
 			add("late_double_refund/"+t.Provider, "%s was paid out %d times", i.name, i.moved)
 		case i.moved == 0 && i.wasAccepted() && t.left() >= i.amount &&
-			lacksCase("missing_refund") && (lacksCase("refund_failed") || !o.view.failed[i.amount]):
+			lacksCase("missing_refund") && (lacksCase("refund_failed") && !wonUnreported || !o.view.failed[i.amount]):
 			add("refund_lost/"+t.Provider, "%s was accepted, but the buyer has no money", i.name)
 		}
 	}
