@@ -303,10 +303,10 @@ func TestPaymentThatWinsTheRaceIsNotReversed(t *testing.T) {
 	t.Parallel()
 	var then atomic.Pointer[func()]
 	p := newPurchase(t, codeWithPassword, withInterception(&then))
-	p.start()
+	number, _ := p.start().field(t, "number").(string)
 	var second answer
 	then.Store(new(func() {
-		if p.simulator.Act("wechat", "order1", "pay") == nil {
+		if p.simulator.Act("wechat", number, "pay") == nil {
 			second, _ = p.send(t.Context(), http.MethodPost, "/v1/charges", way("wechat", "", "order1", codeWithoutPassword.fields),
 				http.Header{"Idempotency-Key": {"k2"}})
 		}
@@ -415,6 +415,28 @@ func TestSecondCodeMeetsTheChargeThatAFailoverLost(t *testing.T) {
 			p.expectPaidOnce() // The recheck of a used reference has run by now.
 		})
 	}
+}
+
+func TestPaymentCodeNeverHasTheOrderIDAsItsReference(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, codeWithPassword)
+	require.Regexp(t, "^order1-[a-z2-7]{6}$", p.start().field(t, "number"))
+}
+
+// The lost code was the order's second charge, so the provider would not refuse the reference of a new first one.
+func TestSecondCodeWaitsForTheLostPasswordPrompt(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, codeWithPassword)
+	p.expect(p.chargeBy("declined", scanned(pspsim.WeChatCodeExpired, 4)), http.StatusPaymentRequired)
+	p.start()
+	p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, guard.idempotency_keys CASCADE")
+	p.execOnEachNode("SELECT payments.open_recovery(now() - interval '1 minute')")
+	p.ageLoss(time.Minute)
+	p.expect(p.chargeBy("k2", codeWithoutPassword), http.StatusServiceUnavailable, "code", "recovery_in_progress")
+	p.act("pay")
+	p.ageLoss(time.Minute)
+	p.expect(p.chargeBy("k2", codeWithoutPassword), http.StatusConflict, "code", "order_paid")
+	p.expectLedger("charge 1000")
 }
 
 func TestPaymentCodeIsNotStored(t *testing.T) {

@@ -84,7 +84,11 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, fallbac
 		Lease: s.config.Lease, TTL: s.config.TTL, Checkout: s.config.Checkout, Subject: request.Subject, BankDebits: s.accounts.Load().bankDebits,
 		Replaces: request.Replaces,
 	}
-	params.Number, params.Stem = provider.Numbers(request.Method).For(account.NumberPrefix, request.OrderID, params.ChargeID)
+	numbers := provider.Numbers(request.Method)
+	params.Number, params.Stem = numbers.For(account.NumberPrefix, request.OrderID, params.ChargeID)
+	if params.Direct && numbers.DerivedDebits {
+		params.Number = ""
+	}
 	var checked report
 	var checkedIDs []string
 	for {

@@ -146,8 +146,9 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 	var recording sync.Mutex
 	for {
 		var round []func() bool
-		for _, lost.Method = range append([]string{""}, policy.ReferenceMethods...) {
-			first, stem := provider.Numbers(lost.Method).For(prefix, o.orderID, lost.ID)
+		for _, form := range listReferenceForms(provider, prefix, lost) {
+			first, stem := form.first, form.stem
+			lost.Method = form.method
 			for ordinal, unknown := 1, 0; unknown < maxUnknown && ordinal <= maxOrdinal; ordinal++ {
 				m := lost
 				if m.Number = first; ordinal > 1 || first == "" {
@@ -172,6 +173,21 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 			return responded
 		}
 	}
+}
+
+// referenceForm is a series of references: first, if it is not empty, and those that are derived from stem.
+type referenceForm struct{ method, first, stem string }
+
+func listReferenceForms(provider psp.Provider, prefix string, lost payments.Movement) (forms []referenceForm) {
+	for _, method := range append([]string{""}, provider.Policy().ReferenceMethods...) {
+		numbers := provider.Numbers(method)
+		first, stem := numbers.For(prefix, lost.OrderID, lost.ID)
+		forms = append(forms, referenceForm{method, first, stem})
+		if numbers.DerivedDebits {
+			forms = append(forms, referenceForm{method, "", stem})
+		}
+	}
+	return forms
 }
 
 func (o *orderSearch) awaitTurn(ctx context.Context, m payments.Movement) bool {
@@ -206,6 +222,10 @@ func (o *orderSearch) queryStatus(ctx context.Context, m payments.Movement) (psp
 func (o *orderSearch) query(ctx context.Context, m payments.Movement, derived bool) psp.Verdict {
 	found, responded := o.queryStatus(ctx, m)
 	if !responded {
+		return psp.InDoubt
+	}
+	if found.Prompting && derived { // A lost debit of this order can still be paid, so no other may begin.
+		o.noteFailure(m.Provider, "a buyer is still being asked to approve "+m.Number)
 		return psp.InDoubt
 	}
 	if found.Mark.ChargeID == "" && derived { // only this installation derives that reference

@@ -14,6 +14,9 @@ type Numbers struct {
 	Also string
 	// Separator precedes the suffix of a derived reference.
 	Separator string
+	// DerivedDebits gives every direct debit a derived reference. Another system can have the same order ID, and
+	// a provider that marks only paid trades would let payonce reverse that system's debit.
+	DerivedDebits bool
 }
 
 // suffixLength is how many characters the SQL function payments.derive_reference adds to a stem.

@@ -125,6 +125,8 @@ type Result struct {
 	// Repeated qualifies Spent from Charge: the provider has served this reference before, perhaps for an attempt
 	// whose row was lost, so the next reference is worth trying at once.
 	Repeated bool
+	// Prompting qualifies Pending, for a trade that was not known to be a direct debit: its buyer is being asked to approve one.
+	Prompting bool
 	// Fallback qualifies Repeated: the provider has refused the adapter's preferred parameters, and this names the others, for the next charge.
 	Fallback string
 	// Replayed goes with InDoubt: the provider repeated a stored error, so this request

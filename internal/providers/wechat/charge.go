@@ -71,7 +71,7 @@ func subjectOf(request psp.ChargeRequest) string {
 
 // Numbers implements psp.Provider: the rule of page 4012791877.
 func (p *Provider) Numbers(string) psp.Numbers {
-	return psp.Numbers{Min: 6, Max: 32, Also: "_-|*", Separator: "-"}
+	return psp.Numbers{Min: 6, Max: 32, Also: "_-|*", Separator: "-", DerivedDebits: true}
 }
 
 // Validate implements psp.Provider.
@@ -316,6 +316,7 @@ func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIR
 		result.TradeNo = ""
 		return awaitBuyer(result, trade, earliestReversal)
 	}
+	result.Prompting = state == stateUserPaying
 	// A delayed request can only create an order. No money moves without the buyer.
 	result.Barred = result.Verdict == psp.NotFound
 	return result
