@@ -159,11 +159,12 @@ func (a *wechatAPI) reverse(r wechatRequest) answer {
 	}
 	if t.reversedAt.IsZero() {
 		a.givenUp(t)
+		if t.status == waiting {
+			a.turnAway(t)
+		}
 		if t.status == paid {
 			number := a.nextNumber()
 			a.giveBack(t, refund{number: number, ownNumber: number, amount: t.amount})
-		} else if t.status == waiting {
-			a.turnAway(t)
 		}
 		t.reversedAt = clock.Now()
 	}
