@@ -3,6 +3,7 @@ package api_test
 import (
 	"encoding/json"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/timeline"
+	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
@@ -126,6 +128,24 @@ func TestAdviceFollowsRefundsAndDisputes(t *testing.T) {
 			p.actAndReport(test.steps)
 			texts := p.expectActions(test.want...)
 			require.Equal(t, strings.HasSuffix(strings.Join(test.want, ""), " contest"), strings.Contains(texts, ": send proof of the refund"), texts)
+		})
+	}
+}
+
+func TestAdviceCountsAnOlderRefundThatWasSentLater(t *testing.T) {
+	t.Parallel()
+	for _, failed := range []int{400, 1000} {
+		t.Run(strconv.Itoa(failed), func(t *testing.T) {
+			t.Parallel()
+			gateway := &refundGateway{lose: 1, verdict: psp.Transient}
+			p := newPurchase(t, stripeElement, withProvider(func(p psp.Provider) psp.Provider { return gatedRefunds{p, gateway} }))
+			p.complete()
+			p.expect(p.refund("k1", "older"), http.StatusBadGateway)
+			p.expect(p.refundAmount("k2", "newer", failed), http.StatusCreated)
+			p.actAndReport("refund_fails")
+			p.expectActions("refund_failed refund_again")
+			p.expect(p.refund("k1", "older"), http.StatusCreated)
+			require.Contains(t, p.expectActions("refund_failed compare_refunds"), "older")
 		})
 	}
 }

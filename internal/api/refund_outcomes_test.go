@@ -23,6 +23,7 @@ import (
 type refundGateway struct {
 	mu       sync.Mutex
 	lose     int
+	verdict  psp.Verdict // of the lost requests; the zero value is InDoubt
 	requests []string
 }
 
@@ -36,7 +37,7 @@ func (g gatedRefunds) Refund(ctx context.Context, request psp.RefundRequest) psp
 	defer g.gateway.mu.Unlock()
 	g.gateway.requests = append(g.gateway.requests, request.RefundID+" "+request.Reason)
 	if len(g.gateway.requests) <= g.gateway.lose {
-		return psp.Result{Verdict: psp.InDoubt}
+		return psp.Result{Verdict: g.gateway.verdict}
 	}
 	return g.Provider.Refund(ctx, request)
 }

@@ -19,6 +19,7 @@ DECLARE
     v_id        text;
     v_refund_id text;
     v_since     timestamptz;
+    v_resent    text[];
     v_underway  boolean;
     v_barred    boolean;
     v_retrying  boolean;
@@ -40,9 +41,13 @@ BEGIN
          WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND coalesce(m.retry_of, m.movement_id) = v_refund_id
          ORDER BY m.attempt
          LIMIT 1;
-        -- Only a refund made after the failed one can have replaced it. A refund from the provider's dashboard may be older than
+        -- Only a refund sent after the failed one can have replaced it. A refund from the provider's dashboard may be older than
         -- its row, so every other refund counts then.
         v_since := CASE WHEN v_failed.origin <> 'external' THEN v_failed.created_at ELSE '-infinity' END;
+        -- A retry can reopen an older row.
+        SELECT array_agg(j.detail ->> 'refund_id') INTO v_resent
+          FROM payments.journal AS j
+         WHERE j.merchant = p_merchant AND j.order_id = v_case.order_id AND j.event = 'refund_started' AND j.at >= v_since;
     END IF;
     IF v_charge.of_id IS NOT NULL THEN
         v_id := v_charge.of_id;
@@ -50,6 +55,10 @@ BEGIN
     END IF;
     v_own := payments.sum_repayments(p_charge => v_paid);
     v_sums := payments.sum_repayments(p_charge => v_charge);
+    -- So does every other refund if too little is left to repeat the failed one, as after an older refund's late success.
+    IF v_failed.status = 'failed' AND v_sums.refunded + v_failed.amount > v_charge.amount THEN
+        v_since := '-infinity';
+    END IF;
     v_id := payments.derive_automatic_refund_id(p_charge => v_charge);
     SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'pending', 'in_doubt')),
            -- payonce must not refund the payment if some of it has gone back already, or if the only reference for that refund
@@ -59,7 +68,8 @@ BEGIN
            coalesce(sum(m.amount) FILTER (WHERE r.is_later), 0)::bigint, array_agg(r.id ORDER BY m.created_at) FILTER (WHERE r.is_later)
       INTO v_underway, v_barred, v_retrying, v_manual, v_later, v_later_ids
       FROM payments.movements AS m,
-           LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed' AND m.created_at >= v_since
+           LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed'
+                           AND (m.created_at >= v_since OR coalesce(m.retry_of, m.movement_id) = ANY (v_resent))
                            AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
      WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id;
 
