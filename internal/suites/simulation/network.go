@@ -61,6 +61,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	w.runAs(cause{shop: s, request: w.cause.request}, func() { response, err = servertest.Serve(w.pspHandler, r) }) //nolint:bodyclose // the caller closes it
 	disarm()
 	w.checkRetryAfter(s, r, response)
+	// In a recovery window, a refund is not queued, and so can meet WeChat Pay's own limit.
+	w.leased = w.leased || w.hasRecovered() && response != nil && response.StatusCode == http.StatusTooManyRequests
 	if canCrash && w.strikes(crashAfter) {
 		w.crash()
 	}
