@@ -168,6 +168,8 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	returnedByStaff := t.Bounced && t.staffRefunded // after payonce's own refund had failed
 	// After a loss, the extra payment may have been found first.
 	reported := final.HasOpenCase("refunded_at_provider") || !w.lostAt.IsZero() && final.HasOpenCase("unverified_payment")
+	// No case excuses the reversal of a WeChat Pay payment code that payonce had a record of.
+	reported = reported && (t.Provider != wechat || t.debit == nil || t.reversedLate || w.hasLostCommits(o))
 	if t.reversed && t.Refunded == t.Paid && o.view.confirmed && !returnedByStaff && !reported {
 		add("payment_returned/"+t.Provider, "payonce returned %s, which pays the order", t.name)
 	}

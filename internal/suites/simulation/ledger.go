@@ -63,6 +63,8 @@ type trade struct {
 	// reversed means that payonce returned the payment without a shop's request.
 	reversed      bool
 	staffRefunded bool
+	// reversedLate means that the provider applied that after its in-flight window.
+	reversedLate bool
 	// returnedByOperator means that a case asked for its refund, as one does if the time of a payment is unknown.
 	returnedByOperator bool
 }
@@ -178,7 +180,7 @@ func (w *world) bookRefund(t *trade, amount int64) {
 	case i != nil:
 		w.checkMovement(t, i, w.cause.request, w.cause.overdue)
 	case amount == price && !t.reversed:
-		t.reversed = true
+		t.reversed, t.reversedLate = true, w.cause.overdue
 		if o := t.order; t.debit == nil && !t.returnedByOperator && len(o.payments()) == 1 &&
 			!t.submittedAt.IsZero() && o.cancelledAt.Sub(t.submittedAt) >= time.Second && w.lostAt.IsZero() {
 			w.violateOrderf(t.order, "payment_returned/bank_debit", "%s was submitted before the cancel of %s", t.name, o)

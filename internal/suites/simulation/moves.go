@@ -69,6 +69,11 @@ func (p path) endsWith(kinds ...string) bool {
 	return len(p.moves) > 0 && slices.Contains(kinds, p.moves[len(p.moves)-1].kind)
 }
 
+// awaitsPassword reports whether the path's only charge asks for a password that its buyer could still type.
+func (p path) awaitsPassword() bool {
+	return p.moves[0].method.name == passwordCode && p.count(opCharge) == 1 && p.count(payLast, waitDay) == 0
+}
+
 func (p path) setup() setup {
 	s := setup{start: time.Date(2040, time.March, 1, 9, 0, 0, 0, time.UTC), plans: []orderPlan{{items: true}}, stock: 1, autoRefund: true}
 	s.walletRules.PaceRefunds, s.losses, s.listLag = true, p.count(loseAll, loseLast), longestListLag

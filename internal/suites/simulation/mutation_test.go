@@ -66,10 +66,7 @@ func TestBrokenRulesAreFound(t *testing.T) {
 // Each mutation brings back advice that was once given, and that repaid a buyer twice or resold a buyer's item.
 func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 	l := newLab(t)
-	for _, m := range []struct {
-		rule, function, original, broken, violation string
-		seed                                        uint64
-	}{
+	for _, m := range []mutation{
 		{"a dispute repays a failed refund", "describe_case_state", "'disputed', v_sums.disputed", "'disputed', 0", "harmful_advice/more_than_paid", 12},
 		{"a later refund may replace a failed one", "describe_case_state", "'later', v_later +", "'later', 0 *", "harmful_advice/repaid_already", 11},
 		{
@@ -84,16 +81,41 @@ func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 		{"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 43},
 		{"a voucher is not stuck", "decide_attempt", "evidence.submitted IS TRUE", "false", "harmful_advice/payment_can_arrive", 12},
 	} {
-		t.Run(m.rule, func(t *testing.T) {
-			restore := l.mutate(t, m.function, m.original, m.broken)
-			defer restore()
-			seed, signature := l.search(regexp.MustCompile("^"+m.violation), hasStripeBackOffice, m.seed, newHistory)
-			require.NotZero(t, seed, "no history has the violation %s", m.violation)
-			t.Logf("seed %d: %s", seed, signature)
-			restore()
-			require.Empty(t, l.run(newHistory(seed)).violations, "the mutation is not the cause")
-		})
+		l.requireFound(t, m, hasStripeBackOffice)
 	}
+}
+
+func TestBrokenRulesOfFailoversAreFound(t *testing.T) {
+	l := newLab(t)
+	l.requireFound(t, mutation{
+		"a harmless failover delays no refund", "weigh_loss", "r.verdict IS DISTINCT FROM 'harmless'", "true", "needless_block/recovery", 1334,
+	}, func(s setup) bool { return s.weights["end recovery"] > 2 && slices.Contains(s.providers, stripe) })
+	// The list of PaymentIntents would also find the payment, so it is left out.
+	defer l.mutate(t, "is_charge_lost", "BEGIN", "BEGIN RETURN false;")()
+	l.requireFound(t, mutation{
+		"a list is final only after its lag", "claim_list", "p_lag > interval '0'", "false", "retry_debited/stripe", 1408,
+	}, func(s setup) bool {
+		return s.losses > 1 && s.listLag == longestListLag && s.methods[0].provider == stripe && s.methods[0].direct
+	})
+}
+
+// mutation replaces a part of an installed SQL function. The search for its violation starts at the seed that last found it.
+type mutation struct {
+	rule, function, original, broken, violation string
+	seed                                        uint64
+}
+
+func (l *lab) requireFound(t *testing.T, m mutation, relevant func(setup) bool) {
+	t.Helper()
+	t.Run(m.rule, func(t *testing.T) {
+		restore := l.mutate(t, m.function, m.original, m.broken)
+		defer restore()
+		seed, signature := l.search(regexp.MustCompile("^"+m.violation), relevant, m.seed, newHistory)
+		require.NotZero(t, seed, "no history has the violation %s", m.violation)
+		t.Logf("seed %d: %s", seed, signature)
+		restore()
+		require.Empty(t, l.run(newHistory(seed)).violations, "the mutation is not the cause")
+	})
 }
 
 func hasStripeBackOffice(s setup) bool { return s.backOffice && slices.Contains(s.providers, stripe) }
@@ -115,6 +137,10 @@ func TestBrokenRulesOfProgressAreFound(t *testing.T) {
 			"buyer_blocked/alipay", "alipay payment code$", stallAfter,
 		},
 		{"a refund goes out without its client", "may_resend_refund", "BEGIN", "BEGIN RETURN false;", "refund_delayed/stripe", "card$", unavailable},
+		{
+			"no payment is credited behind a reversal", "start_reversal", "p_paid AND earlier_sent_at IS NULL", "p_paid",
+			"payment_returned/wechat", "wechat " + passwordCode, "drop_then_apply",
+		},
 		{"a reservation survives", "charge_known_order", "v_now + c_switch", "v_now", "reservation_lost/stripe", "element|card$", stallBefore},
 	} {
 		t.Run(m.rule, func(t *testing.T) {

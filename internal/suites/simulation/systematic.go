@@ -30,10 +30,16 @@ type injection struct {
 	path    path
 	trouble trouble
 	at      call
+	// paysLate lets a buyer type the password after the fault.
+	paysLate bool
 }
 
 func (i injection) String() string {
-	return fmt.Sprintf("%s; %s at call %d (%s)", i.path, i.trouble.fault, i.trouble.skip+1, strings.TrimSpace(i.at.provider+" "+i.at.name))
+	text := fmt.Sprintf("%s; %s at call %d (%s)", i.path, i.trouble.fault, i.trouble.skip+1, strings.TrimSpace(i.at.provider+" "+i.at.name))
+	if i.paysLate {
+		text += "; then the buyer pays"
+	}
+	return text
 }
 
 // search selects a part of the systematic search.
@@ -75,6 +81,11 @@ func (l *lab) inject(i injection, e ending) (got result, unfinished bool) {
 	w := l.walk(i.path, i.trouble, func(*world) {})
 	defer w.close()
 	unfinished = !w.lostAt.IsZero() || slices.ContainsFunc(w.intents, func(i *intent) bool { return i.last.wantsSameKey() })
+	if i.paysLate {
+		w.perform(payLast)
+		w.wait(promptly)
+		w.wait(time.Minute)
+	}
 	w.ending = e
 	w.settle()
 	return w.result, unfinished
@@ -126,7 +137,11 @@ func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 			}
 			skip := countCalls(w.calls[:n], func(earlier call) bool { return (earlier.provider == "") == (c.provider == "") })
 			for _, fault := range w.listFaults(p, c) {
-				injections = append(injections, injection{p, trouble{fault: fault, skip: skip, times: 1, aimed: true, lateness: 0.3}, c})
+				i := injection{path: p, trouble: trouble{fault: fault, skip: skip, times: 1, aimed: true, lateness: 0.3}, at: c}
+				injections = append(injections, i)
+				if i.paysLate = p.awaitsPassword(); i.paysLate {
+					injections = append(injections, i)
+				}
 			}
 		}
 		// Most pairs of methods differ in nothing that a later move would show.
