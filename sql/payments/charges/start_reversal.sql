@@ -51,8 +51,9 @@ BEGIN
     END IF;
 
     -- The time also identifies this reversal to withdraw_reversal, so it must differ from that of an earlier one.
-    sent_at := greatest(v_now, earlier_sent_at + interval '1 microsecond');
-    UPDATE payments.movements AS m SET reversal_sent_at = start_reversal.sent_at WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
+    v_now := greatest(v_now, earlier_sent_at + interval '1 microsecond');
+    sent_at := v_now;
+    UPDATE payments.movements AS m SET reversal_sent_at = v_now WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
     -- The fast path of finish_attempt does not weigh evidence.
     UPDATE payments.orders AS o SET fast_path = false WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.fast_path;
     PERFORM 1 FROM payments.journal AS j
