@@ -21,58 +21,42 @@ type certificate struct {
 
 	mu     sync.Mutex
 	loaded *tls.Certificate
-	// seen is the state of the files at the last read, even a failed one.
-	seen      [2]fileState
+	// seen is the content of the files at the last read, even if it was no key pair. A renewal can leave their sizes and times unchanged.
+	seen      [2]string
 	checkedAt time.Time
 }
 
-// fileState changes when a file is written or replaced.
-type fileState struct {
-	modified time.Time
-	size     int64
-}
-
 func newCertificate(certFile, keyFile string, log *slog.Logger) (*certificate, error) {
-	c := &certificate{certFile: certFile, keyFile: keyFile, log: log}
-	seen, err := c.state()
-	if err == nil {
-		err = c.read()
-	}
-	if err != nil {
+	c := &certificate{certFile: certFile, keyFile: keyFile, log: log, checkedAt: time.Now()}
+	if _, err := c.load(); err != nil {
 		return nil, fmt.Errorf("read the certificate and its key: %w", err)
 	}
-	c.seen, c.checkedAt = seen, time.Now()
 	return c, nil
 }
 
-func (c *certificate) state() (state [2]fileState, err error) {
-	for i, path := range []string{c.certFile, c.keyFile} {
-		info, err := os.Stat(path)
-		if err != nil {
-			return state, err
-		}
-		state[i] = fileState{info.ModTime(), info.Size()}
-	}
-	return state, nil
-}
-
-func (c *certificate) read() error {
-	var pem [2][]byte
+// load reads both files, and reports whether they have replaced the key pair.
+func (c *certificate) load() (replaced bool, err error) {
+	var pem [2]string
 	for i, path := range []string{c.certFile, c.keyFile} {
 		content, err := os.ReadFile(path) //nolint:gosec // the operator names the files
 		if err != nil {
-			return err
+			return false, err
 		}
-		if pem[i], err = textfile.Decode(content); err != nil {
-			return fmt.Errorf("%s: %w", path, err)
+		if content, err = textfile.Decode(content); err != nil {
+			return false, fmt.Errorf("%s: %w", path, err)
 		}
+		pem[i] = string(content)
 	}
-	loaded, err := tls.X509KeyPair(pem[0], pem[1])
+	if c.loaded != nil && pem == c.seen {
+		return false, nil
+	}
+	c.seen = pem
+	loaded, err := tls.X509KeyPair([]byte(pem[0]), []byte(pem[1]))
 	if err != nil {
-		return err
+		return false, err
 	}
 	c.loaded = &loaded
-	return nil
+	return true, nil
 }
 
 // get implements tls.Config.GetCertificate. If a renewal cannot be read, for example because only one file has been
@@ -88,17 +72,9 @@ func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 }
 
 func (c *certificate) renew() {
-	state, err := c.state()
-	if err == nil && state == c.seen {
-		return
-	}
-	if err == nil {
-		c.seen = state
-		err = c.read()
-	}
-	if err != nil {
+	if replaced, err := c.load(); err != nil {
 		c.log.Error("cannot read the renewed certificate; the old one stays in use", "error", err)
-		return
+	} else if replaced {
+		c.log.Info("certificate renewed", "file", c.certFile, "subject", c.loaded.Leaf.Subject.String(), "not_after", c.loaded.Leaf.NotAfter)
 	}
-	c.log.Info("certificate renewed", "file", c.certFile, "subject", c.loaded.Leaf.Subject.String(), "not_after", c.loaded.Leaf.NotAfter)
 }
