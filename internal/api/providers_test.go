@@ -509,8 +509,7 @@ func (c providerCase) anotherTabLater(t *testing.T, provider string) {
 	require.Equal(t, "pending", first.field(t, "status"), first.body)
 	h.later("10 minutes")
 	require.Equal(t, first.field(t, "charge_id"), h.charge("k2", body).field(t, "charge_id"), "the buyer could pay both")
-	h.exec(`SELECT payments.start_charge('merchant', 'k3', 'POST /v1/charges', sha256($1), order_id, 'ch_3', provider, amount, currency,
-		'n1', 'n2', direct, p_terms => parameter_hash, p_checked => movement_id) FROM payments.movements`, []byte(body))
+	h.exec(`SELECT guard.claim('merchant', 'k3', 'POST /v1/charges', sha256($1))`, []byte(body))
 	require.NotEmpty(t, h.keyState("k3"))
 	h.holderDies()
 	require.Equal(t, first.field(t, "charge_id"), h.charge("k3", body).field(t, "charge_id"), "its first holder died")
