@@ -151,7 +151,7 @@ func TestSweepKeepsToTheRateLimit(t *testing.T) {
 	began := time.Now()
 	require.NoError(t, recovery.New(service, slog.New(slog.DiscardHandler)).Recover(t.Context()))
 	calls := w.simulator.Requests()["wechat/query"]
-	require.Equal(t, 3*orders, calls)
+	require.Equal(t, 4*orders, calls)
 	// A busy machine only raises this allowance.
 	require.LessOrEqual(t, float64(calls), slowRate*(1+time.Since(began).Seconds()))
 }

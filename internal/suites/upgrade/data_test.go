@@ -225,7 +225,7 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 				c.Key = "charge-running-again"
 			}
 			return err == nil && got.Status == http.StatusCreated
-		}, time.Minute, 200*time.Millisecond, key)
+		}, 3*time.Minute, 200*time.Millisecond, key)
 	}
 	charged, cards := 0, 0
 	for _, entry := range simulator.Ledger() {

@@ -328,15 +328,19 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 		}).URL()
 	}
 	server := start("server", "serve")
-	for _, c := range append(slices.Collect(maps.Values(calls)),
-		call{Method: http.MethodPost, Path: "/webhooks/stripe", Body: "{}"},
-		call{Method: http.MethodPost, Path: "/v1/charges", Key: "counted", Answer: answer{Status: http.StatusCreated}, Body: `{"order_id":"counted",
-			"provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"USD","subject":"Tea"}`}) {
+	for _, c := range append(slices.Collect(maps.Values(calls)), call{Method: http.MethodPost, Path: "/webhooks/stripe", Body: "{}"}) {
 		if c.Answer.Status != 0 || c.Key == "" {
 			_, err := c.send(t.Context(), server)
 			require.NoError(t, err)
 		}
 	}
+	// The restored dump has opened a recovery window, in which a card waits for the final reading of Stripe's list.
+	counted := call{Method: http.MethodPost, Path: "/v1/charges", Key: "counted", Body: `{"order_id":"counted",
+		"provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"USD","subject":"Tea"}`}
+	require.Eventually(t, func() bool {
+		got, err := counted.send(t.Context(), server)
+		return err == nil && got.Status == http.StatusCreated
+	}, 3*time.Minute, time.Second)
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		receiving.Lock()
 		defer receiving.Unlock()
