@@ -3,7 +3,6 @@
 package simulation
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -124,13 +123,7 @@ func (w *world) isTrueExcess(c ledger.Case) bool {
 	if c.ResolvedAt == nil && w.isReported(t) {
 		return c.Detail.Excess == t.excess()
 	}
-	sums := map[int64]bool{0: true}
-	for _, amount := range t.repayments {
-		for _, sum := range slices.Collect(maps.Keys(sums)) {
-			sums[sum+amount] = true
-		}
-	}
-	return sums[c.Detail.Excess]
+	return isSumOfSome(c.Detail.Excess, t.repayments)
 }
 
 // resolveBlockingCases resolves the cases whose attempt waits for a person.

@@ -89,10 +89,8 @@ func (e event) String() string {
 // view is an order as its shop knows it from webhooks alone.
 type view struct {
 	confirmed, closed bool
-	// repeated is what cases report as refunded a second time, possibly under the same refund_id.
-	repeated int64
-	// firstRepeated is the first of those amounts. That case may be about a late first success, which refund_notice has booked.
-	firstRepeated int64
+	// repeated has the amount of each refunded_twice case. The shop cannot tell which of them its books lack.
+	repeated []int64
 	// status is that of the event with the highest sequence.
 	status            string
 	sequence          int64
@@ -185,8 +183,7 @@ func (w *world) applyEvent(s *shop, e event) {
 		o.view.disputes[p.DisputeID] = 0
 	case "case_opened":
 		if p.Kind == "refunded_twice" {
-			o.view.repeated += p.Detail.Amount
-			o.view.firstRepeated = cmp.Or(o.view.firstRepeated, p.Detail.Amount)
+			o.view.repeated = append(o.view.repeated, p.Detail.Amount)
 		}
 		p.name = w.newName("case")
 		s.inbox = append(s.inbox, &p.reportedCase)
@@ -222,17 +219,20 @@ func (w *world) checkShop(o *order, recorded response) {
 	if !o.view.confirmed || len(o.payments()) != 1 {
 		return // the order's totals leave out extra payments
 	}
-	explained := []int64{0, o.view.repeated, o.view.repeated - o.view.firstRepeated}
 	booked := sum(o.view.refunds)
 	if t := o.view.payment; t != nil && booked-t.transferred <= price {
 		booked = min(booked, price) // The provider knows of no transfer and may refund that money too, but the order's total is capped.
 	}
-	if !slices.Contains(explained, recorded.Refunded-booked) {
+	if !isSumOfSome(recorded.Refunded-booked, o.view.repeated) {
 		w.violateOrderf(o, "shop_state/refund", "%s has refunded %d; the shop has booked %d", o, recorded.Refunded, booked)
 	}
 	if booked := sum(o.view.disputes); booked != recorded.Disputed {
 		w.violateOrderf(o, "shop_state/dispute", "%s has disputed %d; the shop has booked %d", o, recorded.Disputed, booked)
 	}
+}
+
+func isSumOfSome(total int64, amounts []int64) bool {
+	return total == 0 || len(amounts) > 0 && (isSumOfSome(total, amounts[1:]) || isSumOfSome(total-amounts[0], amounts[1:]))
 }
 
 func sum(amounts map[string]int64) (total int64) {
