@@ -71,8 +71,8 @@ func (w *world) isTrue(c ledger.Case, o *order) bool {
 	case "earlier_payment":
 		return len(paid) > 0 && w.walletRules.OmitPassback && !w.lostAt.IsZero()
 	case "unverified_payment":
-		// After a loss, one of two payments may have been refunded already.
-		return len(paid) > 0 && w.walletRules.OmitPassback || len(paid) > 1 && !w.lostAt.IsZero()
+		// Until a failover is declared harmless, one of two payments may have been refunded already.
+		return len(paid) > 0 && w.walletRules.OmitPassback || len(paid) > 1 && w.hasRecovered()
 	case "refunded_at_provider":
 		// WeChat Pay reports a payment as refunded once it has accepted a refund, which may still fail.
 		return some(func(t *trade) bool {

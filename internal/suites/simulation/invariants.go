@@ -95,7 +95,7 @@ func (w *world) metFault(i *intent) bool {
 // wouldDebitAgain reports whether i is a direct debit of a buyer who has paid at that provider already, while an
 // open case asks a person whose payment that is.
 func (w *world) wouldDebitAgain(i *intent) bool {
-	return i.method.direct && !w.lostAt.IsZero() && slices.ContainsFunc(i.order.payments(), func(t *trade) bool {
+	return i.method.direct && w.suspectsLoss() && slices.ContainsFunc(i.order.payments(), func(t *trade) bool {
 		return t.Provider == i.provider() && slices.ContainsFunc(listCases(i.order.shop.installation), func(c ledger.Case) bool {
 			return c.IsOpen("earlier_payment", "unverified_payment") && c.Detail.TradeNo == t.TradeNo
 		})
