@@ -48,9 +48,9 @@ func (w *world) addLossActions(a actions) {
 			w.startServer(in)
 		}
 	})
-	// The shop is told to repeat its requests of that time with the same keys.
+	// The shop is told to repeat its requests of that time with the same keys, except a refund that finance has replaced.
 	for _, i := range w.intents {
-		lost := i.order.shop.installation == in && w.wasLost(i.sentAt)
+		lost := i.order.shop.installation == in && w.wasLost(i.sentAt) && !i.handedOver
 		a.addIf(lost && clock.Now().Sub(i.keySince) < keyTTL, "retry", i.name, func(*rand.Rand) { w.send(i) })
 	}
 }

@@ -174,8 +174,9 @@ func (w *world) canRefund(i *intent) bool {
 	return t != nil && t.Kept()-t.transferred >= i.amount && !t.EverDisputed && !t.staffRefunded && (t.Provider != stripe || !w.storedError)
 }
 
+// isRefundOwed reports whether payonce must send the refund by itself. After a transfer it only queries, and reports a failure.
 func (w *world) isRefundOwed(i *intent) bool {
-	return w.canRefund(i) && i.wasAccepted() && !i.bounced && !i.order.view.failed[i.amount] && !w.suspectsLoss()
+	return w.canRefund(i) && i.order.view.payment.transferred == 0 && i.wasAccepted() && !i.bounced && !i.order.view.failed[i.amount] && !w.suspectsLoss()
 }
 
 // countQueuedRefunds returns the most refunds that one WeChat Pay payment still owes. They can only go out one after another.
@@ -205,7 +206,7 @@ func (w *world) checkRefundRetries() {
 func (w *world) repeatRefundsLate() {
 	var repeated []*intent
 	for _, i := range w.intents {
-		if i.body["refund_id"] != nil && w.wasLost(i.sentAt) {
+		if i.body["refund_id"] != nil && w.wasLost(i.sentAt) && !i.handedOver {
 			repeated = append(repeated, i)
 		}
 	}
