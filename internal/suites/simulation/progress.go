@@ -65,6 +65,12 @@ func (w *world) noteFault(fault string) {
 	if sent != nil && sent.intent.method.direct && (!inDatabase || isCrash(fault)) && fault != responseLost {
 		sent.intent.order.debitUnknown = true
 	}
+	// Only the reconciler's confirmed reversal ends an unpaid WeChat Pay payment code, and it backs off after a fault.
+	for _, t := range w.trades {
+		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 {
+			t.order.debitUnknown = true
+		}
+	}
 }
 
 // endLeftovers notes that a server has written what it remembered of interrupted debits, or has died with it.
