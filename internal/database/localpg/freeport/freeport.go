@@ -4,6 +4,7 @@ package freeport
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -14,8 +15,11 @@ import (
 // on port 0 cannot take a chosen port.
 const first, last = 10_000, 32_767
 
-// Address returns an unused address on 127.0.0.1. It is not reserved: two callers get the same one with a
-// chance of one in twenty thousand.
+// reserved keeps this process's reservations from the garbage collector, which would close them.
+var reserved sync.Map
+
+// Address returns an unused address on 127.0.0.1. Until this process ends, no caller in any process gets it
+// again, so a server that was stopped can start there again.
 func Address(ctx context.Context) (string, error) { return findAddress(ctx, first, last) }
 
 // Closed returns an address that refuses connections, for tests: this process listened
@@ -32,10 +36,24 @@ func findAddress(ctx context.Context, first, last int) (string, error) {
 	var err error
 	for range 100 {
 		address := fmt.Sprintf("127.0.0.1:%d", first+rand.IntN(last-first+1)) //nolint:gosec // no secret
-		var listener net.Listener
-		if listener, err = (&net.ListenConfig{}).Listen(ctx, "tcp", address); err == nil {
-			return address, listener.Close()
+		if err = reserveAddress(ctx, address); err == nil {
+			return address, nil
 		}
 	}
 	return "", fmt.Errorf("find a free port: %w", err)
+}
+
+// reserveAddress holds the UDP port of the same number as a lock between processes. The TCP port stays free.
+func reserveAddress(ctx context.Context, address string) error {
+	var config net.ListenConfig
+	lock, err := config.ListenPacket(ctx, "udp", address)
+	if err != nil {
+		return err
+	}
+	listener, err := config.Listen(ctx, "tcp", address)
+	if err != nil {
+		return errors.Join(err, lock.Close())
+	}
+	reserved.Store(address, lock)
+	return listener.Close()
 }

@@ -2,6 +2,7 @@ package freeport_test
 
 import (
 	"net"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,4 +26,17 @@ func TestAddress(t *testing.T) {
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", address)
 	require.NoError(t, err)
 	require.NoError(t, listener.Close())
+}
+
+// Without a reservation, 600 ports out of 22,768 have a repeated one in all but 4 runs of 10,000.
+func TestAddressIsNeverReturnedTwice(t *testing.T) {
+	t.Parallel()
+	seen := map[string]bool{}
+	for range 600 {
+		address, err := freeport.Address(t.Context())
+		require.NoError(t, err)
+		require.False(t, seen[address], address)
+		seen[address] = true
+		runtime.GC()
+	}
 }
