@@ -104,6 +104,36 @@ func TestRefundWhoseAttemptsAreAllLostIsNotPaidAgain(t *testing.T) {
 	}
 }
 
+// WeChat Pay keeps the failed attempt, so a query of the first reference alone finds a failure.
+func TestLostRetryIsFoundBehindALostFailure(t *testing.T) {
+	t.Parallel()
+	for name, lose := range map[string]func(*purchase){
+		"in the window": func(p *purchase) { p.loseRefunds() },
+		"after it":      (*purchase).loseRefundsUnnoticed,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			forEachMethod(t, delayedRefundMethods, func(t *testing.T, p *purchase) {
+				p.complete()
+				p.failRefund("k1")
+				p.deliver(p.takeWebhooks())
+				p.advance(2 * time.Minute)
+				p.expect(p.refund("k2", "R1"), http.StatusCreated)
+				p.takeWebhooks()
+				lose(p)
+
+				p.fail("query", "error_before", 1)
+				if response := p.refund("k2", "R1"); response.status != http.StatusCreated {
+					p.expect(response, http.StatusServiceUnavailable, "code", "recovery_in_progress")
+				}
+				p.expect(p.refund("k2", "R1"), http.StatusCreated, "status", "succeeded")
+				require.Equal(t, 2, p.calls("refund"))
+				p.expectOrder("refunded", 300)
+			})
+		})
+	}
+}
+
 // loseRefundsUnnoticed loses all refunds in a recovery that ends without finding them, and passes a day.
 func (p *purchase) loseRefundsUnnoticed() {
 	p.t.Helper()

@@ -19,12 +19,6 @@ import (
 // maxListInterval is the longest Retry-After while a lost refund may be in flight. The provider may list it at any moment.
 const maxListInterval = 30 * time.Second
 
-// The values of p_listed.
-const (
-	listApplied = "applied"
-	noList      = "no_list"
-)
-
 // RefundRequest is a client's request for a refund, validated.
 type RefundRequest struct {
 	Guard   guard.Request
@@ -83,7 +77,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 				return started, nil
 			}
 			// Start again even if the list is incomplete: it may have had this very refund, which start_refund then takes over.
-			if params.Listed, err = s.applyListedRefunds(ctx, started.Movement, started.RetryAfter); err != nil {
+			if params.Listed, err = s.applyListedRefunds(ctx, request, started.Movement, started.RetryAfter); err != nil {
 				return Result{}, err
 			}
 			listed = true
@@ -106,28 +100,6 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 		}
 		params.Queried = earlier.attemptID
 	}
-}
-
-// applyListedRefunds records the refunds of a payment that its provider lists, and returns p_listed of start_refund.
-// That is empty if a refund may be missing, as it may while a lost request is in flight for the given time.
-func (s *Service) applyListedRefunds(ctx context.Context, charge Movement, inFlight time.Duration) (listed string, err error) {
-	lister, ok := s.Adapter(charge.Account, charge.Provider).(psp.RefundLister)
-	if !ok {
-		return noList, nil
-	}
-	ctx = context.WithoutCancel(ctx)
-	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
-	defer cancel()
-	refunds, err := lister.ListRefunds(bounded, charge.Trade())
-	if err != nil {
-		s.log.WarnContext(ctx, "refund not started: could not list the payment's refunds", "provider", charge.Provider, "order_id", charge.OrderID, "error", err)
-		return "", nil
-	}
-	effect, err := s.ApplyNotification(ctx, charge.Account, charge.Provider, psp.Notification{Event: psp.EventOther, More: refunds})
-	if err != nil || !effect.Acknowledged() || inFlight > 0 {
-		return "", err
-	}
-	return listApplied, nil
 }
 
 // describeAccounts returns p_accounts of start_refund for the accounts that a payment of this

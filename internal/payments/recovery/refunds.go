@@ -48,31 +48,10 @@ func (o *orderSearch) listRefunds(ctx context.Context, charge payments.Movement)
 // it, a refund whose retry was paid would read failed, and its merchant would refund again.
 func (o *orderSearch) searchRetries(ctx context.Context, charge payments.Movement, refund retriableRefund) bool {
 	m := refund.Row.Movement()
-	m.Parent, m.TradeNo = &charge, ""
-	for attempt, references := range append([][]string{{m.Number}}, refund.Retries...) {
-		// The stored attempt may have used up its reference without the provider's query saying so.
-		spent := attempt == 0
-		for _, m.Number = range slices.Compact(references) {
-			found, responded := o.queryStatus(ctx, m)
-			if !responded {
-				return found.TradeNo != "" // A refund of another amount has this reference; asking again would not change that.
-			}
-			if event, exists := found.Verdict.RefundEvent(); exists {
-				o.noteRefunds(charge, psp.Notification{
-					Event: event, Key: "webhook:" + m.Provider + ":" + charge.Number + ":" + m.Number + ":" + string(event), Code: found.Code,
-					Number: charge.Number, Mark: charge.Trade().Mark, RefundID: m.Number, RefundTradeNo: found.TradeNo, Refunded: m.Money,
-				})
-			}
-			if found.Verdict == psp.Succeeded || found.Verdict == psp.Pending {
-				return true
-			}
-			spent = spent || found.Spent
-		}
-		if !spent {
-			break
-		}
-	}
-	return true
+	m.Parent = &charge
+	refunds, responded := payments.SearchAttempts(ctx, m, refund.Retries, o.queryStatus)
+	o.noteRefunds(charge, refunds...)
+	return responded
 }
 
 func (o *orderSearch) noteRefunds(charge payments.Movement, refunds ...psp.Notification) {

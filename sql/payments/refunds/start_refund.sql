@@ -158,8 +158,9 @@ COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, t
   query_first             query movement at its provider, call record_evidence, and call again with its ID as p_queried.
   look_first              as in start_charge.
   list_first              commits may be lost: apply the provider''s list of the refunds of the payment in movement, and call
-                          again with p_listed: applied, or no_list if the provider has none. A list that is read before
-                          retry_after_ms has passed may lack a refund in flight, so p_listed then stays null.
+                          again with p_listed: applied, or no_list if the provider has none and was asked about the references from
+                          plan_retry_lookup. A list that is read before retry_after_ms has passed may lack a refund in flight,
+                          so p_listed then stays null.
   wait_first              the provider takes no further refund of this payment yet: call again after retry_after_ms.
   order_unknown           this merchant has no such order.
   order_not_paid          nothing was captured.

@@ -1,0 +1,115 @@
+package payments
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/payonce/payonce/internal/providers/psp"
+)
+
+const planRetryLookupSQL = `SELECT payments.plan_retry_lookup(p_merchant => $1::text, p_order_id => $2::text, p_refund_id => $3::text, p_prefix => $4::text)`
+
+// The values of p_listed.
+const (
+	listApplied = "applied"
+	noList      = "no_list"
+)
+
+// applyListedRefunds records the refunds of a payment that its provider lists, and returns p_listed of start_refund.
+// That is empty if a refund may be missing, as it may while a lost request is in flight for the given time.
+func (s *Service) applyListedRefunds(ctx context.Context, request RefundRequest, charge Movement, inFlight time.Duration) (listed string, err error) {
+	ctx = context.WithoutCancel(ctx)
+	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
+	defer cancel()
+	lister, ok := s.Adapter(charge.Account, charge.Provider).(psp.RefundLister)
+	if !ok {
+		refunds, responded, err := s.findLostRetries(bounded, request, charge)
+		if err != nil || !responded {
+			return "", err
+		}
+		if len(refunds) == 0 {
+			return noList, nil
+		}
+		return s.applyRefunds(ctx, charge, refunds, noList)
+	}
+	refunds, err := lister.ListRefunds(bounded, charge.Trade())
+	if err != nil {
+		s.log.WarnContext(ctx, "refund not started: could not list the payment's refunds", "provider", charge.Provider, "order_id", charge.OrderID, "error", err)
+		return "", nil
+	}
+	if inFlight <= 0 {
+		listed = listApplied
+	}
+	return s.applyRefunds(ctx, charge, refunds, listed)
+}
+
+// applyRefunds returns listed if all refunds were recorded, and otherwise an empty string.
+func (s *Service) applyRefunds(ctx context.Context, charge Movement, refunds []psp.Notification, listed string) (string, error) {
+	effect, err := s.ApplyNotification(ctx, charge.Account, charge.Provider, psp.Notification{Event: psp.EventOther, More: refunds})
+	if err != nil || !effect.Acknowledged() {
+		return "", err
+	}
+	return listed, nil
+}
+
+// findLostRetries asks about the later attempts of the requested refund. The query of its next attempt alone could
+// find a failure, and the client would get 402 for a refund whose lost retry was paid.
+func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, charge Movement) (refunds []psp.Notification, responded bool, err error) {
+	if request.RefundID == "" { // A retry names its refund.
+		return nil, true, nil
+	}
+	var attempts [][]string
+	err = s.db.QueryRow(ctx, planRetryLookupSQL, charge.Merchant, charge.OrderID, request.RefundID, s.account(charge.Account).NumberPrefix).Scan(&attempts)
+	if err != nil {
+		return nil, false, fmt.Errorf("list the references of refund %s: %w", request.RefundID, err)
+	}
+	refund := Movement{
+		ID: request.RefundID, Kind: Refund, Merchant: charge.Merchant, OrderID: charge.OrderID, ChargeID: charge.ID,
+		Provider: charge.Provider, Account: charge.Account, Money: charge.Money, Parent: &charge,
+	}
+	refund.Money.Amount = request.Amount
+	refunds, responded = SearchAttempts(ctx, refund, attempts, func(ctx context.Context, m Movement) (psp.Result, bool) {
+		found := s.queryStatus(ctx, m)
+		return found.Result, found.wasChecked()
+	})
+	return refunds, responded, nil
+}
+
+// SearchAttempts follows a refund from one attempt to the next, each with its possible references. It returns what the
+// provider knows of them, and whether the provider responded. If refund has a reference, that attempt is queried first.
+func SearchAttempts(
+	ctx context.Context, refund Movement, attempts [][]string, query func(context.Context, Movement) (psp.Result, bool),
+) (refunds []psp.Notification, responded bool) {
+	m, charge := refund, refund.Parent
+	m.TradeNo = ""
+	// The stored attempt may have used up its reference without the provider's query saying so.
+	spent := refund.Number != ""
+	if spent {
+		attempts = append([][]string{{refund.Number}}, attempts...)
+	}
+	for _, references := range attempts {
+		for _, m.Number = range slices.Compact(references) {
+			found, responded := query(ctx, m)
+			if !responded {
+				return refunds, found.TradeNo != "" // A refund of another amount has this reference; asking again would not change that.
+			}
+			if event, exists := found.Verdict.RefundEvent(); exists {
+				refunds = append(refunds, psp.Notification{
+					Event: event, Key: "webhook:" + m.Provider + ":" + charge.Number + ":" + m.Number + ":" + string(event), Code: found.Code,
+					Number: charge.Number, Mark: charge.Trade().Mark, RefundID: m.Number, RefundTradeNo: found.TradeNo, Refunded: m.Money,
+				})
+			}
+			if found.Verdict == psp.Succeeded || found.Verdict == psp.Pending {
+				return refunds, true
+			}
+			spent = spent || found.Spent
+		}
+		if !spent {
+			break
+		}
+		spent = false
+	}
+	return refunds, true
+}
