@@ -16,7 +16,14 @@ const InsertOrder = "INSERT INTO orders (order_id) VALUES ($1)"
 
 // Contract holds the statements that the packages send, as clients/contract.json has them.
 type Contract struct {
-	Statements struct{ Enter, Store, Open, Close, Seal, Unseal string }
+	Statements struct {
+		Enter  string `json:"enter"`
+		Store  string `json:"store"`
+		Open   string `json:"open_request"`
+		Close  string `json:"close_request"`
+		Seal   string `json:"seal"`
+		Unseal string `json:"unseal"`
+	} `json:"statements"`
 }
 
 // EnterAndStore inserts an order with a claim in the same transaction. The first call is sent with BEGIN, and the last with COMMIT.
@@ -60,13 +67,13 @@ func (c Contract) OpenAndClose(ctx context.Context, pool *pgxpool.Pool, r guard.
 	}
 	var fence string
 	token := []byte(rand.Text()[:16])
-	claim := pool.QueryRow(ctx, c.Statements.Open, r.Scope, r.Key, r.Path, r.Hash, nil, token, false, true, Lease.Seconds(), TTL.Seconds())
+	claim := pool.QueryRow(ctx, c.Statements.Open, r.Scope, r.Key, r.Path, r.Hash, nil, token, false, true, Lease.Seconds(), TTL.Seconds(), nil)
 	if err := scanClaimed(claim, &fence); err != nil {
 		return err
 	}
 	return CommitOrder(ctx, pool, r, func(tx pgx.Tx) error {
 		return scanCompleted(tx.QueryRow(ctx, c.Statements.Close, r.Scope, r.Key, fence, false, r.Path, r.Hash,
-			response.Status, headers, response.Body, "by_status", "open", false, false, TTL.Seconds()))
+			response.Status, headers, response.Body, "by_status", "open", false, false, TTL.Seconds(), nil))
 	})
 }
 
