@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,6 +31,9 @@ const (
 	// ruleRefundFailed accepts a refund_failed webhook for each attempt of a refund of the order, if the provider
 	// declined one, or the refund is recorded as failed.
 	ruleRefundFailed = "webhook about a failed refund"
+	// rulePendingFailed accepts that a refund whose 201 said pending was not paid, if the provider declined a refund of
+	// that payment and the merchant got this refund's refund_failed webhook.
+	rulePendingFailed = "pending refund failed later"
 	// ruleLostCommits accepts a violation in an order that was active while commits were lost. It never covers money
 	// that moved twice.
 	ruleLostCommits = "order in lost commits"
@@ -142,9 +146,28 @@ func (e *Evidence) excuseCase(c Case) bool {
 	return false
 }
 
+func (e *Evidence) wasRefundDeclined(orderID string) bool {
+	return slices.ContainsFunc(e.Accounts[orderID].Payments, func(p *Payment) bool { return p.RefundDeclined })
+}
+
 // excuseRefundFailed reports whether a refund may have caused so many refund_failed webhooks.
 func (e *Evidence) excuseRefundFailed(webhook string, sent int) bool {
 	refund := e.Refunds[webhook]
-	declined := slices.ContainsFunc(e.Accounts[refund.OrderID].Payments, func(p *Payment) bool { return p.RefundDeclined })
-	return sent <= refund.Attempts && (refund.Failed || declined) && e.exempt(ruleRefundFailed, refund.OrderID, "refund %s", refund.ID)
+	return sent <= refund.Attempts && (refund.Failed || e.wasRefundDeclined(refund.OrderID)) && e.exempt(ruleRefundFailed, refund.OrderID, "refund %s", refund.ID)
+}
+
+// excusePendingRefund reports whether a call's refund was only accepted, and the merchant was then told of its failure.
+func (e *Evidence) excusePendingRefund(call *apiclient.Call, webhooks map[string]int) bool {
+	return slices.ContainsFunc(call.Outcomes(), func(got apiclient.Response) bool {
+		var refund struct {
+			ID     string `json:"refund_id"`
+			Status string `json:"status"`
+		}
+		if json.Unmarshal([]byte(got.Body), &refund) != nil || refund.Status != "pending" {
+			return false
+		}
+		webhook := call.OrderID + " refund_failed " + refund.ID
+		return webhooks[webhook] > 0 && e.Refunds[webhook].Failed && e.wasRefundDeclined(call.OrderID) &&
+			e.exempt(rulePendingFailed, call.OrderID, "refund %s", refund.ID)
+	})
 }
