@@ -130,23 +130,30 @@ func TestRefundFailedWebhookNeedsAFailedRefund(t *testing.T) {
 	require.True(t, e.excuseRefundFailed(paidOnce+" refund_failed failed", 1))
 }
 
-func TestUnpaidRefundNeedsAPendingResponseADeclineAndAWebhook(t *testing.T) {
+func TestUnpaidRefundNeedsAPendingResponseAWebhookAndACause(t *testing.T) {
 	t.Parallel()
 	e := inventEvidence(t, pgtest.New(t).Conn(t), `
 		INSERT INTO payments.movements (merchant, order_id, kind, movement_id, of_id, idempotency_key, fence, provider, amount, currency,
 		                                status, failure_kind, created_at, updated_at)
 		VALUES ('shop', 'c00order00002', 'refund', 'R1', 'ch_C', 'k1', 0, 'alipay', 10, 'CNY', 'failed', 'refused', now(), now())`, "")
-	excuse := func(status string, declined bool, webhooks int) bool {
+	sent := time.Now()
+	excuse := func(status string) bool {
 		call := &apiclient.Call{OrderID: paidOnce}
-		call.Record(apiclient.Response{Status: http.StatusCreated, Body: `{"refund_id": "R1", "status": "` + status + `"}`})
-		e.Accounts[paidOnce].Payments[0].RefundDeclined = declined
-		return e.excusePendingRefund(call, map[string]int{paidOnce + " refund_failed R1": webhooks})
+		call.Record(apiclient.Response{Status: http.StatusCreated, Sent: sent, Body: `{"refund_id": "R1", "status": "` + status + `"}`})
+		return e.excusePendingRefund(call)
 	}
-	require.False(t, excuse("succeeded", true, 1))
-	require.False(t, excuse("pending", false, 1))
-	require.False(t, excuse("pending", true, 0))
-	require.Empty(t, e.ListExemptions())
-	require.True(t, excuse("pending", true, 1))
+	payment := e.Accounts[paidOnce].Payments[0]
+	payment.RefundDeclined = true
+	require.False(t, excuse("pending"), "no webhook")
+	e.Webhooks = append(e.Webhooks, testenv.Mail{OrderID: paidOnce, Kind: "refund_failed", Reference: "R1", CreatedAt: sent.Add(time.Minute)})
+	require.False(t, excuse("succeeded"))
+	require.True(t, excuse("pending"))
+
+	payment.RefundDeclined = false
+	e.Outages = []Period{{From: sent.Add(-time.Minute), Until: sent.Add(-time.Second)}}
+	require.False(t, excuse("pending"), "neither a decline nor an outage since the request")
+	e.Outages[0].Until = sent.Add(time.Second)
+	require.True(t, excuse("pending"))
 }
 
 // After a crash, a window waits up to 10 seconds for a server that has stopped. Its webhook is sent only then.

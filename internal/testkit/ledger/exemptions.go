@@ -31,8 +31,9 @@ const (
 	// ruleRefundFailed accepts a refund_failed webhook for each attempt of a refund of the order, if the provider
 	// declined one, or the refund is recorded as failed.
 	ruleRefundFailed = "webhook about a failed refund"
-	// rulePendingFailed accepts that a refund whose 201 said pending was not paid, if the provider declined a refund of
-	// that payment and the merchant got this refund's refund_failed webhook.
+	// rulePendingFailed accepts that a refund whose 201 said pending was not paid, if the merchant got its refund_failed
+	// webhook. The provider must have declined a refund of the order, or the database must have crashed or failed over
+	// before that webhook: the reconciler does not send a queued refund after a possible loss.
 	rulePendingFailed = "pending refund failed later"
 	// ruleLostCommits accepts a violation in an order that was active while commits were lost. It never covers money
 	// that moved twice.
@@ -139,11 +140,13 @@ func (e *Evidence) excuseCase(c Case) bool {
 	case c.Kind == "second_payment":
 		return !c.Charge.Direct && p.RefundDeclined && e.exempt(ruleDeclined, c.OrderID, "%s payment %s", p.Provider, p.TradeNo)
 	case c.Kind == "unverified_payment":
-		began := cmp.Or(c.Charge.CreatedAt, c.OpenedAt)
-		return slices.ContainsFunc(e.Outages, func(outage Period) bool { return outage.overlaps(began, c.OpenedAt) }) &&
-			e.exempt(ruleOutage, c.OrderID, "%s payment %s", p.Provider, p.TradeNo)
+		return e.hadOutage(cmp.Or(c.Charge.CreatedAt, c.OpenedAt), c.OpenedAt) && e.exempt(ruleOutage, c.OrderID, "%s payment %s", p.Provider, p.TradeNo)
 	}
 	return false
+}
+
+func (e *Evidence) hadOutage(from, until time.Time) bool {
+	return slices.ContainsFunc(e.Outages, func(outage Period) bool { return outage.overlaps(from, until) })
 }
 
 func (e *Evidence) wasRefundDeclined(orderID string) bool {
@@ -157,7 +160,7 @@ func (e *Evidence) excuseRefundFailed(webhook string, sent int) bool {
 }
 
 // excusePendingRefund reports whether a call's refund was only accepted, and the merchant was then told of its failure.
-func (e *Evidence) excusePendingRefund(call *apiclient.Call, webhooks map[string]int) bool {
+func (e *Evidence) excusePendingRefund(call *apiclient.Call) bool {
 	return slices.ContainsFunc(call.Outcomes(), func(got apiclient.Response) bool {
 		var refund struct {
 			ID     string `json:"refund_id"`
@@ -166,8 +169,13 @@ func (e *Evidence) excusePendingRefund(call *apiclient.Call, webhooks map[string
 		if json.Unmarshal([]byte(got.Body), &refund) != nil || refund.Status != "pending" {
 			return false
 		}
-		webhook := call.OrderID + " refund_failed " + refund.ID
-		return webhooks[webhook] > 0 && e.Refunds[webhook].Failed && e.wasRefundDeclined(call.OrderID) &&
-			e.exempt(rulePendingFailed, call.OrderID, "refund %s", refund.ID)
+		for _, webhook := range e.Webhooks {
+			if webhook.OrderID == call.OrderID && webhook.Kind == "refund_failed" && webhook.Reference == refund.ID {
+				return e.Refunds[call.OrderID+" refund_failed "+refund.ID].Failed &&
+					(e.wasRefundDeclined(call.OrderID) || e.hadOutage(call.Responses()[0].Sent, webhook.CreatedAt)) &&
+					e.exempt(rulePendingFailed, call.OrderID, "refund %s", refund.ID)
+			}
+		}
+		return false
 	})
 }

@@ -240,11 +240,11 @@ func checkRefundTotals(c *checker) {
 }
 
 func checkCreatedRefunds(c *checker) {
-	told, webhooks := map[string]int64{}, c.countWebhooks()
+	told := map[string]int64{}
 	for _, call := range c.Calls {
 		if call.Path == refundsPath {
 			told[call.OrderID] += 0
-			if call.Got(http.StatusCreated) && !c.excusePendingRefund(call, webhooks) {
+			if call.Got(http.StatusCreated) && !c.excusePendingRefund(call) {
 				told[call.OrderID] += call.Amount
 			}
 		}
