@@ -40,8 +40,9 @@ type Database struct {
 	// Refunds is indexed by the name of the refund's refund_failed webhook.
 	Refunds map[string]struct {
 		OrderID, ID string
-		Attempts    int
-		Failed      bool // at least one attempt
+		// Cases counts its refund_failed cases, resolved ones too.
+		Attempts, Cases int
+		Failed          bool // at least one attempt
 	}
 	Items []struct {
 		OrderID, SKU string
@@ -90,8 +91,10 @@ WITH succeeded AS (
     UNION ALL SELECT order_id || ' case_opened ' || payments.case_message(kind, order_id, event_key) FROM payments.cases
     UNION ALL SELECT ' recovery_started ' || to_char(detected_at AT TIME ZONE 'UTC', 'YYYYMMDD"T"HH24MISS.US"Z"') FROM payments.recoveries
 ), refunds AS (
-    SELECT order_id AS orderid, coalesce(retry_of, movement_id) AS id, count(*) AS attempts, bool_or(status = 'failed') AS failed
-      FROM payments.movements WHERE kind = 'refund' GROUP BY 1, 2
+    SELECT order_id AS orderid, coalesce(retry_of, movement_id) AS id, count(*) AS attempts, bool_or(status = 'failed') AS failed,
+           max((SELECT count(*) FROM payments.cases AS c
+                 WHERE c.order_id = m.order_id AND c.kind = 'refund_failed' AND c.detail ->> 'refund_id' = m.movement_id)) AS cases
+      FROM payments.movements AS m WHERE kind = 'refund' GROUP BY 1, 2
 ), items AS (
     SELECT order_id AS orderid, i.sku, i.quantity, i.stock = 'taken' AS taken,
            o.paid_charge_id IS NOT NULL AND (merchant, order_id) NOT IN (SELECT merchant, order_id FROM payments.cases WHERE kind = 'oversold') AS sold

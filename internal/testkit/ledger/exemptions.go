@@ -29,7 +29,7 @@ const (
 	// it. A refund of it could have been lost.
 	ruleOutage = "charge across a database outage"
 	// ruleRefundFailed accepts a refund_failed webhook for each attempt of a refund of the order, if the provider
-	// declined one, or the refund is recorded as failed.
+	// declined one, or the refund is recorded as failed. A retry can reopen a failed attempt, which then leaves only its case.
 	ruleRefundFailed = "webhook about a failed refund"
 	// rulePendingFailed accepts that a refund whose 201 said pending was not paid, if the merchant got its refund_failed
 	// webhook. The provider must have declined a refund of the order, or the database must have crashed or failed over
@@ -156,7 +156,8 @@ func (e *Evidence) wasRefundDeclined(orderID string) bool {
 // excuseRefundFailed reports whether a refund may have caused so many refund_failed webhooks.
 func (e *Evidence) excuseRefundFailed(webhook string, sent int) bool {
 	refund := e.Refunds[webhook]
-	return sent <= refund.Attempts && (refund.Failed || e.wasRefundDeclined(refund.OrderID)) && e.exempt(ruleRefundFailed, refund.OrderID, "refund %s", refund.ID)
+	failed := sent <= refund.Attempts && (refund.Failed || e.wasRefundDeclined(refund.OrderID))
+	return (failed || sent <= refund.Cases) && e.exempt(ruleRefundFailed, refund.OrderID, "refund %s", refund.ID)
 }
 
 // excusePendingRefund reports whether a call's refund was only accepted, and the merchant was then told of its failure.
