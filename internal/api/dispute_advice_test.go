@@ -13,9 +13,11 @@ import (
 // reportDispute applies an event of a dispute over part of the first payment. The simulator disputes only whole payments.
 func (p *purchase) reportDispute(event string, amount int) {
 	p.t.Helper()
-	p.exec(`SELECT payments.apply_webhook($1, $1, jsonb_build_object(
-		'provider', m.provider, 'number', m.number, 'trade_no', m.trade_no, 'dispute_id', 'du_1', 'dispute_amount', $2::int))
-		FROM payments.movements AS m WHERE m.kind = 'charge' AND m.trade_no = $3`, event, amount, p.tradeNo())
+	var evidence string
+	require.NoError(p.t, p.owner.QueryRow(p.t.Context(), `SELECT jsonb_build_object(
+		'provider', m.provider, 'number', m.number, 'trade_no', m.trade_no, 'dispute_id', 'du_1', 'dispute_amount', $1::int)::text
+		FROM payments.movements AS m WHERE m.kind = 'charge' AND m.trade_no = $2`, amount, p.tradeNo()).Scan(&evidence))
+	p.exec("SELECT payments.apply_webhook($1, $1, $2::jsonb)", event, evidence)
 }
 
 func TestAdviceAfterAPartialDisputeCanBeFollowed(t *testing.T) {
@@ -26,7 +28,8 @@ func TestAdviceAfterAPartialDisputeCanBeFollowed(t *testing.T) {
 			p := newPurchase(t, stripeElement)
 			p.complete()
 			openCase := func() {
-				p.exec(`SELECT payments.open_case(merchant, $1, order_id, paid_charge_id, 'key', '{}') FROM payments.orders`, kind)
+				merchant, chargeID := p.findOnlyCharge()
+				p.exec(`SELECT payments.open_case($1, $2, 'order1', $3, 'key', '{}')`, merchant, kind, chargeID)
 			}
 			if kind == "refund_failed" {
 				p.expect(p.refund("k1", "r1"), http.StatusCreated)
@@ -96,7 +99,8 @@ func TestLostDisputeOfARepaidPaymentOpensACase(t *testing.T) {
 			require.NoError(t, err)
 		}
 	}
-	p.exec(`SELECT payments.review_cases(merchant, paid_charge_id) FROM payments.orders`)
+	merchant, chargeID := p.findOnlyCharge()
+	p.exec(`SELECT payments.review_cases($1, $2)`, merchant, chargeID)
 	p.expectActions()
 	p.recordRepayment("transfer-4", 100)
 	require.Regexp(t, `got back \D*3\.00\D* more`, p.expectActions("refunded_twice investigate"))

@@ -116,6 +116,13 @@ func (p *purchase) age(d time.Duration) {
 	}
 }
 
+// findOnlyCharge returns the arguments for a function about the charge. Citus cannot call one for each row of a query.
+func (p *purchase) findOnlyCharge() (merchant, chargeID string) {
+	p.t.Helper()
+	require.NoError(p.t, p.owner.QueryRow(p.t.Context(), "SELECT merchant, movement_id FROM payments.movements WHERE kind = 'charge'").Scan(&merchant, &chargeID))
+	return merchant, chargeID
+}
+
 // advance passes time and runs what is then due, so it also tests the schedule.
 func (p *purchase) advance(d time.Duration) {
 	p.t.Helper()

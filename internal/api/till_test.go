@@ -322,8 +322,9 @@ func TestReportOfAPaymentThatLosesTheRaceConfirmsNothing(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)
 	p.payBehindALateReversal()
+	merchant, chargeID := p.findOnlyCharge()
 	for range 2 {
-		p.exec(`SELECT payments.record_evidence(merchant, order_id, movement_id, '{"source": "query", "result": "succeeded"}') FROM payments.movements`)
+		p.exec(`SELECT payments.record_evidence($1, 'order1', $2, '{"source": "query", "result": "succeeded"}')`, merchant, chargeID)
 		p.advance(5 * time.Second)
 		p.expectReversed("charge 1000", "refund 1000")
 	}
@@ -332,13 +333,13 @@ func TestReportOfAPaymentThatLosesTheRaceConfirmsNothing(t *testing.T) {
 // loseCommitsSince returns a function that puts the order back into its present state, as a failover does.
 func (p *purchase) loseCommitsSince() func() {
 	p.t.Helper()
-	var backup string
-	require.NoError(p.t, p.owner.QueryRow(p.t.Context(), "SELECT jsonb_agg(m)::text FROM payments.movements AS m").Scan(&backup))
+	var backup, chargeID string
+	require.NoError(p.t, p.owner.QueryRow(p.t.Context(), "SELECT jsonb_agg(m)::text, min(movement_id) FROM payments.movements AS m").Scan(&backup, &chargeID))
 	return func() {
 		p.exec("DELETE FROM payments.outbox")
 		p.exec("DELETE FROM payments.movements")
 		p.exec("INSERT INTO payments.movements SELECT * FROM jsonb_populate_recordset(NULL::payments.movements, $1::jsonb)", backup)
-		p.exec("UPDATE payments.orders SET status = 'processing', paid_charge_id = NULL, open_charge_id = (SELECT movement_id FROM payments.movements)")
+		p.exec("UPDATE payments.orders SET status = 'processing', paid_charge_id = NULL, open_charge_id = $1", chargeID)
 		p.exec("SELECT payments.open_recovery(now())")
 		p.exec("SELECT payments.end_recovery()")
 	}

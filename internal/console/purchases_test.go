@@ -92,8 +92,8 @@ func TestListsMarkAndFilterDisputes(t *testing.T) {
 	}
 	awaitDisputes("succeeded pending failed")
 	_, err := h.conn.Exec(t.Context(), `
-		SELECT payments.open_case('shop', 'disputed', order_id, NULL, 'line', jsonb_build_object('amount', -amount, 'trade_no', trade_no))
-		  FROM payments.movements WHERE order_id = 'reported'`)
+		SELECT payments.open_case('shop', 'disputed', 'reported', NULL, 'line', jsonb_build_object('amount', -1000, 'trade_no', $1::text))`,
+		h.one(`SELECT trade_no FROM payments.movements WHERE order_id = 'reported'`))
 	require.NoError(t, err)
 
 	found := ann.get("/console/search?q=" + url.QueryEscape(h.one(`SELECT string_agg(trade_no, ' ') FROM payments.movements WHERE kind = 'dispute'`))).text()

@@ -131,7 +131,7 @@ func TestAReviewAfterTheSignOffIsAnAdjustment(t *testing.T) {
 	paid := line{Kind: "payment", At: "2025-11-19 12:00:00", Reference: "tea1", Amount: 10_000}
 	_, err := importText(s, statementtest.TradeBill("alipay", paid), reconciliation.File{Period: november})
 	require.NoError(t, err)
-	s.Exec("SELECT payments.operator_resolve_case(case_id, 'ann', 'not ours') FROM payments.cases")
+	s.Exec("SELECT payments.operator_resolve_case($1::text::bigint, 'ann', 'not ours')", s.Query("SELECT case_id::text FROM payments.cases")[0])
 	_, err = s.Owner.SignOff(t.Context(), "", november, "ann", "")
 	require.NoError(t, err)
 

@@ -19,16 +19,19 @@ func TestARefundThatOnlyAStatementShowsCountsAndARecordedRepaymentHasNoLine(t *t
 	t.Parallel()
 	s := openStripeShop(t)
 	const paid = "FROM payments.movements WHERE trade_no = 'pi_1'"
+	merchant, orderID := s.Query("SELECT merchant " + paid)[0], s.Query("SELECT order_id " + paid)[0]
 	refundable := func() int {
-		amount, err := strconv.Atoi(s.Query("SELECT payments.operator_order(order_id, merchant) ->> 'refundable' " + paid)[0])
+		amount, err := strconv.Atoi(s.Query("SELECT payments.operator_order($1, $2) ->> 'refundable'", orderID, merchant)[0])
 		require.NoError(t, err)
 		return amount
 	}
 	before := refundable()
-	require.Equal(t, []string{"recorded"}, s.Query("SELECT payments.operator_record_repayment(merchant, order_id, 'T1', 500, 'Ann', 'card closed') ->> 'outcome' "+paid))
+	require.Equal(t, []string{"recorded"}, s.Query("SELECT payments.operator_record_repayment($1, $2, 'T1', 500, 'Ann', 'card closed') ->> 'outcome'", merchant, orderID))
 	s.Import([]byte(stripeReport("-30.00,refund,pi_1,re_1", "-5.00,refund,pi_1,re_2")), noDay)
 	require.Equal(t, []string{"unknown_refund"}, s.Query("SELECT coalesce(difference, 'ok') FROM payments.statement_lines WHERE refund_trade_no = 're_2'"))
 	require.Equal(t, before-1000, refundable())
-	s.Exec("SELECT payments.operator_resolve_case(case_id, 'Ann', 'finance made it') FROM payments.cases WHERE kind = 'unknown_refund'")
+	for _, id := range s.Query("SELECT case_id::text FROM payments.cases WHERE kind = 'unknown_refund'") {
+		s.Exec("SELECT payments.operator_resolve_case($1::text::bigint, 'Ann', 'finance made it')", id)
+	}
 	require.Equal(t, before-1000, refundable())
 }
