@@ -11,12 +11,14 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/apikeys"
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/pspsim"
 )
@@ -66,6 +68,9 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 	if err != nil {
 		return err
 	}
+	if s.listen, err = choosePort(ctx, s.listen); err != nil {
+		return err
+	}
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", s.simListen)
 	if err != nil {
 		return fmt.Errorf("listen for the simulator: %w (choose another address with --sim-listen or PAYONCE_SIM_LISTEN)", err)
@@ -104,6 +109,19 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 		_, err = fmt.Fprintf(out, welcome, address, simulator, address, apiKey, simulator, simulator, s.consoleLine(address))
 		return err
 	})
+}
+
+// choosePort replaces port 0 with a free port, because the simulator needs the address for its webhooks before the server listens.
+func choosePort(ctx context.Context, address string) (string, error) {
+	host, anyPort := strings.CutSuffix(address, ":0")
+	if !anyPort {
+		return address, nil
+	}
+	free, err := freeport.Address(ctx)
+	if err != nil {
+		return "", err
+	}
+	return host + free[strings.LastIndexByte(free, ':'):], nil
 }
 
 func (s *settings) writeSimulated(dev simulated) error {

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -40,32 +41,37 @@ const devDeadline = 2 * time.Second
 type devServer struct {
 	t              *testing.T
 	api, simulator string
+	database       *pgtest.DB
 }
 
 func startDev(t *testing.T) devServer {
 	t.Helper()
-	api, err := freeport.Address(t.Context())
-	require.NoError(t, err)
 	simulator, err := freeport.Address(t.Context())
 	require.NoError(t, err)
-	root := newRoot()
+	root, database := newRoot(), pgtest.Empty(t)
 	root.SetArgs([]string{
-		"dev", "--database-url", pgtest.Empty(t).URL, "--data-dir", t.TempDir(), "--listen", api, "--sim-listen", simulator,
+		"dev", "--database-url", database.URL, "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0", "--sim-listen", simulator,
 		"--provider-deadline", devDeadline.String(),
 	})
+	var api string
 	_, _, err = runUntilStopped(t, func(ctx context.Context, ready func(_, _ string) error) error {
-		root.SetOut(signalWriter(sync.OnceFunc(func() { _ = ready("", api) })))
+		root.SetOut(signalWriter(func(text string) {
+			if found := regexp.MustCompile(`API http://([^,]+),`).FindStringSubmatch(text); found != nil {
+				api = found[1]
+				_ = ready("", api)
+			}
+		}))
 		return execute(ctx, root)
 	})
 	require.NoError(t, err)
-	return devServer{t, "http://" + api, "http://" + simulator}
+	return devServer{t, "http://" + api, "http://" + simulator, database}
 }
 
-// signalWriter discards what is written, and calls itself.
-type signalWriter func()
+// signalWriter calls itself with what is written.
+type signalWriter func(text string)
 
 func (signal signalWriter) Write(text []byte) (int, error) {
-	signal()
+	signal(string(text))
 	return len(text), nil
 }
 
@@ -96,6 +102,21 @@ func (d devServer) listPayments(orderID string) (references []string) {
 		}
 	}
 	return references
+}
+
+// Without its webhook, the payment would be found by a status query, and the journal would lack this entry.
+func TestDevOnAnyPortGetsWebhooks(t *testing.T) {
+	t.Parallel()
+	d := startDev(t)
+	c := faultedCharge{orderID: "tea", body: `{"order_id":"tea","provider":"alipay","amount":1000,"currency":"CNY","subject":"Tea"}`}
+	d.charge(&c)
+	require.Equal(t, http.StatusCreated, c.status, c.response)
+	conn := d.database.Conn(t)
+	require.Eventually(t, func() bool {
+		var notified bool
+		err := conn.QueryRow(t.Context(), "SELECT EXISTS (SELECT 1 FROM payments.journal WHERE event = 'notified')").Scan(&notified)
+		return err == nil && notified
+	}, time.Minute, 100*time.Millisecond)
 }
 
 // faultedCharge is one request under one key, and its latest response.
