@@ -27,9 +27,9 @@ func TestAdviceAfterAPartialDisputeCanBeFollowed(t *testing.T) {
 			t.Parallel()
 			p := newPurchase(t, stripeElement)
 			p.complete()
-			openCase := func() {
+			openCase := func(key string) {
 				merchant, chargeID := p.findOnlyCharge()
-				p.exec(`SELECT payments.open_case($1, $2, 'order1', $3, 'key', '{}')`, merchant, kind, chargeID)
+				p.exec(`SELECT payments.open_case($1, $2, 'order1', $3, $4, '{}')`, merchant, kind, chargeID, key)
 			}
 			if kind == "refund_failed" {
 				p.expect(p.refund("k1", "r1"), http.StatusCreated)
@@ -37,12 +37,12 @@ func TestAdviceAfterAPartialDisputeCanBeFollowed(t *testing.T) {
 			}
 			p.reportDispute("dispute_opened", 400)
 			if kind != "refund_failed" {
-				openCase()
+				openCase("key")
 			}
 			p.expectActions(kind+" await_dispute", "dispute contest_or_accept")
 			p.reportDispute("dispute_lost", 400)
 			if kind == "fraud_warning" { // The decision has closed the first warning.
-				p.exec(`SELECT payments.open_case(merchant, $1, order_id, paid_charge_id, 'late', '{}') FROM payments.orders`, kind)
+				openCase("late")
 			}
 			require.Regexp(t, `4\.00\D* of it has gone back.* at most \D*6\.00`, p.expectActions(kind+" repay_outside"))
 			for _, c := range p.readOrder().Cases {

@@ -26,7 +26,7 @@ func TestARefundThatOnlyAStatementShowsCountsAndARecordedRepaymentHasNoLine(t *t
 		return amount
 	}
 	before := refundable()
-	require.Equal(t, []string{"recorded"}, s.Query("SELECT payments.operator_record_repayment($1, $2, 'T1', 500, 'Ann', 'card closed') ->> 'outcome'", merchant, orderID))
+	require.Contains(t, s.Query("SELECT payments.operator_record_repayment($1, $2, 'T1', 500, 'Ann', 'card closed')", merchant, orderID)[0], `"outcome": "recorded"`)
 	s.Import([]byte(stripeReport("-30.00,refund,pi_1,re_1", "-5.00,refund,pi_1,re_2")), noDay)
 	require.Equal(t, []string{"unknown_refund"}, s.Query("SELECT coalesce(difference, 'ok') FROM payments.statement_lines WHERE refund_trade_no = 're_2'"))
 	require.Equal(t, before-1000, refundable())
