@@ -72,10 +72,10 @@ func newOrdersRecordRepayment() *cobra.Command {
 		Short: "Record that the buyer was repaid outside the provider",
 		Long: `Records money that you have sent to the buyer yourself, such as by bank transfer.
 AMOUNT is a decimal in the order's currency, such as 12.34. It counts as a refund
-of the order, and the shop gets refund_notice. It completes the newest failed
-refund of that amount and closes its case. No money moves, and repeating the
-command with the same --reference changes nothing. Do not record a refund from the
-provider's dashboard. Connect as the owner of the schemas.
+of the order, and the shop gets refund_notice. It replaces a queued refund of that
+amount, or else the newest failed one, and closes its case. No money moves, and
+repeating the command with the same --reference changes nothing. Do not record a
+refund from the provider's dashboard. Connect as the owner of the schemas.
 
 Exit code: 0 recorded now or before, 1 failed, 2 nothing was changed: not confirmed,
 no such paid order, a refund has no result yet, or the amount or reference is refused.`,

@@ -266,6 +266,38 @@ func TestRecordedRepaymentCompletesTheRefundThatTheShopStillRetries(t *testing.T
 	})
 }
 
+func TestRecordedRepaymentReplacesAQueuedRefund(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, wechatQR)
+	p.complete()
+	p.expect(p.refund("k1", "r1"), http.StatusCreated)
+	p.deliver(p.takeWebhooks())
+	rest := refundBody("order1", "r2", 700)
+	p.expect(p.post("/v1/refunds", "k2", rest), http.StatusCreated, "status", "pending")
+
+	require.Equal(t, operator.RepaymentResult{Outcome: "recorded", RefundID: "r2"}, p.recordRepayment("transfer-1", 700))
+	p.advance(61 * time.Second)
+	p.expect(p.get("/v1/refunds/r2"), http.StatusOK, "status", "succeeded", "manual", true)
+	p.expect(p.post("/v1/refunds", "k3", rest), http.StatusConflict, "code", "refund_exists")
+	p.expectLedger("charge 1000", "refund 300")
+	p.expectOrder("status", "refunded")
+	p.expectEvents("refund_failed", 0)
+	p.expectCases()
+	require.Zero(t, p.sum("SELECT count(*) FROM payments.movements WHERE kind = 'refund' AND due_at IS NOT NULL AND status = 'failed'"))
+}
+
+func TestReplacedRefundThatLostCommitsHadSentOpensACase(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, wechatQR)
+	p.complete()
+	p.expect(p.refund("k1", "r1"), http.StatusCreated)
+	p.exec("UPDATE payments.movements SET status = 'pending', request_state = 'unsent', trade_no = NULL, due_at = now() WHERE kind = 'refund'")
+
+	require.Equal(t, "r1", p.recordRepayment("transfer-1", 300).RefundID)
+	p.advance(61 * time.Second)
+	p.expectCases("refunded_twice")
+}
+
 // Alipay reports only the total that it has refunded, which does not include the repayment.
 func TestRecordedRepaymentHidesNoRefundAtTheProvider(t *testing.T) {
 	t.Parallel()

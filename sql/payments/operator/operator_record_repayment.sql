@@ -1,6 +1,6 @@
 -- Records that the buyer was repaid outside the provider, such as by bank transfer. The repayment is a successful refund of the
--- order that no provider is ever asked about. It becomes the next attempt of a failed refund of its amount, if there is one,
--- so that a retry of that refund_id gets refund_exists. It inherits that refund's key, by which a retry without an ID finds it.
+-- order that no provider is ever asked about. It becomes the next attempt of a queued or failed refund of its amount, if there is
+-- one, so that a retry of that refund_id gets refund_exists. It inherits that refund's key, by which a retry without an ID finds it.
 --
 -- Locks: the order, its movements.
 CREATE OR REPLACE FUNCTION payments.operator_record_repayment(
@@ -24,7 +24,7 @@ DECLARE
     v_id       text := 'rf_' || payments.derive_digits(p_parts => ARRAY[p_merchant, p_order_id, 'manual', btrim(p_reference)]);
     v_order    payments.orders;
     v_charge   payments.movements;
-    v_failed   payments.movements;
+    v_replaced payments.movements;
     v_row      payments.movements;
     v_sums     record;
     v_evidence payments.evidence;
@@ -44,35 +44,39 @@ BEGIN
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
     SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_id;
     v_sums := payments.sum_repayments(p_charge => v_charge);
+    -- The repayment replaces the refund that could still repay the buyer twice: one that is queued, or else the newest
+    -- failed one, which the shop may retry.
+    SELECT * INTO v_replaced
+      FROM payments.movements AS m
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id
+       AND (m.kind = 'refund' AND NOT m.superseded AND m.amount = p_amount
+            AND (m.status = 'failed' OR m.status = 'pending' AND m.request_state = 'unsent')) IS TRUE
+     ORDER BY m.status = 'failed', m.created_at DESC
+     LIMIT 1;
     v_outcome := CASE
         WHEN v_charge.movement_id IS NULL THEN 'order_not_paid'
         WHEN v_row.origin <> 'manual' OR v_row.amount <> p_amount OR v_row.status = 'failed' THEN 'reference_used'
         WHEN v_row.movement_id IS NOT NULL THEN 'exists'
         WHEN v_sums.running THEN 'refund_in_progress'
         -- A dispute does not block the record, because the money has already been paid out. The record changes the dispute's advice.
-        WHEN p_amount > v_charge.amount - v_sums.refunded THEN 'exceeds_payment'
+        WHEN (CASE WHEN v_replaced.status = 'pending' THEN 0::bigint ELSE p_amount END) > v_charge.amount - v_sums.refunded THEN 'exceeds_payment'
         ELSE 'recorded' END;
     IF v_outcome <> 'recorded' THEN
         PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> ''; -- see guard.claim
         RETURN jsonb_build_object('outcome', v_outcome, 'refund_id', coalesce(v_row.retry_of, v_row.movement_id));
     END IF;
 
-    -- The repayment supersedes the newest failed refund of its amount. That is the one which the shop may
-    -- still retry, and a retry would repay the buyer twice.
-    SELECT * INTO v_failed
-      FROM payments.movements AS m
-     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id
-       AND (m.kind = 'refund' AND m.status = 'failed' AND NOT m.superseded AND m.amount = p_amount) IS TRUE
-     ORDER BY m.created_at DESC
-     LIMIT 1;
+    IF v_replaced.status = 'pending' THEN
+        PERFORM payments.withdraw_queued_refund(p_refund => v_replaced);
+    END IF;
     v_now := clock_timestamp();
     INSERT INTO payments.movements AS m (
         movement_id, kind, retry_of, attempt, order_id, of_id, merchant, idempotency_key, fence, provider, account, trade_no, direct,
         amount, currency, metadata, status, origin, created_at, updated_at)
     VALUES (
-        v_id, 'refund', coalesce(v_failed.retry_of, v_failed.movement_id), coalesce(v_failed.attempt + 1, 1), p_order_id, v_charge.movement_id,
-        p_merchant, coalesce(v_failed.idempotency_key, ''), coalesce(v_failed.fence, 0), v_charge.provider, v_charge.account, btrim(p_reference), false,
-        p_amount, v_charge.currency, v_failed.metadata, 'processing', 'manual', v_now, v_now)
+        v_id, 'refund', coalesce(v_replaced.retry_of, v_replaced.movement_id), coalesce(v_replaced.attempt + 1, 1), p_order_id,
+        v_charge.movement_id, p_merchant, coalesce(v_replaced.idempotency_key, ''), coalesce(v_replaced.fence, 0), v_charge.provider, v_charge.account,
+        btrim(p_reference), false, p_amount, v_charge.currency, v_replaced.metadata, 'processing', 'manual', v_now, v_now)
     RETURNING m.* INTO v_row;
     v_evidence.result := 'succeeded';
     v_row := payments.apply_transition(p_attempt => v_row, p_evidence => v_evidence);
