@@ -124,7 +124,7 @@ type intent struct {
 	bounced bool
 	// handedOver means that finance has replaced this refund in the dashboard, and transferred that the operator has repaid it.
 	handedOver, transferred bool
-	// startedOver means that it has a new refund_id, under which no request was accepted yet.
+	// startedOver means that it has a new refund_id, or a new key and no refund_id, under which no request was accepted yet.
 	startedOver bool
 }
 
@@ -271,8 +271,9 @@ func (w *world) retry(i *intent, startOver bool) {
 		w.send(i)
 	case i.last.deniesMovement() || w.readsFailed(i):
 		if startOver {
-			i.body["refund_id"], i.startedOver = i.order.shop.newRefundID(w.prefixes), true
+			i.body["refund_id"] = i.order.shop.newRefundID(w.prefixes)
 		}
+		i.startedOver = i.startedOver || startOver || i.op == opRefund && i.body["refund_id"] == nil
 		w.sendWithNewKey(i)
 	}
 }

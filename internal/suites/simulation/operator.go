@@ -144,7 +144,7 @@ func (w *world) transfer(k task, i *intent) {
 	k.trade.repayments = append(k.trade.repayments, k.amount)
 	k.trade.order.touch()
 	if i != nil {
-		// A request under a refund_id that payonce has not accepted would be a new refund, so the shop drops it.
+		// A request that payonce has not accepted would be a new refund, so the shop drops it.
 		i.moved, i.transferred, i.handedOver = i.moved+1, true, i.handedOver || i.startedOver
 	}
 	w.recordTransitions(k.shop.installation)
