@@ -103,7 +103,7 @@ func (s *sessions) read(token string, now time.Time) (session, bool) {
 	return found, !over
 }
 
-// applyResolution logs a session out on this server only.
+// end logs a session out on this server only.
 func (s *sessions) end(ending session, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -45,7 +45,7 @@ type visit struct {
 	language i18n.Language
 	// zone is the time zone in which times are shown.
 	zone *time.Location
-	// proxyUser is the user's name, which is empty before login. canWrite means that the user may refund and resolve.
+	// person is the user's name, which is empty before login. canWrite means that the user may refund and resolve.
 	person   string
 	canWrite bool
 	// login belongs to the password that the user logged in with. It is nil if a reverse proxy named the user.
@@ -63,6 +63,13 @@ type visit struct {
 // public serves a page without requiring a login.
 func (c *Console) public(serve func(*visit) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		v := &visit{Console: c, w: w, r: r}
+		v.language, v.zone = v.chooseLanguage(), v.chooseZone()
+		if v.switchLanguage() {
+			return
+		}
+		// This precedes the time limit, because a server's first check of a session derives a key, which is slow on purpose.
+		v.identify()
 		// A read is cancelled when the client disconnects, but a change always runs to completion.
 		ctx := context.WithoutCancel(r.Context())
 		if reads(r) {
@@ -74,13 +81,7 @@ func (c *Console) public(serve func(*visit) error) http.HandlerFunc {
 			defer cancel()
 			ctx = looking
 		}
-		r = r.WithContext(ctx)
-		v := &visit{Console: c, w: w, r: r}
-		v.language, v.zone = v.chooseLanguage(), v.chooseZone()
-		if v.switchLanguage() {
-			return
-		}
-		v.identify()
+		v.r = r.WithContext(ctx)
 		err := v.readForm()
 		if err == nil {
 			err = serve(v)
