@@ -115,9 +115,6 @@ func (r report) decisive() bool {
 	return r.Verdict == psp.Succeeded || r.Verdict == psp.Pending || r.Verdict == psp.Terminal
 }
 
-// wasChecked reports whether a query or close reached the provider and got a state, or "not found".
-func (r report) wasChecked() bool { return r.decisive() || r.Verdict == psp.NotFound }
-
 // errorCode returns the code of an undecided query, or an empty string for "not found", which is no error.
 func (r report) errorCode() string {
 	if r.Verdict == psp.NotFound {

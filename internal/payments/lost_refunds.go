@@ -72,7 +72,7 @@ func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, ch
 	refund.Money.Amount = request.Amount
 	refunds, responded = SearchAttempts(ctx, refund, attempts, func(ctx context.Context, m Movement) (psp.Result, bool) {
 		found := s.queryStatus(ctx, m)
-		return found.Result, found.wasChecked()
+		return found.Result, found.Verdict.IsConclusive()
 	})
 	return refunds, responded, nil
 }

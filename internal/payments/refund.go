@@ -94,7 +94,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 		if err != nil {
 			return Result{}, err
 		}
-		if !found.wasChecked() {
+		if !found.Verdict.IsConclusive() {
 			// This request has started nothing. LeftInDoubt would tell the client that the reconciler will finish it.
 			return Result{Outcome: RefundInProgress, Movement: earlier, RetryAfter: max(time.Second, found.RetryAfter)}, nil
 		}

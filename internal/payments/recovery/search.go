@@ -210,7 +210,7 @@ func (o *orderSearch) queryStatus(ctx context.Context, m payments.Movement) (psp
 	}
 	began := time.Now()
 	found := o.service.QueryStatus(ctx, m)
-	responded := found.Verdict != psp.Transient && found.Verdict != psp.InDoubt
+	responded := found.Verdict.IsConclusive()
 	o.pacerOf(m.Account, m.Provider).observe(ctx, began, responded)
 	if !responded {
 		o.noteFailure(m.Provider, cmp.Or(strings.TrimSpace(found.Code+" "+found.Message), fmt.Sprint(found.Err)))

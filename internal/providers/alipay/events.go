@@ -135,7 +135,7 @@ func (p *Provider) confirmEntry(ctx context.Context, entry logEntry) (psp.Notifi
 		return psp.Notification{}, fmt.Errorf("alipay: query trade %s: the rate limit leaves no time for it", entry.number)
 	}
 	status := p.Query(ctx, psp.Trade{Number: entry.number})
-	if status.Verdict == psp.InDoubt || status.Verdict == psp.Transient {
+	if !status.Verdict.IsConclusive() {
 		return psp.Notification{}, describeFailure("query trade "+entry.number, status)
 	}
 	if status.Verdict != psp.Succeeded {
@@ -150,7 +150,7 @@ func (p *Provider) confirmEntry(ctx context.Context, entry logEntry) (psp.Notifi
 		back = p.findRefund(ctx, entry.number, entry.refundID)
 	}
 	switch {
-	case back.Verdict == psp.InDoubt, back.Verdict == psp.Transient:
+	case !back.Verdict.IsConclusive():
 		return psp.Notification{}, describeFailure("query refund "+entry.refundID, back)
 	case back.Verdict == psp.Succeeded:
 		n = refund(n, entry.refundID, back.Paid)

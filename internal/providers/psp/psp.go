@@ -33,6 +33,9 @@ const (
 	NotFound
 )
 
+// IsConclusive reports whether a status query or a close got the transaction's state, or "not found".
+func (v Verdict) IsConclusive() bool { return v != InDoubt && v != Transient }
+
 // String names the verdict as the logs and metrics do.
 func (v Verdict) String() string {
 	switch v {
