@@ -117,11 +117,11 @@ func choosePort(ctx context.Context, address string) (string, error) {
 	if !anyPort {
 		return address, nil
 	}
-	free, err := freeport.Address(ctx)
+	port, err := freeport.Port(ctx)
 	if err != nil {
 		return "", err
 	}
-	return host + free[strings.LastIndexByte(free, ':'):], nil
+	return fmt.Sprintf("%s:%d", host, port), nil
 }
 
 func (s *settings) writeSimulated(dev simulated) error {

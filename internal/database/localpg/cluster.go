@@ -275,7 +275,7 @@ func (c *Cluster) clearStalePID(ctx context.Context) error {
 func (c *Cluster) launch(ctx context.Context) error {
 	var err error
 	for range 3 {
-		if c.port, err = freePort(ctx); err != nil {
+		if c.port, err = freeport.Port(ctx); err != nil {
 			return err
 		}
 		if err = c.launchOn(ctx); err == nil || !strings.Contains(err.Error(), "Address already in use") {
@@ -426,18 +426,6 @@ func tail(output string) string {
 	const lines = 15
 	all := strings.Split(strings.TrimSpace(output), "\n")
 	return strings.Join(all[max(0, len(all)-lines):], "\n")
-}
-
-func freePort(ctx context.Context) (int, error) {
-	address, err := freeport.Address(ctx)
-	if err != nil {
-		return 0, err
-	}
-	_, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return 0, fmt.Errorf("read %q: %w", address, err)
-	}
-	return strconv.Atoi(port)
 }
 
 func pause(ctx context.Context, wait time.Duration) error {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"sync"
 )
 
@@ -21,6 +22,15 @@ var reserved sync.Map
 // Address returns an unused address on 127.0.0.1. Until this process ends, no caller in any process gets it
 // again, so a server that was stopped can start there again.
 func Address(ctx context.Context) (string, error) { return findAddress(ctx, first, last) }
+
+// Port is like Address, but returns only the port.
+func Port(ctx context.Context) (int, error) {
+	address, err := Address(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return int(netip.MustParseAddrPort(address).Port()), nil
+}
 
 // Closed returns an address that refuses connections, for tests: this process listened
 // on it and closed it. It is outside the range of Address, so no test server takes it.
