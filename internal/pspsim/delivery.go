@@ -17,16 +17,22 @@ type undeliveredCode struct {
 
 // offerOnDelivery offers a trade to its buyer once a response that contains code reaches the shop. The caller holds mu.
 func (s *Simulator) offerOnDelivery(t *trade, code string) {
-	s.unseen = slices.DeleteFunc(s.unseen, func(u undeliveredCode) bool { return u.trade == t })
 	switch buyer := s.buyerOf(t); buyer {
 	case BuyerEager, BuyerWaits, BuyerDriven:
+		s.forgetCodes(t)
 		s.offerTo(buyer, t)
 	default:
+		// The trade's earlier codes stay, because the response with one of them may be on its way.
 		s.unseen = append(s.unseen, undeliveredCode{trade: t, buyer: buyer, code: []byte(code)})
 	}
 }
 
-// isUnseen reports whether the trade's latest code has not reached the shop. The caller holds mu.
+// forgetCodes drops the undelivered codes of a trade. The caller holds mu.
+func (s *Simulator) forgetCodes(t *trade) {
+	s.unseen = slices.DeleteFunc(s.unseen, func(u undeliveredCode) bool { return u.trade == t })
+}
+
+// isUnseen reports whether the trade has a code that has not reached the shop. The caller holds mu.
 func (s *Simulator) isUnseen(t *trade) bool {
 	return slices.ContainsFunc(s.unseen, func(u undeliveredCode) bool { return u.trade == t })
 }
@@ -47,14 +53,14 @@ func (s *Simulator) writeResponse(w http.ResponseWriter, r *http.Request, respon
 	}
 	s.mu.Lock()
 	if r.Context().Err() == nil {
-		s.unseen = slices.DeleteFunc(slices.Clone(s.unseen), func(u undeliveredCode) bool {
+		s.unseen = slices.DeleteFunc(s.unseen, func(u undeliveredCode) bool { return !u.trade.payable() })
+		for _, u := range slices.Clone(s.unseen) {
 			// A list that is read for another order shows a lost code too, but the shop does not pass it on.
-			delivered := bytes.Contains(response.body, u.code) && (!response.isList || !s.isReplaced(u.trade))
-			if delivered {
+			if bytes.Contains(response.body, u.code) && s.isUnseen(u.trade) && (!response.isList || !s.isReplaced(u.trade)) {
+				s.forgetCodes(u.trade)
 				s.offerTo(u.buyer, u.trade)
 			}
-			return delivered || !u.trade.payable()
-		})
+		}
 	}
 	s.mu.Unlock()
 	response.write(w)
