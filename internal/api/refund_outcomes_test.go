@@ -225,6 +225,18 @@ func TestFurtherWeChatRefundsAreQueuedAndSentAMinuteApart(t *testing.T) {
 	p.expectCases()
 }
 
+func TestRetryOfAClosedWeChatRefundWaitsItsTurn(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, wechatQR)
+	p.simulator.SetWalletRules(pspsim.WalletRules{PaceRefunds: true})
+	p.complete()
+	p.failRefund("k1")
+	p.deliver(p.takeWebhooks())
+	p.expect(p.refund("k2", "R1"), http.StatusCreated, "status", "pending")
+	require.Equal(t, 1, p.calls("refund"))
+	p.expectCases()
+}
+
 func TestQueuedRefundThatIsDeclinedHasAnEventAndACase(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)

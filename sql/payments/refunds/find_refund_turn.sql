@@ -1,4 +1,5 @@
 -- Some providers require an interval between two refunds of one payment. This returns when that interval is over.
+-- A refund that the provider accepted counts even if it has failed since.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.find_refund_turn(p_charge payments.movements, p_gaps jsonb, p_after_queue boolean)
@@ -13,7 +14,8 @@ BEGIN
         SELECT max(CASE WHEN m.request_state = 'unsent' THEN m.due_at ELSE m.updated_at END)
           FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
-           AND (m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual' AND (p_after_queue OR m.request_state <> 'unsent')) IS TRUE);
+           AND (m.kind = 'refund' AND (m.status <> 'failed' OR m.trade_no IS NOT NULL) AND m.origin <> 'manual'
+                AND (p_after_queue OR m.request_state <> 'unsent')) IS TRUE);
 END;
 $function$;
 
