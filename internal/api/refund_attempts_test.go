@@ -146,6 +146,7 @@ func TestLateFailureOfFirstAttemptLeavesTheSecondAlone(t *testing.T) {
 		late := p.takeWebhooks()
 		require.NotEmpty(t, late)
 		p.reconcile()
+		p.age(time.Minute)
 		p.expect(p.refund("k2", "R1"), http.StatusCreated)
 		p.deliver(p.takeWebhooks())
 		p.deliver(late)
@@ -169,6 +170,7 @@ func TestEachFailedRefundAttemptHasItsOwnCaseAndEvent(t *testing.T) {
 			p.expectEvents("refund_failed", n+1)
 			p.expectCases("refund_failed")
 			p.exec("UPDATE payments.cases SET resolved_at = now()")
+			p.age(time.Minute)
 		}
 	})
 }

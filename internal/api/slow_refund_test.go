@@ -38,6 +38,7 @@ func TestClosedRefundIsRetriedUnderANewReference(t *testing.T) {
 	p.advance(time.Hour)
 	p.expect(p.get("/v1/refunds/r1"), http.StatusOK, "status", "failed")
 
+	p.age(time.Minute)
 	p.expect(p.refund("k2", "r1"), http.StatusCreated)
 	p.deliver(p.takeWebhooks())
 	p.deliver(delayed)
