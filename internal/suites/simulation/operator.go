@@ -130,6 +130,7 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 // transfer repays the buyer by bank transfer, and records that twice, as after a lost response. i may be nil.
 func (w *world) transfer(k task, i *intent) {
 	repayment := operator.Repayment{Reference: w.newName("transfer"), Amount: k.amount, Actor: "operator", Reason: "card closed"}
+	var replacedID string
 	for range 2 {
 		result, err := k.desk().RecordRepayment(w.t.Context(), w.readOrder(k), repayment)
 		require.NoError(w.t, err)
@@ -138,16 +139,23 @@ func (w *world) transfer(k task, i *intent) {
 			w.notef("no transfer: %s", result.Outcome)
 			return
 		}
+		replacedID = result.RefundID
 	}
 	w.notef("LEDGER: bank transfer %d for %s", k.amount, k.trade.name)
 	k.trade.transferred += k.amount
 	k.trade.repayments = append(k.trade.repayments, k.amount)
 	k.trade.order.touch()
 	if i != nil {
-		// A request that payonce has not accepted would be a new refund, so the shop drops it.
-		i.moved, i.transferred, i.handedOver = i.moved+1, true, i.handedOver || i.startedOver
+		i.moved, i.transferred, i.handedOver = i.moved+1, true, i.handedOver || w.isSeparateRefund(i, replacedID)
 	}
 	w.recordTransitions(k.shop.installation)
+}
+
+// isSeparateRefund reports whether payonce cannot know that a repayment was meant for i, so that the shop has to stop its retries.
+// If i still reads failed, the repayment should have replaced it: the shop goes on, and a second payout is a violation.
+func (w *world) isSeparateRefund(i *intent, replacedID string) bool {
+	id, hasID := i.body["refund_id"].(string)
+	return i.startedOver || hasID && id != replacedID && w.get(i.order.shop, "refunds", id).Status != "failed"
 }
 
 // refundExtra returns a payment that pays nothing. The order's own refunds are never meant to undo it.
