@@ -324,8 +324,8 @@ var cases = map[string]advice{
 			"{provider}[ {day}]的账单退回了一笔拒付款项[{amount}]，而本系统未记录申诉成功。",
 		},
 		i18n.Text{
-			"Check the result of the dispute in {portal}. If it was won, the buyer is owed any refund of this order that had failed.",
-			"请在{portal}核实拒付的处理结果。如果申诉成功，本订单此前失败的退款仍应退给买家。",
+			"Check the result of the dispute in {portal}. If it was won, the buyer is again owed any refund that had failed, and the whole payment if the order did not take it.",
+			"请在{portal}核实拒付的处理结果。如果申诉成功，此前失败的退款仍应退给买家；若订单未采用这笔付款，应全额退还。",
 		},
 	},
 	"payment_reversed": {
