@@ -264,7 +264,8 @@ func (i *intent) canRetry() bool {
 // retry follows the advice of the last response. After "no money moved" or a failed
 // refund, a client may also start over with a new key and a new refund_id.
 func (w *world) retry(i *intent, startOver bool) {
-	startOver = startOver && i.op == opRefund && !i.transferred
+	// A refund that was accepted in a lost period keeps its ID, because it can read failed until recovery has found its last attempt.
+	startOver = startOver && i.op == opRefund && !i.transferred && (i.last.code != http.StatusCreated || !w.wasLost(i.sentAt))
 	switch {
 	case i.last.wantsSameKey() && (!startOver || !i.last.deniesMovement()):
 		w.advance(min(i.last.retryAfter, time.Minute))
