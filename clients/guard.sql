@@ -1,4 +1,4 @@
--- payonce: the guard alone, version 14.
+-- payonce: the guard alone, version 15.
 --
 -- Idempotency keys in PostgreSQL 15 or newer: claim a key before the work,
 -- store the response with it, replay that response to every retry. Nothing
@@ -8,6 +8,17 @@
 -- Use:       GRANT payonce_app TO my_service;  then guard.claim, guard.complete
 --            (not needed where payonce sql --role my_service printed this file)
 -- Manual:    \x  and then  \df+ guard.*
+--
+-- Which pair of functions to use:
+--
+-- | to guard                                                   | begin with    | end with       |
+-- | ---------------------------------------------------------- | ------------- | -------------- |
+-- | an HTTP request or a job, by the rules of the packages     | open_request  | close_request  |
+-- | many such requests in one statement                        | open_requests | close_requests |
+-- | any work, by your own rules for failures and recovery      | claim         | complete       |
+-- | writes to this database that have no response to replay    | once          | your COMMIT    |
+-- | a request in a transaction that cannot commit a claim      | enter_request | store_request  |
+-- | nothing new: this pair serves the packages of release 0.3  | begin_request | finish_request |
 --
 -- Run it as the role that shall own schema guard. That role needs CREATE on the
 -- database, or an empty schema guard of its own. If it may not create the role
@@ -69,8 +80,8 @@ BEGIN
     END LOOP;
     IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
         EXECUTE 'SELECT guard.version()' INTO v_installed;
-        IF v_installed > 14 THEN
-            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version 14', v_installed
+        IF v_installed > 15 THEN
+            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version 15', v_installed
                 USING ERRCODE = 'object_not_in_prerequisite_state';
         END IF;
     END IF;
@@ -972,8 +983,8 @@ DECLARE
     v_result  guard.result;
 BEGIN
     -- A shortcut for the lease holder's success. It writes the row that end_request would write.
-    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
-        AND p_transaction IN ('none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
+    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 306 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
+        AND p_transaction IN ('committing', 'none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
         AND current_setting('transaction_isolation') = 'read committed'
     THEN
         UPDATE guard.idempotency_keys AS k
@@ -996,10 +1007,13 @@ BEGIN
     v_result := guard.end_request(
         p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_recovered => p_recovered, p_target => p_target,
         p_request_hash => p_request_hash, p_status => p_status, p_headers => v_headers, p_body => p_body,
-        p_result => coalesce(p_result, 'by_status'), p_transaction => p_transaction, p_recovers => p_recovers,
-        p_store_408 => p_store_408, p_ttl => make_interval(secs => p_ttl_seconds));
+        p_result => coalesce(p_result, 'by_status'), p_transaction => CASE p_transaction WHEN 'committing' THEN 'open' ELSE p_transaction END,
+        p_recovers => p_recovers, p_store_408 => p_store_408, p_ttl => make_interval(secs => p_ttl_seconds));
     v_result := guard.check_replay(p_scope, p_key, p_schema, v_result);
     outcome := v_result.outcome;
+    IF p_transaction = 'committing' AND outcome <> 'completed' THEN
+        RAISE EXCEPTION 'the response was not stored (%), so this transaction must not commit', outcome USING ERRCODE = 'IK019';
+    END IF;
     IF outcome <> 'replay' THEN
         v_result := NULL;
     END IF;
@@ -1019,11 +1033,12 @@ the response was too large to store. p_result is one of:
   by_status  307, 308, 401, 425 and 429 mean no_effect. 5xx, and 408 unless p_store_408 is set, are errors.
              Any other status means success below 400 and failure from 400.
 p_transaction is one of:
-  open   This call is inside the handler''s transaction. Commit only if the outcome is completed. Otherwise, or if the
-         commit fails, roll back and call again with ended.
-  ended  The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
-         p_recovers is set.
-  none   The handler used no transaction of the guard. An error is treated as unknown.
+  open        This call is inside the handler''s transaction. Commit only if the outcome is completed. Otherwise, or if the
+              commit fails, roll back and call again with ended.
+  committing  The same, but any other outcome raises IK019. COMMIT can therefore be sent without waiting for the result.
+  ended       The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
+              p_recovers is set.
+  none        The handler used no transaction of the guard. An error is treated as unknown.
 With p_recovers, an error with status 408, 503 or 504 keeps the lease until it expires, because the handler may still be running.
 The outcome is one of:
   completed, released, abandoned  Send the handler''s response.
@@ -1119,8 +1134,8 @@ $function$;
 COMMENT ON FUNCTION guard.hold_request(text, text, text) IS
 'The same as hold, for a claim that open_request made.';
 
--- Locks: as claim. The short lock_timeout keeps a blocked call from claiming the
--- key long after its caller gave up.
+-- Locks: with p_transactional, those of lock_key, and then as claim. The short lock_timeout keeps a blocked call
+-- from claiming the key long after its caller gave up.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
     p_key              text,
@@ -1151,17 +1166,15 @@ SET lock_timeout = '250ms'
 AS $function$
 DECLARE
     v_now   timestamptz := clock_timestamp();
-    v_row   guard.idempotency_keys;
     v_fence bigint;
+    v_row   guard.idempotency_keys;
     v_path  text;
     v_claim guard.result;
 BEGIN
-    -- Another server may run this route with enter_request, whose claim has no row.
-    IF p_transactional AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') THEN
-        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     -- Shortcuts for a new key and for a replay, with ordinary arguments. They do what claim_request would do.
-    ELSIF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
-        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
+    -- PL/pgSQL prepares each expression again in every transaction, so they use as few as they can.
+    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
+        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
         -- An insert would wait for a transaction that is changing an existing key, so look first.
@@ -1169,80 +1182,91 @@ BEGIN
         IF current_setting('transaction_isolation') <> 'serializable' THEN
             SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         END IF;
-        IF NOT FOUND THEN
+        IF FOUND THEN
+            IF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
+                AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
+            THEN
+                IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
+                    PERFORM pg_logical_emit_message(true, 'payonce', '');
+                END IF;
+                outcome := 'replay';
+                status := v_row.response_status;
+                headers := coalesce(v_row.response_headers::text, '{}');
+                body := v_row.response_body;
+                fence := '0';
+                recovered := false;
+                downstream_key := '';
+                check_first := false;
+                RETURN;
+            END IF;
+        -- This is the presence lock of lock_key. If it is free, nobody runs the request under enter_request.
+        ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
+            v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
                 scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
             VALUES (
-                p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
-                v_now, v_now + make_interval(secs => p_lease_seconds), v_now, v_now + make_interval(secs => p_ttl_seconds), p_token, p_schema)
-            ON CONFLICT (scope, key) DO NOTHING
-            RETURNING k.fence INTO v_fence;
-        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
-            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
-        THEN
-            IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
-                PERFORM pg_logical_emit_message(true, 'payonce', '');
+                p_scope, p_key, p_target, p_request_hash, v_fence, v_now, v_now + p_lease_seconds * interval '1 second',
+                v_now, v_now + p_ttl_seconds * interval '1 second', p_token, p_schema)
+            ON CONFLICT (scope, key) DO NOTHING;
+            IF FOUND THEN
+                fence := v_fence::text;
+                IF clock_timestamp() - v_now > p_lease_seconds * interval '0.1 seconds' THEN -- see claim
+                    PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
+                END IF;
+                outcome := 'claimed';
+                status := 0;
+                headers := '{}';
+                recovered := false;
+                -- This repeats the formula of guard.downstream_key, to save the nested call.
+                downstream_key := overlay(overlay(
+                    left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
+                    PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
+                check_first := false;
+                IF p_recovers THEN
+                    check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+                END IF;
+                RETURN;
             END IF;
-            outcome := 'replay';
-            status := v_row.response_status;
-            headers := coalesce(v_row.response_headers::text, '{}');
-            body := v_row.response_body;
-            fence := '0';
-            recovered := false;
-            downstream_key := '';
-            check_first := false;
-            RETURN;
         END IF;
     END IF;
 
-    IF v_fence IS NOT NULL THEN
-        fence := v_fence::text;
-        IF clock_timestamp() > v_now + make_interval(secs => p_lease_seconds / 10) THEN -- see claim
-            PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
-        END IF;
-        outcome := 'claimed';
-        recovered := false;
-        status := 0;
-        headers := '{}';
-        -- This repeats the formula of guard.downstream_key, to save the nested call.
-        downstream_key := overlay(overlay(
-            left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
-            PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
+    v_path := guard.request_path(p_target);
+    -- Another server may run this route with enter_request, whose claim has no row. A row that is held refuses by itself.
+    IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
+             THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
+    THEN
+        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     ELSE
-        v_path := guard.request_path(p_target);
-        v_claim := coalesce(v_claim, guard.claim_request(
+        v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
             p_previous_hash => p_previous_hash, p_token => p_token, p_recovers => p_recovers, p_transactional => p_transactional,
-            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds), p_schema => p_schema));
-        v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
-        outcome := v_claim.outcome;
-        recovered := v_claim.recovered;
-        fence := coalesce(v_claim.fence, 0)::text;
-        status := coalesce(v_claim.response_status, 0);
-        headers := coalesce(v_claim.response_headers::text, '{}');
-        body := v_claim.response_body;
-        IF outcome <> 'claimed' THEN
-            downstream_key := '';
-            check_first := recovered;
-            RETURN;
-        END IF;
+            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds), p_schema => p_schema);
+    END IF;
+    v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
+    outcome := v_claim.outcome;
+    status := coalesce(v_claim.response_status, 0);
+    headers := coalesce(v_claim.response_headers::text, '{}');
+    body := v_claim.response_body;
+    fence := coalesce(v_claim.fence, 0)::text;
+    recovered := v_claim.recovered;
+    downstream_key := '';
+    check_first := recovered;
+    IF outcome = 'claimed' THEN
         IF p_schema IS NOT NULL THEN
             UPDATE guard.idempotency_keys AS k
                SET app_schema = p_schema
              WHERE k.scope = p_scope AND k.key = p_key;
         END IF;
         downstream_key := guard.find_downstream_key(p_scope, p_key, v_path, p_request_hash, p_previous_hash, recovered);
-    END IF;
-
-    check_first := recovered;
-    IF p_recovers AND NOT recovered THEN
-        check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+        IF p_recovers AND NOT recovered THEN
+            check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+        END IF;
     END IF;
 END;
 $function$;
 
 COMMENT ON FUNCTION guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision, text) IS
-'Claims the key of an HTTP request durably, in a commit before the work. End the request with close_request. The outcome is one of:
+'Claims the key of an HTTP request as a row, which you commit before the work. End the request with close_request. The outcome is one of:
   claimed   Run the handler. Pass fence and recovered to the later calls.
   replay    Send the stored status, headers (a JSON object) and body.
   conflict  Another attempt is running. Respond with 409.
@@ -2420,7 +2444,7 @@ $function$;
 COMMENT ON FUNCTION guard.check_replay(text, text, text, guard.result) IS
 'Internal: returns p_result, unless it replays a response that was stored under another schema than p_schema.';
 
--- Decides whether a request may run. Every function that begins a request calls this.
+-- Decides whether a request may run. The functions that begin a request call this for everything but a new key and a replay.
 -- Locks: as claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
     p_scope         text,
@@ -2588,7 +2612,7 @@ $function$;
 COMMENT ON FUNCTION guard.classify_result(text, int, boolean) IS
 'Internal: what a handler''s response means: success, failure, no_effect, unknown or error.';
 
--- Providers remember this value, so the formula must never change. open_request and enter_request have copies of it.
+-- Providers remember this value, so the formula must never change. open_request has a copy of it.
 CREATE OR REPLACE FUNCTION guard.downstream_key(p_scope text, p_key text, p_request_path text, p_request_hash bytea)
 RETURNS text
 LANGUAGE plpgsql
@@ -2608,7 +2632,7 @@ COMMENT ON FUNCTION guard.downstream_key(text, text, text, bytea) IS
 'Internal: a version 8 UUID that is the same for every attempt at one request.';
 
 -- Decides whether a handler's result stores the response, releases the key or leaves it in doubt.
--- Every function that ends a request calls this.
+-- The functions that end a request call this for everything but the lease holder's success.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
     p_scope        text,
@@ -2641,7 +2665,7 @@ DECLARE
     v_result  guard.result;
 BEGIN
     IF (p_transaction IN ('none', 'open', 'ended')) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_transaction must be none, open or ended' USING ERRCODE = 'IK016';
+        RAISE EXCEPTION 'p_transaction must be none, open, committing or ended' USING ERRCODE = 'IK016';
     END IF;
     IF (p_result IN ('by_status', 'success', 'failure', 'no_effect', 'unknown')) IS NOT TRUE THEN
         RAISE EXCEPTION 'p_result must be by_status, success, failure, no_effect or unknown' USING ERRCODE = 'IK018';
@@ -2756,12 +2780,16 @@ $function$;
 COMMENT ON FUNCTION guard.find_downstream_key(text, text, text, bytea, bytea, boolean) IS
 'Internal: returns the downstream key for the hash under which the key was claimed.';
 
--- The advisory locks that keep duplicates out while a request runs without a row. They never wait, and safety does not
--- depend on them: the primary key lets only one attempt commit.
+-- The advisory locks that keep duplicates out while a request runs without a row. If two attempts run all the same,
+-- the primary key lets only one of them commit. A holder has four kinds of lock:
 --
--- Time is divided into periods of one lease. A holder locks the key for the period of p_at and for the next one, so a frozen
--- holder stops blocking after one to two leases. It also takes a marker lock, whose two numbers name the key and the request.
--- enter_request has a copy of take.
+--   periods   Time is divided into periods of one lease, and the holder locks that of p_at and the next. Of the duplicates
+--             that have the same lease, exactly one gets both. A frozen holder stops blocking after one to two leases.
+--   presence  A shared lock that names only the key, so attempts meet whatever their leases and clocks. open_request takes
+--             it exclusively while it commits a new row.
+--   deadline  A shared lock whose lower half is the end of the lease, in hundredths of a second. It tells
+--             whether a session that is present still has the key.
+--   marker    Its two numbers name the key and the request, which tells a duplicate from another request.
 CREATE OR REPLACE FUNCTION guard.lock_key(
     p_scope         text,
     p_key           text,
@@ -2779,28 +2807,35 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_name    text := ARRAY['guard', p_scope, p_key]::text;
-    v_period  bigint := floor(date_part('epoch', p_at) / greatest(p_lease_seconds, 0.001))::bigint;
-    v_this    bigint := hashtextextended(v_name, v_period);
-    v_next    bigint := hashtextextended(v_name, v_period + 1);
-    v_key     int := hashtext(v_name);
-    v_request int := hashtext(p_target || encode(p_request_hash, 'hex'));
-    v_locked  boolean;
+    c_half     CONSTANT bigint := 4294967295;
+    v_name     text := ARRAY['guard', p_scope, p_key]::text;
+    v_at       double precision := date_part('epoch', p_at);
+    v_period   bigint := floor(v_at / greatest(p_lease_seconds, 0.001))::bigint;
+    v_this     bigint := hashtextextended(v_name, v_period);
+    v_next     bigint := hashtextextended(v_name, v_period + 1);
+    v_presence bigint := hashtextextended(p_key, hashtextextended(p_scope, 1));
+    v_key      int := hashtext(v_name);
+    v_deadline bigint := (v_key::bigint << 32) | (floor((v_at + least(p_lease_seconds, 86400)) * 100)::bigint & c_half);
+    v_request  int := hashtext(p_target || encode(p_request_hash, 'hex'));
+    v_locked   boolean;
+    v_now      bigint;
 BEGIN
     CASE p_action
     WHEN 'take', 'unpin' THEN
+        -- The deadline comes before the presence, so whoever sees a holder also sees until when it holds.
         v_locked := CASE WHEN NOT pg_try_advisory_xact_lock(v_this) THEN false
                          WHEN NOT pg_try_advisory_xact_lock(v_next) THEN false
-                         -- The holder may go on without its marker. Another body then gets conflict instead of mismatch.
-                         ELSE pg_try_advisory_xact_lock(v_key, v_request) IS NOT NULL END;
-        IF p_action = 'unpin' THEN
-            PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next);
-        END IF;
-        RETURN v_locked;
+                         WHEN NOT pg_try_advisory_xact_lock_shared(v_deadline) THEN false
+                         ELSE pg_try_advisory_xact_lock_shared(v_presence) END;
     WHEN 'pin' THEN
-        RETURN pg_try_advisory_lock(v_this) AND pg_try_advisory_lock(v_next);
+        RETURN pg_try_advisory_lock(v_this) AND pg_try_advisory_lock(v_next)
+           AND pg_try_advisory_lock_shared(v_deadline) AND pg_try_advisory_lock_shared(v_presence);
     WHEN 'share' THEN
-        RETURN pg_try_advisory_xact_lock_shared(v_this);
+        v_locked := pg_try_advisory_xact_lock_shared(v_this);
+        IF v_locked THEN
+            -- This waits only for a new row's commit, as an insert of the key would.
+            PERFORM pg_advisory_xact_lock_shared(v_presence);
+        END IF;
     ELSE -- compare
         IF NOT pg_try_advisory_xact_lock_shared(v_key, v_request) THEN
             RETURN true;
@@ -2812,6 +2847,22 @@ BEGIN
              WHERE l.locktype = 'advisory' AND l.mode = 'ExclusiveLock' AND l.objsubid = 2
                AND l.classid = v_key::oid AND l.objid <> v_request::oid AND d.datname = current_database());
     END CASE;
+
+    IF p_action = 'unpin' THEN
+        PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
+    -- Usually nobody else is present, which an exclusive lock proves. One expression takes and returns it, so no cancel can leak it.
+    ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
+        -- A session without a deadline is writing the key's row, which a claim without a row could not see yet.
+        v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
+        v_locked := NOT EXISTS (
+            SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
+             WHERE l.locktype = 'advisory' AND l.objsubid = 1 AND l.granted AND l.pid IS DISTINCT FROM pg_backend_pid() AND d.datname = current_database()
+             GROUP BY l.pid
+            HAVING bool_or(((l.classid::bigint << 32) | l.objid::bigint) = v_presence)
+               AND coalesce(bool_or(((l.objid::bigint - v_now) & c_half) < c_half / 2) FILTER (WHERE l.classid = v_key::oid), p_action = 'take'));
+    END IF;
+    -- The holder may go on without its marker. Another body then gets conflict instead of mismatch.
+    RETURN CASE WHEN v_locked AND p_action <> 'share' THEN pg_try_advisory_xact_lock(v_key, v_request) IS NOT NULL ELSE v_locked END;
 END;
 $function$;
 
@@ -3068,10 +3119,10 @@ BEGIN
         ('IK013', 'citus_missing', 'Citus is not in this database; the hint says what to do'),
         ('IK014', 'invalid_operation', 'a parameter of an operator''s function is out of range'),
         ('IK015', 'scope_shared', 'the key given to once belongs to a request'),
-        ('IK016', 'invalid_transaction', 'the transaction state is not none, open or ended'),
+        ('IK016', 'invalid_transaction', 'the transaction state is not none, open, committing or ended'),
         ('IK017', 'invalid_token', 'the claim token is not 16 bytes, or the ticket is not one of enter_request'),
         ('IK018', 'invalid_result', 'the result is not by_status, success, failure, no_effect or unknown'),
-        ('IK019', 'not_stored', 'store_request did not store the response, so the transaction must not commit'),
+        ('IK019', 'not_stored', 'the response was not stored, so the transaction must not commit'),
         ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
         ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
         ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),
@@ -3224,22 +3275,24 @@ SET enable_seqscan = off
 SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    v_now    double precision := date_part('epoch', clock_timestamp());
-    v_name   text := ARRAY['guard', p_scope, p_key]::text;
-    v_period bigint := floor(v_now / greatest(p_lease_seconds, 0.001))::bigint;
+    v_now    timestamptz := clock_timestamp();
+    v_locked boolean;
     v_path   text;
     v_row    guard.idempotency_keys;
     v_claim  guard.result;
 BEGIN
-    -- Shortcuts for a new key and for a replay, with ordinary arguments. They repeat the locks of lock_key and the formula
-    -- of downstream_key, because the two nested calls would make a request's SQL about a third slower.
-    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
-        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
-        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
-        AND current_setting('transaction_isolation') = 'read committed'
-        AND (CASE WHEN NOT pg_try_advisory_xact_lock(hashtextextended(v_name, v_period)) THEN false
-                  WHEN NOT pg_try_advisory_xact_lock(hashtextextended(v_name, v_period + 1)) THEN false
-                  ELSE pg_try_advisory_xact_lock(hashtext(v_name), hashtext(p_target || encode(p_request_hash, 'hex'))) END)
+    IF ('' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_request_hash) = 32
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000) IS NOT TRUE
+    THEN
+        PERFORM guard.check_claim(
+            p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target), p_request_hash => p_request_hash,
+            p_lease => make_interval(secs => least(coalesce(p_lease_seconds, 0), p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
+    END IF;
+    v_locked := guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'take');
+
+    -- Shortcuts for a new key and for a replay. They do what preview_claim would do, and need no transaction ID.
+    IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
+        AND current_setting('transaction_read_only') = 'off'
     THEN
         -- The lookup follows the lock, so it sees the previous holder's commit. At a higher isolation level
         -- it could miss that commit, which the insert of preview_claim cannot.
@@ -3249,10 +3302,8 @@ BEGIN
             status := 0;
             headers := '{}';
             recovered := false;
-            downstream_key := overlay(overlay(
-                left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
-                PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
-        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > to_timestamp(v_now)
+            downstream_key := guard.downstream_key(p_scope, p_key, p_target, p_request_hash);
+        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
             AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
         THEN
             outcome := 'replay';
@@ -3265,10 +3316,7 @@ BEGIN
 
     IF outcome IS NULL THEN
         v_path := guard.request_path(p_target);
-        PERFORM guard.check_claim(
-            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-            p_lease => make_interval(secs => least(coalesce(p_lease_seconds, 0), p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
-        IF guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, to_timestamp(v_now), 'take') THEN
+        IF v_locked THEN
             v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
                                            make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds), p_schema);
         ELSE
@@ -3285,7 +3333,7 @@ BEGIN
 
     confirm := current_setting('synchronous_standby_names') <> '';
     IF outcome = 'claimed' THEN
-        ticket := encode(int8send((v_now * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex')
+        ticket := encode(int8send((date_part('epoch', v_now) * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex')
             || coalesce('00' || encode(convert_to(p_schema, 'UTF8'), 'hex'), '');
         RETURN;
     END IF;
@@ -3300,13 +3348,15 @@ $function$;
 
 COMMENT ON FUNCTION guard.enter_request(text, text, text, bytea, bytea, double precision, double precision, text) IS
 'Claims the key of an HTTP request inside the transaction that does its work. It stores nothing: the claim is a lock, which
-ends with the transaction or after one to two leases. Use open_request instead if a retry must know about an attempt that crashed.
+ends with the transaction or after one to two leases. Prefer open_request, whose row outlives a crash or a lost connection.
+Above READ COMMITTED, this call also takes the transaction''s snapshot.
 The arguments, the outcomes and downstream_key are those of open_request. After claimed, set a savepoint, run the handler and
 pass ticket to store_request. After any other outcome, end the transaction. p_schema defaults to the caller''s current_schema();
 null turns that check off.
 recovered means that an earlier durable claim did not finish. confirm means that the server has a synchronous standby: send
 the response, also a replay, only after this transaction has committed without a warning about that standby.
-Raises IK001 to IK006 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';
+Raises IK001 to IK006 for invalid arguments, 25006 instead of claiming a key in a read-only transaction, and 55P03 after
+waiting 250 ms for a lock.';
 
 -- Locks: as lock_key.
 CREATE OR REPLACE FUNCTION guard.pin_claim(
@@ -3403,14 +3453,13 @@ AS $function$
 DECLARE
     v_now     timestamptz := clock_timestamp();
     v_headers jsonb := p_headers::jsonb;
-    v_state   text := CASE p_transaction WHEN 'committing' THEN 'open' ELSE p_transaction END;
     v_schema  text := CASE WHEN octet_length(p_ticket) > 32 THEN convert_from(decode(substr(p_ticket, 35), 'hex'), 'UTF8') END;
     v_token   bytea;
     v_claim   guard.result;
 BEGIN
     -- A shortcut for the success of a new key. The primary key is the fence: of two attempts, one inserts.
     IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
-        AND v_state = 'open' AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) >= 32
+        AND p_transaction IN ('committing', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) >= 32
         AND '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
         AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
@@ -3439,7 +3488,7 @@ BEGIN
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key AND k.claim_token = v_token;
-        v_state := CASE v_state WHEN 'none' THEN 'ended' ELSE v_state END;
+        p_transaction := CASE p_transaction WHEN 'none' THEN 'ended' ELSE p_transaction END;
     ELSE
         v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
     END IF;
@@ -3448,11 +3497,8 @@ BEGIN
       FROM guard.close_request(
                p_scope => p_scope, p_key => p_key, p_fence => coalesce(v_claim.fence, 0)::text, p_recovered => v_claim.recovered IS TRUE,
                p_target => p_target, p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
-               p_result => p_result, p_transaction => v_state, p_store_408 => p_store_408, p_ttl_seconds => p_ttl_seconds,
+               p_result => p_result, p_transaction => p_transaction, p_store_408 => p_store_408, p_ttl_seconds => p_ttl_seconds,
                p_schema => v_schema) AS c;
-    IF p_transaction = 'committing' AND outcome <> 'completed' THEN
-        RAISE EXCEPTION 'the response was not stored (%), so this transaction must not commit', outcome USING ERRCODE = 'IK019';
-    END IF;
 END;
 $function$;
 
@@ -3577,7 +3623,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN 14;
+    RETURN 15;
 END;
 $function$;
 
@@ -3589,7 +3635,7 @@ COMMENT ON FUNCTION guard.version() IS
 DO $do$
 DECLARE
     c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
-    c_gone   CONSTANT text := 'Gone since version 14.';
+    c_gone   CONSTANT text := 'Gone since version 15.';
     -- An owner who may not create roles installs the guard without this one.
     c_app    CONSTANT pg_catalog.oid := (SELECT r.oid FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app');
     v_schema text;

@@ -1,8 +1,8 @@
 // Package sql holds every function that payonce has in PostgreSQL, one a file.
 // They are installed from here, after the migrations, each time.
 //
-// The guard's functions for HTTP requests have four folders. guard/transactional claims a key inside the
-// application's transaction, and guard/durable in a commit of its own. guard/earlier has the wrappers that
+// The guard's functions for HTTP requests have four folders. guard/durable claims a key as a committed
+// row, and guard/transactional as a lock inside a transaction that cannot commit first. guard/earlier has the wrappers that
 // released packages call, and guard/rules has the internal decisions that all three share.
 package sql
 
@@ -17,7 +17,7 @@ import (
 
 // GuardVersion is what guard.version() returns. Raise it with the first change to the guard's
 // SQL after a release. Up to 13 it was the schema version; it now counts on its own.
-const GuardVersion = 14
+const GuardVersion = 15
 
 // Files are the functions, in a folder for each schema.
 //

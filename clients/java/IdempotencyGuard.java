@@ -876,6 +876,7 @@ public class IdempotencyGuard implements Filter {
         static final String EXTEND_REQUEST = "SELECT * FROM guard.extend_request(?, ?, ?, ?)";
         static final String HOLD_REQUEST = "SELECT * FROM guard.hold_request(?, ?, ?)";
         static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
+        static final String OPEN_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''))";
         static final String OPEN_REQUEST = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String PIN_CLAIM = "SELECT * FROM guard.pin_claim(?, ?, ?, ?, ?, ?, ?)";
         static final String RECORD_CLAIM = "SELECT * FROM guard.record_claim(?, ?, ?, ?, ?, ?, ?, ?, ?)";
@@ -885,7 +886,7 @@ public class IdempotencyGuard implements Filter {
         static final String STORE = "SELECT * FROM guard.store_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String UNSEAL = "CLOSE payonce_transaction";
         static final String VERSION = "SELECT guard.version() AS version";
-        static final int GUARD_VERSION = 14;
+        static final int GUARD_VERSION = 15;
         static final String NO_SQL_MESSAGE = "the schema {schema} does not have the guard's SQL, and this package needs version {needed}; run the package's install command, or add a migration that runs its SQL";
         static final String NOT_POSTGRESQL_MESSAGE = "the guard needs PostgreSQL, but the database is {database}; in tests, turn on the stand-in of the package's testing module";
         static final String OLD_SQL_MESSAGE = "the schema {schema} has version {installed} of the guard's SQL, and this package needs version {needed}; run the package's install command, or add a new migration that runs its SQL";

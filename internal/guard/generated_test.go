@@ -1,6 +1,7 @@
 package guard_test
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -25,5 +26,19 @@ func TestGeneratedReference(t *testing.T) {
 	states, err := pgx.CollectRows(result, pgx.RowTo[[]string])
 	require.NoError(t, err)
 	generated.Page(t, "guard", "Guard functions", "[sql.md](../sql.md) is the guide. In psql, `\\df guard.*` shows types and defaults.",
-		strings.Join(functions, "\n\n"), "## Errors", generated.Table([]string{"SQLSTATE", "name", "meaning"}, states))
+		"Which pair of functions to use:", readTableOfPairs(t), strings.Join(functions, "\n\n"), "## Errors", generated.Table([]string{"SQLSTATE", "name", "meaning"}, states))
+}
+
+// readTableOfPairs returns the table with which the guard's script opens.
+func readTableOfPairs(t *testing.T) string {
+	head, err := os.ReadFile("guardsql/head.sql")
+	require.NoError(t, err)
+	var table []string
+	for line := range strings.SplitSeq(string(head), "\n") {
+		if row, ok := strings.CutPrefix(line, "-- |"); ok {
+			table = append(table, "|"+row)
+		}
+	}
+	require.NotEmpty(t, table)
+	return strings.Join(table, "\n")
 }

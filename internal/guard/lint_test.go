@@ -134,7 +134,7 @@ func TestHotFunctionsKeepTheRules(t *testing.T) {
 		}
 		// Advisory locks and subtransactions are confined to these functions.
 		switch name, _, _ := strings.Cut(function, "("); name {
-		case "guard.lock_key", "guard.enter_request":
+		case "guard.lock_key", "guard.open_request":
 			body = strings.ReplaceAll(body, "advisory", "")
 		case "guard.preview_claim":
 			body = strings.Replace(body, "\nEXCEPTION\n", "\n", 1)

@@ -107,6 +107,45 @@ var transactionalCases = map[string]func(t *testing.T, a, b *entrant){
 		require.Equal(t, "replay", b.openDurably())
 		require.Equal(t, "completed", a.finish(201, "by_status", "ended"), "a commit that seemed lost")
 	},
+	"attempts meet whatever their leases": func(t *testing.T, a, b *entrant) {
+		a.lease, b.lease = 60, 120
+		require.Equal(t, "claimed", a.enter())
+		require.Equal(t, "conflict", b.enter())
+		require.Equal(t, "conflict", b.openDurably())
+		b.body = "other"
+		require.Equal(t, "mismatch", b.enter())
+		require.Equal(t, "mismatch", b.openDurably())
+		require.True(t, a.call("pin_claim", true))
+		a.exec("ROLLBACK AND CHAIN")
+		require.Equal(t, "conflict", b.enter())
+		require.True(t, a.call("pin_claim", false))
+		require.Equal(t, "completed", a.succeed())
+		require.Equal(t, "0", a.query("SELECT count(*)::text FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()"))
+	},
+	"a row that is being committed keeps out another lease": func(t *testing.T, a, b *entrant) {
+		a.lease, b.lease = 60, 120
+		a.exec("BEGIN")
+		require.Equal(t, "claimed", a.openDurably())
+		require.Equal(t, "conflict", b.enter())
+	},
+	"a retry that took over keeps the key when the frozen holder leaves": func(t *testing.T, a, b *entrant) {
+		a.lease = 0.01
+		require.Equal(t, "claimed", a.enter())
+		time.Sleep(21 * time.Millisecond)
+		require.Equal(t, "claimed", b.enter(), "the holder's own lease decides")
+		a.exec("ROLLBACK")
+		require.Equal(t, "conflict", a.enter())
+		require.Equal(t, "conflict", a.openDurably())
+	},
+	"a row takes over from a frozen holder": func(t *testing.T, a, b *entrant) {
+		a.lease = 0.01
+		require.Equal(t, "claimed", a.enter())
+		time.Sleep(21 * time.Millisecond)
+		require.Equal(t, "claimed", b.openDurably())
+		_, err := a.tryStore(201, "by_status", "committing")
+		require.Error(t, err)
+		require.Regexp(t, guard.NotStored+"|40001", err.Error())
+	},
 	"another body is a mismatch": func(t *testing.T, a, b *entrant) {
 		b.body = "other"
 		require.Equal(t, "claimed", a.enter())
@@ -279,11 +318,29 @@ func TestEnterRequestChecksItsArguments(t *testing.T) {
 	}
 }
 
-func TestEnterRequestsShortcutTakesTheSameLocks(t *testing.T) {
+// A handler must not run where its result cannot be stored. A replay needs no write.
+func TestReadOnlyTransactionClaimsNothing(t *testing.T) {
 	t.Parallel()
-	conn := pgtest.New(t).Conn(t)
-	run(t, conn, "BEGIN")
-	ticket := rows(t, conn, "SELECT ticket FROM guard.enter_request('s', 'k', 'POST /', sha256(''))")[0]
-	rows(t, conn, "SELECT guard.lock_key('s', 'k', 'POST /', sha256(''), 60, guard.read_ticket($1), 'take')::text", ticket)
-	require.Len(t, rows(t, conn, "SELECT mode FROM pg_locks WHERE locktype = 'advisory' AND objsubid IN (1, 2) AND pid = pg_backend_pid()"), 3)
+	conn := pgtest.New(t).AppConn(t)
+	done := &entrant{t: t, conn: conn, key: "done", lease: 60, ttl: 3600}
+	require.Equal(t, "claimed", done.enter())
+	require.Equal(t, "completed", done.succeed())
+	run(t, conn, "SET default_transaction_read_only = on")
+	for _, function := range []string{"enter_request", "open_request"} {
+		call := "SELECT outcome FROM guard." + function + "('s', $1, 'POST /', sha256(''))"
+		_, err := conn.Exec(t.Context(), call, "new")
+		require.Equal(t, "25006", guard.SQLState(err), function)
+		require.Equal(t, []string{"replay"}, rows(t, conn, call, done.key), function)
+	}
+}
+
+func TestLockOutlastsAClockThatIsSetBack(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	holder := db.Conn(t)
+	run(t, holder, "BEGIN")
+	rows(t, holder, "SELECT guard.lock_key('s', 'k', 'POST /', sha256(''), 60, now() + interval '1 hour', 'take')::text")
+	duplicate := &entrant{t: t, conn: db.AppConn(t), key: "k", lease: 60, ttl: 3600}
+	require.Equal(t, "conflict", duplicate.enter())
+	require.Equal(t, "conflict", duplicate.openDurably())
 }

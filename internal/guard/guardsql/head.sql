@@ -9,6 +9,17 @@
 --            (not needed where payonce sql --role my_service printed this file)
 -- Manual:    \x  and then  \df+ guard.*
 --
+-- Which pair of functions to use:
+--
+-- | to guard                                                   | begin with    | end with       |
+-- | ---------------------------------------------------------- | ------------- | -------------- |
+-- | an HTTP request or a job, by the rules of the packages     | open_request  | close_request  |
+-- | many such requests in one statement                        | open_requests | close_requests |
+-- | any work, by your own rules for failures and recovery      | claim         | complete       |
+-- | writes to this database that have no response to replay    | once          | your COMMIT    |
+-- | a request in a transaction that cannot commit a claim      | enter_request | store_request  |
+-- | nothing new: this pair serves the packages of release 0.3  | begin_request | finish_request |
+--
 -- Run it as the role that shall own schema guard. That role needs CREATE on the
 -- database, or an empty schema guard of its own. If it may not create the role
 -- payonce_app, only the owner can use the guard until that role exists and this file

@@ -16,7 +16,7 @@ import (
 var lastRelease = struct {
 	schemaVersion, guardVersion int
 	checksum                    string
-}{18, 13, "c01cb657c43b881a"}
+}{26, 14, "66b3f63138146e95"}
 
 // Without a new version, an older package could install its SQL over the changed one.
 func TestChangedSQLHasANewVersion(t *testing.T) {

@@ -33,8 +33,8 @@ DECLARE
     v_result  guard.result;
 BEGIN
     -- A shortcut for the lease holder's success. It writes the row that end_request would write.
-    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
-        AND p_transaction IN ('none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
+    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 306 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
+        AND p_transaction IN ('committing', 'none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
         AND current_setting('transaction_isolation') = 'read committed'
     THEN
         UPDATE guard.idempotency_keys AS k
@@ -57,10 +57,13 @@ BEGIN
     v_result := guard.end_request(
         p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_recovered => p_recovered, p_target => p_target,
         p_request_hash => p_request_hash, p_status => p_status, p_headers => v_headers, p_body => p_body,
-        p_result => coalesce(p_result, 'by_status'), p_transaction => p_transaction, p_recovers => p_recovers,
-        p_store_408 => p_store_408, p_ttl => make_interval(secs => p_ttl_seconds));
+        p_result => coalesce(p_result, 'by_status'), p_transaction => CASE p_transaction WHEN 'committing' THEN 'open' ELSE p_transaction END,
+        p_recovers => p_recovers, p_store_408 => p_store_408, p_ttl => make_interval(secs => p_ttl_seconds));
     v_result := guard.check_replay(p_scope, p_key, p_schema, v_result);
     outcome := v_result.outcome;
+    IF p_transaction = 'committing' AND outcome <> 'completed' THEN
+        RAISE EXCEPTION 'the response was not stored (%), so this transaction must not commit', outcome USING ERRCODE = 'IK019';
+    END IF;
     IF outcome <> 'replay' THEN
         v_result := NULL;
     END IF;
@@ -80,11 +83,12 @@ the response was too large to store. p_result is one of:
   by_status  307, 308, 401, 425 and 429 mean no_effect. 5xx, and 408 unless p_store_408 is set, are errors.
              Any other status means success below 400 and failure from 400.
 p_transaction is one of:
-  open   This call is inside the handler''s transaction. Commit only if the outcome is completed. Otherwise, or if the
-         commit fails, roll back and call again with ended.
-  ended  The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
-         p_recovers is set.
-  none   The handler used no transaction of the guard. An error is treated as unknown.
+  open        This call is inside the handler''s transaction. Commit only if the outcome is completed. Otherwise, or if the
+              commit fails, roll back and call again with ended.
+  committing  The same, but any other outcome raises IK019. COMMIT can therefore be sent without waiting for the result.
+  ended       The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
+              p_recovers is set.
+  none        The handler used no transaction of the guard. An error is treated as unknown.
 With p_recovers, an error with status 408, 503 or 504 keeps the lease until it expires, because the handler may still be running.
 The outcome is one of:
   completed, released, abandoned  Send the handler''s response.

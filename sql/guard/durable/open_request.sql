@@ -1,5 +1,5 @@
--- Locks: as claim. The short lock_timeout keeps a blocked call from claiming the
--- key long after its caller gave up.
+-- Locks: with p_transactional, those of lock_key, and then as claim. The short lock_timeout keeps a blocked call
+-- from claiming the key long after its caller gave up.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
     p_key              text,
@@ -30,17 +30,15 @@ SET lock_timeout = '250ms'
 AS $function$
 DECLARE
     v_now   timestamptz := clock_timestamp();
-    v_row   guard.idempotency_keys;
     v_fence bigint;
+    v_row   guard.idempotency_keys;
     v_path  text;
     v_claim guard.result;
 BEGIN
-    -- Another server may run this route with enter_request, whose claim has no row.
-    IF p_transactional AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') THEN
-        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     -- Shortcuts for a new key and for a replay, with ordinary arguments. They do what claim_request would do.
-    ELSIF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
-        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
+    -- PL/pgSQL prepares each expression again in every transaction, so they use as few as they can.
+    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
+        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
         -- An insert would wait for a transaction that is changing an existing key, so look first.
@@ -48,80 +46,91 @@ BEGIN
         IF current_setting('transaction_isolation') <> 'serializable' THEN
             SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         END IF;
-        IF NOT FOUND THEN
+        IF FOUND THEN
+            IF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
+                AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
+            THEN
+                IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
+                    PERFORM pg_logical_emit_message(true, 'payonce', '');
+                END IF;
+                outcome := 'replay';
+                status := v_row.response_status;
+                headers := coalesce(v_row.response_headers::text, '{}');
+                body := v_row.response_body;
+                fence := '0';
+                recovered := false;
+                downstream_key := '';
+                check_first := false;
+                RETURN;
+            END IF;
+        -- This is the presence lock of lock_key. If it is free, nobody runs the request under enter_request.
+        ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
+            v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
                 scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
             VALUES (
-                p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
-                v_now, v_now + make_interval(secs => p_lease_seconds), v_now, v_now + make_interval(secs => p_ttl_seconds), p_token, p_schema)
-            ON CONFLICT (scope, key) DO NOTHING
-            RETURNING k.fence INTO v_fence;
-        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
-            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
-        THEN
-            IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
-                PERFORM pg_logical_emit_message(true, 'payonce', '');
+                p_scope, p_key, p_target, p_request_hash, v_fence, v_now, v_now + p_lease_seconds * interval '1 second',
+                v_now, v_now + p_ttl_seconds * interval '1 second', p_token, p_schema)
+            ON CONFLICT (scope, key) DO NOTHING;
+            IF FOUND THEN
+                fence := v_fence::text;
+                IF clock_timestamp() - v_now > p_lease_seconds * interval '0.1 seconds' THEN -- see claim
+                    PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
+                END IF;
+                outcome := 'claimed';
+                status := 0;
+                headers := '{}';
+                recovered := false;
+                -- This repeats the formula of guard.downstream_key, to save the nested call.
+                downstream_key := overlay(overlay(
+                    left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
+                    PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
+                check_first := false;
+                IF p_recovers THEN
+                    check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+                END IF;
+                RETURN;
             END IF;
-            outcome := 'replay';
-            status := v_row.response_status;
-            headers := coalesce(v_row.response_headers::text, '{}');
-            body := v_row.response_body;
-            fence := '0';
-            recovered := false;
-            downstream_key := '';
-            check_first := false;
-            RETURN;
         END IF;
     END IF;
 
-    IF v_fence IS NOT NULL THEN
-        fence := v_fence::text;
-        IF clock_timestamp() > v_now + make_interval(secs => p_lease_seconds / 10) THEN -- see claim
-            PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
-        END IF;
-        outcome := 'claimed';
-        recovered := false;
-        status := 0;
-        headers := '{}';
-        -- This repeats the formula of guard.downstream_key, to save the nested call.
-        downstream_key := overlay(overlay(
-            left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
-            PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
+    v_path := guard.request_path(p_target);
+    -- Another server may run this route with enter_request, whose claim has no row. A row that is held refuses by itself.
+    IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
+             THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
+    THEN
+        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     ELSE
-        v_path := guard.request_path(p_target);
-        v_claim := coalesce(v_claim, guard.claim_request(
+        v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
             p_previous_hash => p_previous_hash, p_token => p_token, p_recovers => p_recovers, p_transactional => p_transactional,
-            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds), p_schema => p_schema));
-        v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
-        outcome := v_claim.outcome;
-        recovered := v_claim.recovered;
-        fence := coalesce(v_claim.fence, 0)::text;
-        status := coalesce(v_claim.response_status, 0);
-        headers := coalesce(v_claim.response_headers::text, '{}');
-        body := v_claim.response_body;
-        IF outcome <> 'claimed' THEN
-            downstream_key := '';
-            check_first := recovered;
-            RETURN;
-        END IF;
+            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds), p_schema => p_schema);
+    END IF;
+    v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
+    outcome := v_claim.outcome;
+    status := coalesce(v_claim.response_status, 0);
+    headers := coalesce(v_claim.response_headers::text, '{}');
+    body := v_claim.response_body;
+    fence := coalesce(v_claim.fence, 0)::text;
+    recovered := v_claim.recovered;
+    downstream_key := '';
+    check_first := recovered;
+    IF outcome = 'claimed' THEN
         IF p_schema IS NOT NULL THEN
             UPDATE guard.idempotency_keys AS k
                SET app_schema = p_schema
              WHERE k.scope = p_scope AND k.key = p_key;
         END IF;
         downstream_key := guard.find_downstream_key(p_scope, p_key, v_path, p_request_hash, p_previous_hash, recovered);
-    END IF;
-
-    check_first := recovered;
-    IF p_recovers AND NOT recovered THEN
-        check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+        IF p_recovers AND NOT recovered THEN
+            check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+        END IF;
     END IF;
 END;
 $function$;
 
 COMMENT ON FUNCTION guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision, text) IS
-'Claims the key of an HTTP request durably, in a commit before the work. End the request with close_request. The outcome is one of:
+'Claims the key of an HTTP request as a row, which you commit before the work. End the request with close_request. The outcome is one of:
   claimed   Run the handler. Pass fence and recovered to the later calls.
   replay    Send the stored status, headers (a JSON object) and body.
   conflict  Another attempt is running. Respond with 409.

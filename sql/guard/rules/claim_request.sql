@@ -1,4 +1,4 @@
--- Decides whether a request may run. Every function that begins a request calls this.
+-- Decides whether a request may run. The functions that begin a request call this for everything but a new key and a replay.
 -- Locks: as claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
     p_scope         text,

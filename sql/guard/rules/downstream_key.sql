@@ -1,4 +1,4 @@
--- Providers remember this value, so the formula must never change. open_request and enter_request have copies of it.
+-- Providers remember this value, so the formula must never change. open_request has a copy of it.
 CREATE OR REPLACE FUNCTION guard.downstream_key(p_scope text, p_key text, p_request_path text, p_request_hash bytea)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
 -- Decides whether a handler's result stores the response, releases the key or leaves it in doubt.
--- Every function that ends a request calls this.
+-- The functions that end a request call this for everything but the lease holder's success.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
     p_scope        text,
@@ -32,7 +32,7 @@ DECLARE
     v_result  guard.result;
 BEGIN
     IF (p_transaction IN ('none', 'open', 'ended')) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_transaction must be none, open or ended' USING ERRCODE = 'IK016';
+        RAISE EXCEPTION 'p_transaction must be none, open, committing or ended' USING ERRCODE = 'IK016';
     END IF;
     IF (p_result IN ('by_status', 'success', 'failure', 'no_effect', 'unknown')) IS NOT TRUE THEN
         RAISE EXCEPTION 'p_result must be by_status, success, failure, no_effect or unknown' USING ERRCODE = 'IK018';

@@ -1,9 +1,13 @@
--- The advisory locks that keep duplicates out while a request runs without a row. They never wait, and safety does not
--- depend on them: the primary key lets only one attempt commit.
+-- The advisory locks that keep duplicates out while a request runs without a row. If two attempts run all the same,
+-- the primary key lets only one of them commit. A holder has four kinds of lock:
 --
--- Time is divided into periods of one lease. A holder locks the key for the period of p_at and for the next one, so a frozen
--- holder stops blocking after one to two leases. It also takes a marker lock, whose two numbers name the key and the request.
--- enter_request has a copy of take.
+--   periods   Time is divided into periods of one lease, and the holder locks that of p_at and the next. Of the duplicates
+--             that have the same lease, exactly one gets both. A frozen holder stops blocking after one to two leases.
+--   presence  A shared lock that names only the key, so attempts meet whatever their leases and clocks. open_request takes
+--             it exclusively while it commits a new row.
+--   deadline  A shared lock whose lower half is the end of the lease, in hundredths of a second. It tells
+--             whether a session that is present still has the key.
+--   marker    Its two numbers name the key and the request, which tells a duplicate from another request.
 CREATE OR REPLACE FUNCTION guard.lock_key(
     p_scope         text,
     p_key           text,
@@ -21,28 +25,35 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_name    text := ARRAY['guard', p_scope, p_key]::text;
-    v_period  bigint := floor(date_part('epoch', p_at) / greatest(p_lease_seconds, 0.001))::bigint;
-    v_this    bigint := hashtextextended(v_name, v_period);
-    v_next    bigint := hashtextextended(v_name, v_period + 1);
-    v_key     int := hashtext(v_name);
-    v_request int := hashtext(p_target || encode(p_request_hash, 'hex'));
-    v_locked  boolean;
+    c_half     CONSTANT bigint := 4294967295;
+    v_name     text := ARRAY['guard', p_scope, p_key]::text;
+    v_at       double precision := date_part('epoch', p_at);
+    v_period   bigint := floor(v_at / greatest(p_lease_seconds, 0.001))::bigint;
+    v_this     bigint := hashtextextended(v_name, v_period);
+    v_next     bigint := hashtextextended(v_name, v_period + 1);
+    v_presence bigint := hashtextextended(p_key, hashtextextended(p_scope, 1));
+    v_key      int := hashtext(v_name);
+    v_deadline bigint := (v_key::bigint << 32) | (floor((v_at + least(p_lease_seconds, 86400)) * 100)::bigint & c_half);
+    v_request  int := hashtext(p_target || encode(p_request_hash, 'hex'));
+    v_locked   boolean;
+    v_now      bigint;
 BEGIN
     CASE p_action
     WHEN 'take', 'unpin' THEN
+        -- The deadline comes before the presence, so whoever sees a holder also sees until when it holds.
         v_locked := CASE WHEN NOT pg_try_advisory_xact_lock(v_this) THEN false
                          WHEN NOT pg_try_advisory_xact_lock(v_next) THEN false
-                         -- The holder may go on without its marker. Another body then gets conflict instead of mismatch.
-                         ELSE pg_try_advisory_xact_lock(v_key, v_request) IS NOT NULL END;
-        IF p_action = 'unpin' THEN
-            PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next);
-        END IF;
-        RETURN v_locked;
+                         WHEN NOT pg_try_advisory_xact_lock_shared(v_deadline) THEN false
+                         ELSE pg_try_advisory_xact_lock_shared(v_presence) END;
     WHEN 'pin' THEN
-        RETURN pg_try_advisory_lock(v_this) AND pg_try_advisory_lock(v_next);
+        RETURN pg_try_advisory_lock(v_this) AND pg_try_advisory_lock(v_next)
+           AND pg_try_advisory_lock_shared(v_deadline) AND pg_try_advisory_lock_shared(v_presence);
     WHEN 'share' THEN
-        RETURN pg_try_advisory_xact_lock_shared(v_this);
+        v_locked := pg_try_advisory_xact_lock_shared(v_this);
+        IF v_locked THEN
+            -- This waits only for a new row's commit, as an insert of the key would.
+            PERFORM pg_advisory_xact_lock_shared(v_presence);
+        END IF;
     ELSE -- compare
         IF NOT pg_try_advisory_xact_lock_shared(v_key, v_request) THEN
             RETURN true;
@@ -54,6 +65,22 @@ BEGIN
              WHERE l.locktype = 'advisory' AND l.mode = 'ExclusiveLock' AND l.objsubid = 2
                AND l.classid = v_key::oid AND l.objid <> v_request::oid AND d.datname = current_database());
     END CASE;
+
+    IF p_action = 'unpin' THEN
+        PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
+    -- Usually nobody else is present, which an exclusive lock proves. One expression takes and returns it, so no cancel can leak it.
+    ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
+        -- A session without a deadline is writing the key's row, which a claim without a row could not see yet.
+        v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
+        v_locked := NOT EXISTS (
+            SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
+             WHERE l.locktype = 'advisory' AND l.objsubid = 1 AND l.granted AND l.pid IS DISTINCT FROM pg_backend_pid() AND d.datname = current_database()
+             GROUP BY l.pid
+            HAVING bool_or(((l.classid::bigint << 32) | l.objid::bigint) = v_presence)
+               AND coalesce(bool_or(((l.objid::bigint - v_now) & c_half) < c_half / 2) FILTER (WHERE l.classid = v_key::oid), p_action = 'take'));
+    END IF;
+    -- The holder may go on without its marker. Another body then gets conflict instead of mismatch.
+    RETURN CASE WHEN v_locked AND p_action <> 'share' THEN pg_try_advisory_xact_lock(v_key, v_request) IS NOT NULL ELSE v_locked END;
 END;
 $function$;
 

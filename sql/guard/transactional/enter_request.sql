@@ -26,22 +26,24 @@ SET enable_seqscan = off
 SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    v_now    double precision := date_part('epoch', clock_timestamp());
-    v_name   text := ARRAY['guard', p_scope, p_key]::text;
-    v_period bigint := floor(v_now / greatest(p_lease_seconds, 0.001))::bigint;
+    v_now    timestamptz := clock_timestamp();
+    v_locked boolean;
     v_path   text;
     v_row    guard.idempotency_keys;
     v_claim  guard.result;
 BEGIN
-    -- Shortcuts for a new key and for a replay, with ordinary arguments. They repeat the locks of lock_key and the formula
-    -- of downstream_key, because the two nested calls would make a request's SQL about a third slower.
-    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
-        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
-        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
-        AND current_setting('transaction_isolation') = 'read committed'
-        AND (CASE WHEN NOT pg_try_advisory_xact_lock(hashtextextended(v_name, v_period)) THEN false
-                  WHEN NOT pg_try_advisory_xact_lock(hashtextextended(v_name, v_period + 1)) THEN false
-                  ELSE pg_try_advisory_xact_lock(hashtext(v_name), hashtext(p_target || encode(p_request_hash, 'hex'))) END)
+    IF ('' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_request_hash) = 32
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000) IS NOT TRUE
+    THEN
+        PERFORM guard.check_claim(
+            p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target), p_request_hash => p_request_hash,
+            p_lease => make_interval(secs => least(coalesce(p_lease_seconds, 0), p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
+    END IF;
+    v_locked := guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'take');
+
+    -- Shortcuts for a new key and for a replay. They do what preview_claim would do, and need no transaction ID.
+    IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
+        AND current_setting('transaction_read_only') = 'off'
     THEN
         -- The lookup follows the lock, so it sees the previous holder's commit. At a higher isolation level
         -- it could miss that commit, which the insert of preview_claim cannot.
@@ -51,10 +53,8 @@ BEGIN
             status := 0;
             headers := '{}';
             recovered := false;
-            downstream_key := overlay(overlay(
-                left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
-                PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
-        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > to_timestamp(v_now)
+            downstream_key := guard.downstream_key(p_scope, p_key, p_target, p_request_hash);
+        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
             AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
         THEN
             outcome := 'replay';
@@ -67,10 +67,7 @@ BEGIN
 
     IF outcome IS NULL THEN
         v_path := guard.request_path(p_target);
-        PERFORM guard.check_claim(
-            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-            p_lease => make_interval(secs => least(coalesce(p_lease_seconds, 0), p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
-        IF guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, to_timestamp(v_now), 'take') THEN
+        IF v_locked THEN
             v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
                                            make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds), p_schema);
         ELSE
@@ -87,7 +84,7 @@ BEGIN
 
     confirm := current_setting('synchronous_standby_names') <> '';
     IF outcome = 'claimed' THEN
-        ticket := encode(int8send((v_now * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex')
+        ticket := encode(int8send((date_part('epoch', v_now) * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex')
             || coalesce('00' || encode(convert_to(p_schema, 'UTF8'), 'hex'), '');
         RETURN;
     END IF;
@@ -102,10 +99,12 @@ $function$;
 
 COMMENT ON FUNCTION guard.enter_request(text, text, text, bytea, bytea, double precision, double precision, text) IS
 'Claims the key of an HTTP request inside the transaction that does its work. It stores nothing: the claim is a lock, which
-ends with the transaction or after one to two leases. Use open_request instead if a retry must know about an attempt that crashed.
+ends with the transaction or after one to two leases. Prefer open_request, whose row outlives a crash or a lost connection.
+Above READ COMMITTED, this call also takes the transaction''s snapshot.
 The arguments, the outcomes and downstream_key are those of open_request. After claimed, set a savepoint, run the handler and
 pass ticket to store_request. After any other outcome, end the transaction. p_schema defaults to the caller''s current_schema();
 null turns that check off.
 recovered means that an earlier durable claim did not finish. confirm means that the server has a synchronous standby: send
 the response, also a replay, only after this transaction has committed without a warning about that standby.
-Raises IK001 to IK006 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';
+Raises IK001 to IK006 for invalid arguments, 25006 instead of claiming a key in a read-only transaction, and 55P03 after
+waiting 250 ms for a lock.';

@@ -29,14 +29,13 @@ AS $function$
 DECLARE
     v_now     timestamptz := clock_timestamp();
     v_headers jsonb := p_headers::jsonb;
-    v_state   text := CASE p_transaction WHEN 'committing' THEN 'open' ELSE p_transaction END;
     v_schema  text := CASE WHEN octet_length(p_ticket) > 32 THEN convert_from(decode(substr(p_ticket, 35), 'hex'), 'UTF8') END;
     v_token   bytea;
     v_claim   guard.result;
 BEGIN
     -- A shortcut for the success of a new key. The primary key is the fence: of two attempts, one inserts.
     IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
-        AND v_state = 'open' AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) >= 32
+        AND p_transaction IN ('committing', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) >= 32
         AND '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
         AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
@@ -65,7 +64,7 @@ BEGIN
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key AND k.claim_token = v_token;
-        v_state := CASE v_state WHEN 'none' THEN 'ended' ELSE v_state END;
+        p_transaction := CASE p_transaction WHEN 'none' THEN 'ended' ELSE p_transaction END;
     ELSE
         v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
     END IF;
@@ -74,11 +73,8 @@ BEGIN
       FROM guard.close_request(
                p_scope => p_scope, p_key => p_key, p_fence => coalesce(v_claim.fence, 0)::text, p_recovered => v_claim.recovered IS TRUE,
                p_target => p_target, p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
-               p_result => p_result, p_transaction => v_state, p_store_408 => p_store_408, p_ttl_seconds => p_ttl_seconds,
+               p_result => p_result, p_transaction => p_transaction, p_store_408 => p_store_408, p_ttl_seconds => p_ttl_seconds,
                p_schema => v_schema) AS c;
-    IF p_transaction = 'committing' AND outcome <> 'completed' THEN
-        RAISE EXCEPTION 'the response was not stored (%), so this transaction must not commit', outcome USING ERRCODE = 'IK019';
-    END IF;
 END;
 $function$;
 
