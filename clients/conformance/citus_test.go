@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -18,18 +17,12 @@ func TestConformanceOnCitus(t *testing.T) {
 	targets := slices.DeleteFunc(listTargets(), func(s *target) bool { return !s.environments })
 	require.NotEmpty(t, targets)
 	runTargets(t, targets, startCluster, func(t *testing.T, s, cluster *target, build func(string) []string) {
-		s.db, s.admin, s.schema, s.pooled = cluster.db, cluster.admin, cluster.schema, false
+		s.db, s.admin, s.schema, s.pooled, s.distributed = cluster.db, cluster.admin, cluster.schema, false, true
 		s.without = []string{"confirmed commit"} // It changes synchronous_commit, which is fixed on these servers.
 		s.launch(t, build)
 		peer := s.start(t)
 		runTransactionalScenarios(t, s, peer)
-		t.Run("kill -9", func(t *testing.T) {
-			p := s.newOrder(t, "")
-			s.sendPaused(t.Context(), t, p.request)
-			killed := time.Now()
-			s.Kill()
-			peer.retryAfterKill(t, p, killed)
-		})
+		t.Run("kill -9", func(t *testing.T) { checkKilledHolder(t, peer, s) })
 	})
 }
 

@@ -91,8 +91,10 @@ func runWithPeer(t *testing.T, s *target) {
 	var peer *target
 	if s.hasTransactions() {
 		peer = s.start(t, "POOL_SIZE=1")
-		t.Run("no guard pool", func(t *testing.T) { checkNoGuardPool(t, peer) })
+		t.Run("connections", func(t *testing.T) { checkConnections(t, peer) })
 		runTransactionalScenarios(t, s, peer)
+		t.Run("read-only database", func(t *testing.T) { checkReadOnlyDatabase(t, s) })
+		t.Run("absent standby", func(t *testing.T) { checkAbsentStandby(t, s) })
 		if s.environments && !testing.Short() {
 			t.Run("environments", func(t *testing.T) { runEnvironments(t, s, peer) })
 		}
@@ -128,7 +130,8 @@ func listPlainScenarios(s *target, server *pgtest.Instance) []scenario {
 		{"released keys", isPackage, checkReleasedKeys},
 		{"U+0000 in a header", isPackage, checkZeroInHeader},
 		{"transaction", s.hasTransactions(), func(t *testing.T, s *target) { checkTransactionAt(t, s, "/orders") }},
-		{"durable claim", s.hasTransactions(), checkDurableClaim},
+		{"durable_claim is accepted", s.hasTransactions(), func(t *testing.T, s *target) { checkTransactionAt(t, s, "/orders/durable") }},
+		{"no savepoint", s.hasTransactions(), checkTopLevel},
 		{"once", isPackage, checkOnce},
 		{"claim in an open transaction", isPackage, checkOpenClaim},
 		{"locked table", true, checkLockedTable},

@@ -4,14 +4,16 @@ package conformance_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
-const isolationSetting = "default_transaction_isolation"
+const (
+	isolationSetting = "default_transaction_isolation"
+	readOnlySetting  = "default_transaction_read_only"
+)
 
 // runEnvironments repeats the transactional scenarios in other deployments. single has a pool of one connection.
 func runEnvironments(t *testing.T, s, single *target) {
@@ -34,18 +36,21 @@ func runEnvironments(t *testing.T, s, single *target) {
 		})
 	}
 
-	released := startReleased(t, s)
-	t.Run("released duplicates", func(t *testing.T) { runTransactionalScenarios(t, s, released) })
-	t.Run("released holder", func(t *testing.T) { runTransactionalScenarios(t, released, s) })
-	t.Run("kill -9", func(t *testing.T) { checkKillInEnvironments(t, s, pooled, released) })
-	t.Run("kill -9 of the release", func(t *testing.T) { checkKilledRelease(t, s, released) })
+	rows, locks := startReleased(t, s, clientapps.RowRelease), startReleased(t, s, clientapps.LockRelease)
+	for name, released := range map[string]*target{"0.4.0": rows, "0.5.0": locks} {
+		t.Run("duplicates at "+name, func(t *testing.T) { runTransactionalScenarios(t, s, released) })
+		t.Run("holder at "+name, func(t *testing.T) { runTransactionalScenarios(t, released, s) })
+	}
+	t.Run("kill -9", func(t *testing.T) { checkKillInEnvironments(t, s, pooled, locks) })
+	t.Run("kill -9 of 0.4.0", func(t *testing.T) { checkKilledHolder(t, s, rows) })
+	t.Run("kill -9 of 0.5.0", func(t *testing.T) { checkKilledHolder(t, s, locks) })
 }
 
-func startReleased(t *testing.T, s *target) *target {
-	command, err := clientapps.BuildReleased(t.Context(), findRoot(t), t.TempDir(), s.runtime)
+func startReleased(t *testing.T, s *target, release string) *target {
+	command, err := clientapps.BuildReleased(t.Context(), findRoot(t), t.TempDir(), s.runtime, release)
 	require.NoError(t, err)
 	released := *s
-	released.command, released.released = command, true
+	released.command, released.release = command, release
 	return released.start(t)
 }
 
@@ -68,20 +73,21 @@ func checkKillInEnvironments(t *testing.T, s, victim, released *target) {
 		orders[level] = s.newOrder(t, "")
 		victim.sendPaused(t.Context(), t, orders[level].request)
 	}
-	killed := time.Now()
 	victim.Kill()
 	for level, peer := range retries {
 		s.configure(t, isolationSetting, level)
-		peer.retryAfterKill(t, orders[level], killed)
+		peer.retryAfterKill(t, orders[level])
 	}
 }
 
-// The released package leaves a durable claim, which today's package respects until its lease ends.
-func checkKilledRelease(t *testing.T, s, released *target) {
+func checkKilledHolder(t *testing.T, s, victim *target) {
 	p := s.newOrder(t, "")
-	released.sendPaused(t.Context(), t, p.request)
-	released.Kill()
-	s.sendWhile(t.Context(), p.request).expect(t, "409 key_in_progress")
-	s.expireLease(t, p.id)
-	s.expectOrdered(t, p, s.expect(t, p.request, "201", "201 replay"))
+	victim.sendPaused(t.Context(), t, p.request)
+	victim.Kill()
+	if victim.claimsWithLock() {
+		s.awaitUnlocked(t)
+		s.expectOrdered(t, p, s.expect(t, p.request, "201", "201 replay"))
+		return
+	}
+	s.retryAfterKill(t, p)
 }

@@ -140,11 +140,14 @@ func checkLockedTable(t *testing.T, s *target) {
 
 // checkLateClaim lets a claim commit after its request has timed out.
 func checkLateClaim(t *testing.T, s *target) {
-	r := newRequest("/charges")
-	unlock := s.lock(t, "SELECT pg_advisory_xact_lock(hashtext($1))", "claim "+r.id)
-	s.sendOnce(t.Context(), r).expect(t, "503 database_unavailable")
-	unlock()
-	s.expect(t, r, "201")
+	for _, path := range s.listClaimPaths() {
+		r := newRequest(path)
+		unlock := s.lock(t, "SELECT pg_advisory_xact_lock(hashtext($1))", "claim "+r.id)
+		s.sendOnce(t.Context(), r).expect(t, "503 database_unavailable")
+		unlock()
+		s.expect(t, r, "201")
+		require.Len(t, s.psp.charges(r.id), 1)
+	}
 }
 
 func checkPermanentError(t *testing.T, s *target) {
@@ -222,23 +225,18 @@ func checkKilledOrders(t *testing.T, s, victim *target) {
 	var resumes []func()
 	for _, step := range []string{"write", "store", "commit", "claim"} {
 		for _, path := range []string{working.path, durable.path} {
-			if r := newRequest(path); step != "claim" || path == durable.path {
-				orders = append(orders, r)
-				resumes = append(resumes, s.pauseStep(t, step, r.id, func() { go victim.send(t.Context(), r) }))
-			}
+			r := newRequest(path)
+			orders = append(orders, r)
+			resumes = append(resumes, s.pauseStep(t, step, r.id, func() { go victim.send(t.Context(), r) }))
 		}
 	}
-	killed := time.Now()
 	victim.Kill()
 	for _, resume := range resumes {
 		resume()
 	}
-	s.retryAfterKill(t, working, killed)
-	require.Equal(t, 1, s.countKeys(t, durable.id), "a durable claim outlives its process")
+	s.retryAfterKill(t, working)
 	for _, r := range orders {
-		if r.path == durable.path {
-			s.expireLease(t, r.id)
-		}
+		s.expireLease(t, r.id)
 		s.sendWhile(t.Context(), r).expect(t, "201", "201 replay")
 		require.Equal(t, 1, s.countOrders(t, r.id))
 	}

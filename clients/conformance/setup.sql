@@ -43,6 +43,15 @@ CREATE FUNCTION reject() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE chec
 CREATE CONSTRAINT TRIGGER reject AFTER INSERT ON orders INITIALLY DEFERRED
     FOR EACH ROW WHEN (NEW.order_id = 'invalid') EXECUTE FUNCTION reject();
 
+CREATE FUNCTION require_top_level() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    IF NOT EXISTS (SELECT FROM public.orders WHERE order_id = NEW.order_id AND xmin = pg_current_xact_id()::xid) THEN
+        RAISE check_violation;
+    END IF;
+    RETURN NEW;
+END $$;
+CREATE TRIGGER require_top_level AFTER INSERT ON orders FOR EACH ROW WHEN (NEW.order_id = 'top-level') EXECUTE FUNCTION require_top_level();
+
 CREATE FUNCTION wait_for_standby() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     DELETE FROM public.standby_waits WHERE key = NEW.key AND operation = CASE WHEN NEW.completed_at IS NULL THEN TG_OP ELSE 'UPDATE' END;

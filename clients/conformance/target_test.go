@@ -65,9 +65,14 @@ type target struct {
 	log     *os.File
 	// upstream is the address to which the relay of a new instance forwards.
 	upstream string
-	// released marks an instance that runs the released package.
-	released bool
+	// release is set if the instance runs a released package.
+	release string
+	// distributed means that the keys are on the workers of a Citus cluster.
+	distributed bool
 }
+
+// claimsWithLock reports whether the instance's transactional routes claim a key without a row.
+func (s *target) claimsWithLock() bool { return s.release == clientapps.LockRelease }
 
 func (s *target) isProxy() bool { return s.runtime == "proxy" }
 
@@ -116,6 +121,7 @@ func (s *target) install(t *testing.T, db *pgtest.DB) {
 	// The test's own statements are exempt from configure.
 	config.ConnConfig.RuntimeParams[isolationSetting] = "read committed"
 	config.ConnConfig.RuntimeParams["synchronous_commit"] = "local"
+	config.ConnConfig.RuntimeParams[readOnlySetting] = "off"
 	s.admin, err = pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(s.admin.Close)

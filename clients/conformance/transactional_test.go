@@ -24,13 +24,12 @@ func runTransactionalScenarios(t *testing.T, s, peer *target) {
 		{"50 duplicates", true, checkFiftyDuplicates},
 		{"key in flight", true, checkKeyInFlight},
 		{"duplicates during a decline", true, checkDuplicatesDuringDecline},
-		// The released plain apps have no transactional route with a short lease.
-		{"frozen holder", s.tutorial || !peer.released, checkFrozenHolder},
+		{"frozen holder", true, checkFrozenHolder},
 		{"early commit", true, checkEarlyCommit},
 		{"failed commit", true, checkFailedCommit},
-		{"lost connection", !s.released, checkLostConnection},
-		{"confirmed commit", !s.released, checkConfirmedCommit},
-		{"unconfirmed commit", !s.released, checkUnconfirmedCommit},
+		{"lost connection", s.release == "", checkLostConnection},
+		{"confirmed commit", s.release == "", checkConfirmedCommit},
+		{"unconfirmed commit", s.release == "", checkUnconfirmedCommit},
 	} {
 		if c.applies && !slices.Contains(s.without, c.name) {
 			t.Run(c.name, func(t *testing.T) { c.run(t, s, peer) })
@@ -85,7 +84,7 @@ func checkKeyInFlight(t *testing.T, s, peer *target) {
 	p := s.newOrder(t, "")
 	other := p.withBody(`{"order_id":"other"}`)
 	finish := s.sendPaused(t.Context(), t, p.request)
-	require.Equal(t, s.released, s.countKeys(t, p.id) == 1, "only the released package commits its claim")
+	require.Equal(t, !s.claimsWithLock(), s.countKeys(t, p.id) == 1, "the claim is committed before the handler runs")
 	peer.sendWhile(t.Context(), p.request).expect(t, "409 key_in_progress")
 	peer.sendWhile(t.Context(), other).expect(t, "422 key_reused")
 	first := finish().expect(t, "201")
@@ -127,31 +126,33 @@ func checkDuplicatesDuringDecline(t *testing.T, s, peer *target) {
 func checkFrozenHolder(t *testing.T, s, peer *target) {
 	const shortLease = time.Second
 	p := s.newOrder(t, "")
-	if !s.released {
+	if s.claimsWithLock() {
 		p.path += "/short-lease"
 	}
 	first, retried := make(chan response, 1), make(chan response, 1)
 	resume := s.pauseStep(t, "write", p.id, func() { go func() { first <- s.send(t.Context(), p.request) }() })
 	thaw := s.freeze(t)
 	resume()
-	if s.released {
-		s.expireLease(t, p.id)
-	} else {
+	if s.claimsWithLock() {
 		time.Sleep(2 * shortLease)
+	} else {
+		s.expireLease(t, p.id)
 	}
 	go func() { retried <- peer.sendWhile(t.Context(), p.request) }()
 	await(t, "the retry ends, or waits for a user's row that the frozen handler has locked", func() bool {
 		return len(retried) > 0 || s.count(t,
 			"pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid' AND query ILIKE '%users%'") > 0
 	})
+	// A takeover fences the frozen holder. A retry that has only a lock loses if the holder commits first.
 	winner, loser := retried, first
-	if len(retried) == 0 {
+	if len(retried) == 0 && peer.claimsWithLock() {
 		winner, loser = first, retried
 	}
 	thaw()
 	won, lost := <-winner, <-loser
 	s.expectOrdered(t, p, won.expect(t, "201"))
-	if lost.status < http.StatusInternalServerError { // The handler's own statements may fail with a serialization error.
+	// The handler's own statements may fail with a serialization error, and the winner may still have been running.
+	if lost.status < http.StatusInternalServerError && lost.summary() != "409 key_in_progress" {
 		require.Equal(t, won.body, lost.expect(t, "201 replay").body)
 	}
 	s.expectOrdered(t, p, s.expect(t, p.request, "201 replay"))
@@ -190,8 +191,9 @@ func checkLostConnection(t *testing.T, s, peer *target) {
 		p := s.newOrder(t, "")
 		finish := s.sendPaused(t.Context(), t, p.request)
 		require.Positive(t, s.relay.cutTransactions())
-		s.awaitUnlocked(t)
+		peer.sendWhile(t.Context(), p.request).expect(t, "409 key_in_progress") // The handler is still running.
 		got := finish()
+		require.Len(t, s.psp.charges(p.id), 1)
 		require.GreaterOrEqual(t, got.status, http.StatusInternalServerError, got.body)
 		require.Zero(t, s.countRows(t, p))
 		s.expectOrdered(t, p, peer.sendWhile(t.Context(), p.request).expect(t, "201"))
@@ -231,14 +233,16 @@ func checkConfirmedCommit(t *testing.T, s, _ *target) {
 
 // While every wait for the standby is cancelled, a failover could lose the order. No response may report it.
 func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
+	if !s.distributed { // A worker commits the claim without the coordinator's standby.
+		s.configure(t, "synchronous_commit", "local")
+	}
 	s.nameStandby(t, "absent")
 	p := s.newOrder(t, "")
-	for range 2 { // the first attempt, and then a replay
-		await(t, "the order is committed", func() bool {
-			got := s.cancelStandbyWaits(t, func() response { return s.sendOnce(t.Context(), p.request) })
-			got.expect(t, "500 outcome_unknown", "503 database_unavailable")
-			return s.countRows(t, p) == 1
-		})
+	finish := s.sendPaused(t.Context(), t, p.request)
+	s.configure(t, "synchronous_commit", "on")
+	for _, send := range []func() response{finish, func() response { return s.sendOnce(t.Context(), p.request) }} {
+		s.cancelStandbyWaits(t, send).expect(t, "500 outcome_unknown", "503 database_unavailable")
+		require.Equal(t, 1, s.countRows(t, p))
 	}
 	s.nameStandby(t, "")
 	s.expectOrdered(t, p, s.expect(t, p.request, "201 replay"))
@@ -246,19 +250,43 @@ func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
 	require.Len(t, s.psp.charges(p.id), 1)
 }
 
-// retryAfterKill sends the retry of a request whose process was killed. It must not have to wait for the lease.
-func (s *target) retryAfterKill(t *testing.T, p purchase, killed time.Time) {
+// retryAfterKill sends the retries of a request whose process was killed. Its claim has outlived that process,
+// so another body cannot reach the provider under a new downstream key.
+func (s *target) retryAfterKill(t *testing.T, p purchase) {
 	t.Helper()
-	s.awaitUnlocked(t)
-	got := s.sendWhile(t.Context(), p.request).expect(t, "201")
-	t.Logf("the retry succeeded %v after kill -9", time.Since(killed).Round(time.Millisecond))
-	s.expectOrdered(t, p, got)
+	other := p.withBody(`{"order_id":"other"}`)
+	s.sendWhile(t.Context(), p.request).expect(t, "409 key_in_progress")
+	s.expect(t, other, "422 key_reused")
+	s.expireLease(t, p.id)
+	s.expect(t, other, "422 key_reused")
+	s.expectOrdered(t, p, s.expect(t, p.request, "201", "201 replay"))
+	require.Len(t, slices.Compact(s.psp.charges(p.id)), 1, "every attempt has the same downstream key")
 }
 
-func checkDurableClaim(t *testing.T, s *target) {
-	r := newRequest("/orders/durable")
-	finish := s.sendPaused(t.Context(), t, r)
-	require.Equal(t, 1, s.countKeys(t, r.id), "the claim is committed before the handler runs")
-	finish().expect(t, "201")
-	checkTransactionAt(t, s, r.path)
+// checkUnwritableDatabase sends a request whose claim cannot be stored safely, so its handler must not run.
+func checkUnwritableDatabase(t *testing.T, s *target, breakDatabase func(*testing.T)) {
+	p := s.newOrder(t, "")
+	t.Run("refused", func(t *testing.T) {
+		breakDatabase(t)
+		for range 3 {
+			// A claim whose commit timed out may block the next one, until the package has cancelled it.
+			s.sendOnce(t.Context(), p.request).expect(t, "503 database_unavailable", "409 key_in_progress")
+		}
+		require.Empty(t, s.psp.charges(p.id))
+	})
+	s.expectOrdered(t, p, s.expect(t, p.request, "201"))
+	require.Len(t, s.psp.charges(p.id), 1)
+}
+
+func checkReadOnlyDatabase(t *testing.T, s *target) {
+	checkUnwritableDatabase(t, s, func(t *testing.T) { s.configure(t, readOnlySetting, "on") })
+}
+
+func checkAbsentStandby(t *testing.T, s *target) {
+	checkUnwritableDatabase(t, s, func(t *testing.T) { s.nameStandby(t, "absent") })
+}
+
+// A trigger of setup.sql rejects this order if a subtransaction has inserted it.
+func checkTopLevel(t *testing.T, s *target) {
+	s.expect(t, newRequest("/orders").withBody(`{"order_id":"top-level"}`), "201")
 }

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -251,14 +250,14 @@ func checkKilledPurchases(t *testing.T, s, victim *target) {
 		ending = append(ending, p)
 		resumes = append(resumes, s.pauseStep(t, step, p.id, func() { go victim.send(t.Context(), p.request) }))
 	}
-	killed := time.Now()
 	victim.Kill()
 	for _, resume := range resumes {
 		resume()
 	}
-	s.retryAfterKill(t, working, killed)
+	s.retryAfterKill(t, working)
 	s.expectPurchased(t, done, s.expect(t, done.request, "201 replay"))
 	for _, p := range ending {
+		s.expireLease(t, p.id)
 		s.expectPurchased(t, p, s.sendWhile(t.Context(), p.request).expect(t, "201", "201 replay"))
 	}
 }

@@ -2,8 +2,13 @@ package clientapps
 
 import "context"
 
-// release is the last release whose packages make a durable claim on every route.
-const release = "f9bf0018"
+// The releases whose packages serve the same keys as today's in tests.
+const (
+	// RowRelease is 0.4.0, which claims every key as a row.
+	RowRelease = "f9bf0018"
+	// LockRelease is 0.5.0, which claims the key of a transactional route as a lock.
+	LockRelease = "3eff043c"
+)
 
 // The release gets today's lists of libraries, because only those libraries are installed.
 // The link appears atomically, so concurrent callers never see a partial folder.
@@ -23,14 +28,14 @@ fi
 cd "$link"
 pwd -P`
 
-// ExtractRelease returns a cached folder with the released packages and their apps. It can serve as the root of Build.
+// ExtractRelease returns a cached folder with the packages and apps of LockRelease. It can serve as the root of Build.
 func ExtractRelease(ctx context.Context, root string) (string, error) {
-	return Run(ctx, root, "sh", "-euc", extractScript, release)
+	return Run(ctx, root, "sh", "-euc", extractScript, LockRelease)
 }
 
-// BuildReleased is Build for the released version of an app and its package.
-func BuildReleased(ctx context.Context, root, dir, runtime string) ([]string, error) {
-	released, err := ExtractRelease(ctx, root)
+// BuildReleased is Build for an app and its package as they were in a release.
+func BuildReleased(ctx context.Context, root, dir, runtime, release string) ([]string, error) {
+	released, err := Run(ctx, root, "sh", "-euc", extractScript, release)
 	if err != nil {
 		return nil, err
 	}
