@@ -37,7 +37,10 @@ END $$;`
 var epoch = time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // clockReaders are the functions that decide by the clock.
-var clockReaders = []string{"claim", "complete", "extend", "abandon", "purge_batch", "open_request", "close_request", "open_requests", "close_requests"}
+var clockReaders = []string{
+	"claim", "complete", "extend", "abandon", "purge_batch", "open_request", "close_request", "open_requests", "close_requests",
+	"begin_request", "enter_request", "store_request", "claim_ticket", "lock_key", "refuse_locked_key",
+}
 
 // cloneStepped is clone with the stepped clock.
 func (t Target) cloneStepped(ctx context.Context, changes ...replacement) (Target, func(context.Context) error, error) {

@@ -9,6 +9,8 @@
 //   - Histories: sessions that run freely, with the real times of each call and
 //     return, checked for linearizability with porcupine.
 //   - State machine: long random sequences of calls, answer by answer, with rapid.
+//   - Attempts: every pair of functions for requests, from every state of a key,
+//     with every ending, with and without the functions' shortcuts.
 //   - Different keys: transactions on keys of their own, in every order, none of
 //     which may fail another in any isolation level.
 //   - A suite of directed tests, Run, for every target that the guard claims to

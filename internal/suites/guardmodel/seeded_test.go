@@ -2,7 +2,6 @@ package guardmodel
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -27,6 +26,7 @@ const (
 	byHistories     = "histories"
 	byMachine       = "state machine"
 	byDifferentKeys = "different keys"
+	byAttempts      = "attempts"
 )
 
 var (
@@ -34,6 +34,7 @@ var (
 	byRace     = []string{byInterleavings, byHistories}
 	bySchedule = []string{byInterleavings}
 	byOverlap  = []string{byDifferentKeys}
+	byTable    = []string{byAttempts}
 )
 
 // The texts that several bugs change.
@@ -97,6 +98,13 @@ func seededBugs() []seededBug {
 		{"close_requests overwrites a response", "close_requests", "AND o.completed_at IS NULL", "", bySchedule},
 		{"open_requests claims a duplicate twice", "open_requests", "array_remove(v_inserted, v_name)", "v_inserted", byRace},
 		{"open_requests replays an expired key", "open_requests", "ELSE v_row.expires_at END", "ELSE 'infinity' END", bySchedule},
+		{"open_request replays an expired key", "open_request", "AND v_row.expires_at > v_now", "", byTable},
+		{"open_request ignores the lock of enter_request", "open_request", "CASE WHEN p_transactional THEN", "CASE WHEN false THEN", byTable},
+		{"close_request stores a 307 as a success", "close_request", "BETWEEN 200 AND 306", "BETWEEN 200 AND 307", byTable},
+		{"enter_request replays an expired key", "enter_request", "AND v_row.expires_at > v_now", "", byTable},
+		{"enter_request replays another path's response", "enter_request", "AND v_row.request_path = p_target", "", byTable},
+		{"refuse_locked_key ignores the path", "refuse_locked_key", "v_row.request_path = guard.request_path(p_target) AND ", "", byTable},
+		{"store_request stores a 500 as a success", "store_request", "BETWEEN 200 AND 299", "BETWEEN 200 AND 599", byTable},
 		{"release ignores the fence", "release", holderCheck, "AND k.completed_at IS NULL", byAll},
 		{"abandon ignores the fence", "abandon", holderCheck, "AND k.completed_at IS NULL", byAll},
 		{"extend ignores the fence", "hold", "AND k.fence = p_fence\n", "\n", byAll},
@@ -117,6 +125,7 @@ func checkers() map[string]func(context.Context, Target, replacement) error {
 		byHistories:     findByHistories,
 		byMachine:       findByMachine,
 		byDifferentKeys: findByDifferentKeys,
+		byAttempts:      findByAttempts,
 	}
 }
 
@@ -200,8 +209,13 @@ func findByMachine(ctx context.Context, target Target, bug replacement) error {
 	return v.err
 }
 
-// errSetup marks what is no finding.
-var errSetup = errors.New("set up the database")
+// findByAttempts skips the pairs that never call the function with the bug.
+func findByAttempts(ctx context.Context, target Target, bug replacement) error {
+	cases := slices.DeleteFunc(listAttemptCases(), func(c attemptCase) bool {
+		return strings.HasSuffix(bug.function, "_request") && !strings.Contains(string(c.route.pair), bug.function)
+	})
+	return checkAttempts(ctx, target, cases, bug)
+}
 
 // verdict stands in for a test when a checker is to fail: it keeps the words.
 type verdict struct {

@@ -1,0 +1,112 @@
+package guardmodel
+
+import (
+	"fmt"
+	"slices"
+)
+
+// pair names the functions with which an attempt begins and ends.
+type pair string
+
+const (
+	rowPair     pair = "open_request and close_request"
+	lockPair    pair = "enter_request and store_request"
+	earlierPair pair = "begin_request and finish_request"
+)
+
+// route is how an application calls a pair.
+type route struct {
+	pair                    pair
+	recovers, transactional bool
+}
+
+// attemptState adds to a key what only the functions for requests know.
+type attemptState struct {
+	state
+
+	hasEffects bool
+	// locked means that another session runs request 1 under enter_request.
+	locked bool
+}
+
+// ending is what a handler reports.
+type ending struct {
+	result      string
+	status      int
+	transaction string
+}
+
+// prediction is the outcome of an ending, and the key as describeKey then names it. An empty key is not compared.
+type prediction struct{ outcome, key string }
+
+// predictClaim is the model of the first function of each pair.
+func (r route) predictClaim(s attemptState, request int) (outcome string, recovered bool) {
+	respectsLocks := r.transactional || r.pair == earlierPair && r.recovers
+	switch isLive := s.exists && !s.expired(); {
+	case s.locked && respectsLocks && (!s.exists || s.expiresAt <= s.now):
+		if request != 1 {
+			return "mismatch", false
+		}
+		return "conflict", false
+	case isLive && s.request != request:
+		return "mismatch", false
+	case isLive && s.response != 0:
+		return "replay", false
+	case isLive && !s.leaseOver(), s.locked && respectsLocks:
+		return "conflict", false
+	case !s.exists || s.response != 0:
+		return "claimed", false
+	case r.recovers || r.transactional && !s.hasEffects:
+		return "claimed", true
+	default:
+		return "in_doubt", true
+	}
+}
+
+func (e ending) classify() string {
+	switch {
+	case e.result != "by_status":
+		return e.result
+	case slices.Contains([]int{307, 308, 401, 425, 429}, e.status):
+		return "no_effect"
+	case e.status == 408 || e.status >= 500:
+		return "error"
+	case e.status >= 400:
+		return "failure"
+	default:
+		return "success"
+	}
+}
+
+// predictEnding is the model of the second function of each pair, for an attempt that still has its key.
+func (r route) predictEnding(e ending, recovered, hasEffects bool) prediction {
+	meaning, isOpen := e.classify(), e.transaction == "open" || e.transaction == "committing"
+	mayStillRun := r.recovers && meaning == "error" && slices.Contains([]int{408, 503, 504}, e.status)
+	if mayStillRun && r.pair == earlierPair {
+		meaning, mayStillRun = "unknown", false
+	}
+	switch {
+	case e.transaction == "committing" && meaning != "success":
+		return prediction{outcome: "refused"}
+	case isOpen && meaning != "success":
+		return prediction{outcome: "failed"}
+	case meaning == "failure", meaning == "success" && e.transaction != "ended":
+		return prediction{"completed", fmt.Sprint("completed ", e.status)}
+	}
+
+	hasEffects = hasEffects || meaning == "unknown" || meaning == "error" && e.transaction == "none"
+	p := prediction{"abandoned", "in_doubt"}
+	switch {
+	case !hasEffects && (meaning == "no_effect" && !recovered || e.transaction == "ended" && !r.recovers):
+		p = prediction{"released", "free"}
+	case mayStillRun:
+		p.key = "held"
+	}
+	if hasEffects {
+		p.key += " with effects"
+	}
+	if meaning == "success" { // Its rows were rolled back.
+		p.outcome = "failed"
+	}
+	return p
+}

@@ -1,0 +1,42 @@
+package guardmodel
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestAttempts also runs without the shortcuts, so each of them agrees with the general rule that it copies.
+func TestAttempts(t *testing.T) {
+	t.Parallel()
+	for name, changes := range map[string][]replacement{
+		"as installed": nil,
+		"without shortcuts": {
+			{"open_request", "IF '' NOT IN", "IF false AND '' NOT IN"},
+			{"close_request", "IF (p_result = 'by_status'", "IF false AND (p_result = 'by_status'"},
+			{"enter_request", "IF v_locked AND", "IF false AND"},
+			{"store_request", "IF (p_result = 'by_status'", "IF false AND (p_result = 'by_status'"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cases := listAttemptCases()
+			require.NoError(t, checkAttempts(t.Context(), newTarget(t), cases, changes...))
+			t.Logf("%d attempts, each as the model says", len(cases))
+		})
+	}
+}
+
+// TestAttemptsFindSeededBugs is the part of TestSeededBugs that is quick enough for every run.
+func TestAttemptsFindSeededBugs(t *testing.T) {
+	t.Parallel()
+	target := newTarget(t)
+	for _, bug := range seededBugs() {
+		if slices.Contains(bug.caughtBy, byAttempts) {
+			err := findByAttempts(t.Context(), target, replacement{bug.function, bug.old, bug.new})
+			require.NotErrorIs(t, err, errSetup, bug.name)
+			require.Error(t, err, bug.name)
+		}
+	}
+}
