@@ -39,7 +39,7 @@ func runTargets[Server any](t *testing.T, targets []*target, start func(*testing
 	run func(t *testing.T, s *target, server *Server, build func(runtime string) []string),
 ) {
 	root, builds := findRoot(t), map[string]func() ([]string, error){}
-	for _, s := range listTargets() {
+	for _, s := range slices.Concat(listTargets(), targets) {
 		dir := t.TempDir()
 		builds[s.runtime] = sync.OnceValues(func() ([]string, error) {
 			if s.isProxy() {

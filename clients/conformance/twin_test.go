@@ -1,0 +1,105 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+)
+
+// listedChange is an entry of "What transaction changes" in docs/middleware.md.
+type listedChange int
+
+const (
+	onlySuccessCommits listedChange = iota + 1
+	rowsAppearAtTheEnd
+	locksAndSettingsLast
+	oneIsolationLevel
+	errorsReachTheWholeTransaction
+	oneConnection
+	otherConnectionsStayOutside
+	objectsStayAttached
+)
+
+// difference explains why a pattern gives another result with the guard. One of listed and logged is set.
+type difference struct {
+	listed listedChange
+	// logged is a text that the app's log gains during the guarded request.
+	logged string
+	// guarded is the result with the guard, as describeTwin formats it.
+	guarded string
+}
+
+const leastTwinPatterns = 20
+
+// twinTables are what a pattern may write. Each request's wallet starts at 100.
+const twinTables = `
+CREATE TABLE twin_wallets (order_id text PRIMARY KEY, balance bigint NOT NULL CHECK (balance > -1000));
+CREATE TABLE twin_rows (
+    id bigserial PRIMARY KEY, order_id text NOT NULL, name text NOT NULL,
+    parent_id bigint REFERENCES twin_rows DEFERRABLE INITIALLY DEFERRED, UNIQUE (order_id, name));
+GRANT ALL ON twin_wallets, twin_rows, twin_rows_id_seq TO payonce_test_app`
+
+// runTwinTest sends each pattern of an app once without and once with the guard, and compares the responses and the rows.
+// A difference must be declared with its exact result, and a declared one must occur.
+//
+// The app responds to POST /patterns with a JSON array of names. One handler serves each name at /plain/NAME, and at
+// /guarded/NAME with the option transaction. It gets {"order_id":"…"}, finishes its background work before it responds or
+// before POST /drain does, and puts no generated ID or time into its response. Both requests also carry a key and a bearer token.
+func runTwinTest(t *testing.T, s *target, differences map[string]difference) {
+	runTargets(t, []*target{s}, startServer, func(t *testing.T, s *target, server *pgtest.Instance, build func(string) []string) {
+		s.install(t, server.Empty(t))
+		s.exec(t, twinTables)
+		s.launch(t, build)
+		var patterns []string
+		require.NoError(t, json.Unmarshal([]byte(s.send(t.Context(), newRequest("/patterns")).body), &patterns))
+		require.GreaterOrEqual(t, len(patterns), leastTwinPatterns)
+		for name := range differences {
+			require.Contains(t, patterns, name)
+		}
+		for _, name := range patterns {
+			t.Run(name, func(t *testing.T) { checkTwins(t, s, name, differences[name]) })
+		}
+	})
+}
+
+func checkTwins(t *testing.T, s *target, pattern string, want difference) {
+	plain := s.describeTwin(t, "/plain/"+pattern)
+	require.NotRegexp(t, "^(0|404|405) ", plain, "the pattern has a route")
+	logged := len(readFile(t, s.log.Name()))
+	guarded := s.describeTwin(t, "/guarded/"+pattern)
+	t.Log(plain)
+	if want == (difference{}) {
+		require.Equal(t, plain, guarded)
+		return
+	}
+	require.Equal(t, want.guarded, guarded)
+	require.NotEqual(t, plain, guarded, "the declared difference occurs")
+	if want.listed == 0 {
+		require.NotEmpty(t, want.logged)
+		await(t, "the log names the cause", func() bool { return strings.Contains(readFile(t, s.log.Name())[logged:], want.logged) })
+	}
+}
+
+// describeTwin sends a request and returns its status, body, rows and balance: `201 {"ok":true} rows=a,b balance=20`.
+// The body of the guard's own problem is its code.
+func (s *target) describeTwin(t *testing.T, path string) string {
+	r := newRequest(path)
+	s.exec(t, "INSERT INTO twin_wallets VALUES ($1, 100)", r.id)
+	got := s.sendWhile(t.Context(), r)
+	s.expect(t, newRequest("/drain"), "204")
+	var rows string
+	require.NoError(t, s.admin.QueryRow(t.Context(), `
+		SELECT format('rows=%s balance=%s', (SELECT string_agg(name, ',' ORDER BY name COLLATE "C") FROM twin_rows WHERE order_id = $1), balance)
+		  FROM twin_wallets WHERE order_id = $1`, r.id).Scan(&rows))
+	response := got.summary()
+	if got.problem.Code == "" {
+		response = strings.TrimSpace(response + " " + strings.ReplaceAll(got.body, r.id, "ORDER"))
+	}
+	return response + " " + rows
+}
