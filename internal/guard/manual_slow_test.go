@@ -17,7 +17,7 @@ func TestManualsTransactionStoresItsResponse(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/sql.md")
 	require.NoError(t, err)
-	_, rest, _ := strings.Cut(string(page), "<!-- one commit -->\n```sql\n")
+	_, rest, _ := strings.Cut(string(page), "<!-- own transaction -->\n```sql\n")
 	script, _, _ := strings.Cut(rest, "```")
 	file, db := filepath.Join(t.TempDir(), "manual.sql"), pgtest.New(t)
 	require.NoError(t, os.WriteFile(file, []byte(script), 0o600))
