@@ -5,6 +5,7 @@ package upgrade
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -55,6 +56,37 @@ var columnsSince18 = map[string]string{
 	"payments.order_lookups WHERE error IS NOT NULL":     "order_id, unchecked",
 }
 
+// columnsSince26 is the same for schema 26.
+var columnsSince26 = map[string]string{
+	"guard.idempotency_keys WHERE app_schema IS NOT NULL AND completed_at IS NOT NULL": "key, app_schema, claim_token, response_headers, expires_at",
+	"guard.idempotency_keys WHERE app_schema IS NOT NULL AND has_effects":              "key, app_schema, claim_token, lease_until",
+	"guard.operator_log WHERE action = 'forget'":                                       "scope, key, actor",
+	"payments.movements WHERE saved_method <> ''":                                      "movement_id, saved_method",
+	"payments.movements WHERE needs_buyer":                                             "movement_id, failure_advice",
+	"payments.movements WHERE method = 'codepay' AND status = 'succeeded'":             "movement_id, trade_no",
+	"payments.movements WHERE reversal_sent_at IS NOT NULL AND status = 'pending'":     "movement_id, reversal_sent_at",
+	"payments.movements WHERE submitted":                                               "movement_id, status",
+	"payments.movements WHERE origin = 'manual' AND status = 'succeeded'":              "movement_id, number, amount",
+	"payments.movements WHERE origin = 'manual' AND status = 'failed'":                 "movement_id, number, amount",
+	"payments.provider_ids":                                                            "provider_id, merchant, charge_id",
+	"payments.statement_lines WHERE agreed_fee IS NOT NULL":                            "line_id, agreed_fee",
+	"payments.statement_signoffs WHERE figures IS NOT NULL":                            "month, figures, figures_at",
+	"payments.recoveries WHERE verdict = 'harmless'":                                   "detected_at, verdict",
+	"payments.recoveries WHERE verdict = 'adopted'":                                    "detected_at, verdict",
+	"payments.deferred_erasures":                                                       "order_id, merchant, stored_at",
+}
+
+// listKeptColumns returns the entries of those maps that apply to a release.
+func listKeptColumns(release Release) map[string]string {
+	kept := map[string]string{}
+	for schema, columns := range map[int]map[string]string{18: columnsSince18, 26: columnsSince26} {
+		if release.Schema >= schema {
+			maps.Copy(kept, columns)
+		}
+	}
+	return kept
+}
+
 // requireEveryState checks that a dump has what its upgrade test needs to mean something.
 func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 	t.Helper()
@@ -95,10 +127,10 @@ func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 	if release.Schema >= 18 {
 		more += ` UNION SELECT origin::text FROM payments.movements UNION SELECT request_state::text FROM payments.movements`
 		want = append(want, "client", "automatic", "external", "adopted", "unsent", "in_flight", "settled")
-		for rows := range columnsSince18 {
-			more += " UNION SELECT '" + rows + "' FROM " + rows
-			want = append(want, rows)
-		}
+	}
+	for rows := range listKeptColumns(release) {
+		more += " UNION SELECT $rows$" + rows + "$rows$ FROM " + rows
+		want = append(want, rows)
 	}
 	found := queryStrings(t, conn, statesSQL+more)
 	require.Empty(t, slices.DeleteFunc(want, func(state string) bool { return slices.Contains(found, state) }), "missing in the dump")
@@ -126,10 +158,8 @@ func readContents(t *testing.T, release Release, conn *pgx.Conn) []string {
 			UNION ALL SELECT (detected_at, since, ended_at)::text FROM payments.recoveries
 			UNION ALL SELECT installation_id FROM payments.installation`
 	}
-	if release.Schema >= 18 {
-		for rows, columns := range columnsSince18 {
-			sql += " UNION ALL SELECT (" + columns + ")::text FROM " + rows
-		}
+	for rows, columns := range listKeptColumns(release) {
+		sql += " UNION ALL SELECT (" + columns + ")::text FROM " + rows
 	}
 	return queryStrings(t, conn, sql)
 }

@@ -34,6 +34,7 @@ import (
 type recorder struct {
 	scenario
 	program string
+	keys    *pspsim.Keys
 	db      *pgtest.DB
 	conn    *pgx.Conn
 }
@@ -50,12 +51,18 @@ func TestRecordData(t *testing.T) {
 		SELECT payments.revoke_api_key(left(encode(sha256('sk_revoked'), 'hex'), 16));
 		SELECT payments.set_stock('tea', 100), payments.set_stock('rare', 1)`)
 	runCommand(t, r.db, r.program, "apikey", "create", "--merchant", "other", "--may", "read")
+	// This window stays harmless, because it precedes the charge that is lost later.
+	runCommand(t, r.db, r.program, "recover", "--since", "1h")
+	runCommand(t, r.db, r.program, "recover", "--end", "--yes")
 	server := r.start()
 	r.makeFinishedWork()
+	r.makeRenewals()
+	r.makeRepayments()
 	r.makeListedPayment()
 	r.makeStatements()
 	r.signOffMonth()
 	r.makeCases()
+	r.makeSlowPayments()
 	r.crashWithWorkInFlight(server)
 	for _, key := range []string{"charge-given-up", "refund-given-up-1"} {
 		runCommand(t, r.db, r.program, "keys", "release", "shop", key, "--actor", "ann", "--reason", "the buyer gave up", "--yes")
@@ -63,6 +70,7 @@ func TestRecordData(t *testing.T) {
 	runCommand(t, r.db, r.program, "recover", "--since", "1h")
 	runCommand(t, r.db, r.program, "recover", "--end", "--yes")
 	r.leaveBackgroundWork()
+	r.makeTenantKeys()
 
 	dump, err := exec.CommandContext(t.Context(), "pg_dump", "--inserts", "--no-owner", "--dbname="+r.db.URL).Output()
 	require.NoError(t, err)
@@ -123,6 +131,7 @@ func (r *recorder) start() *testenv.Server {
 	r.simulator, r.server = "http://"+simulatorAddress, "http://"+address
 	keys, err := pspsim.LoadOrCreateKeys(filepath.Join(dir, "keys"))
 	require.NoError(t, err)
+	r.keys = keys
 	environment := []string{"PAYONCE_DATABASE_URL=" + r.db.AppURL}
 	for name, value := range keys.Environment(r.simulator, r.server) {
 		environment = append(environment, name+"="+value)
@@ -151,7 +160,7 @@ func (r *recorder) awaitMovements(condition string, want int) {
 		var found int
 		err := r.conn.QueryRow(r.t.Context(), "SELECT count(*) FROM payments.movements WHERE "+condition).Scan(&found)
 		return err == nil && found == want
-	}, time.Minute, 50*time.Millisecond, condition)
+	}, 2*time.Minute, 50*time.Millisecond, condition)
 }
 
 func (r *recorder) createOrder(order, sku string) {
@@ -207,6 +216,73 @@ func (r *recorder) makeFinishedWork() {
 	for _, order := range []string{"new", "closed", "paid-wechat", "parted", "repaid", "dispute_open", "dispute_won", "dispute_lost"} {
 		r.send(orderCall(order), http.StatusOK)
 	}
+}
+
+// chargeWith is a charge of 1000 with the given fields.
+func chargeWith(order, provider, fields string) call {
+	c := chargeCall(order, provider)
+	c.Body = fmt.Sprintf(`{"order_id":%q,"provider":%q,"amount":1000,"currency":%q,"subject":"Tea",%s}`, order, provider, currencies[provider], fields)
+	return c
+}
+
+// createAtStripe calls the simulated Stripe as a shop would, and returns the ID of the object.
+func (r *recorder) createAtStripe(path, form string) string {
+	request, err := http.NewRequestWithContext(r.t.Context(), http.MethodPost, r.simulator+"/stripe/v1"+path, strings.NewReader(form))
+	require.NoError(r.t, err)
+	request.SetBasicAuth(r.keys.StripeSecretKey, "")
+	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	response, err := http.DefaultClient.Do(request)
+	require.NoError(r.t, err)
+	var object struct {
+		ID string `json:"id"`
+	}
+	require.NoError(r.t, errors.Join(json.NewDecoder(response.Body).Decode(&object), response.Body.Close()))
+	require.NotEmpty(r.t, object.ID, path)
+	return object.ID
+}
+
+// makeRenewals saves a card, and charges one that works and one that needs its buyer.
+func (r *recorder) makeRenewals() {
+	customer := r.createAtStripe("/customers", "")
+	r.send(chargeWith("saved", "stripe", `"payment_method":"pm_card_visa","setup_future_usage":"off_session","customer":"`+customer+`"`), http.StatusCreated)
+	for card, status := range map[string]int{"visa": http.StatusCreated, "chargeDeclinedStolenCard": http.StatusPaymentRequired} {
+		method := r.createAtStripe("/payment_methods/pm_card_"+card+"/attach", "customer="+customer)
+		r.send(chargeWith("renewed-"+card, "stripe", fmt.Sprintf(`"off_session":true,"customer":%q,"payment_method":%q`, customer, method)), status)
+	}
+	r.send(orderCall("saved"), http.StatusOK)
+}
+
+// makeRepayments records two repayments outside the provider, and takes one back.
+func (r *recorder) makeRepayments() {
+	r.pay("by-hand", "wechat")
+	for _, args := range []string{"record-repayment by-hand 2.00 --reference t1", "record-repayment by-hand 3.00 --reference t2", "reverse-repayment by-hand --reference t1"} {
+		runCommand(r.t, r.db, r.program, strings.Fields("orders "+args+" --reason transfer --actor ann --yes")...)
+	}
+	r.send(orderCall("by-hand"), http.StatusOK)
+}
+
+// makeSlowPayments leaves a voucher that awaits its money and a payment code whose reversal has no result, beside a paid code.
+func (r *recorder) makeSlowPayments() {
+	r.holdBuyer("voucher")
+	r.send(chargeWith("voucher", "stripe", `"method":"element"`), http.StatusCreated)
+	r.actAsBuyer("stripe", "voucher", "voucher")
+	r.awaitMovements("submitted", 1)
+
+	r.send(chargeWith("till-paid", "wechat", `"method":"codepay","auth_code":"100000000000000001","store_id":"s1"`), http.StatusCreated)
+	r.holdBuyer("till-reversing")
+	r.armFault("wechat", "close", "error_before", 1000)
+	r.send(chargeWith("till-reversing", "wechat", `"method":"codepay","auth_code":"110000000000000001","store_id":"s1"`), http.StatusCreated)
+	r.awaitMovements("reversal_sent_at IS NOT NULL", 1)
+	r.holdBuyer("waiting")
+}
+
+// makeTenantKeys leaves what the packages store from the application's transaction: responses, a claim in doubt, and a forgotten key.
+func (r *recorder) makeTenantKeys() {
+	const entered = ` FROM (VALUES %s) AS k (key), guard.enter_request('app', key, 'POST /', sha256(''), p_schema => 'tenant')`
+	r.exec(`SELECT guard.store_request('app', key, ticket, 'POST /', sha256(''), 201, '{"location": "/1"}', 'made', p_ttl_seconds => 3e8)` +
+		fmt.Sprintf(entered, "('stored'), ('forgotten')"))
+	r.exec(`SELECT guard.record_claim('app', key, ticket, 'POST /', sha256(''), p_ttl_seconds => 3e8)` + fmt.Sprintf(entered, "('recorded')"))
+	runCommand(r.t, r.db, r.program, "keys", "forget", "app", "forgotten", "--actor", "ann", "--reason", "the buyer asked", "--yes")
 }
 
 // makeListedPayment records a payment of a merchant with its own provider account.
@@ -344,7 +420,8 @@ func (r *recorder) leaveBackgroundWork() {
 	r.exec(`SELECT payments.claim_list(detected_at, 'stripe', '', true, 'server', '1 minute'),
 		       payments.report_list(detected_at, 'stripe', '', 'server', 'failed', '0', 'HTTP 500'),
 		       payments.record_lookup('shop', 'lost', detected_at, '{alipay}', 'HTTP 500') FROM payments.get_recovery();
-		SELECT payments.update_summaries(), payments.erase_order('shop', 'stocked', 'ann', 'the buyer asked');
+		SELECT payments.update_summaries(), payments.erase_order('shop', 'stocked', 'ann', 'the buyer asked'),
+		       payments.apply_retention('shop', 'saved', now() - interval '1 day');
 		SELECT guard.record_commit('app', 'committed', fence)
 		  FROM guard.open_request('app', 'committed', 'POST /', sha256(''), p_token => uuid_send(gen_random_uuid()), p_ttl_seconds => 3e8);
 		UPDATE payments.orders SET reserved_until = now() WHERE order_id = 'waiting'`)

@@ -28,6 +28,7 @@ var Releases = []Release{
 	{Commit: "c2cc03c442d0bed3d216122b59bafd5679818f30", Schema: 7},
 	{Commit: "4e63e1b532e249a0b38486a5bb679c3c1f859e85", Schema: 12},
 	{Commit: "f9bf0018b0aebea6b6e04cc3c412a30322efa765", Schema: 18},
+	{Commit: "3eff043c61cd5942548f9318bb8c63dfb3850b84", Schema: 26},
 }
 
 //go:embed testdata/*.gz

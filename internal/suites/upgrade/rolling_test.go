@@ -27,6 +27,10 @@ var (
 	clients = flag.Int("clients", 4, "how many clients charge in TestRollingRestart")
 )
 
+// oldestWorkingSchema is that of the oldest release whose running servers keep working after the migration.
+// It may rise to the previous release's.
+const oldestWorkingSchema = 18
+
 // listReleasesToRun returns the releases whose programs are built and run: with -short, only the newest.
 func listReleasesToRun() []Release {
 	if testing.Short() {
@@ -40,8 +44,7 @@ func listReleasesToRun() []Release {
 func TestRollingRestart(t *testing.T) { forEachRelease(t, listReleasesToRun(), rollingRestart) }
 
 func rollingRestart(t *testing.T, release Release) {
-	// Only the servers of the previous release keep working after the migration.
-	keepsWorking := release == Releases[len(Releases)-1]
+	keepsWorking := release.Schema >= oldestWorkingSchema
 	var environment []string
 	if !keepsWorking {
 		// Such a server cannot store the result of a call that it has begun, so the retry waits for the lease.
