@@ -73,6 +73,8 @@ type Rule struct {
 	Lease time.Duration `yaml:"lease"`
 	// Timeout bounds the upstream request until its response is complete or exceeds AnswerLimit.
 	Timeout time.Duration `yaml:"timeout"`
+	// Wait is how long a duplicate waits for the request that holds its key, before it gets 409.
+	Wait time.Duration `yaml:"wait"`
 
 	Fingerprint       Fingerprint `yaml:"fingerprint"`
 	FingerprintFields []string    `yaml:"fingerprint_fields"`
@@ -257,6 +259,8 @@ func (r *Rule) check() error {
 		return fmt.Errorf("key_ttl must be at least the lease and at most %s", maxTTL)
 	case r.Timeout <= 0 || r.Timeout > maxLease:
 		return fmt.Errorf("timeout must be above 0 and at most %s", maxLease)
+	case r.Wait < 0 || r.Wait > maxLease:
+		return fmt.Errorf("wait must be from 0s to %s", maxLease)
 	case r.AnswerLimit < 0 || r.AnswerLimit > maxLimit:
 		return fmt.Errorf("answer_limit must be 0 to %d bytes", maxLimit)
 	case r.RequestLimit < 0 || r.RequestLimit > maxLimit:

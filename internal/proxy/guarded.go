@@ -25,16 +25,20 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 
 	// A client's disconnect must not cancel the call and leave a claim that nobody holds.
 	ctx := context.WithoutCancel(r.Context())
-	bounded, cancel := context.WithTimeout(ctx, claimWithin)
-	defer cancel()
 	attempt := &guard.Attempt{Request: request, Recovers: rule.UpstreamIdempotent, Lease: rule.Lease, TTL: rule.KeyTTL}
-	claim, err := p.claim(bounded, attempt)
-	if err == nil && claim.Outcome == guard.Mismatch && r.Header.Get("Content-Encoding") != "" {
+	claim, err := p.claimOrWait(r, rule.Wait, func() (guard.Result, error) {
+		bounded, cancel := context.WithTimeout(ctx, claimWithin)
+		defer cancel()
+		attempt.Hash = request.Hash
+		claim, err := p.claim(bounded, attempt)
+		if err != nil || claim.Outcome != guard.Mismatch || r.Header.Get("Content-Encoding") == "" {
+			return claim, err
+		}
 		// An earlier release hashed the compressed body. This is a second call, because
 		// the downstream key depends on which hash matches.
 		attempt.Hash = rule.fingerprint(r, body)
-		claim, err = p.claim(bounded, attempt)
-	}
+		return p.claim(bounded, attempt)
+	})
 	if err != nil {
 		httpserver.FailDatabase(w, r, p.log, err)
 		return

@@ -79,6 +79,8 @@ type Proxy struct {
 	buffers      buffers
 	admission    httpserver.Admission
 	draining     atomic.Bool
+	// waiters has one element for each duplicate that waits.
+	waiters chan struct{}
 	// retries are the database calls that are being repeated in the background.
 	retries sync.WaitGroup
 	halted  context.Context
@@ -105,6 +107,7 @@ func New(options Options) (*Proxy, error) {
 		claims:    batcher.Queue(postgres.Starting, busyWait),
 		ends:      batcher.Queue(postgres.Finishing, claimWithin), halted: halted, halt: halt,
 		admission:  httpserver.Admission{Limit: options.MaxRequests, Backlog: batcher.Backlog},
+		waiters:    make(chan struct{}, countWaiters(options.MaxRequests)),
 		reverseLog: slog.NewLogLogger(options.Log.Handler(), slog.LevelWarn),
 	}
 	p.metrics.WatchBatcher(batcher)

@@ -1,0 +1,53 @@
+package proxy
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/payonce/payonce/internal/guard"
+)
+
+const (
+	// maxWaiters bounds the duplicates that wait in one process.
+	maxWaiters = 256
+	// A waiter's pause between two claims grows by half, from firstPause to longestPause.
+	firstPause   = 20 * time.Millisecond
+	longestPause = 500 * time.Millisecond
+)
+
+// countWaiters leaves half of the admitted requests to those that do not wait.
+func countWaiters(maxRequests int) int {
+	if maxRequests == 0 {
+		return maxWaiters
+	}
+	return min(maxWaiters, maxRequests/2)
+}
+
+// claimOrWait repeats a claim while another request holds the key, for at most wait.
+// It holds no database connection between two claims.
+func (p *Proxy) claimOrWait(r *http.Request, wait time.Duration, claim func() (guard.Result, error)) (guard.Result, error) {
+	result, err := claim()
+	if wait == 0 || result.Outcome != guard.Conflict {
+		return result, err
+	}
+	select {
+	case p.waiters <- struct{}{}:
+		defer func() { <-p.waiters }()
+	default:
+		return result, err
+	}
+	waiting, cancel := context.WithTimeout(r.Context(), wait)
+	defer cancel()
+	for pause := firstPause; result.Outcome == guard.Conflict; pause = min(pause*3/2, longestPause) {
+		select {
+		case <-waiting.Done():
+			return result, err
+		case <-p.halted.Done():
+			return result, err
+		case <-time.After(pause):
+		}
+		result, err = claim()
+	}
+	return result, err
+}
