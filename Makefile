@@ -133,16 +133,16 @@ quickstart: tools ## Run the commands of the README and the tutorials in a clean
 	scripts/quickstart-check.sh
 
 .PHONY: bench
-bench: tools ## Run all benchmarks, in about 45 minutes, and write docs/benchmarks.md
+bench: tools ## Run all benchmarks, in about 50 minutes, and write docs/benchmarks.md
 	go run ./bench run --out bench/results
 	go run ./bench run --only lists --update
 	go run ./bench render
 
 .PHONY: bench-goals
-bench-goals: ## Repeat the benchmarks that have goals, in about 13 minutes, and write docs/benchmarks.md (after `make tools`)
-	go run ./bench run --only frameworks,transactions,latency,peers,fulltable --update
+bench-goals: ## Measure the added latency again, in about 10 minutes, and write docs/benchmarks.md (after `make tools`)
+	go run ./bench run --only frameworks,distant,latency,instructions --update
 	go run ./bench render
 
 .PHONY: bench-quick
-bench-quick: tools ## Run the benchmarks briefly; fails on wrong results
+bench-quick: tools ## Run the benchmarks briefly; fails on wrong results, and on SQL that runs more instructions
 	go run ./bench quick

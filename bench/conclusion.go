@@ -3,8 +3,10 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/payonce/payonce/bench/internal/report"
 )
@@ -32,7 +34,11 @@ func (p page) PerFloor(u usage, at pace) string {
 
 // AddedCPU formats the CPU time that a route adds in PostgreSQL and in the server, back to back.
 func (p page) AddedCPU(u usage, route string) string {
-	c, condition := u.compare(route), backToBack.condition("latency")
+	return p.formatAddedCPU("latency", u.compare(route))
+}
+
+func (p page) formatAddedCPU(experiment string, c comparison) string {
+	condition := backToBack.condition(experiment)
 	of, to := p.Lookup(condition, c.operation), p.Lookup(condition, c.baseline)
 	if of == nil || to == nil {
 		return notMeasured
@@ -43,8 +49,8 @@ func (p page) AddedCPU(u usage, route string) string {
 // latencies are the medians that several ways or frameworks add.
 type latencies []report.Figure
 
-// Durable lists the p50 that a durable claim adds in each way, at each pace.
-func (p page) Durable() (found latencies) {
+// WithoutPackage lists the p50 that the guard adds in each other way, at each pace.
+func (p page) WithoutPackage() (found latencies) {
 	for _, u := range usages {
 		for _, at := range paces {
 			if f, ok := p.findWay(u, routeNewKey, 50, at); ok {
@@ -67,19 +73,39 @@ func (l latencies) Range() string {
 	return fmt.Sprintf("%.2f–%.2f ms", slices.MinFunc(l, byValue).Value, slices.MaxFunc(l, byValue).Value)
 }
 
-// CountUnderBudget says how many of the medians are under the budget with their whole confidence interval.
-func (l latencies) CountUnderBudget() string {
-	under := 0
-	for _, f := range l {
-		if f.Interval[1] < budget {
-			under++
-		}
-	}
-	return fmt.Sprintf("%d of %d", under, len(l))
+// goal is one row of the table of goals.
+type goal struct {
+	Measure, Goal, Measured, Verdict string
+	// figure is nil if nothing was measured.
+	figure *report.Figure
 }
 
-// goal is one row of the table of goals.
-type goal struct{ Measure, Goal, Measured, Verdict string }
+// summarize joins the measurements of one goal. One counts as met only if its whole confidence interval meets the goal.
+func summarize(measure string, goals []goal) goal {
+	var values []float64
+	met, unclear := 0, 0
+	for _, g := range goals {
+		if g.figure != nil {
+			values = append(values, g.figure.Value)
+		}
+		if g.Verdict == "met" {
+			met++
+		}
+		if strings.HasSuffix(g.Verdict, "within the noise") {
+			unclear++
+		}
+	}
+	summary := goal{Measure: measure, Goal: goals[0].Goal, Measured: notMeasured, Verdict: "not measured"}
+	if len(values) == 0 {
+		return summary
+	}
+	summary.Measured = fmt.Sprintf("%.2f–%.2f", slices.Min(values), slices.Max(values))
+	summary.Verdict = fmt.Sprintf("met in %d of %d", met, len(goals))
+	if unclear > 0 {
+		summary.Verdict += fmt.Sprintf(", and %d within the noise", unclear)
+	}
+	return summary
+}
 
 // String fits the goal into one cell of a table.
 func (g goal) String() string {
@@ -89,7 +115,7 @@ func (g goal) String() string {
 	return g.Measured + ": " + g.Verdict
 }
 
-// Goals compares the run with the goals for durable claims.
+// Goals compares the run with the goals that are not about a package.
 func (p page) Goals() []goal {
 	var goals []goal
 	for _, u := range usages {
@@ -105,7 +131,7 @@ func (p page) Goals() []goal {
 }
 
 func (p page) judge(measure, relation string, limit float64, experiment, name, column string) goal {
-	g := goal{measure, fmt.Sprintf("%s %g", relation, limit), notMeasured, "not measured"}
+	g := goal{Measure: measure, Goal: fmt.Sprintf("%s %g", relation, limit), Measured: notMeasured, Verdict: "not measured"}
 	f, ok := p.Figure(experiment, name, column)
 	if !ok {
 		return g
@@ -113,7 +139,7 @@ func (p page) judge(measure, relation string, limit float64, experiment, name, c
 	meets := func(value float64) bool {
 		return map[string]bool{"<": value < limit, "≤": value <= limit, "≥": value >= limit}[relation]
 	}
-	g.Measured, g.Verdict = f.String(), "missed"
+	g.Measured, g.Verdict, g.figure = f.String(), "missed", &f
 	if meets(f.Value) {
 		g.Verdict = "met"
 	}
@@ -125,11 +151,22 @@ func (p page) judge(measure, relation string, limit float64, experiment, name, c
 
 // Count formats a figure that is a whole number, or "many" if the run lacks it.
 func (p page) Count(experiment, name string) string {
-	f, ok := p.Figure(experiment, name, "")
-	if !ok {
-		return "many"
+	if f, ok := p.Figure(experiment, name, ""); ok {
+		return groupDigits(f.Value)
 	}
-	digits := strconv.FormatFloat(f.Value, 'f', 0, 64)
+	return "many"
+}
+
+// Instructions formats a workload's count.
+func (p page) Instructions(w workload, column string) string {
+	if f, ok := p.Figure("instructions", w.Name, column); ok {
+		return groupDigits(math.Round(f.Value/1000) * 1000)
+	}
+	return notMeasured
+}
+
+func groupDigits(value float64) string {
+	digits := strconv.FormatFloat(value, 'f', 0, 64)
 	for i := len(digits) - 3; i > 0; i -= 3 {
 		digits = digits[:i] + "," + digits[i:]
 	}

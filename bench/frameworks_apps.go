@@ -1,78 +1,173 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/suite"
-	"github.com/payonce/payonce/internal/testkit/clientapps"
 	"github.com/payonce/payonce/internal/testkit/process"
 )
 
-// packageVersion is one version of the packages, with a database that has that version's SQL.
-type packageVersion struct {
-	// root holds its clients folder, and suffix ends the names of its apps.
-	root, suffix string
-	db           *benchdb.DB
-	ops          []*load.Op
+const (
+	// warmRequests is a count for each route, because a runtime compiles code after a number of calls, not after a time.
+	warmRequests = 1000
+	warmClients  = 4
+)
+
+// runningApp is the process of one framework on one version of its package.
+type runningApp struct {
+	framework
+	version *packageVersion
+	client  *harness
+	ops     []*load.Op
+	// replay is nil in a released app.
+	replay *load.Op
 }
 
-func prepareVersions(ctx context.Context, s *suite.Suite) (current, released *packageVersion, err error) {
-	current, released = &packageVersion{}, &packageVersion{suffix: ofRelease}
-	if current.root, err = findRoot(ctx); err != nil {
-		return nil, nil, err
-	}
-	if released.root, err = clientapps.ExtractRelease(ctx, current.root); err != nil {
-		return nil, nil, err
-	}
-	if err := errors.Join(current.install(ctx, s, "bench_frameworks"), released.install(ctx, s, "bench_frameworks_release")); err != nil {
-		return nil, nil, err
-	}
-	return current, released, current.db.Exec(ctx, s.Postgres.Then)
-}
-
-// install creates a database with the SQL that the packages ship.
-func (v *packageVersion) install(ctx context.Context, s *suite.Suite, database string) error {
-	script, err := os.ReadFile(filepath.Clean(v.root + "/clients/guard.sql"))
-	if err != nil {
-		return fmt.Errorf("read the packages' SQL: %w", err)
-	}
-	if v.db, err = s.Postgres.EmptyDatabase(ctx, database); err != nil {
-		return err
-	}
-	return errors.Join(v.db.Exec(ctx, string(script)), v.db.Grant(ctx, "guard"), v.db.Exec(ctx, appTables))
-}
-
-// startFrameworks starts Redis and the apps of both versions. The caller stops the fleet, also after an error.
-func startFrameworks(ctx context.Context, s *suite.Suite, current, released *packageVersion) (*fleet, error) {
+// runApps starts the selected apps of each version, calls measure, and then checks what the requests wrote.
+// Without the address of Redis, there are no peers.
+func runApps(ctx context.Context, s *suite.Suite, versions []*packageVersion, redis string, measure func(ops, replays []*load.Op) error) error {
+	s.Step("starting the apps and warming them up")
 	servers := &fleet{clients: map[string]*harness{}}
-	redis, stopRedis, err := s.Postgres.StartRedis(ctx, "always")
-	if err != nil {
-		return servers, err
-	}
-	servers.stops = append(servers.stops, stopRedis)
+	var apps []*runningApp
 	var starting errgroup.Group
-	for _, f := range frameworks {
-		for _, v := range []*packageVersion{current, released} {
-			if len(v.listRoutes(f, s.Quick)) == 0 {
+	for _, f := range selectFrameworks(s) {
+		for _, v := range versions {
+			if v.isReleased() && s.Quick && f.hasJIT { // These apps take the longest to build and start.
 				continue
 			}
-			build := func(root, dir string) ([]string, error) {
-				command, err := process.Run(ctx, root, "bench/apps/build.sh", f.app, v.root+"/clients", dir)
-				return strings.Split(command, "\n"), err
-			}
-			starting.Go(func() error {
-				return servers.buildAndStart(ctx, s, f.Name+v.suffix, build, "DATABASE_URL="+v.db.AppURL, "REDIS_URL=redis://"+redis)
-			})
+			app := &runningApp{framework: f, version: v}
+			apps = append(apps, app)
+			starting.Go(func() error { return app.start(ctx, s, servers, redis) })
 		}
 	}
-	return servers, starting.Wait()
+	err := starting.Wait()
+	if err == nil {
+		var ops, replays []*load.Op
+		for _, app := range apps {
+			if ops = append(ops, app.ops...); app.replay != nil {
+				replays = append(replays, app.replay)
+			}
+		}
+		err = measure(ops, replays)
+	}
+	servers.stop()
+	if err != nil {
+		return fmt.Errorf("%w%s", err, servers.logs)
+	}
+	for _, v := range versions {
+		err = errors.Join(err, checkAppWrites(ctx, v, apps))
+	}
+	return err
+}
+
+// build returns the app's command. A later experiment of the same run finds it in the app's folder.
+func (a *runningApp) build(ctx context.Context, s *suite.Suite) ([]string, error) {
+	root, err := findRoot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	dir := filepath.Join(s.Postgres.Dir(), strings.ReplaceAll(a.version.prefix+a.app, " ", "-"))
+	file := filepath.Join(dir, "command")
+	if command, err := os.ReadFile(filepath.Clean(file)); err == nil {
+		return strings.Split(string(command), "\n"), nil
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return nil, err
+	}
+	command, err := process.Run(ctx, root, "bench/apps/build.sh", a.app, a.version.clients, dir)
+	if err != nil {
+		return nil, err
+	}
+	return strings.Split(command, "\n"), os.WriteFile(file, []byte(command), 0o600)
+}
+
+func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, redis string) error {
+	name := a.version.prefix + a.Name
+	command, err := a.build(ctx, s)
+	if err != nil {
+		return fmt.Errorf("build %s: %w", name, err)
+	}
+	routes, redisURL := []string{routeUnguarded, routeTransaction, routeSeparate}, ""
+	if a.version.isReleased() {
+		routes = append(routes, routeDurable)
+	} else {
+		routes = append(routes, routeTransaction+floorSuffix, routeSeparate+floorSuffix)
+		if a.Peer != "" && redis != "" {
+			routes, redisURL = append(routes, routePeer), "redis://"+redis
+		}
+	}
+	if a.client, err = servers.startApp(ctx, name, command, "DATABASE_URL="+a.version.db.AppURL, "REDIS_URL="+redisURL); err != nil {
+		return err
+	}
+	for _, route := range routes {
+		a.ops = append(a.ops, a.newOperation(route))
+	}
+	if !a.version.isReleased() {
+		if a.replay, err = a.client.prepareReplay(ctx, nameOperation(a.Name, routeReplay), "/"+routeTransaction, http.StatusCreated); err != nil {
+			return err
+		}
+	}
+	return a.warmUp(ctx, s)
+}
+
+// newOperation sends new keys to a route. Behind a guard, its first call also checks a replay.
+func (a *runningApp) newOperation(route string) *load.Op {
+	replays := route != routeUnguarded && !strings.HasSuffix(route, floorSuffix)
+	return load.NewOp(nameOperation(a.Name, a.version.prefix+route), func(ctx context.Context, _ int, number int64) error {
+		key := uuid.NewString()
+		first, err := a.client.post(ctx, "/"+route, key, body(key, 1000))
+		if err := first.expect(err, http.StatusCreated, "", nil); err != nil || !replays || number > 1 {
+			return err
+		}
+		again, err := a.client.post(ctx, "/"+route, key, body(key, 1000))
+		if err == nil && (again.status != first.status || !bytes.Equal(again.body, first.body)) {
+			return fmt.Errorf("the retry got %d %s, not %d %s", again.status, again.body, first.status, first.body)
+		}
+		return err
+	})
+}
+
+func (a *runningApp) warmUp(ctx context.Context, s *suite.Suite) error {
+	callsEach := 20 // Drivers prepare a statement after a few calls on each connection.
+	switch {
+	case s.Quick:
+		callsEach = 1
+	case a.hasJIT:
+		callsEach = max(callsEach, int(warmRequests/warmClients*s.Scale))
+	}
+	for _, op := range a.ops {
+		if err := op.Warm(ctx, warmClients, callsEach); err != nil {
+			return fmt.Errorf("warm up %s: %w", op.Name, err)
+		}
+	}
+	return nil
+}
+
+// checkAppWrites verifies that each request to a version's apps wrote its rows once.
+func checkAppWrites(ctx context.Context, v *packageVersion, apps []*runningApp) error {
+	var ops []*load.Op
+	var replayedKeys int64
+	for _, app := range apps {
+		if app.version == v {
+			if ops = append(ops, app.ops...); app.replay != nil {
+				replayedKeys++
+			}
+		}
+	}
+	return checkRows(ctx, v.db, []rowCount{
+		{"completed keys", completedKeys, countCalls(ops, routeTransaction, routeSeparate, routeDurable) + replayedKeys},
+		{"floor rows", "floor_keys WHERE body IS NOT NULL", countCalls(ops, floorSuffix)},
+		{"orders", "orders", countCalls(ops, "") + replayedKeys},
+	})
 }

@@ -6,46 +6,118 @@ import (
 	"github.com/payonce/payonce/bench/internal/report"
 )
 
-func (page) Frameworks() []framework { return frameworks }
+// The goals for what the guard adds, divided by what another route adds.
+const (
+	goalPerFloor          = 1.4
+	goalPerPeer           = 1
+	goalPerReleasedLock   = 0.8
+	goalPerReleasedCommit = 0.3
+	goalInstructions      = 0.7
+)
 
-func (p page) findFramework(f framework, route string, at pace) (report.Figure, bool) {
-	return p.Figure("frameworks", report.AddedName(f.compare(route).operation, 50), at.Name)
+func (page) Frameworks() []framework { return frameworks }
+func (page) Modes() []mode           { return modes }
+func (page) Workloads() []workload   { return workloads }
+
+func (p page) findFramework(experiment string, f framework, route string, at pace) (report.Figure, bool) {
+	return p.Figure(experiment, report.AddedName(f.compare(route).operation, 50), at.Name)
 }
 
 // AddedIn formats the p50 that a route adds in a framework, without its interval.
-func (p page) AddedIn(f framework, route string, at pace) string {
-	if figure, ok := p.findFramework(f, route, at); ok {
+func (p page) AddedIn(experiment string, f framework, route string, at pace) string {
+	if figure, ok := p.findFramework(experiment, f, route, at); ok {
 		return fmt.Sprintf("%.2f ms", figure.Value)
 	}
 	return notMeasured
 }
 
-// UnguardedIn formats the p50 of a framework's baseline.
-func (p page) UnguardedIn(f framework, at pace) string {
-	if s := p.Lookup(at.condition("frameworks"), f.compare(routeGuarded).baseline); s != nil {
+// Median formats the p50 of an operation.
+func (p page) Median(experiment, operation string, at pace) string {
+	if s := p.Lookup(at.condition(experiment), operation); s != nil {
 		return formatMillis(s.Quantile(50)) + " ms"
 	}
 	return notMeasured
 }
 
-// JudgeTime compares the p50 that the guard adds with the framework's budget.
-func (p page) JudgeTime(f framework, at pace) goal {
-	return p.judge("", "<", f.Budget, "frameworks", report.AddedName(f.compare(routeGuarded).operation, 50), at.Name)
+// UnguardedIn formats the p50 of a framework's baseline.
+func (p page) UnguardedIn(experiment string, f framework, at pace) string {
+	return p.Median(experiment, nameOperation(f.Name, routeUnguarded), at)
 }
 
-// JudgeRatio compares that p50, divided by what another route adds, with a goal.
-func (p page) JudgeRatio(f framework, route, relation string, limit float64, at pace) goal {
-	if divisor, ok := p.findFramework(f, route, at); ok && len(divisor.Interval) == 2 && divisor.Interval[0] <= 0 {
-		return goal{Measured: "no ratio", Verdict: "the divisor is within the noise"}
+// CPUIn formats the CPU time that a route adds in a framework.
+func (p page) CPUIn(f framework, route string) string {
+	return p.formatAddedCPU("frameworks", f.compare(route))
+}
+
+// TrafficIn formats the round trips and the commits that a route adds in a framework.
+func (p page) TrafficIn(f framework, route string) string {
+	var added []any
+	for _, column := range []string{figureRoundTrips, figureCommits} {
+		of, ok := p.Figure("distant", f.compare(route).operation, column)
+		if !ok {
+			return notMeasured
+		}
+		baseline, _ := p.Figure("distant", f.compare(route).baseline, column)
+		added = append(added, of.Value-baseline.Value)
 	}
-	return p.judge("", relation, limit, "frameworks", f.nameRatio(route), at.Name)
+	return fmt.Sprintf("%g / %g", added...)
 }
 
-// InTransaction lists the p50 that the guard adds in each framework, at each pace.
-func (p page) InTransaction() (found latencies) {
+// JudgeTime compares the p50 that the guard adds with the framework's goal.
+func (p page) JudgeTime(f framework, m mode, at pace) goal {
+	limit := float64(budget)
+	if f.isFast && at == backToBack {
+		limit = 1
+	}
+	return p.judge("", "<", limit, "frameworks", report.AddedName(f.compare(m.Route).operation, 50), at.Name)
+}
+
+// JudgeFloor compares that p50, divided by what the floor adds, with its goal.
+func (p page) JudgeFloor(f framework, m mode, at pace) goal {
+	return p.judgeRatio(f, m.Route, m.Route+floorSuffix, "≤", goalPerFloor, at)
+}
+
+// JudgePeer is the same for the framework's peer.
+func (p page) JudgePeer(f framework, m mode, at pace) goal {
+	return p.judgeRatio(f, m.Route, routePeer, "<", goalPerPeer, at)
+}
+
+// PerRelease formats the p50 that a route adds, divided by what a route of the release adds, and its verdict if there is a goal.
+func (p page) PerRelease(f framework, route, released string, at pace) string {
+	g := p.judgeRelease(f, route, released, at)
+	if !f.hasReleaseGoals || route != routeTransaction {
+		return g.Measured
+	}
+	return g.String()
+}
+
+func (p page) judgeRelease(f framework, route, released string, at pace) goal {
+	limit := goalPerReleasedLock
+	if released == routeDurable {
+		limit = goalPerReleasedCommit
+	}
+	return p.judgeRatio(f, route, releasedPrefix+released, "≤", limit, at)
+}
+
+func (p page) judgeRatio(f framework, route, rival, relation string, limit float64, at pace) goal {
+	g := p.judge("", relation, limit, "frameworks", f.nameRatio(route, rival), at.Name)
+	if divisor, ok := p.findFramework("frameworks", f, rival, at); ok && len(divisor.Interval) == 2 && divisor.Interval[0] <= 0 {
+		return goal{Goal: g.Goal, Measured: "no ratio", Verdict: "the divisor is within the noise"}
+	}
+	return g
+}
+
+func (p page) AddedWithTransaction() latencies    { return p.listAdded(routeTransaction) }
+func (p page) AddedWithoutTransaction() latencies { return p.listAdded(routeSeparate) }
+func (p page) AddedByPackages() latencies {
+	return append(p.AddedWithTransaction(), p.AddedWithoutTransaction()...)
+}
+
+// listAdded lists the p50 that a route adds in each framework, at each pace.
+func (p page) listAdded(route string) (found latencies) {
 	for _, f := range frameworks {
 		for _, at := range paces {
-			if figure, ok := p.findFramework(f, routeGuarded, at); ok {
+			if figure, ok := p.findFramework("frameworks", f, route, at); ok {
 				found = append(found, figure)
 			}
 		}
@@ -53,10 +125,42 @@ func (p page) InTransaction() (found latencies) {
 	return found
 }
 
-// TransactionGoals are the goals of the transactions experiment.
-func (p page) TransactionGoals() []goal {
+// PackageGoals scores the goals of the packages. Each row covers all the apps, modes and paces that have the goal.
+func (p page) PackageGoals() []goal {
+	var fast, floors, peers, locks, commits, instructions []goal
+	times := map[string][]goal{}
+	for _, f := range frameworks {
+		for _, at := range paces {
+			for _, m := range modes {
+				name := report.AddedName(f.compare(m.Route).operation, 50)
+				times[m.Route] = append(times[m.Route], p.judge("", "<", budget, "frameworks", name, at.Name))
+				floors = append(floors, p.JudgeFloor(f, m, at))
+				if f.isFast && at == backToBack {
+					fast = append(fast, p.JudgeTime(f, m, at))
+				}
+				if f.Peer != "" {
+					peers = append(peers, p.JudgePeer(f, m, at))
+				}
+			}
+			if f.hasReleaseGoals {
+				locks = append(locks, p.judgeRelease(f, routeTransaction, routeTransaction, at))
+				commits = append(commits, p.judgeRelease(f, routeTransaction, routeDurable, at))
+			}
+		}
+	}
+	for _, w := range workloads {
+		if !w.isReplay {
+			instructions = append(instructions, p.judge("", "≤", goalInstructions, "instructions", w.Name, columnPerRelease))
+		}
+	}
 	return []goal{
-		p.judge("transactions a second ÷ textbook SQL", "≥", 1.5, "transactions", opEnterStore+" / "+opTextbook, ""),
-		p.judge("WAL per request ÷ that of a durable claim", "≤", 0.75, "transactions", figureWALRatio, ""),
+		summarize("added p50 in ms, with `transaction`", times[routeTransaction]),
+		summarize("added p50 in ms, without `transaction`", times[routeSeparate]),
+		summarize("added p50 in ms, in Go and Java, back to back", fast),
+		summarize("FastAPI with SQLAlchemy ÷ the lock of 0.5.0", locks),
+		summarize("FastAPI with SQLAlchemy ÷ the durable claim of 0.5.0", commits),
+		summarize("each app ÷ its floor", floors),
+		summarize("each app ÷ its Redis library", peers),
+		summarize("PostgreSQL's instructions for a new key ÷ those of 0.5.0", instructions),
 	}
 }

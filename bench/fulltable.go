@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sync/atomic"
 
 	"github.com/google/uuid"
@@ -14,6 +15,7 @@ import (
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
+	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
 const (
@@ -88,12 +90,15 @@ func (t fullTable) measureLatency(ctx context.Context, s *suite.Suite) error {
 	}
 	servers := &fleet{clients: map[string]*harness{}}
 	defer servers.stop()
-	full, empty := usage{Name: "full table", Runtime: "go"}, usage{Name: "empty table", Runtime: "go"}
-	var starting errgroup.Group
-	starting.Go(func() error { return servers.startApp(ctx, s, full, t.db) })
-	starting.Go(func() error { return servers.startApp(ctx, s, empty, emptyDB) })
-	if err := starting.Wait(); err != nil {
+	command, err := buildGoApp(ctx, s)
+	if err != nil {
 		return err
+	}
+	full, empty := usage{Name: "full table"}, usage{Name: "empty table"}
+	for u, db := range map[usage]*benchdb.DB{full: t.db, empty: emptyDB} {
+		if _, err := servers.startApp(ctx, u.Name, command, "DATABASE_URL="+db.AppURL, "SCHEMA=guard"); err != nil {
+			return err
+		}
 	}
 	var ops []*load.Op
 	for _, u := range []usage{full, empty} {
@@ -101,22 +106,31 @@ func (t fullTable) measureLatency(ctx context.Context, s *suite.Suite) error {
 			ops = append(ops, load.NewOp(nameOperation(u.Name, route), servers.clients[u.Name].postNewKey(routePaths[route])))
 		}
 	}
-	for _, p := range paces {
-		if err := p.measure(ctx, s, "fulltable", ops); err != nil {
-			return err
-		}
-		for _, u := range []usage{full, empty} {
-			c := u.compare(routeNewKey)
-			s.RecordAdded(p.condition("fulltable"), p.Name, c.operation, c.baseline)
-		}
-		p.recordRatio(s, "fulltable", figureSlowdown, full.compare(routeNewKey), empty.compare(routeNewKey))
+	if err := backToBack.measure(ctx, s, "fulltable", ops); err != nil {
+		return err
 	}
+	for _, u := range []usage{full, empty} {
+		backToBack.recordAdded(s, "fulltable", u.compare(routeNewKey))
+	}
+	backToBack.recordRatio(s, "fulltable", figureSlowdown, full.compare(routeNewKey), empty.compare(routeNewKey))
 	// Keys of another scope would all land in one corner of the index.
 	foreign, err := queryNumber(ctx, t.db, "SELECT (min(scope) <> max(scope))::int FROM guard.idempotency_keys")
 	if err == nil && foreign != 0 {
 		err = errors.New("the app's keys have another scope than the table's")
 	}
 	return err
+}
+
+func buildGoApp(ctx context.Context, s *suite.Suite) ([]string, error) {
+	root, err := findRoot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(s.Postgres.Dir(), "app-")
+	if err != nil {
+		return nil, fmt.Errorf("create a folder for the Go app: %w", err)
+	}
+	return clientapps.Build(ctx, root, dir, "go")
 }
 
 // measureWAL adds up the WAL of a request's whole life. Each part starts at a checkpoint, so it pays for all its page images.

@@ -32,9 +32,10 @@ type experiment struct {
 
 func experiments() []experiment {
 	return []experiment{
-		{"frameworks", "latency that the packages add in an ORM's transaction, beside a release, the floor and peers", measureFrameworks, false},
-		{"transactions", "transactions a second and WAL with a claim in the transaction, in plain SQL", measureTransactions, false},
-		{"latency", "latency that a durable claim adds in each way of using the guard, beside its floor", measureLatency, false},
+		{"frameworks", "latency that the packages add in six apps, beside a release, the floor and peers", measureFrameworks, false},
+		{"distant", "the same with 1 ms more for each round trip and flush; counts round trips and commits", measureDistant, false},
+		{"latency", "latency that the SQL functions, the proxy and the payment API add, beside the floor", measureLatency, false},
+		{"instructions", "instructions that PostgreSQL runs for a new key and a replay, beside a release and the floor", measureInstructions, false},
 		{"http", "latency that the guard and the API add to a charge, by load", measureHTTP, false},
 		{"proxy", "latency that the guard adds in payonce proxy, by load", measureProxy, false},
 		{"batching", "begin + finish per second, against the previous release and unguarded writes", measureBatching, false},
@@ -67,6 +68,7 @@ func main() {
 
 type runOptions struct {
 	only     []string
+	apps     []string
 	scale    float64
 	capacity float64
 	keys     int64
@@ -95,6 +97,7 @@ func newRun() *cobra.Command {
 	cmd.Flags().StringVar(&o.out, "out", "", "folder for the results, below which a folder is made for each day (default: none are stored)")
 	cmd.Flags().BoolVar(&o.update, "update", false, "replace the experiments' results in the newest run in "+resultsFolder)
 	cmd.MarkFlagsMutuallyExclusive("out", "update")
+	cmd.MarkFlagsMutuallyExclusive("app", "update")
 	return cmd
 }
 
@@ -106,6 +109,7 @@ func (o *runOptions) flags(cmd *cobra.Command) {
 	}
 	cmd.Long = cmd.Short + ".\n\nExperiments:\n" + list.String()
 	cmd.Flags().StringSliceVar(&o.only, "only", nil, "experiments to run (default all)")
+	cmd.Flags().StringSliceVar(&o.apps, "app", nil, "apps for frameworks and distant (default all): "+strings.Join(listAppNames(), ", "))
 	cmd.Flags().StringVar(&o.dataDir, "data-dir", "/var/tmp", "folder on a disk, for the server's files while it runs")
 	cmd.Flags().StringVar(&o.then, "sql", "", "file of SQL to run in each database first: to measure a guard that was changed")
 }
@@ -113,6 +117,11 @@ func (o *runOptions) flags(cmd *cobra.Command) {
 func (o *runOptions) run(ctx context.Context, out io.Writer) (*report.Result, error) {
 	if o.scale <= 0 || o.capacity < 0 {
 		return nil, errors.New("--scale and --capacity must be positive")
+	}
+	for _, app := range o.apps {
+		if !slices.Contains(listAppNames(), app) {
+			return nil, fmt.Errorf("there is no app %s", app)
+		}
 	}
 	l, err := benchdb.Start(ctx, o.dataDir)
 	if err != nil {
@@ -131,7 +140,7 @@ func (o *runOptions) run(ctx context.Context, out io.Writer) (*report.Result, er
 		return nil, err
 	}
 	s.MostKeys, s.DataDir = o.keys, o.dataDir
-	s.Capacity = o.capacity
+	s.Capacity, s.Apps = o.capacity, o.apps
 	return s.Result, o.measure(ctx, s)
 }
 

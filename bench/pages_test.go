@@ -51,44 +51,72 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	}
 	for i, f := range frameworks {
 		for j, at := range paces {
-			add("frameworks", report.AddedName(f.compare(routeGuarded).operation, 50), at.Name, "ms", 1.2+0.1*float64(i)+float64(j))
+			for k, m := range modes {
+				add("frameworks", report.AddedName(f.compare(m.Route).operation, 50), at.Name, "ms", 0.55+0.1*float64(i)+float64(j)+0.4*float64(k))
+			}
 		}
-		for route, ratio := range map[string]float64{"release": 0.25, routeFloor: 1.5, routePeer: 1} {
-			add("frameworks", f.nameRatio(route), backToBack.Name, "×", ratio)
+		for rival, ratio := range map[string]float64{"released transaction": 0.6, "released durable": 0.6, "transaction-floor": 1.6, routePeer: 1} {
+			add("frameworks", f.nameRatio(routeTransaction, rival), backToBack.Name, "×", ratio)
 		}
 	}
-	add("transactions", figureWALRatio, "", "×", 0.6)
+	for route, counts := range map[string][2]float64{routeUnguarded: {3, 1}, routeTransaction: {4, 2}} {
+		add("distant", nameOperation("Django", route), figureRoundTrips, "", counts[0])
+		add("distant", nameOperation("Django", route), figureCommits, "", counts[1])
+	}
+	add("instructions", workloads[0].Name, columnGuard, "", 412_345)
+	add("instructions", workloads[0].Name, columnPerRelease, "×", 0.5)
 	add("peers", againstRedis, "", "×", 1.4)
 	add("fulltable", figureKeys, "", "", 1e7)
 	add("fulltable", figureSlowdown, backToBack.Name, "×", 1.15)
 	files, err := renderFiles(r, resultsFolder+"/run", os.DirFS(".."))
 	require.NoError(t, err)
 	for _, want := range []string{
-		"a package added **1.20–2.70 ms**", "6 of 12 measurements were under the goal",
-		// The proxy's 1.95 ms does not count, because its interval reaches 2.05 ms.
-		"added **0.55–4.15 ms**. 7 of 18 measurements",
-		"| Django | – | 1.40 ms (1.30 to 1.50) | – | 2.40 ms (2.30 to 2.50) |",
-		"| proxy | 1.95 ms (1.85 to 2.05) | – | 3.95 ms (3.85 to 4.05) | – |",
+		"adds **0.55–2.05 ms** with the option `transaction` and **0.95–2.45 ms** without it",
+		"add **0.55–2.95 ms**",
+		// 1.95 ms does not count, because its interval reaches 2.05 ms.
+		"| added p50 in ms, with `transaction` | < 2 | 0.55–2.05 | met in 10 of 12, and 2 within the noise |",
+		"| added p50 in ms, in Go and Java, back to back | < 1 | 0.95–1.45 | met in 0 of 4, and 2 within the noise |",
+		"÷ the lock of 0.5.0 | ≤ 0.8 | 0.60–0.60 | met in 2 of 4 |",
+		"÷ the durable claim of 0.5.0 | ≤ 0.3 | 0.60–0.60 | met in 0 of 4 |",
+		"÷ those of 0.5.0 | ≤ 0.7 | 0.50–0.50 | met in 1 of 2 |",
+		"| Django | – | 0.75 ms (0.65 to 0.85) | 1.15 ms (1.05 to 1.25) |",
+		"| proxy | 0.75 ms (0.65 to 0.85) | – | 2.75 ms (2.65 to 2.85) | – |",
 	} {
 		require.Contains(t, files[documentFile], want)
 	}
 	for _, want := range []string{
 		"| ≤ 1.5 | 1.65 × (1.55 to 1.75) | missed |",
-		"| ≤ 1.6 | 1.65 × (1.55 to 1.75) | missed, within the noise |",
-		"| ≤ 1.8 | 1.65 × (1.55 to 1.75) | met |",
 		"| ≥ 1.2 | 1.40 × (1.30 to 1.50) | met |",
 		"with 10,000,000 keys ÷ with none, back to back | ≤ 1.2 | 1.15 × (1.05 to 1.25) | met, within the noise |",
-		"| Django | met | – | 0.25 × (0.15 to 0.35): met | – | 1.50 × (1.40 to 1.60): missed |",
-		"| Gin with GORM | missed |",
+		"| Django | back to back | 0.75 ms (0.65 to 0.85): met | – | 1.60 × (1.50 to 1.70): missed |",
+		"| Gin with GORM | back to back | 1.45 ms (1.35 to 1.55): missed |",
+		"| FastAPI with SQLAlchemy | back to back | – | 0.60 × (0.50 to 0.70): met | – | 0.60 × (0.50 to 0.70): missed |",
+		"| Django | back to back | – | 0.60 × (0.50 to 0.70) | – |",
 		"| Express with Prisma | back to back | – | 1.00 × (0.90 to 1.10): missed, within the noise |",
-		"| ≤ 0.75 | 0.60 × (0.50 to 0.70) | met |",
+		"| Django | 1 / 1 | – |",
+		"| new key with `transaction` | 412,000 | – |",
 		"| ≤ 8 | – | not measured |",
 	} {
 		require.Contains(t, files[detailsFile], want)
 	}
 	for _, readme := range readmeFiles {
-		require.Regexp(t, `1\.20–2\.70 ms.* 0\.55–4\.15 ms`, files[readme])
+		require.Regexp(t, `0\.55–2\.45 ms.* 0\.55–2\.95 ms`, files[readme])
 	}
 	_, err = page{Result: r}.quoteInReadme("README.md", "# A README without the line about latency")
 	require.Error(t, err)
+}
+
+func TestARatioToTheFloorMayGrowByATenth(t *testing.T) {
+	t.Parallel()
+	withRatio := func(last float64) *report.Result {
+		r := &report.Result{}
+		for _, w := range workloads {
+			r.Figures = append(r.Figures, report.Figure{Experiment: "instructions", Name: w.Name, Column: columnPerFloor, Value: 2})
+		}
+		r.Figures[len(workloads)-1].Value = last
+		return r
+	}
+	require.NoError(t, compareInstructions(withRatio(2), withRatio(2.19)))
+	require.ErrorContains(t, compareInstructions(withRatio(2), withRatio(2.21)), "replay without `transaction` to its floor has grown")
+	require.ErrorContains(t, compareInstructions(&report.Result{}, withRatio(2)), "lacks the instructions")
 }

@@ -15,7 +15,7 @@ func newQuick() *cobra.Command {
 	o := runOptions{scale: quickScale, keys: 1e6, capacity: 20, quick: true}
 	cmd := &cobra.Command{
 		Use:   "quick",
-		Short: "Run the experiments in a few minutes, and fail on a wrong result",
+		Short: "Run the experiments in a few minutes, and fail on a wrong result or on SQL that has become slower",
 		Args:  cobra.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return o.check(cmd.Context(), cmd.OutOrStdout()) },
 	}
@@ -23,10 +23,13 @@ func newQuick() *cobra.Command {
 	return cmd
 }
 
-// check runs the experiments, each of which verifies its responses. No time is asserted.
+// check runs the experiments, each of which verifies its responses, and compares the instructions with the stored run. No time is asserted.
 func (o *runOptions) check(ctx context.Context, out io.Writer) error {
 	result, err := o.run(ctx, out)
 	if err != nil {
+		return err
+	}
+	if err := checkInstructions(ctx, result); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(out, "quick: all results of %d experiments were correct, in %s\n", len(result.Parts), result.Took)

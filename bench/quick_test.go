@@ -36,7 +36,10 @@ func TestTheQuickRunRefusesABrokenGuard(t *testing.T) {
 		require.ErrorContains(t, quickly(t, "fulltable", "idle_purge.sql"), "purge deleted 0 keys")
 	})
 	t.Run("key not stored", func(t *testing.T) {
-		require.ErrorContains(t, quickly(t, "transactions", "lost_key.sql"), "completed keys")
+		require.ErrorContains(t, quickly(t, "latency", "lost_key.sql"), "Idempotency-Replayed")
+	})
+	t.Run("more instructions", func(t *testing.T) {
+		require.ErrorContains(t, quickly(t, "instructions", "more_indexes.sql"), "has grown by more than a tenth")
 	})
 	t.Run("no such experiment", func(t *testing.T) {
 		require.ErrorContains(t, quickly(t, "flor", ""), "no experiment flor")

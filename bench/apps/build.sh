@@ -50,7 +50,8 @@ prisma)
 spring)
     cache=$(clients/java/install-needs.sh path)
     # Like the jars, the library is compiled against the oldest Spring Boot. The app runs without Spring Security.
-    compile_java -cp "$(cat "$cache/library.classpath")" "$clients"/java/*/src/main/java/io/github/payonce/*/*.java
+    find "$clients"/java/*/src/main/java -name '*.java' >"$dir/sources"
+    compile_java -cp "$(cat "$cache/library.classpath")" "@$dir/sources"
     path=$dir:$(tr : '\n' <"$cache/boot4-jpa.classpath" | grep -v 'security[^/]*$' | paste -sd : -)
     compile_java -cp "$path" "$apps"/spring/*.java
     print_command java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "-Djava.io.tmpdir=$dir" \

@@ -3,8 +3,6 @@ package main
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"log"
 	"net/http"
@@ -35,8 +33,11 @@ func main() {
 	gin.SetMode(gin.ReleaseMode)
 	router := gin.New()
 	router.POST("/unguarded", handle(plain, insertOrder))
-	router.POST("/floor", handle(plain, insertWithFloor))
-	router.POST("/guarded", guardgin.Record, guardgin.Middleware(g, readUser, guardgorm.Join(guarded)), handle(guarded, insertOrder))
+	router.POST("/transaction-floor", handle(plain, insertWithTransactionFloor))
+	router.POST("/separate-floor", handle(plain, insertWithSeparateFloor))
+	router.POST("/transaction", guardgin.Record, guardgin.Middleware(g, readUser, guardgorm.Join(guarded)), handle(guarded, insertOrder))
+	router.POST("/durable", guardgin.Record, guardgin.Middleware(g, readUser, guardgorm.Join(guarded), guard.DurableClaim()), handle(guarded, insertOrder))
+	router.POST("/separate", guardgin.Record, guardgin.Middleware(g, readUser), handle(plain, insertOrder))
 	log.Fatal(router.Run("127.0.0.1:" + os.Getenv("PORT")))
 }
 
@@ -71,16 +72,29 @@ func handle(db *gorm.DB, insert func(*gorm.DB, *order) error) gin.HandlerFunc {
 // insertOrder relies on the transaction that GORM puts around each write.
 func insertOrder(db *gorm.DB, o *order) error { return db.Create(o).Error }
 
-func insertWithFloor(db *gorm.DB, o *order) error {
-	return db.Transaction(func(tx *gorm.DB) error {
-		if err := insertOrder(tx, o); err != nil {
-			return err
-		}
-		ctx, driver := tx.Statement.Context, tx.Statement.ConnPool
-		err := driver.QueryRowContext(ctx, "SELECT body FROM floor_keys WHERE key = $1", o.OrderID).Scan(new([]byte))
-		if errors.Is(err, sql.ErrNoRows) {
-			_, err = driver.ExecContext(ctx, "INSERT INTO floor_keys VALUES ($1, $2)", o.OrderID, fmt.Append(nil, o.ID))
-		}
+func claimFloorKey(db *gorm.DB, o *order) error {
+	_, err := db.Statement.ConnPool.ExecContext(db.Statement.Context, "INSERT INTO floor_keys (key) VALUES ($1)", o.OrderID)
+	return err
+}
+
+func insertAndStore(db *gorm.DB, o *order) error {
+	if err := insertOrder(db, o); err != nil {
 		return err
-	})
+	}
+	_, err := db.Statement.ConnPool.ExecContext(db.Statement.Context, "UPDATE floor_keys SET body = $1 WHERE key = $2", fmt.Append(nil, o.ID), o.OrderID)
+	return err
+}
+
+func insertWithTransactionFloor(db *gorm.DB, o *order) error {
+	if err := claimFloorKey(db, o); err != nil {
+		return err
+	}
+	return db.Transaction(func(tx *gorm.DB) error { return insertAndStore(tx, o) })
+}
+
+func insertWithSeparateFloor(db *gorm.DB, o *order) error {
+	if err := claimFloorKey(db, o); err != nil {
+		return err
+	}
+	return insertAndStore(db, o)
 }

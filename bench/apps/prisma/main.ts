@@ -3,21 +3,23 @@
 import { Idempotency } from '@node-idempotency/core'
 import { RedisStorageAdapter } from '@node-idempotency/storage-adapter-redis'
 import { PrismaPg } from '@prisma/adapter-pg'
-import express, { type Request } from 'express'
+import express, { type Request, type Response } from 'express'
 import { Guard } from 'payonce'
+import { Pool } from 'pg'
 import { type Prisma, PrismaClient } from './generated/client'
 
 const connectionString = process.env.DATABASE_URL
 
-function connect (options?: ConstructorParameters<typeof PrismaPg>[1]): PrismaClient {
-  const adapter = new PrismaPg({ connectionString, idleTimeoutMillis: 0 }, options)
+function connect (pool: ConstructorParameters<typeof PrismaPg>[0], options?: ConstructorParameters<typeof PrismaPg>[1]): PrismaClient {
   // A busy machine can exceed Prisma's default timeouts.
-  return new PrismaClient({ adapter, transactionOptions: { maxWait: 60000, timeout: 60000 } })
+  return new PrismaClient({ adapter: new PrismaPg(pool, options), transactionOptions: { maxWait: 60000, timeout: 60000 } })
 }
 
 // The guard wraps the methods of its client, so the baseline has another. Only named statements are prepared.
-const guarded = connect()
-const plain = connect({ statementNameGenerator: ({ sql }) => sql.includes('floor_keys') ? sql.split(' ')[0] : '' })
+const settings = { connectionString, idleTimeoutMillis: 0 }
+const guarded = connect(settings)
+const pool = new Pool(settings)
+const plain = connect(pool, { statementNameGenerator: ({ sql }) => sql.includes('floor_keys') ? 'store_in_transaction' : '' })
 const guard = new Guard({ connectionString })
 const redis = new RedisStorageAdapter({ url: process.env.REDIS_URL })
 const peer = new Idempotency(redis)
@@ -27,21 +29,41 @@ async function insertOrder (db: Prisma.TransactionClient, req: Request): Promise
   return await db.order.create({ data: { orderId: req.body.order_id }, select: { id: true } })
 }
 
-app.post('/unguarded', async (req, res) => {
-  res.status(201).json(await plain.$transaction((tx) => insertOrder(tx, req)))
-})
+async function claimFloorKey (req: Request): Promise<void> {
+  await pool.query({ name: 'claim', text: 'INSERT INTO floor_keys (key) VALUES ($1)' }, [req.body.order_id])
+}
 
-app.post('/floor', async (req, res) => {
+async function createUnguarded (req: Request, res: Response): Promise<void> {
+  res.status(201).json(await plain.$transaction((tx) => insertOrder(tx, req)))
+}
+
+async function createInTransaction (req: Request, res: Response): Promise<void> {
+  res.status(201).json(await insertOrder(guarded, req))
+}
+
+function scope (req: Request): string | undefined {
+  return req.get('Authorization')
+}
+
+app.post('/unguarded', createUnguarded)
+app.post('/transaction', guard.express({ scope, transaction: guarded }), createInTransaction)
+app.post('/durable', guard.express({ scope, transaction: guarded, durableClaim: true }), createInTransaction)
+app.post('/separate', guard.express({ scope }), createUnguarded)
+
+app.post('/transaction-floor', async (req, res) => {
+  await claimFloorKey(req)
   res.status(201).json(await plain.$transaction(async (tx) => {
     const order = await insertOrder(tx, req)
-    await tx.$queryRaw`SELECT body FROM floor_keys WHERE key = ${req.body.order_id}`
-    await tx.$executeRaw`INSERT INTO floor_keys VALUES (${req.body.order_id}, ${Buffer.from(JSON.stringify(order))})`
+    await tx.$executeRaw`UPDATE floor_keys SET body = ${Buffer.from(JSON.stringify(order))} WHERE key = ${req.body.order_id}`
     return order
   }))
 })
 
-app.post('/guarded', guard.express({ scope: (req) => req.get('Authorization'), transaction: guarded }), async (req, res) => {
-  res.status(201).json(await insertOrder(guarded, req))
+app.post('/separate-floor', async (req, res) => {
+  await claimFloorKey(req)
+  const order = await plain.$transaction((tx) => insertOrder(tx, req))
+  await pool.query({ name: 'store', text: 'UPDATE floor_keys SET body = $1 WHERE key = $2' }, [Buffer.from(JSON.stringify(order)), req.body.order_id])
+  res.status(201).json(order)
 })
 
 app.post('/peer', async (req, res) => {
@@ -54,7 +76,8 @@ app.post('/peer', async (req, res) => {
   res.status(201).json(response.body)
 })
 
-redis.connect().then(() => {
+const connecting = process.env.REDIS_URL ? redis.connect() : Promise.resolve()
+connecting.then(() => {
   // Connections must outlast the time in which the other apps are measured.
   app.listen(Number(process.env.PORT), '127.0.0.1').keepAliveTimeout = 0
 })

@@ -15,6 +15,9 @@ from django.urls import path
 from payonce.django import Guard
 from psycopg.conninfo import conninfo_to_dict
 
+CLAIM = "INSERT INTO floor_keys (key) VALUES (%s)"
+STORE = "UPDATE floor_keys SET body = %s WHERE key = %s"
+
 options = conninfo_to_dict(os.environ["DATABASE_URL"])
 settings.configure(
     ALLOWED_HOSTS=["127.0.0.1"],
@@ -48,27 +51,49 @@ def create_order(request: HttpRequest) -> JsonResponse:
     return JsonResponse({"id": order.pk}, status=201)
 
 
-def create_with_floor(request: HttpRequest) -> JsonResponse:
-    response, key = create_order(request), request.META["HTTP_IDEMPOTENCY_KEY"]
+def execute_on_driver(statement: str, *values: object) -> None:
+    connection.ensure_connection()
     driver = connection.connection
     # Django turns prepared statements off, and the other routes must find that setting unchanged.
     threshold, driver.prepare_threshold = driver.prepare_threshold, 0
     with psycopg.Cursor(driver) as cursor:
-        cursor.execute("SELECT body FROM floor_keys WHERE key = %s", [key]).fetchall()
-        cursor.execute("INSERT INTO floor_keys VALUES (%s, %s)", [key, response.content])
+        cursor.execute(statement.encode(), values)
     driver.prepare_threshold = threshold
+
+
+def create_unguarded(request: HttpRequest) -> JsonResponse:
+    with transaction.atomic():
+        return create_order(request)
+
+
+def create_with_transaction_floor(request: HttpRequest) -> JsonResponse:
+    key = request.META["HTTP_IDEMPOTENCY_KEY"]
+    execute_on_driver(CLAIM, key)
+    with transaction.atomic():
+        response = create_order(request)
+        execute_on_driver(STORE, response.content, key)
     return response
 
 
-@guard.route(scope=lambda request: request.META["HTTP_AUTHORIZATION"], transaction=True)
-def create_guarded(request: HttpRequest) -> JsonResponse:
-    return create_order(request)
+def create_with_separate_floor(request: HttpRequest) -> JsonResponse:
+    key = request.META["HTTP_IDEMPOTENCY_KEY"]
+    execute_on_driver(CLAIM, key)
+    response = create_unguarded(request)
+    execute_on_driver(STORE, response.content, key)
+    return response
+
+
+def read_user(request: HttpRequest) -> str:
+    return str(request.META["HTTP_AUTHORIZATION"])
 
 
 urlpatterns = [
-    path("unguarded", transaction.atomic(create_order)),
-    path("floor", transaction.atomic(create_with_floor)),
-    path("guarded", create_guarded),
+    path("unguarded", create_unguarded),
+    path("transaction-floor", create_with_transaction_floor),
+    path("separate-floor", create_with_separate_floor),
+    path("transaction", guard.route(scope=read_user, transaction=True)(create_order)),
+    path("durable", guard.route(scope=read_user, transaction=True, durable_claim=True)(create_order)),
+    path("separate", guard.route(scope=read_user)(create_unguarded)),
 ]
 
 # There are two applications, so that the guard's middleware does not slow down the baseline.
@@ -78,4 +103,4 @@ with override_settings(MIDDLEWARE=[]):
 
 
 def app(environ: dict[str, Any], start_response: Any) -> Any:
-    return (guarded_app if environ["PATH_INFO"] == "/guarded" else plain_app)(environ, start_response)
+    return (guarded_app if environ["PATH_INFO"] in ("/transaction", "/durable", "/separate") else plain_app)(environ, start_response)

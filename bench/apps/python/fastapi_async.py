@@ -5,17 +5,21 @@ from collections.abc import AsyncIterator
 from typing import Any
 
 from fastapi import Depends
-from fastapi_shared import Order, apps, dispatch, guard, read_user
+from fastapi_shared import Order, dispatch, guard, guarded, peer, plain, read_user
 from idempotency_header_middleware import IdempotencyHeaderMiddleware
 from idempotency_header_middleware.backends import RedisBackend
 from redis.asyncio import Redis
 from sqlalchemy import make_url
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
+CLAIM = "INSERT INTO floor_keys (key) VALUES ($1)"
+STORE = "UPDATE floor_keys SET body = $1 WHERE key = $2"
+
 app = dispatch
 engine = create_async_engine(make_url(os.environ["DATABASE_URL"]).set(drivername="postgresql+asyncpg", query={}))  # It has no sslmode.
-peer: Any = IdempotencyHeaderMiddleware  # Its declared return type is not the one that Starlette expects.
-apps["/peer"].add_middleware(peer, backend=RedisBackend(Redis.from_url(os.environ["REDIS_URL"])))
+middleware: Any = IdempotencyHeaderMiddleware  # Its declared return type is not the one that Starlette expects.
+if os.environ["REDIS_URL"]:
+    peer.add_middleware(middleware, backend=RedisBackend(Redis.from_url(os.environ["REDIS_URL"])))
 
 
 async def get_db() -> AsyncIterator[AsyncSession]:
@@ -30,26 +34,51 @@ async def insert_order(db: AsyncSession, body: dict[str, Any]) -> dict[str, int]
     return {"id": order.id}
 
 
-@apps["/unguarded"].post("/unguarded", status_code=201, dependencies=[Depends(read_user)])
-@apps["/peer"].post("/peer", status_code=201, dependencies=[Depends(read_user)])
+@plain.post("/unguarded", status_code=201, dependencies=[Depends(read_user)])
+@peer.post("/peer", status_code=201, dependencies=[Depends(read_user)])
 async def create_unguarded(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
     response = await insert_order(db, body)
     await db.commit()
     return response
 
 
-@apps["/floor"].post("/floor", status_code=201, dependencies=[Depends(read_user)])
-async def create_with_floor(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
-    response = await insert_order(db, body)
+async def execute_on_driver(db: AsyncSession, statement: str, *values: object) -> None:
+    """The statement commits by itself, unless the session has sent one of its own in this transaction."""
     connection = await db.connection()
     driver: Any = (await connection.get_raw_connection()).driver_connection
-    await driver.fetch("SELECT body FROM floor_keys WHERE key = $1", body["order_id"])
-    await driver.execute("INSERT INTO floor_keys VALUES ($1, $2)", body["order_id"], str(response).encode())
+    await driver.execute(statement, *values)
+
+
+@plain.post("/transaction-floor", status_code=201, dependencies=[Depends(read_user)])
+async def create_with_transaction_floor(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
+    await execute_on_driver(db, CLAIM, body["order_id"])
+    response = await insert_order(db, body)
+    await execute_on_driver(db, STORE, str(response).encode(), body["order_id"])
     await db.commit()
     return response
 
 
-@apps["/guarded"].post("/guarded", status_code=201)
+@plain.post("/separate-floor", status_code=201, dependencies=[Depends(read_user)])
+async def create_with_separate_floor(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
+    await execute_on_driver(db, CLAIM, body["order_id"])
+    response = await create_unguarded(body, db)
+    await execute_on_driver(db, STORE, str(response).encode(), body["order_id"])
+    return response
+
+
+@guarded.post("/transaction", status_code=201)
 @guard.route(scope=Depends(read_user), transaction=Depends(get_db))
-async def create_guarded(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
+async def create_in_transaction(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
     return await insert_order(db, body)
+
+
+@guarded.post("/durable", status_code=201)
+@guard.route(scope=Depends(read_user), transaction=Depends(get_db), durable_claim=True)
+async def create_durably(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
+    return await insert_order(db, body)
+
+
+@guarded.post("/separate", status_code=201)
+@guard.route(scope=Depends(read_user))
+async def create_separately(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
+    return await create_unguarded(body, db)

@@ -7,10 +7,11 @@ from fastapi import FastAPI, Header
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 from starlette.types import Receive, Scope, Send
 
-# Each route has its own app, so that a guard's middleware does not slow down the baseline.
-apps = {path: FastAPI() for path in ("/unguarded", "/floor", "/guarded", "/peer")}
+# There are several apps, so that a guard's middleware does not slow down the baseline.
+plain, guarded, peer = FastAPI(), FastAPI(), FastAPI()
+apps = {"/unguarded": plain, "/transaction-floor": plain, "/separate-floor": plain, "/peer": peer}
 guard = payonce.Guard(os.environ["DATABASE_URL"])
-guard.attach(apps["/guarded"])
+guard.attach(guarded)
 
 
 class Base(DeclarativeBase):
@@ -28,4 +29,4 @@ def read_user(authorization: str = Header()) -> str:
 
 
 async def dispatch(scope: Scope, receive: Receive, send: Send) -> None:
-    await apps.get(scope.get("path", ""), apps["/guarded"])(scope, receive, send)
+    await apps.get(scope.get("path", ""), guarded)(scope, receive, send)

@@ -5,9 +5,12 @@ from collections.abc import Iterator
 from typing import Any
 
 from fastapi import Depends
-from fastapi_shared import Order, apps, dispatch, guard, read_user
+from fastapi_shared import Order, dispatch, guard, guarded, plain, read_user
 from sqlalchemy import create_engine, make_url
 from sqlalchemy.orm import Session
+
+CLAIM = "INSERT INTO floor_keys (key) VALUES (%s)"
+STORE = "UPDATE floor_keys SET body = %s WHERE key = %s"
 
 app = dispatch
 engine = create_engine(make_url(os.environ["DATABASE_URL"]).set(drivername="postgresql+psycopg"))
@@ -25,24 +28,52 @@ def insert_order(db: Session, body: dict[str, Any]) -> dict[str, int]:
     return {"id": order.id}
 
 
-@apps["/unguarded"].post("/unguarded", status_code=201, dependencies=[Depends(read_user)])
+@plain.post("/unguarded", status_code=201, dependencies=[Depends(read_user)])
 def create_unguarded(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
     response = insert_order(db, body)
     db.commit()
     return response
 
 
-@apps["/floor"].post("/floor", status_code=201, dependencies=[Depends(read_user)])
-def create_with_floor(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
-    response = insert_order(db, body)
+def execute_on_driver(db: Session, statement: str, *values: object, commits: bool) -> None:
     driver: Any = db.connection().connection.driver_connection
-    driver.execute("SELECT body FROM floor_keys WHERE key = %s", [body["order_id"]], prepare=True).fetchall()
-    driver.execute("INSERT INTO floor_keys VALUES (%s, %s)", [body["order_id"], str(response).encode()], prepare=True)
+    if commits:
+        driver.autocommit = True
+    driver.execute(statement, values, prepare=True)
+    if commits:
+        driver.autocommit = False
+
+
+@plain.post("/transaction-floor", status_code=201, dependencies=[Depends(read_user)])
+def create_with_transaction_floor(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
+    execute_on_driver(db, CLAIM, body["order_id"], commits=True)
+    response = insert_order(db, body)
+    execute_on_driver(db, STORE, str(response).encode(), body["order_id"], commits=False)
     db.commit()
     return response
 
 
-@apps["/guarded"].post("/guarded", status_code=201)
+@plain.post("/separate-floor", status_code=201, dependencies=[Depends(read_user)])
+def create_with_separate_floor(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
+    execute_on_driver(db, CLAIM, body["order_id"], commits=True)
+    response = create_unguarded(body, db)
+    execute_on_driver(db, STORE, str(response).encode(), body["order_id"], commits=True)
+    return response
+
+
+@guarded.post("/transaction", status_code=201)
 @guard.route(scope=Depends(read_user), transaction=Depends(get_db))
-def create_guarded(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
+def create_in_transaction(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
     return insert_order(db, body)
+
+
+@guarded.post("/durable", status_code=201)
+@guard.route(scope=Depends(read_user), transaction=Depends(get_db), durable_claim=True)
+def create_durably(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
+    return insert_order(db, body)
+
+
+@guarded.post("/separate", status_code=201)
+@guard.route(scope=Depends(read_user))
+def create_separately(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
+    return create_unguarded(body, db)

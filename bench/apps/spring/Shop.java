@@ -9,7 +9,7 @@ import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.http.HttpStatus;
 import org.springframework.jdbc.core.JdbcTemplate;
-import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.ResponseStatus;
@@ -22,10 +22,12 @@ import org.springframework.web.bind.annotation.RestController;
 public class Shop {
     private final EntityManager entities;
     private final JdbcTemplate jdbc;
+    private final TransactionTemplate transactions;
 
-    public Shop(EntityManager entities, JdbcTemplate jdbc) {
+    public Shop(EntityManager entities, JdbcTemplate jdbc, TransactionTemplate transactions) {
         this.entities = entities;
         this.jdbc = jdbc;
+        this.transactions = transactions;
     }
 
     public static void main(String[] arguments) {
@@ -41,24 +43,51 @@ public class Shop {
     }
 
     @PostMapping("/unguarded")
-    @Transactional
     public Map<String, Integer> createUnguarded(@RequestBody Map<String, String> body) {
+        return commitOrder(body);
+    }
+
+    @PostMapping("/transaction-floor")
+    public Map<String, Integer> createWithTransactionFloor(@RequestBody Map<String, String> body) {
+        claimFloorKey(body);
+        return transactions.execute(status -> storeFloorResponse(body, insertOrder(body)));
+    }
+
+    @PostMapping("/separate-floor")
+    public Map<String, Integer> createWithSeparateFloor(@RequestBody Map<String, String> body) {
+        claimFloorKey(body);
+        return storeFloorResponse(body, commitOrder(body));
+    }
+
+    @PostMapping("/transaction")
+    @Idempotent(scope = "getHeader('Authorization')", transaction = true)
+    public Map<String, Integer> createInTransaction(@RequestBody Map<String, String> body) {
         return insertOrder(body);
     }
 
-    @PostMapping("/floor")
-    @Transactional
-    public Map<String, Integer> createWithFloor(@RequestBody Map<String, String> body) {
-        Map<String, Integer> response = insertOrder(body);
-        jdbc.queryForList("SELECT body FROM floor_keys WHERE key = ?", body.get("order_id"));
-        jdbc.update("INSERT INTO floor_keys VALUES (?, ?)", body.get("order_id"), response.toString().getBytes(StandardCharsets.UTF_8));
+    @PostMapping("/durable")
+    @Idempotent(scope = "getHeader('Authorization')", transaction = true, durableClaim = true)
+    public Map<String, Integer> createDurably(@RequestBody Map<String, String> body) {
+        return insertOrder(body);
+    }
+
+    @PostMapping("/separate")
+    @Idempotent(scope = "getHeader('Authorization')")
+    public Map<String, Integer> createSeparately(@RequestBody Map<String, String> body) {
+        return commitOrder(body);
+    }
+
+    private void claimFloorKey(Map<String, String> body) {
+        jdbc.update("INSERT INTO floor_keys (key) VALUES (?)", body.get("order_id"));
+    }
+
+    private Map<String, Integer> storeFloorResponse(Map<String, String> body, Map<String, Integer> response) {
+        jdbc.update("UPDATE floor_keys SET body = ? WHERE key = ?", response.toString().getBytes(StandardCharsets.UTF_8), body.get("order_id"));
         return response;
     }
 
-    @PostMapping("/guarded")
-    @Idempotent(scope = "getHeader('Authorization')", transaction = true)
-    public Map<String, Integer> createGuarded(@RequestBody Map<String, String> body) {
-        return insertOrder(body);
+    private Map<String, Integer> commitOrder(Map<String, String> body) {
+        return transactions.execute(status -> insertOrder(body));
     }
 
     private Map<String, Integer> insertOrder(Map<String, String> body) {

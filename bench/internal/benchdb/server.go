@@ -31,6 +31,8 @@ const (
 	appPassword = "payonce_bench_app" //nolint:gosec // of a server that only this machine reaches, for minutes
 )
 
+const createRoles = "CREATE ROLE payonce_app NOLOGIN; CREATE ROLE " + appRole + " LOGIN PASSWORD '" + appPassword + "' IN ROLE payonce_app"
+
 // settings are what differs from PostgreSQL's defaults. None of them touches
 // what a commit promises; durable holds the server to that.
 func settings() map[string]string {
@@ -101,9 +103,7 @@ func (l *Server) start(ctx context.Context) error {
 		if err := durable(ctx, conn); err != nil {
 			return err
 		}
-		_, err := conn.Exec(ctx, "CREATE ROLE payonce_app NOLOGIN; "+
-			"CREATE ROLE "+appRole+" LOGIN PASSWORD '"+appPassword+"' IN ROLE payonce_app")
-		if err != nil {
+		if _, err := conn.Exec(ctx, createRoles); err != nil {
 			return fmt.Errorf("make the role for the benchmark: %w", err)
 		}
 		if _, err := conn.Exec(ctx, recycleWAL); err != nil {

@@ -1,8 +1,10 @@
 package benchdb
 
 import (
+	"bytes"
 	"context"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/payonce/payonce/bench/internal/load"
@@ -10,7 +12,14 @@ import (
 )
 
 // Wire is a relay with the delay of a network.
-type Wire struct{ *relay.Relay }
+type Wire struct {
+	*relay.Relay
+	roundTrips *atomic.Int64
+}
+
+// RoundTrips counts how often a client has sent data after a response, or on a new connection.
+// Statements that are sent without waiting for each other count once.
+func (w Wire) RoundTrips() int64 { return w.roundTrips.Load() }
 
 // Close ends all connections.
 func (w Wire) Close() error {
@@ -20,13 +29,26 @@ func (w Wire) Close() error {
 
 // StartWire forwards connections to an address, and delays their data by half of a round trip in each direction.
 func StartWire(ctx context.Context, to string, roundTrip time.Duration) (Wire, error) {
-	delayed := func(to io.Writer, from io.Reader) (int64, error) { return copyDelayed(to, from, roundTrip/2) }
-	link, err := relay.Intercept(ctx, func() (relay.Copier, relay.Copier) { return delayed, delayed }, to)
-	return Wire{link}, err
+	roundTrips := new(atomic.Int64)
+	link, err := relay.Intercept(ctx, func() (requests, responses relay.Copier) {
+		var isWaiting atomic.Bool
+		requests = func(to io.Writer, from io.Reader) (int64, error) {
+			return copyDelayed(to, from, roundTrip/2, func() {
+				if !isWaiting.Swap(true) {
+					roundTrips.Add(1)
+				}
+			})
+		}
+		responses = func(to io.Writer, from io.Reader) (int64, error) {
+			return copyDelayed(to, from, roundTrip/2, func() { isWaiting.Store(false) })
+		}
+		return requests, responses
+	}, to)
+	return Wire{link, roundTrips}, err
 }
 
 // copyDelayed goes on reading while earlier pieces wait, so that the delay does not limit the throughput.
-func copyDelayed(to io.Writer, from io.Reader, delay time.Duration) (written int64, err error) {
+func copyDelayed(to io.Writer, from io.Reader, delay time.Duration, beforeWrite func()) (written int64, err error) {
 	type piece struct {
 		data []byte
 		due  time.Time
@@ -34,18 +56,19 @@ func copyDelayed(to io.Writer, from io.Reader, delay time.Duration) (written int
 	pieces := make(chan piece, 1024)
 	go func() {
 		defer close(pieces)
+		buffer := make([]byte, 16<<10)
 		for {
-			buffer := make([]byte, 16<<10)
 			n, err := from.Read(buffer)
 			if err != nil {
 				return
 			}
-			pieces <- piece{buffer[:n], time.Now().Add(delay)}
+			pieces <- piece{bytes.Clone(buffer[:n]), time.Now().Add(delay)}
 		}
 	}()
 	for p := range pieces {
 		if err == nil { // After an error, the loop only keeps the reader from blocking.
 			load.Sleep(p.due)
+			beforeWrite()
 			var n int
 			n, err = to.Write(p.data)
 			written += int64(n)

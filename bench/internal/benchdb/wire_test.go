@@ -63,6 +63,7 @@ func TestAWireAddsItsRoundTripAndLosesNothing(t *testing.T) {
 	t.Cleanup(func() { _ = wire.Close() })
 	// Clocks of two cores of a virtual machine may differ a little.
 	require.GreaterOrEqual(t, fastest(t, wire.Address()), added*3/4)
+	require.EqualValues(t, 30, wire.RoundTrips())
 
 	sent := make([]byte, 1<<20)
 	for i := range sent {

@@ -54,6 +54,8 @@ type Plan struct {
 	// Rate is how many calls start in a second; zero: each client calls again
 	// as soon as it has its answer.
 	Rate float64
+	// Pause is how long a client without a Rate waits before each call. It is not part of the latency.
+	Pause time.Duration
 	// For is the length of a slice.
 	For time.Duration
 	// Primed is how many clients make two unmeasured calls before the slice. That reopens
@@ -188,6 +190,9 @@ func (p Plan) serve(
 		offset, ok := next()
 		if !ok {
 			break
+		}
+		if p.Pause > 0 {
+			p.Sleep(time.Now().Add(p.Pause))
 		}
 		intended := time.Now()
 		if offset >= 0 {

@@ -70,6 +70,20 @@ func TestWithoutARateEachClientGoesOnAtOnce(t *testing.T) {
 	})
 }
 
+func TestAPauseFollowsTheResponseAndIsNoLatency(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		op := load.NewOp("30 ms", func(context.Context, int, int64) error {
+			time.Sleep(30 * time.Millisecond)
+			return nil
+		})
+		sample, err := load.Run(t.Context(), load.Plan{Clients: 1, Pause: 10 * time.Millisecond, For: time.Second, Sleep: sleep}, op)
+		require.NoError(t, err)
+		require.Equal(t, int64(25), sample.Histogram.TotalCount())
+		require.InEpsilon(t, int64(30*time.Millisecond), sample.Histogram.Max(), 0.01)
+	})
+}
+
 func TestAWrongAnswerEndsTheMeasurement(t *testing.T) {
 	t.Parallel()
 	wrong := errors.New("charged twice")

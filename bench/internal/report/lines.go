@@ -42,6 +42,9 @@ func (s *Series) benchmarkName() string {
 	if s.Keys > 0 {
 		name += fmt.Sprintf("/keys=%d", s.Keys)
 	}
+	if s.Pause > 0 {
+		name += "/pause=" + s.Pause.String()
+	}
 	if s.Rate > 0 {
 		name += fmt.Sprintf("/rate=%d", s.Rate)
 	}

@@ -56,6 +56,8 @@ type Series struct {
 	Clients int    `json:"clients,omitempty"`
 	RTT     string `json:"rtt,omitempty"`
 	Keys    int64  `json:"keys,omitempty"`
+	// Pause is the time between a response and the next call, if there is one.
+	Pause time.Duration `json:"pause_ns,omitempty"`
 	// Load is what is offered as a part of what is possible, in percent, where it
 	// varies.
 	Load int `json:"load_percent,omitempty"`
@@ -109,6 +111,7 @@ type Condition struct {
 	Clients    int
 	RTT        string
 	Keys       int64
+	Pause      time.Duration
 	Load       int
 	Rate       int
 	Offered    float64
@@ -118,7 +121,7 @@ type Condition struct {
 func NewSeries(condition Condition, operation string, samples []load.Sample) (Series, error) {
 	s := Series{
 		Experiment: condition.Experiment, Operation: operation, Clients: condition.Clients, RTT: condition.RTT,
-		Keys: condition.Keys, Load: condition.Load, Rate: condition.Rate, Offered: condition.Offered, merged: load.NewHistogram(),
+		Keys: condition.Keys, Pause: condition.Pause, Load: condition.Load, Rate: condition.Rate, Offered: condition.Offered, merged: load.NewHistogram(),
 	}
 	for _, sample := range samples {
 		h := sample.Histogram
@@ -147,7 +150,7 @@ func micros(h *hdrhistogram.Histogram, quantile float64) float64 {
 // Condition is what the series was measured under.
 func (s *Series) Condition() Condition {
 	return Condition{
-		Experiment: s.Experiment, Clients: s.Clients, RTT: s.RTT, Keys: s.Keys, Load: s.Load, Rate: s.Rate, Offered: s.Offered,
+		Experiment: s.Experiment, Clients: s.Clients, RTT: s.RTT, Keys: s.Keys, Pause: s.Pause, Load: s.Load, Rate: s.Rate, Offered: s.Offered,
 	}
 }
 

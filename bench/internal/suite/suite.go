@@ -26,6 +26,8 @@ type Suite struct {
 	MostKeys int64
 	// Capacity, in orders per second, replaces the search of the peak experiment.
 	Capacity float64
+	// Apps limits the frameworks and distant experiments to some apps. Empty means all.
+	Apps []string
 	// DataDir is where the servers' files are.
 	DataDir string
 	// Out takes the progress.
@@ -111,7 +113,7 @@ func (s *Suite) CompareAll(ctx context.Context, conditions []Point, repetitions 
 	}
 	plans := make([]load.Plan, len(conditions))
 	for i, c := range conditions {
-		plans[i] = load.Plan{Clients: c.Clients, Rate: c.Offered, For: c.Slice, Primed: c.Primed, Work: s.Postgres.Work}
+		plans[i] = load.Plan{Clients: c.Clients, Rate: c.Offered, Pause: c.Pause, For: c.Slice, Primed: c.Primed, Work: s.Postgres.Work}
 		if c.WithoutCPU {
 			plans[i].Work = nil
 		}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
@@ -87,19 +86,14 @@ func Claim(ctx context.Context, pool *pgxpool.Pool, r guard.Request) error {
 	return nil
 }
 
-// Executor is a pool or a transaction.
-type Executor interface {
-	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
-}
-
 // Store writes the response of a claimed key.
-func Store(ctx context.Context, db Executor, r guard.Request) error {
+func Store(ctx context.Context, pool *pgxpool.Pool, r guard.Request) error {
 	response := guardops.Response()
 	headers, err := guard.EncodeHeaders(response.Headers)
 	if err != nil {
 		return err
 	}
-	if _, err := db.Exec(ctx, updateSQL, r.Scope, r.Key, response.Status, headers, response.Body); err != nil {
+	if _, err := pool.Exec(ctx, updateSQL, r.Scope, r.Key, response.Status, headers, response.Body); err != nil {
 		return fmt.Errorf("store the response: %w", err)
 	}
 	return nil

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/bench/internal/benchdb"
+	"github.com/payonce/payonce/bench/internal/load"
+	"github.com/payonce/payonce/bench/internal/report"
+	"github.com/payonce/payonce/bench/internal/suite"
+)
+
+// The figures of the distant experiment, besides those that it shares with frameworks.
+const (
+	figureRoundTrips = "round trips"
+	figureCommits    = "commits"
+	opEmptyStatement = "empty statement"
+	opCommittedRow   = "committed INSERT"
+)
+
+// PostgreSQL sleeps for commit_delay before a WAL flush, while it holds the lock that other commits wait for.
+// With commit_siblings = 0, it does so even if no other transaction is open.
+const slowFlushSQL = `ALTER DATABASE %[1]s SET commit_delay = 1000; ALTER DATABASE %[1]s SET commit_siblings = 0; CREATE EXTENSION pg_walinspect`
+
+// Every commit of a transaction that wrote leaves one such record, in whichever database.
+const countCommitsSQL = `SELECT count(*) FROM pg_get_wal_records_info($1::text::pg_lsn, pg_current_wal_flush_lsn())
+ WHERE resource_manager = 'Transaction' AND record_type = 'COMMIT'`
+
+// Each request takes several milliseconds, most of which are fixed delays, so a few rounds are enough.
+var distantPace = pace{Name: backToBack.Name, seconds: 0.1, rounds: 8}
+
+// measureDistant runs the apps with 1 ms added to each round trip and to each WAL flush.
+func measureDistant(ctx context.Context, s *suite.Suite) error {
+	versions, err := installVersions(ctx, s, "bench_distant")
+	if err != nil {
+		return err
+	}
+	address, err := versions[0].db.Address()
+	if err != nil {
+		return err
+	}
+	wire, err := benchdb.StartWire(ctx, address, time.Millisecond)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = wire.Close() }()
+	for _, v := range versions {
+		if err := v.db.Exec(ctx, fmt.Sprintf(slowFlushSQL, v.db.Name)); err != nil {
+			return err
+		}
+		if v.db, err = v.db.At(wire.Address()); err != nil {
+			return err
+		}
+	}
+	db := versions[0].db
+	if err := probeDistance(ctx, s, db); err != nil {
+		return err
+	}
+	return runApps(ctx, s, versions, "", func(ops, _ []*load.Op) error {
+		if err := compareFrameworks(ctx, s, "distant", distantPace, ops); err != nil {
+			return err
+		}
+		return db.With(ctx, func(conn *pgx.Conn) error { return recordTraffic(ctx, s, wire, conn, ops) })
+	})
+}
+
+// probeDistance measures what the two delays really are.
+func probeDistance(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
+	if err := db.Exec(ctx, "CREATE TABLE probes (key text); GRANT INSERT ON probes TO payonce_app"); err != nil {
+		return err
+	}
+	conn, err := pgx.Connect(ctx, db.AppURL)
+	if err != nil {
+		return fmt.Errorf("connect through the relay: %w", err)
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	return distantPace.measure(ctx, s, "distant", []*load.Op{
+		load.NewOp(opEmptyStatement, func(ctx context.Context, _ int, _ int64) error { return conn.Ping(ctx) }),
+		load.NewOp(opCommittedRow, func(ctx context.Context, _ int, _ int64) error {
+			_, err := conn.Exec(ctx, "INSERT INTO probes VALUES ($1)", uuid.NewString())
+			return err
+		}),
+	})
+}
+
+// recordTraffic counts the round trips and commits of single requests. The median ignores a pool's health checks and autovacuum.
+func recordTraffic(ctx context.Context, s *suite.Suite, wire benchdb.Wire, conn *pgx.Conn, ops []*load.Op) error {
+	const requests = 5
+	for _, op := range ops {
+		var roundTrips, commits []float64
+		for range requests {
+			var start string
+			if err := conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text").Scan(&start); err != nil {
+				return fmt.Errorf("read the WAL's position: %w", err)
+			}
+			before := wire.RoundTrips()
+			if err := op.Warm(ctx, 1, 1); err != nil {
+				return fmt.Errorf("%s: %w", op.Name, err)
+			}
+			time.Sleep(5 * time.Millisecond) // An app may reset its connection after the response.
+			roundTrips = append(roundTrips, float64(wire.RoundTrips()-before))
+			var committed float64
+			if err := conn.QueryRow(ctx, countCommitsSQL, start).Scan(&committed); err != nil {
+				return fmt.Errorf("count the commits of %s: %w", op.Name, err)
+			}
+			commits = append(commits, committed)
+		}
+		s.Record(report.Figure{Experiment: "distant", Name: op.Name, Column: figureRoundTrips, Value: report.Median(roundTrips)})
+		s.Record(report.Figure{Experiment: "distant", Name: op.Name, Column: figureCommits, Value: report.Median(commits)})
+	}
+	return nil
+}

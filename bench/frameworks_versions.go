@@ -1,0 +1,70 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/payonce/payonce/bench/internal/benchdb"
+	"github.com/payonce/payonce/bench/internal/suite"
+	"github.com/payonce/payonce/internal/suites/upgrade"
+	"github.com/payonce/payonce/internal/testkit/process"
+)
+
+// comparedRelease is 0.5.0, the only release that claims a key with a lock in the application's transaction.
+var comparedRelease = upgrade.Releases[4]
+
+// packageVersion is one version of the packages, with a database that has that version's SQL.
+type packageVersion struct {
+	// clients is the packages' folder, and prefix begins the names of its routes.
+	clients, prefix string
+	db              *benchdb.DB
+}
+
+// findVersions returns the checked-out packages and those of the release, without databases.
+func findVersions(ctx context.Context, s *suite.Suite) ([]*packageVersion, error) {
+	root, err := findRoot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	const extract = `[ -e "$1/clients" ] || { mkdir "$1" && git archive --output "$1/tar" "$0" clients && tar -xf "$1/tar" -C "$1"; }`
+	released := filepath.Join(s.Postgres.Dir(), "release")
+	if _, err := process.Run(ctx, root, "sh", "-c", extract, comparedRelease.Commit, released); err != nil {
+		return nil, fmt.Errorf("extract the released packages (a shallow clone lacks their commit): %w", err)
+	}
+	return []*packageVersion{{clients: root + "/clients"}, {clients: released + "/clients", prefix: releasedPrefix}}, nil
+}
+
+// installVersions is findVersions with a new database for each.
+func installVersions(ctx context.Context, s *suite.Suite, database string) ([]*packageVersion, error) {
+	versions, err := findVersions(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range versions {
+		if err := v.install(ctx, s.Postgres, database); err != nil {
+			return nil, err
+		}
+	}
+	return versions, nil
+}
+
+func (v *packageVersion) isReleased() bool { return v.prefix == releasedPrefix }
+
+// install creates a database with the SQL that the packages ship.
+func (v *packageVersion) install(ctx context.Context, server *benchdb.Server, database string) error {
+	script, err := os.ReadFile(filepath.Clean(v.clients + "/guard.sql"))
+	if err != nil {
+		return fmt.Errorf("read the packages' SQL: %w", err)
+	}
+	change := server.Then
+	if v.isReleased() {
+		database, change = database+"_release", ""
+	}
+	if v.db, err = server.EmptyDatabase(ctx, database); err != nil {
+		return err
+	}
+	return errors.Join(v.db.Exec(ctx, string(script)), v.db.Grant(ctx, "guard"), v.db.Exec(ctx, appTables), v.db.Exec(ctx, change))
+}

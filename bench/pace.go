@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"github.com/payonce/payonce/bench/internal/load"
+	"github.com/payonce/payonce/bench/internal/report"
+	"github.com/payonce/payonce/bench/internal/suite"
+)
+
+// pace is how the requests of one client follow each other. They never overlap, so no latency includes a queue.
+type pace struct {
+	Name  string
+	pause time.Duration
+	// seconds is the length of a slice.
+	seconds float64
+	rounds  int
+}
+
+var (
+	backToBack = pace{Name: "back to back", seconds: 0.07, rounds: 16}
+	paced      = pace{Name: "paced", pause: 10 * time.Millisecond, seconds: 0.13, rounds: 16}
+	paces      = []pace{backToBack, paced}
+)
+
+func (p pace) condition(experiment string) report.Condition {
+	return report.Condition{Experiment: experiment, Clients: 1, Pause: p.pause}
+}
+
+// measure interleaves operations. Each has been idle while the others ran, so each slice is primed.
+func (p pace) measure(ctx context.Context, s *suite.Suite, experiment string, ops []*load.Op) error {
+	s.Step("%d operations, %s", len(ops), p.Name)
+	rounds := p.rounds
+	if s.Quick {
+		rounds = 1
+	}
+	point := suite.Point{Condition: p.condition(experiment), Slice: s.Seconds(p.seconds), Primed: 1, WithoutCPU: p != backToBack}
+	return s.CompareAll(ctx, []suite.Point{point}, rounds, ops...)
+}
+
+// recordAdded keeps the latency that an operation adds to its baseline, if it was measured.
+func (p pace) recordAdded(s *suite.Suite, experiment string, c comparison) {
+	if condition := p.condition(experiment); s.Result.Lookup(condition, c.operation) != nil {
+		s.RecordAdded(condition, p.Name, c.operation, c.baseline)
+	}
+}
+
+// recordRatio keeps the ratio of the p50 latencies that two operations add to their baselines, if the second was measured.
+func (p pace) recordRatio(s *suite.Suite, experiment, name string, of, to comparison) {
+	find := func(operation string) *report.Series { return s.Result.Lookup(p.condition(experiment), operation) }
+	if find(to.operation) == nil {
+		return
+	}
+	f := report.EstimateAddedRatio(find(of.operation), find(of.baseline), find(to.operation), find(to.baseline))
+	f.Name, f.Column = name, p.Name
+	s.Record(f)
+}
