@@ -59,7 +59,7 @@ func checkNodeTests(t *testing.T, s *target) {
 	require.NoError(t, err)
 	require.NotEmpty(t, tests)
 	if testing.Short() {
-		nightly := []string{"openapi.test.js", "setup.test.js"}
+		nightly := []string{"openapi.test.js", "setup.test.js", "datadog.test.js", "sentry.test.js"}
 		tests = slices.DeleteFunc(tests, func(file string) bool { return slices.Contains(nightly, filepath.Base(file)) })
 	}
 	// This released program needs the generated Prisma client too.
@@ -86,6 +86,7 @@ func TestReleasedNode(t *testing.T) {
 	for _, c := range []struct{ program, commit, key, orders string }{
 		{"program.js", "4e63e1b", "/transaction-undefined", "3"},
 		{"format4.js", "f9bf0018", "/drizzle-0", "12"},
+		{"format5.js", "3eff043c", "/typeorm-201", "8"},
 	} {
 		t.Run(c.program, func(t *testing.T) {
 			t.Parallel()

@@ -6,30 +6,31 @@
 /** @import { Layer, Session, Transaction } from './transaction' */
 /** @import { Claim, Classify, Result } from './types' */
 /**
- * @typedef {{ database: Database, layer?: Layer, durable: boolean, legacy: boolean, recovers: boolean, classify?: Classify,
+ * @typedef {{ database: Database, layer?: Layer, durableClaim: boolean, legacy: boolean, recovers: boolean, classify?: Classify,
  *   lease: number, ttl: number, limit: number, store: string[] }} Settings
  * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, previousHash: Buffer }} Identity
  * @typedef {{ status: number, headers: Record<string, string>, body: Buffer, result: Result | 'by_status' }} Ending
  * @typedef {[status: number, headers: string, body: Buffer | null, result: Ending['result']]} Stored An ending as SQL arguments.
  */
 /**
- * A way to hold a key; see claims/. commit and rollBack end the session. If they return null or throw, store must follow.
+ * Runs a statement apart from the handler's transaction. The timeout defaults to that of a claim.
+ * @typedef {{ call: (call: Step, timeout?: number, onSend?: () => void) => Promise<Row> }} Caller
+ */
+/**
+ * A way to hold a key; see claims/.
  * @typedef {object} KeyClaim
- * @property {Session | undefined} session
+ * @property {Caller} caller
  * @property {string} downstreamKey
  * @property {boolean} recovered
- * @property {(lifetime: number) => Promise<Row | null>} take Claims the key and begins the session, or returns a refusal.
- * @property {(response: Stored) => Promise<Row | null>} commit
- * @property {(response: Stored, state: string) => Promise<Row | null>} rollBack
- * @property {(response: Stored, state: string, succeeded: boolean) => Promise<Row>} store Uses a transaction of its own.
- * @property {() => Required<Step>} [bindHold]
+ * @property {() => Promise<Row | null>} take Claims the key, or returns a refusal.
+ * @property {(response: Stored, state: string) => Step} bindClose
+ * @property {() => Required<Step>} bindHold
  * @property {() => Promise<void>} [extend]
- * @property {() => Promise<void>} [cancel]
  */
 
-const { DurableClaim } = require('./claims/durable')
-const { KeylessClaim } = require('./claims/keyless')
-const { TransactionalClaim } = require('./claims/transactional')
+const { randomUUID } = require('node:crypto')
+const { LockClaim } = require('./claims/lock')
+const { RowClaim } = require('./claims/row')
 const { FINISH_TIMEOUT, PoolFullError, isKeyLocked, isTransient } = require('./connection')
 const contract = require('./contract.json')
 const { describeOutcome } = require('./database')
@@ -68,7 +69,10 @@ class Attempt {
   transaction
   #settings
   #key
-  /** @type {KeyClaim} */
+  #identity
+  /** @type {Session | undefined} */
+  #session
+  /** @type {KeyClaim | undefined} */
   #claim
   /** @type {Result | undefined} */
   #declared
@@ -82,8 +86,7 @@ class Attempt {
   constructor (settings, identity, key = identity?.key ?? '') {
     this.#settings = settings
     this.#key = key
-    if (identity) this.#claim = settings.durable ? new DurableClaim(settings, identity) : new TransactionalClaim(settings, identity)
-    else this.#claim = new KeylessClaim(settings)
+    this.#identity = identity
   }
 
   /**
@@ -91,15 +94,22 @@ class Attempt {
    * @returns {Promise<Row | string | null>}
    */
   async begin () {
-    const { database, layer, durable, lease } = this.#settings
-    const lifetime = (LEASES + 1) * lease * 1000 + 3 * FINISH_TIMEOUT
+    const { database, layer, durableClaim, recovers, lease } = this.#settings
+    const identity = this.#identity
     try {
-      const refusal = await this.#claim.take(lifetime)
-      if (this.#claim.session) this.transaction = await layer?.join(this.#claim.session, lifetime)
-      return refusal
+      const session = this.#session = await layer?.open(database.claimTimeout)
+      const claim = identity && (session?.isNested && !durableClaim && !recovers
+        ? new LockClaim(this.#settings, identity, session)
+        : new RowClaim(this.#settings, identity, session))
+      const refusal = await claim?.take()
+      if (refusal) return await this.cancel().then(() => refusal)
+      this.#claim = claim ?? undefined
+      await session?.start()
+      if (session) this.transaction = await layer?.join(session, (LEASES + 1) * lease * 1000 + 3 * FINISH_TIMEOUT)
+      return null
     } catch (error) {
       await this.cancel()
-      return explainRefusal(await explainFailure(error, database, durable ? undefined : layer?.source))
+      return explainRefusal(await explainFailure(error, database, layer?.source))
     }
   }
 
@@ -116,18 +126,18 @@ class Attempt {
         clearInterval(this.#timer)
         onHung()
       } else {
-        this.#extending ??= this.#claim.extend?.().then(() => { this.#extending = undefined })
+        this.#extending ??= this.#claim?.extend?.().then(() => { this.#extending = undefined })
       }
     }, lease * 1000 / 3).unref()
     return {
       key: this.#key,
-      downstreamKey: this.#claim.downstreamKey,
-      recovered: this.#claim.recovered,
+      downstreamKey: this.#claim?.downstreamKey ?? randomUUID(),
+      recovered: this.#claim?.recovered ?? false,
       tx: this.transaction?.tx ?? NO_TRANSACTION,
       release: () => { this.#declared ??= 'no_effect' },
       abandon: () => { this.#declared = 'unknown' },
       hold: async (tx) => {
-        const call = this.#claim.bindHold?.()
+        const call = this.#claim?.bindHold()
         if (call) this.#lost ||= !await checkInTransaction(tx, call.text, call.values)
         if (this.#lost) throw new LeaseLostError('another attempt has taken over this idempotency key')
       }
@@ -137,8 +147,8 @@ class Attempt {
   /** Gives back a key whose handler never ran. */
   async cancel () {
     if (this.transaction) this.transaction.ended = true
-    await this.#claim.session?.end(null).catch(reportFailure)
-    await this.#claim.cancel?.()
+    await this.#session?.end(false).catch(reportFailure)
+    await this.#store([500, '{}', Buffer.alloc(0), 'no_effect'], this.#session ? 'ended' : 'none', false)
   }
 
   /**
@@ -154,7 +164,7 @@ class Attempt {
     const succeeded = ending.result === 'by_status' ? isSuccessStatus(ending.status) : ending.result === 'success'
     const stored = this.#describe(ending)
     // After a failed commit, store finds out whether it took place after all, and waits for the standby if it did.
-    const row = (transaction && await this.#endTransaction(transaction, stored, succeeded)) ?? await this.#store(stored, succeeded)
+    const row = (transaction && await this.#endTransaction(transaction, stored, succeeded)) ?? await this.#store(stored, this.#state, succeeded)
     if (transaction && !transaction.used && row.outcome === 'abandoned') {
       console.warn("payonce: a handler failed without using the guard's transaction. It may have written elsewhere, so its key is in doubt")
     }
@@ -193,15 +203,19 @@ class Attempt {
 
   /** @param {Transaction} transaction @param {Stored} response @param {boolean} succeeded */
   async #endTransaction (transaction, response, succeeded) {
-    const mayCommit = succeeded && await transaction.awaitHandler().then(() => true, reportFailure)
+    const mayCommit = Boolean(succeeded && await transaction.awaitHandler().then(() => true, reportFailure))
     transaction.ended = true
-    return (mayCommit ? this.#claim.commit(response) : this.#claim.rollBack(response, this.#state)).catch(reportFailure)
+    const { session } = transaction
+    const claim = this.#claim
+    const close = mayCommit ? claim?.bindClose(response, 'committing') : claim?.caller === session ? claim.bindClose(response, this.#state) : undefined
+    return session.end(mayCommit, close).then((row) => !claim && mayCommit ? describeOutcome('completed') : row, reportFailure)
   }
 
-  /** @param {Stored} response @param {boolean} succeeded */
-  async #store (response, succeeded) {
+  /** @param {Stored} response @param {string} state @param {boolean} succeeded */
+  async #store (response, state, succeeded) {
+    if (!this.#claim) return describeOutcome(succeeded && this.#session ? 'failed' : 'released')
     try {
-      return await this.#claim.store(response, this.#state, succeeded)
+      return await this.#claim.caller.call(this.#claim.bindClose(response, state), FINISH_TIMEOUT)
     } catch (error) {
       console.error('payonce: could not record a response; its idempotency key may be in doubt:', String(error))
       return describeOutcome('unconfirmed')

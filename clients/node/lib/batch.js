@@ -7,24 +7,27 @@
 const { createHash } = require('node:crypto')
 const { types } = require('pg')
 
-/** @type {WeakMap<PoolClient, Set<string>>} The names that each client is known to have prepared for batches. */
-const prepared = new WeakMap()
-
 /**
  * The name follows the text, because guards with different schemas may share a pool.
  * @type {(text: string) => Statement}
  */
-const nameStatement = (text) => ({ text, name: `payonce_${createHash('sha256').update(text).digest('hex').slice(0, 16)}` })
+const nameStatement = (text) => ({ text, name: `payonce_${createHash('sha256').update(text).digest('hex').slice(0, 16)}_step` })
 
 /** @type {(value: unknown) => Buffer | string | null} */
 const encodeValue = (value) => value === null || Buffer.isBuffer(value) ? value : String(value)
 
-/** @param {any} wire pg's protocol connection. @param {Step[]} steps @param {Set<string> | undefined} known */
-function writeSteps (wire, steps, known) {
+/**
+ * The earlier constructor accepts any object as a scope, and only pg knows how it encodes that.
+ * @type {(step: Step) => boolean}
+ */
+const hasObject = ({ values = [] }) => values.some((value) => typeof value === 'object' && value !== null && !Buffer.isBuffer(value))
+
+/** @param {any} wire The connection that pg passes to a custom query. @param {Step[]} steps @param {Set<string> | undefined} prepared */
+function writeSteps (wire, steps, prepared) {
   wire.stream.cork?.()
   for (const step of steps) {
-    const name = known ? `${step.name}_batch` : '' // pg keeps its own record of the plain names
-    if (!known?.has(step.name)) {
+    const name = prepared ? step.name : ''
+    if (!name || !prepared?.has(name)) {
       if (name) wire.close({ type: 'S', name }) // a batch that failed may have prepared it
       wire.parse({ name, text: step.text })
     }
@@ -38,28 +41,40 @@ function writeSteps (wire, steps, known) {
 
 /** @param {PoolClient} client @param {Step[]} steps */
 async function sendInTurn (client, steps) {
-  const rows = []
-  for (const { text, values } of steps) rows.push(...(await client.query(text, values)).rows)
-  return { rows }
+  let row
+  for (const { text, values } of steps) row = (await client.query(text, values)).rows[0] ?? row
+  return row
 }
 
-/** @type {(client: PoolClient, steps: Step[], prepare: boolean) => Promise<{ rows: any[] }>} */
-function sendBatch (client, steps, prepare) {
+/**
+ * Returns the batch's row. Tracers see the text of its statements, but never their values.
+ * @type {(client: PoolClient, steps: Step[], prepared?: Set<string>) => Promise<any>}
+ */
+function sendBatch (client, steps, prepared) {
   const Query = Reflect.get(client.constructor, 'Query')
-  if (!client.connection || !Query) return sendInTurn(client, steps) // pg-native does not expose the protocol
-  if (prepare && !prepared.has(client)) prepared.set(client, new Set())
-  const known = prepared.get(client)
+  if (!client.connection || !Query || steps.some(hasObject)) return sendInTurn(client, steps) // pg-native does not expose the protocol
   return new Promise((resolve, reject) => {
-    /** @type {(error: Error | null, result: { rows: any[] }) => void} */
-    const callback = (error, result) => {
-      if (error) return reject(error)
-      for (const { name } of steps) known?.add(name)
-      resolve(result)
-    }
-    const query = new Query({ text: steps.map(({ text }) => text).join('; '), types, callback }) // tracers read the text
-    query.submit = (/** @type {unknown} */ wire) => writeSteps(wire, steps, known)
-    query.handleCommandComplete = () => {} // all rows go into one result
-    client.query(query)
+    /** @type {{ name: string, dataTypeID: number }[]} */
+    let columns = []
+    /** @type {Record<string, unknown> | undefined} */
+    let row
+    // pg's pipeline mode accepts only its own class. A wrapper may copy the query, so every method is an own property.
+    const query = Object.assign(new Query({ name: '', text: steps.map(({ text }) => text).join('; ') }), {
+      submit: (/** @type {unknown} */ wire) => writeSteps(wire, steps, prepared),
+      handleRowDescription: (/** @type {any} */ { fields }) => { columns = fields },
+      handleDataRow (/** @type {{ fields: (string | null)[] }} */ { fields }) {
+        row = Object.fromEntries(columns.map(({ name, dataTypeID }, i) => [name, fields[i] === null ? null : types.getTypeParser(dataTypeID)(fields[i])]))
+      },
+      handleCommandComplete () {},
+      /** @this {any} */
+      handleError (/** @type {unknown} */ error) { this.callback(error) },
+      /** @this {any} */
+      handleReadyForQuery () {
+        for (const { name } of steps) prepared?.add(name)
+        this.callback(null, { rows: [], fields: [] })
+      }
+    })
+    client.query(query, (/** @type {unknown} */ error) => error ? reject(error) : resolve(row)) // tracers end their spans in this callback
   })
 }
 

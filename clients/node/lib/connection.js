@@ -9,6 +9,7 @@
  * @property {(client: PoolClient, broken: boolean) => void} release
  * @property {() => boolean} isFull
  * @property {() => boolean} isClosed
+ * @property {(client: PoolClient) => boolean} [isShared] Whether the handler's statements reach the client without passing the guard.
  */
 
 const { setTimeout: sleep } = require('node:timers/promises')
@@ -19,7 +20,10 @@ const CLAIM_TIMEOUT = 2000
 const FINISH_TIMEOUT = 10000
 const TRANSIENT = new RegExp(contract.transient_sqlstates)
 const UNKNOWN_STATEMENT = '26000' // after the application's DISCARD ALL
-const ACTIVE_TRANSACTION = '25001'
+const ABORTED = '25P02'
+const FIND_BACKEND = { name: '', text: 'SELECT pg_catalog.pg_backend_pid() AS pid', values: [] }
+// The two are equal only in the first command of a transaction.
+const FIND_TRANSACTION = 'SELECT pg_catalog.now() <> pg_catalog.statement_timestamp() AS found'
 
 /** The wait for a synchronous standby was cancelled, so a failover may lose the commit. */
 class UnconfirmedError extends Error {}
@@ -45,23 +49,24 @@ const withDeadline = (work, deadline, describe = describeTimeout) => new Promise
 
 const describeTimeout = () => new Error('the database did not respond in time')
 
-/** @type {WeakMap<PoolClient, boolean>} Whether a client reaches PostgreSQL itself, and not a pooler. */
-const direct = new WeakMap()
+/** @type {WeakMap<PoolClient, { prepared?: Set<string>, status?: string }>} Behind a pooler, nothing is prepared. */
+const clients = new WeakMap()
 
 class Connection {
   /** Its state is not known, so its pool must close it. */
   broken = false
-  /** A BEGIN found a transaction in progress. */
-  hasBegunTwice = false
+  /** @type {((error: Error) => void) | undefined} */
+  onError
   #source
   #unconfirmed = false
   #released = false
-  #onError = () => { this.broken = true }
-  /** @param {{ routine?: string, code?: string }} notice */
-  #onNotice = (notice) => {
-    this.#unconfirmed ||= contract.standby_warnings.includes(notice.routine ?? '')
-    this.hasBegunTwice ||= notice.code === ACTIVE_TRANSACTION
+  /** @param {Error} error */
+  #onError = (error) => {
+    this.broken = true
+    this.onError?.(error)
   }
+  /** @param {{ routine?: string }} notice */
+  #onNotice = (notice) => { this.#unconfirmed ||= contract.standby_warnings.includes(notice.routine ?? '') }
 
   /** @param {Source} source @param {PoolClient} client */
   constructor (source, client) {
@@ -74,29 +79,45 @@ class Connection {
    * @param {number} deadline
    */
   async detectPooler (deadline) {
-    const { pid } = await this.run([{ name: '', text: 'SELECT pg_catalog.pg_backend_pid() AS pid' }], deadline)
-    direct.set(this.client, Number(pid) === Reflect.get(this.client, 'processID'))
+    const { pid } = await this.run([FIND_BACKEND], deadline)
+    /** @type {{ prepared?: Set<string>, status?: string }} */
+    const state = { prepared: Number(pid) === Reflect.get(this.client, 'processID') ? new Set() : undefined }
+    clients.set(this.client, state)
+    if (!Reflect.get(this.client, 'getTransactionStatus')) this.client.connection?.on('readyForQuery', ({ status }) => { state.status = status }) // older pg
   }
 
   /**
-   * Sends the steps in one round trip, and returns the first row.
+   * Asks the server only if the driver does not know that there is none. Its status lags behind an error.
+   * @param {number} deadline
+   */
+  async hasTransaction (deadline) {
+    if ((Reflect.get(this.client, 'getTransactionStatus')?.call(this.client) ?? clients.get(this.client)?.status) === 'I') return false
+    return this.#watch(this.client.query(FIND_TRANSACTION), deadline).then(({ rows }) => rows[0].found === true, (error) => {
+      if (error.code !== ABORTED) throw error
+      return true
+    })
+  }
+
+  /**
+   * Sends the steps in one round trip, and returns their row.
    * @param {Step[]} steps
    */
-  async run (steps, deadline = performance.now() + FINISH_TIMEOUT) {
-    const { client } = this
-    const prepare = direct.get(client) ?? false
-    const [{ name, text, values }] = steps
+  run (steps, deadline = performance.now() + FINISH_TIMEOUT) {
+    return this.#watch(sendBatch(this.client, steps, clients.get(this.client)?.prepared), deadline)
+  }
+
+  /** @template T @param {Promise<T>} sent @param {number} deadline */
+  async #watch (sent, deadline) {
     let result
     this.#unconfirmed = false
     try {
-      const sent = steps.length > 1 ? sendBatch(client, steps, prepare) : client.query({ text, values, name: prepare && values ? name : undefined })
       result = await withDeadline(sent, deadline)
     } catch (/** @type {any} */ error) {
       this.broken ||= error.severity !== 'ERROR' || error.code === UNKNOWN_STATEMENT
       throw error
     }
     if (this.#unconfirmed) throw new UnconfirmedError('the wait for a synchronous standby was cancelled')
-    return result.rows[0]
+    return result
   }
 
   release () {
@@ -113,17 +134,18 @@ class Connection {
  * @param {Source} source @param {number} timeout
  * @param {(connection: Connection, deadline: number) => Promise<T>} use
  * @param {number} patience A longer limit that applies until the pool has a free connection.
+ * @param {Connection} [held] The connection to try first.
  */
-async function withConnection (source, timeout, use, patience = timeout) {
+async function withConnection (source, timeout, use, patience = timeout, held = undefined) {
   let deadline = performance.now() + patience
   const startTimeout = () => { deadline = Math.min(deadline, performance.now() + timeout) }
-  for (let pause = 2; ; pause = Math.min(pause * 2, 250)) {
-    const connecting = source.acquire().then((client) => new Connection(source, client))
+  for (let pause = 2; ; pause = Math.min(pause * 2, 250), held = undefined) {
+    const connecting = held ? Promise.resolve(held) : source.acquire().then((client) => new Connection(source, client))
     let connection
     try {
-      connection = await withDeadline(connecting, deadline, () => source.isFull() ? new PoolFullError() : describeTimeout())
+      connection = held ?? await withDeadline(connecting, deadline, () => source.isFull() ? new PoolFullError() : describeTimeout())
       startTimeout()
-      if (!direct.has(connection.client)) await connection.detectPooler(deadline)
+      if (!clients.has(connection.client)) await connection.detectPooler(deadline)
       return await use(connection, deadline)
     } catch (error) {
       connecting.then((late) => late.release(), () => {})
@@ -138,14 +160,14 @@ async function withConnection (source, timeout, use, patience = timeout) {
 
 /**
  * Runs and commits one statement.
- * @type {(source: Source, call: Step, timeout: number, options?: { onSend?: () => void, patience?: number }) => Promise<any>}
+ * @type {(source: Source, call: Step, timeout: number, onSend?: () => void) => Promise<any>}
  */
-const commitCall = (source, call, timeout, { onSend, patience } = {}) => withConnection(source, timeout, async (connection, deadline) => {
+const commitCall = (source, call, timeout, onSend) => withConnection(source, timeout, async (connection, deadline) => {
   onSend?.()
   const row = await connection.run([call], deadline)
   connection.release()
   return row
-}, patience)
+})
 
 /** @type {(pool: Pool) => boolean} */
 const isPoolFull = (pool) => pool.totalCount - pool.idleCount >= pool.options.max
@@ -159,5 +181,5 @@ const describePool = (pool, acquire) => ({
 })
 
 module.exports = {
-  ACTIVE_TRANSACTION, CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, commitCall, describePool, isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline
+  ABORTED, CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, commitCall, describePool, isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline
 }

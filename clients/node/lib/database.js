@@ -1,11 +1,11 @@
 'use strict'
 // The guard's statements and its own connections.
-/** @import { Statement } from './batch' */
+/** @import { Statement, Step } from './batch' */
 /** @import { Source } from './connection' */
 /** @typedef {keyof typeof contract.statements} Name */
 /**
  * @typedef {{ outcome: string, status: number, headers: string, body: Buffer,
- *   fence: string, ticket: string, confirm: boolean, recovered: boolean, downstream_key: string, check_first: boolean }} Row
+ *   fence: string, ticket: string, schema?: string, name: string, recovered: boolean, downstream_key: string, check_first: boolean }} Row
  */
 
 const { nameStatement } = require('./batch')
@@ -34,16 +34,11 @@ class Database {
 
   /**
    * Runs and commits one statement.
-   * @param {Name} name @param {unknown[]} values @param {number} timeout
+   * @param {Step} call @param {() => void} [onSend]
    * @returns {Promise<Row>}
    */
-  call (name, values, timeout, onSend = () => {}) {
-    return commitCall(this.source, this.bind(name, values), timeout, { onSend })
-  }
-
-  /** @param {Name} name @param {unknown[]} values @param {number} timeout */
-  async tryCall (name, values, timeout) {
-    await this.call(name, values, timeout).catch((error) => console.warn(`payonce: ${name} failed for an idempotency key:`, error.message))
+  call (call, timeout = this.claimTimeout, onSend = undefined) {
+    return commitCall(this.source, call, timeout, onSend)
   }
 }
 

@@ -35,7 +35,7 @@ function planPools ({ pool, settingsFrom, ...config }, claimTimeout) {
 class Guard {
   /** @type {() => GuardPool} */
   #openPool
-  /** Two pools, so that long transactions cannot starve durable claims. */
+  /** Two pools, so that long transactions cannot starve the claims of other routes. */
   #claims
   #transactions
   #database
@@ -88,7 +88,7 @@ class Guard {
       return true
     }
     const layer = createLayer(this.#transactions, null)
-    const transaction = await layer.join(await layer.begin(Infinity, this.#database.claimTimeout), Infinity)
+    const transaction = await layer.join(await layer.open(this.#database.claimTimeout), Infinity)
     const tx = /** @type {api.Client} */ (transaction.tx)
     let first
     try {
@@ -97,10 +97,10 @@ class Guard {
       await transaction.awaitHandler()
     } catch (error) {
       transaction.ended = true
-      await transaction.session.end(null)
+      await transaction.session.end(false)
       throw error
     }
-    await transaction.session.end(async () => true) // a duplicate commits too, to wait for the standby
+    await transaction.session.end(true) // a duplicate commits too, to wait for the standby
     return first
   }
 

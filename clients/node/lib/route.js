@@ -59,12 +59,8 @@ class Route {
   /** @param {unknown} client @returns {Settings} */
   #join (client) {
     const { database, ownLayer, legacy } = this.#base
-    const { durableClaim, recovers } = this.#options
     const layer = this.#choose || typeof client === 'function' || (client && typeof client === 'object') ? joinClient(client) : client ? ownLayer : undefined
-    if (layer && !layer.source && !durableClaim && !recovers) {
-      this.#warnOnce('this Prisma client does not use @prisma/adapter-pg directly, so each claim costs a commit; set durableClaim to accept that')
-    }
-    return { ...this.#options, database, legacy, layer, durable: durableClaim || recovers || !layer?.source }
+    return { ...this.#options, database, legacy, layer }
   }
 
   /** @param {Request} req */
@@ -114,7 +110,7 @@ class Route {
     const { key } = req.headers ? await this.#findKey(req) : { key: undefined }
     const claim = standIn.createClaim(key ?? (this.#options.optional ? '' : undefined), client)
     const layer = standIn.join(client)
-    if (layer) return this.#run(new Attempt({ ...this.#options, ...this.#base, layer, durable: false }, null, claim.key), req, res, handler)
+    if (layer) return this.#run(new Attempt({ ...this.#options, ...this.#base, layer }, null, claim.key), req, res, handler)
     req.claim = claim
     handler.run()
   }

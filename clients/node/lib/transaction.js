@@ -1,17 +1,22 @@
 'use strict'
 // The transaction in which a handler's rows commit with its response. The files in layers/ connect it to each data layer.
+/** @import { Caller } from './attempt' */
 /** @import { Step } from './batch' */
 /** @import { Source } from './connection' */
+/** @import { Row } from './database' */
 /**
- * An open database transaction.
+ * A request's use of the application's database.
  * @typedef {object} Session
+ * @property {boolean} [isDirect] The guard reaches the connection itself, and not through an ORM.
+ * @property {boolean} [isNested] It is a savepoint in a test's transaction, which only the test may end.
+ * @property {Caller['call']} call
+ * @property {() => Promise<void>} start Follows the claim.
  * @property {(text: string) => Promise<unknown>} execute Runs a command after the handler's earlier statements.
- * @property {(savepoint: string | null) => Promise<unknown>} rollBackTo Without a savepoint, rolls back and begins again.
- * @property {(decide: Decide | null) => Promise<boolean>} end Commits if decide returns true, and frees the connection.
- * @property {boolean} seesWarnings Whether a cancelled wait for a standby makes the commit throw.
- * @property {() => Promise<unknown>} [seal] Makes the handler's own commit fail, if the session did not begin that way.
+ * @property {(savepoint: string | null) => Promise<unknown>} rollBackTo Without a savepoint, undoes everything.
+ * @property {(keep: boolean, call?: Step) => Promise<Row | null>} end Commits or undoes the handler's rows, and frees the connection.
+ *   It returns the call's row if that is known to be committed.
+ * @property {(text: any) => Promise<unknown> | undefined} [seal] Precedes raw SQL that the session does not send itself.
  */
-/** @typedef {(call: (step: Step) => Promise<any>) => Promise<boolean>} Decide */
 /**
  * A transaction of the handler. It is mixed once a statement from outside it has run after its start.
  * @typedef {{ savepoint: string | null, parent: Nested | null, mixed: boolean }} Nested
@@ -20,9 +25,8 @@
 /**
  * A data layer. lifetime is the longest that a transaction may last, in milliseconds.
  * @typedef {object} Layer
- * @property {Source} [source] Its pool, if the guard can reach it. Only then does begin take an entry.
- * @property {(lifetime: number, timeout: number, entry?: Step) => Promise<Session>} begin
- * @property {(step: Step, timeout: number) => Promise<any>} call Runs one query by itself, and returns its row.
+ * @property {Source} [source] Its pool, if the guard can reach it.
+ * @property {(timeout: number) => Promise<Session>} open
  * @property {() => string | undefined} [findSchema] The schema with which it qualifies its tables, whatever the search path is.
  * @property {(session: Session, lifetime: number) => Promise<Transaction>} join Makes the session available to a handler.
  */
@@ -30,6 +34,7 @@
 const { AsyncLocalStorage } = require('node:async_hooks')
 const { FINISH_TIMEOUT, withDeadline } = require('./connection')
 
+const ISOLATION = /^isolation\s+level\s+(?:serializable|\w+\s+\w+)(?:[\s,]+read\s+write)?$/i
 const SEARCH_PATH = /^\s*(?:set\s+(?:local\s+|session\s+)?(?:search_path|schema)\b|select\s+set_config\s*\(\s*'search_path')/i
 
 /** @type {AsyncLocalStorage<Context | undefined>} */
@@ -57,7 +62,11 @@ class Transaction {
   setsSearchPath = false
   /** Connections that the data layer has borrowed, on which a statement may be about to arrive. */
   borrowed = 0
+  /** @type {Promise<unknown> | undefined} Settles when they can be used. */
+  connecting
   ended = false
+  /** A rollback has undone every statement so far. */
+  #undone = false
   #responded = false
   #savepoints = 0
   /** @type {Nested[]} */
@@ -115,6 +124,7 @@ class Transaction {
   submit (nested, send) {
     if (this.ended) throw new TransactionEndedError()
     this.used = true
+    this.#undone = false
     for (const other of this.#open) other.mixed ||= !isWithin(nested, other)
     const statement = { nested }
     this.#running.add(statement)
@@ -126,16 +136,18 @@ class Transaction {
 
   /**
    * Begins a transaction of the handler as a savepoint. Before the first statement, none is needed.
-   * @param {Nested | null} parent @param {string} modes PostgreSQL rejects an isolation level other than the current one.
+   * @param {Nested | null} parent @param {string} modes Only the first may raise the isolation level, for the whole request.
    * @returns {[Nested, Promise<unknown>]}
    */
   beginNested (parent, modes = '') {
     if (this.ended) throw new TransactionEndedError()
-    const savepoint = this.used || modes || this.#open.length ? `payonce_${++this.#savepoints}` : null
+    const isFirst = (!this.used || this.#undone) && !this.#open.length && (!modes || (this.session.isDirect && ISOLATION.test(modes)))
+    const savepoint = isFirst ? null : `payonce_${++this.#savepoints}`
     const nested = { savepoint, parent, mixed: this.#running.size > 0 }
     this.#open.push(nested)
-    if (!savepoint) return [nested, Promise.resolve()]
-    return [nested, this.session.execute(`SAVEPOINT ${savepoint}${modes && `; SET TRANSACTION ${modes}`}`).catch(async (error) => {
+    const commands = [savepoint && `SAVEPOINT ${savepoint}`, modes && `SET TRANSACTION ${modes}`].filter(Boolean).join('; ')
+    if (!commands) return [nested, Promise.resolve()]
+    return [nested, this.session.execute(commands).catch(async (error) => {
       await this.rollBackNested(nested).catch(() => {})
       throw error
     })]
@@ -159,6 +171,7 @@ class Transaction {
     if (this.ended || !this.#open.includes(nested)) return
     if (nested.mixed) this.#spoiled ??= new Error('a rollback of the handler also undid statements that ran beside that transaction')
     if (this.#responded) this.#spoiled ??= new Error('the handler rolled back after it had responded')
+    this.#undone = !nested.savepoint
     try {
       await this.session.rollBackTo(nested.savepoint)
     } catch (/** @type {any} */ error) {
@@ -181,7 +194,7 @@ class Transaction {
 
   /** Throws unless the handler's rows may commit. It may have responded from inside its transaction, half of which must not commit. */
   async awaitHandler () {
-    if (this.borrowed) await new Promise(setImmediate)
+    if (this.borrowed) await this.connecting?.then(() => new Promise(setImmediate))
     const deadline = performance.now() + FINISH_TIMEOUT
     while (this.#open.length || this.#running.size) {
       await withDeadline(new Promise((resolve) => { this.#onIdle = () => resolve(null) }), deadline,

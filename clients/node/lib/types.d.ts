@@ -80,12 +80,9 @@ export interface RouteOptions {
   classify?: Classify
   /** The handler checks `req.claim.recovered`, so it may run again for a key in doubt. */
   recovers?: boolean
-  /**
-   * Commits the claim before the handler runs, on a connection of the guard, so that a retry knows about a crash.
-   * A route with `recovers` or without `transaction` always does. Other routes only lock the key in their transaction.
-   */
+  /** Commits the claim even inside a test's transaction, as `recovers` does. Everywhere else, every claim commits before the handler runs. */
   durableClaim?: boolean
-  /** Seconds that a durable claim outlives its process. A lock blocks for one to two leases at most. Default 60. */
+  /** Seconds that a claim outlives its process. With `transaction`, a retry may take over from a handler that runs longer. Default 60. */
   lease?: number
   /** Seconds that a response is replayed. Default 86400. */
   ttl?: number

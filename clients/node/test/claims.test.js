@@ -1,5 +1,5 @@
 'use strict'
-// Claims inside the application's transaction, and the connections of durable claims.
+// Claims on the application's connections and on the guard's.
 
 const assert = require('node:assert/strict')
 const { describe, test } = require('node:test')
@@ -13,7 +13,7 @@ const { admin, connectionString, countKeys, countRows, createGate, createKey, gu
 const scope = 'shop'
 const route = (t, transaction, handler) => serve(t, guard.express({ scope, transaction }), async (req, res) => res.sendStatus(await handler(req.claim) ?? 201))
 
-/** Checks that a durable route works after its role's password has changed. open gets settings that are changed in place. */
+/** Checks that a route without a transaction works after its role's password has changed. open gets settings that are changed in place. */
 async function checkRotation (t, open) {
   const { host, port, database } = new Client({ connectionString })
   const settings = { host, port, database, user: `rotated_${createKey().slice(0, 8)}`, password: 'first' }
@@ -83,18 +83,18 @@ function testLayer ({ open, close, insert, raw, transact }) {
     const update = `UPDATE purchases SET user_id = NULL WHERE order_id = '${key}'`
     await layers.pg.insert(admin, key)
     const send = await route(t, db, async () => {
-      await assert.rejects(transact(db, (tx) => admin.query(update).then(() => raw(tx, update))))
+      await assert.rejects(transact(db, (tx) => raw(tx, 'SELECT 1').then(() => admin.query(update)).then(() => raw(tx, update))))
       await transact(db, (tx) => raw(tx, update))
     })
     assert.deepEqual([await send(key), await send(key)], ['201', '201 replay'])
   })
 
-  test('a durable claim follows a password function', (t) => checkRotation(t, (settings) => connect(t, 1, { ...settings, password: () => settings.password })))
+  test("the guard's pool follows a password function", (t) => checkRotation(t, (settings) => connect(t, 1, { ...settings, password: () => settings.password })))
 }
 
 for (const name of ['pg', 'knex', 'drizzle', 'prisma', 'typeorm']) describe(name, () => testLayer(layers[name]))
 
-test("a durable claim follows Knex's connection function", (t) => checkRotation(t, (settings) => require('knex')({ client: 'pg', connection: async () => ({ ...settings }) })))
+test("the guard's pool follows Knex's connection function", (t) => checkRotation(t, (settings) => require('knex')({ client: 'pg', connection: async () => ({ ...settings }) })))
 
 test('outside tests, a transaction that was left in the pool does not hold or join the commit', async (t) => {
   setEnvironment(t, { NODE_ENV: 'production' })
@@ -129,22 +129,23 @@ test("Prisma keeps its isolation level after a rollback and after $disconnect, a
   }
 })
 
-test('what needs a durable claim fails loudly without one', async (t) => {
-  const pool = layers.pg.open(2, { connectionString, options: '-c default_transaction_isolation=serializable' })
+test('hold works in a separate transaction above READ COMMITTED', async (t) => {
+  const [pool, key] = [layers.pg.open(1, { connectionString, options: '-c default_transaction_isolation=serializable' }), createKey()]
   t.after(() => pool.end())
-  const log = t.mock.method(console, 'error', () => {})
-  for (const work of [({ tx }) => tx.query('SELECT pg_export_snapshot()'), ({ hold }) => layers.pg.transact(admin, hold)]) {
-    for (const durableClaim of [false, true]) {
-      log.mock.resetCalls()
-      const key = createKey()
-      const send = await serve(t, guard.express({ scope, transaction: pool, durableClaim }), async (req, res) => {
-        await layers.pg.insert(pool, key)
-        await work(req.claim)
-        res.sendStatus(201)
-      })
-      const summary = await send(key)
-      const named = log.mock.calls.some(({ arguments: [text] }) => text.includes('durableClaim'))
-      assert.deepEqual([summary.slice(0, 3), await countRows(key), named], durableClaim ? ['201', 1, false] : ['500', 0, true])
-    }
+  const send = await route(t, pool, ({ hold }) => layers.pg.insert(pool, key).then(() => layers.pg.transact(admin, hold)))
+  assert.deepEqual([await send(key), await countRows(key)], ['201', 1])
+})
+
+test("in a test's transaction, durableClaim and recovers still commit the claim", async (t) => {
+  setEnvironment(t, { NODE_ENV: 'test' })
+  const pool = layers.pg.open(1, { connectionString, idleTimeoutMillis: 0 })
+  t.after(() => pool.end())
+  for (const options of [{ durableClaim: true }, { recovers: true }]) {
+    const key = createKey()
+    await pool.query('BEGIN')
+    const send = await serve(t, guard.express({ scope, transaction: pool, ...options }), (req, res) => layers.pg.insert(pool, key).then(() => res.sendStatus(201)))
+    assert.equal(await send(key), '201')
+    await pool.query('ROLLBACK')
+    assert.deepEqual([await countRows(key), await countKeys(key)], [0, 1])
   }
 })

@@ -13,10 +13,10 @@ const calls = mock.method(Connection.prototype, 'run') // observes the guard's s
 const fail = () => { throw new Error('expected by the test') }
 const ignore = () => {}
 
-function testLayer ({ open, close, insert, raw, transact, durableClaim }) {
+function testLayer ({ open, close, insert, raw, transact }) {
   const db = open(10)
   after(() => close(db))
-  const route = (t, handler, transaction = db) => serve(t, guard.express({ scope: 'shop', transaction, durableClaim }), async (req, res) => handler(req.claim, res))
+  const route = (t, handler, transaction = db) => serve(t, guard.express({ scope: 'shop', transaction }), async (req, res) => handler(req.claim, res))
   /** Sends one request, and checks its response and its rows. */
   const check = (name, summary, rows, handler) => test(name, async (t) => {
     const key = createKey()
@@ -88,6 +88,7 @@ function testLayer ({ open, close, insert, raw, transact, durableClaim }) {
   }
 
   check('an isolation level is not silently weakened', '500', 0, async ({ key }, res) => {
+    await insert(db, key)
     await transact(db, (own) => insert(own, key), true)
     res.sendStatus(201)
   })
@@ -133,7 +134,7 @@ function testLayer ({ open, close, insert, raw, transact, durableClaim }) {
   test('a full pool is reported as such and leaves the key free', async (t) => {
     const [small, started, finish, key] = [open(1), createGate(), createGate(), createKey()]
     t.after(() => close(small))
-    const send = await route(t, async (claim, res) => { started.open(); await finish; res.sendStatus(201) }, small)
+    const send = await route(t, async ({ tx }, res) => { await raw(tx, 'SELECT 1'); started.open(); await finish; res.sendStatus(201) }, small)
     const first = send(createKey())
     await started
     assert.equal(await send(key, { retry: false }), '503 server_busy')
@@ -165,13 +166,12 @@ function testLayer ({ open, close, insert, raw, transact, durableClaim }) {
     const cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND application_name = $1"
     await waitUntil(async () => (await admin.query(cancel, [key])).rowCount > 0)
     assert.deepEqual([await response, await countRows(key)], ['201', 1])
-    assert.ok(calls.mock.calls.some(({ arguments: [[{ values }]] }) => values?.[1] === key && values.includes('ended')))
+    assert.ok(calls.mock.calls.some(({ arguments: [steps] }) => steps.some(({ values }) => values?.[1] === key && values.includes('ended'))))
   })
 }
 
 describe('data layers', { concurrency: true }, () => {
-  const durablePrisma = { ...layers.prisma, durableClaim: true }
-  for (const [name, layer] of Object.entries({ ...layers, durablePrisma, subclassedPrisma })) describe(name, { concurrency: 1 }, () => testLayer(layer))
+  for (const [name, layer] of Object.entries({ ...layers, subclassedPrisma })) describe(name, { concurrency: 1 }, () => testLayer(layer))
 })
 
 test("Prisma's batch transactions join too", async (t) => {

@@ -1,6 +1,7 @@
 'use strict'
 // clients/conformance runs these tests with a DATABASE_URL whose database has the guard and the tables of its setup.sql.
 
+const { spawn } = require('node:child_process')
 const { randomUUID } = require('node:crypto')
 const { once } = require('node:events')
 const { after } = require('node:test')
@@ -65,6 +66,13 @@ async function serve (t, ...handlers) {
   return createSender(`http://127.0.0.1:${server.address().port}`)
 }
 
+/** Runs Node.js until the test ends, and returns the URL of the port that the program prints. */
+async function startProgram (t, args) {
+  const child = spawn(process.execPath, args, { cwd: __dirname, env: { ...process.env, PORT: '0' }, stdio: ['ignore', 'pipe', 'inherit'] })
+  t.after(() => child.kill())
+  return `http://127.0.0.1:${Number(await once(child.stdout, 'data'))}`
+}
+
 module.exports = {
-  admin, captureLog, connectionString, countKeys, countRows, createGate, createKey: randomUUID, createName, createSender, guard, serve, setEnvironment, waitUntil
+  admin, captureLog, connectionString, countKeys, countRows, createGate, createKey: randomUUID, createName, createSender, guard, serve, setEnvironment, startProgram, waitUntil
 }

@@ -34,18 +34,18 @@ class JoinedClient {
   query (config, ...rest) {
     if (typeof config?.submit === 'function') return this.#stream(config, rest)
     const callback = typeof rest.at(-1) === 'function' ? rest.pop() : config?.callback
-    const text = typeof config === 'string' ? config : config?.text ?? ''
-    this.#transaction.noteStatement(text)
-    const result = this.#control(text) ?? this.#submit(() => this.#session.client.query(config?.callback ? { ...config, callback: undefined } : config, rest[0]))
+    const text = typeof config === 'string' ? config : config?.text
+    this.#transaction.noteStatement(text ?? '')
+    const result = this.#control(text ?? '') ?? this.#submit(text, (client) => client.query(config?.callback ? { ...config, callback: undefined } : config, rest[0]))
     if (!callback) return result
     // What a callback throws is the application's uncaught exception, as with pg.
     result.then((value) => process.nextTick(callback, null, value), (error) => process.nextTick(callback, error))
   }
 
-  /** @template T @param {() => Promise<T>} send */
-  #submit (send) {
+  /** @template T @param {string | undefined} text @param {(client: PoolClient) => Promise<T>} send */
+  #submit (text, send) {
     this.#session.checkWritable()
-    return this.#transaction.submit(this.#stack.at(-1) ?? null, () => this.#session.enqueue(send))
+    return this.#transaction.submit(this.#stack.at(-1) ?? null, () => this.#session.send(text, send))
   }
 
   /**
@@ -53,9 +53,8 @@ class JoinedClient {
    * @param {any} submittable @param {any[]} rest
    */
   #stream (submittable, rest) {
-    const { client } = this.#session
     const args = rest.map((argument) => typeof argument === 'function' ? AsyncResource.bind(argument) : argument)
-    this.#submit(async () => { Reflect.apply(client.query, client, [submittable, ...args]) })
+    this.#submit(submittable.text ?? submittable.cursor?.text, async (client) => { Reflect.apply(client.query, client, [submittable, ...args]) })
       .catch((error) => submittable.handleError(error, { sync () {}, close () {}, flush () {}, once () {}, removeListener () {} }))
     return submittable
   }
@@ -121,7 +120,7 @@ function createClient (transaction, forOrm = false) {
  */
 function lendClient (transaction, forOrm = false) {
   const joined = new JoinedClient(transaction, forOrm)
-  const { client } = /** @type {PgSession} */ (transaction.session)
+  const session = /** @type {PgSession} */ (transaction.session)
   let borrowed = !forOrm
   if (borrowed) transaction.borrowed++
   const release = () => {
@@ -133,10 +132,23 @@ function lendClient (transaction, forOrm = false) {
   return /** @type {any} */ (new Proxy(own, {
     get (target, name) {
       if (name in target) return Reflect.get(target, name)
-      const value = Reflect.get(client, name)
-      return typeof value === 'function' ? value.bind(client) : value
+      const value = Reflect.get(session.client ?? {}, name)
+      return typeof value === 'function' ? value.bind(session.client) : value
     }
   }))
 }
 
-module.exports = { createClient, lendClient }
+/**
+ * Lends a client once the transaction has its connection.
+ * @type {(transaction: Transaction) => Promise<PoolClient>}
+ */
+async function borrowClient (transaction) {
+  const client = lendClient(transaction)
+  const connecting = /** @type {PgSession} */ (transaction.session).connect()
+  // A handler that gets no connection has written nothing elsewhere, so its key is released.
+  transaction.connecting = connecting.catch(() => { transaction.used = true })
+  await connecting
+  return client
+}
+
+module.exports = { borrowClient, createClient, lendClient }

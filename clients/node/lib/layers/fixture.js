@@ -5,7 +5,6 @@
 /** @import { Layer } from '../transaction' */
 
 const { EventEmitter } = require('node:events')
-const { ACTIVE_TRANSACTION } = require('../connection')
 const { Transaction } = require('../transaction')
 const { createLayer } = require('./pg')
 const { isUnderTest } = require('./session')
@@ -25,10 +24,6 @@ class PrismaConnection extends EventEmitter {
   /** @param {string | { text: string, values?: unknown[] }} config @param {unknown[]} [parameters] */
   async query (config, parameters) {
     const { text, values = [] } = typeof config === 'string' ? { text: config, values: parameters } : config
-    if (text === 'BEGIN') {
-      this.emit('notice', { code: ACTIVE_TRANSACTION }) // Prisma would hide PostgreSQL's own warning
-      return { rows: [] }
-    }
     const rows = await this.#tx.$queryRawUnsafe(text, ...values).catch((/** @type {any} */ error) => {
       throw Object.assign(error, { severity: 'ERROR', code: error.meta?.driverAdapterError?.cause?.originalCode ?? error.meta?.code })
     })
@@ -54,7 +49,7 @@ const isFixture = (value) => isUnderTest() && findConnection(value) !== undefine
 function joinFixture (value) {
   const acquire = /** @type {Source['acquire']} */ (findConnection(value))
   return {
-    ...createLayer({ acquire, release () {}, isFull: () => false, isClosed: () => true }, null),
+    ...createLayer({ acquire, release () {}, isFull: () => false, isClosed: () => true, isShared: () => true }, null),
     findSchema: () => value._engineConfig?.adapter?.options?.schema,
     join: async (session) => Object.assign(new Transaction(session, null), { tx: value, used: true })
   }

@@ -11,7 +11,7 @@ const { createLayer, isPool, joinDrizzle, joinPool } = require('./pg')
 const { joinPrisma } = require('./prisma')
 const { findMaster, isDataSource, joinTypeOrm } = require('./typeorm')
 
-const SUPPORTED = "a pg.Pool, a Prisma client, TypeORM's DataSource, or Knex or Drizzle on a pool of pg"
+const SUPPORTED = "a pg.Pool, a client of Prisma 6 or 7, TypeORM's DataSource, or Knex or Drizzle (with $client) on a pool of pg"
 // pg ignores a URL's scheme, and would connect to these hosts.
 const OTHER_URL = /^(mysql|mariadb|sqlite|libsql|mssql|sqlserver|oracle|mongodb)[\w+]*:|^file:/i
 

@@ -4,7 +4,7 @@
 /** @import { Layer } from '../transaction' */
 
 const { findContext, outsideTransaction } = require('../transaction')
-const { lendClient } = require('./client')
+const { borrowClient, lendClient } = require('./client')
 const { createLayer } = require('./pg')
 
 /** @type {WeakMap<object, Source>} */
@@ -25,7 +25,7 @@ function interceptPool (dialect) {
     const transaction = findContext(dialect)?.transaction
     if (!transaction) return acquireConnection()
     if (!transaction.isJoinable()) return transaction.admitLateCall().then(acquire)
-    const client = lendClient(transaction)
+    const client = await borrowClient(transaction)
     lent.add(client)
     return client
   }

@@ -4,9 +4,9 @@
 /** @import { Source } from '../connection' */
 /** @import { Layer } from '../transaction' */
 
-const { FINISH_TIMEOUT, commitCall, describePool } = require('../connection')
+const { describePool } = require('../connection')
 const { Transaction, findContext, outsideTransaction } = require('../transaction')
-const { createClient, lendClient } = require('./client')
+const { borrowClient, createClient, lendClient } = require('./client')
 const { PgSession } = require('./session')
 
 /** @type {WeakMap<Pool, Source>} */
@@ -28,7 +28,8 @@ function interceptPool (pool) {
     const transaction = findContext(pool)?.transaction
     if (!transaction) return connect(callback)
     // Until claim.tx exists, the caller is joinDrizzle.
-    const client = transaction.isJoinable() ? Promise.resolve(lendClient(transaction, !transaction.tx)) : transaction.admitLateCall().then(acquire)
+    if (!transaction.tx) return Promise.resolve(lendClient(transaction, true))
+    const client = transaction.isJoinable() ? borrowClient(transaction) : transaction.admitLateCall().then(acquire)
     if (!callback) return client
     client.then((lent) => process.nextTick(callback, undefined, lent, lent.release), (error) => process.nextTick(callback, error, undefined, () => {}))
   })
@@ -40,8 +41,7 @@ function interceptPool (pool) {
 /** @type {(source: Source, client: object | null, createTx?: (transaction: Transaction) => unknown) => Layer} */
 const createLayer = (source, client, createTx = createClient) => ({
   source,
-  begin: (_, timeout, entry) => PgSession.begin(source, timeout, entry),
-  call: (step, timeout) => commitCall(source, step, timeout, { patience: Math.max(timeout, FINISH_TIMEOUT) }),
+  open: (timeout) => PgSession.open(source, timeout),
   async join (session) {
     const transaction = new Transaction(session, client)
     transaction.tx = await createTx(transaction)

@@ -22,11 +22,12 @@ const openSession = (client, transact) => new Promise((resolve, reject) => {
   /** @type {(tx: unknown) => Promise<void>} */
   const hold = (tx) => new Promise((commit, rollBack) => resolve(/** @type {Session & { tx: unknown }} */ ({
     tx,
-    async end (decide) {
-      if (decide) commit()
+    async start () {},
+    async end (keep) {
+      if (keep) commit()
       else rollBack(ROLLBACK)
       await ended
-      return Boolean(decide)
+      return null
     }
   })))
   const ended = Promise.resolve(turns.get(client)).then(() => transact(hold)).catch((error) => {
@@ -37,7 +38,7 @@ const openSession = (client, transact) => new Promise((resolve, reject) => {
 
 /** @type {(client: object, transact: Transact) => Layer} */
 const createLayer = (client, transact) => /** @type {any} */ ({
-  begin: () => openSession(client, transact),
+  open: () => openSession(client, transact),
   join: async (/** @type {Session & { tx: unknown }} */ session) => Object.assign(new Transaction(session, client), { tx: session.tx })
 })
 

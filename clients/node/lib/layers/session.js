@@ -1,84 +1,149 @@
 'use strict'
 // The guard's transaction on a pg connection, which all data layers share.
+// It takes its connection and begins when the handler would have done so itself.
+/** @import { PoolClient } from 'pg' */
 /** @import { Statement, Step } from '../batch' */
 /** @import { Connection, Source } from '../connection' */
-/** @import { Row } from '../database' */
-/** @import { Decide, Session } from '../transaction' */
+/** @import { Session } from '../transaction' */
 
+const { AsyncResource } = require('node:async_hooks')
 const { nameStatement } = require('../batch')
-const { FINISH_TIMEOUT, withConnection } = require('../connection')
+const { ABORTED, FINISH_TIMEOUT, withConnection } = require('../connection')
 const contract = require('../contract.json')
 const { TransactionEndedError } = require('../transaction')
+const { mayEndTransaction, needsSeal } = require('./seal')
 
 const BEGIN = nameStatement('BEGIN')
+const BEGIN_CALL = nameStatement('BEGIN ISOLATION LEVEL READ COMMITTED')
 const COMMIT = nameStatement('COMMIT')
 const ROLLBACK = nameStatement('ROLLBACK')
-const CHAIN = nameStatement('ROLLBACK AND CHAIN')
 const SAVEPOINT = nameStatement('SAVEPOINT payonce_handler')
 const RELEASE = nameStatement('RELEASE payonce_handler')
-const UNDO = nameStatement('ROLLBACK TO payonce_handler') // this also removes the seal, which follows the savepoint
+const UNDO = nameStatement('ROLLBACK TO payonce_handler')
 const SEAL = nameStatement(contract.statements.seal)
 const UNSEAL = nameStatement(contract.statements.unseal)
+const CHECK = nameStatement('SELECT WHERE false') // it fails in an aborted transaction, which COMMIT would roll back without an error
+const FIND_SEAL = 'MOVE 0 IN payonce_transaction'
+const LOWER_LEVEL = /^\s*set\s+transaction\b[^;]*\b(?:(repeatable)|(?:un)?committed)\b/i
+// Once the handler runs it may have called a provider, so a full pool should delay the request and not fail it.
+const HANDLER_PATIENCE = 60000
 
 const isUnderTest = () => process.env.NODE_ENV === 'test' || Boolean(process.env.NODE_TEST_CONTEXT)
 
 /** @implements {Session} */
 class PgSession {
-  seesWarnings = true
-  /** @type {Row | undefined} The result of the call that was sent with BEGIN. */
-  entry
-  /** @type {((pinned: boolean) => Step) | undefined} Carries that call's locks across a full rollback. */
-  pin
+  isDirect = true
+  isNested = false
+  /** @type {PoolClient | undefined} The client of its latest connection. */
+  client
   /** @type {((kept: boolean) => void) | undefined} Learns whether the handler's rows were kept. */
   onEnd
+  /** @type {((error: Error) => void) | undefined} Learns of a lost connection. */
+  onError
+  #source
+  #beginning
+  /** @type {Connection | undefined} */
   #connection
-  #begin
+  /** A pool may prepare its connections for the request's tenant. */
+  #context = new AsyncResource('payonce')
+  #claimDeadline = 0
+  #patience
+  /** The guard does not see the handler's statements, so it cannot wait for the first. */
+  #eager = false
+  #begun = false
+  #sealed = false
   #writable = true
-  #kept = false
-  /** Whether the session is a savepoint in a test's transaction, which only the test may end. */
-  #nested = false
   /** @type {Promise<unknown>} */
   #queue = Promise.resolve()
-  /** After the application's own ROLLBACK, each further write would commit by itself. */
-  #onReady = (/** @type {{ status: string }} */ { status }) => { this.#writable &&= status !== 'I' }
+  /** @type {Promise<unknown> | undefined} */
+  #connecting
 
-  /** @param {Connection} connection @param {Statement} begin */
-  constructor (connection, begin) {
-    this.#connection = connection
-    this.#begin = begin
-    this.client = connection.client
+  /** @param {Source} source @param {number} patience @param {Statement} beginning */
+  constructor (source, patience, beginning) {
+    this.#source = source
+    this.#patience = patience
+    this.#beginning = beginning
   }
 
-  /** @param {Source} source @param {number} timeout @param {Step} [entry] A call whose locks outlast a rollback of the handler's rows. */
-  static begin (source, timeout, entry, begin = BEGIN) {
-    const patience = Math.max(timeout, FINISH_TIMEOUT)
-    return withConnection(source, entry ? timeout : patience, async (connection, deadline) => {
-      const session = new PgSession(connection, begin)
-      try {
-        await session.#open(entry, deadline)
-      } catch (error) {
-        if (!session.#nested) await session.#abort()
+  /** @param {Source} source @param {number} timeout */
+  static async open (source, timeout, beginning = BEGIN) {
+    const session = new PgSession(source, Math.max(timeout, FINISH_TIMEOUT), beginning)
+    await session.#use(async (_, deadline) => { session.#claimDeadline = deadline }, timeout)
+    return session
+  }
+
+  /**
+   * Runs work while no transaction of the session is open, on another connection if need be, and keeps the connection.
+   * @template T
+   * @param {(connection: Connection, deadline: number) => Promise<T>} work
+   */
+  #use (work, timeout = FINISH_TIMEOUT, patience = this.#patience) {
+    const held = this.#connection
+    this.#connection = undefined
+    return this.#context.runInAsyncScope(() => withConnection(this.#source, timeout, async (connection, deadline) => {
+      if (connection !== held) await this.#inspect(connection, deadline)
+      const result = await work(connection, deadline).catch(async (error) => {
+        if (!this.isNested) await this.#abort(connection)
         throw error
-      }
-      return session
-    }, patience)
+      })
+      this.#connection = connection
+      return result
+    }, patience, held))
   }
 
-  /** @param {Step | undefined} entry @param {number} deadline */
-  async #open (entry, deadline) {
-    const connection = this.#connection
-    try {
-      this.entry = await connection.run(entry ? [this.#begin, entry, SAVEPOINT, SEAL] : [this.#begin, SEAL], deadline)
-    } finally {
-      this.#nested = connection.hasBegunTwice && isUnderTest()
-    }
-    if (connection.hasBegunTwice && !this.#nested) {
-      // Outside a test, nobody would commit that transaction, and its unfinished work must not commit with this request.
-      console.error('payonce: rolling back a transaction that was left open in the pool; if a test opened it, set NODE_ENV=test')
-      throw new Error('the connection was already in a transaction')
-    }
-    if (this.#nested && !entry) await connection.run([UNSEAL, SAVEPOINT, SEAL], deadline)
-    this.client.connection?.on('readyForQuery', this.#onReady)
+  /** @param {Connection} connection @param {number} deadline */
+  async #inspect (connection, deadline) {
+    const found = await connection.hasTransaction(deadline)
+    this.isNested = found && isUnderTest()
+    this.#eager = this.isNested || Boolean(this.#source.isShared?.(connection.client))
+    this.client = connection.client
+    connection.onError = (error) => this.onError?.(error)
+    if (!found || this.isNested) return
+    // Outside a test, nobody would commit that transaction, and its unfinished work must not commit with this request.
+    console.error('payonce: rolling back a transaction that was left open in the pool; if a test opened it, set NODE_ENV=test')
+    await connection.run([ROLLBACK], deadline)
+  }
+
+  /** @param {Step} call */
+  #wrap (call) {
+    return this.isNested ? [call] : [BEGIN_CALL, call, COMMIT]
+  }
+
+  /** @param {Step} call @param {number} [timeout] @param {() => void} [onSend] */
+  async call (call, timeout, onSend) {
+    const left = this.#claimDeadline - performance.now()
+    const row = await this.#use((connection, deadline) => {
+      onSend?.()
+      return connection.run(this.#wrap(call), deadline)
+    }, timeout ?? left, timeout ? this.#patience : left)
+    if (!this.#eager || !this.#writable) this.#release()
+    return row
+  }
+
+  async start () {
+    this.#patience = Math.max(HANDLER_PATIENCE, this.#patience)
+    if (this.#eager) await this.#begin(true)
+    else this.#release()
+  }
+
+  /** @param {boolean} seal */
+  async #begin (seal) {
+    await this.#use((connection, deadline) => connection.run([this.isNested ? SAVEPOINT : this.#beginning, ...seal ? [SEAL] : []], deadline))
+    this.#begun = true
+    this.#sealed = seal
+  }
+
+  /** Takes the connection that the handler has asked its pool for. */
+  async connect () {
+    if (!this.#connection) await this.#enqueue(async () => this.#connection ?? this.#await(this.#use(async () => {})))
+  }
+
+  /** @param {Promise<unknown>} connecting After its failure, the handler's later statements must not commit without the first. */
+  #await (connecting) {
+    return (this.#connecting = connecting.catch((error) => {
+      this.#writable = false
+      throw error
+    }))
   }
 
   checkWritable () {
@@ -90,100 +155,111 @@ class PgSession {
    * @template T
    * @param {() => Promise<T>} send
    */
-  enqueue (send) {
+  #enqueue (send) {
     const result = this.#queue.then(() => {
       this.checkWritable()
       return send()
     })
-    this.#queue = result.catch(async (error) => {
-      if (this.entry && error.routine === 'ExportSnapshot') console.error('payonce: a handler that exports a snapshot needs the option durableClaim')
-      // pg reports an error before the transaction's status arrives. An empty query waits for that.
-      if (this.#writable) await this.client.query('').catch(() => {})
-    })
+    this.#queue = result.catch(() => {})
     return result
+  }
+
+  /**
+   * Runs a statement of the handler.
+   * @template T
+   * @param {string | undefined} text @param {(client: PoolClient) => Promise<T>} send
+   */
+  send (text, send) {
+    return this.#enqueue(async () => {
+      if (!this.#begun) await this.#await(this.#begin(needsSeal(text)))
+      if (!this.#sealed && (needsSeal(text) || (LOWER_LEVEL.test(String(text)) && await this.#lowersLevel(String(text))))) {
+        await this.#getConnection().run([SEAL])
+        this.#sealed = true
+      }
+      const { client } = this.#getConnection()
+      if (!mayEndTransaction(text)) return send(client)
+      // After the end of the transaction, each further write would commit by itself.
+      return send(client).finally(() => this.#writable && client.query(FIND_SEAL).catch((error) => { this.#writable &&= error.code === ABORTED }))
+    })
+  }
+
+  #getConnection () {
+    this.checkWritable()
+    return /** @type {Connection} */ (this.#connection)
+  }
+
+  /**
+   * A lower level would also apply to the rest of the request. After the seal, PostgreSQL refuses it.
+   * @param {string} text
+   */
+  async #lowersLevel (text) {
+    const { transaction_isolation: level } = await this.#getConnection().run([{ ...nameStatement('SHOW transaction_isolation'), values: [] }])
+    return level === 'serializable' || (level === 'repeatable read' && !LOWER_LEVEL.exec(text)?.[1])
   }
 
   /** @param {string} text */
   execute (text) {
-    return this.enqueue(() => this.client.query(text))
+    return this.send(text, (client) => client.query(text))
   }
 
-  /** @param {string | null} savepoint */
+  /** @param {string | null} savepoint Without one, the next statement begins again, because a retry needs a new snapshot. */
   rollBackTo (savepoint) {
-    return savepoint ? this.execute(`ROLLBACK TO ${savepoint}; RELEASE ${savepoint}`) : this.enqueue(() => this.#restart())
+    return savepoint ? this.execute(`ROLLBACK TO ${savepoint}; RELEASE ${savepoint}`) : this.#enqueue(() => this.#await(this.#restart()))
   }
 
-  /** Begins a new transaction, because a handler that retries after a serialization failure needs a new snapshot. */
   async #restart () {
-    const { pin } = this
-    const steps = pin ? [UNDO, pin(true), CHAIN, pin(false), SAVEPOINT] : [ROLLBACK, this.#begin]
-    try {
-      await this.#connection.run([...this.#nested ? [UNDO] : steps, SEAL])
-    } catch (error) {
-      this.#connection.broken = true // it may still hold the pinned locks
-      this.#writable = false
-      throw error
-    }
+    if (!this.#begun) return
+    await this.#getConnection().run(this.#undoing)
+    this.#begun = this.#sealed = false
+    if (this.#eager) await this.#begin(true)
   }
 
-  /** Stands in for the application's own end of the transaction: its rows are undone and nothing can follow, but the key stays locked. */
+  /** Stands in for the application's own end of the transaction: its rows are undone, and nothing can follow. */
   forfeit () {
-    return this.enqueue(() => {
+    return this.#enqueue(async () => {
       this.#writable = false
-      return this.#connection.run([this.entry || this.#nested ? UNDO : ROLLBACK])
+      if (this.#begun) await this.#connection?.run([this.isNested ? UNDO : ROLLBACK])
+      this.#begun &&= this.isNested
     })
   }
 
-  get #commit () {
-    return this.#nested ? RELEASE : COMMIT
+  get #undoing () {
+    return this.isNested ? [UNDO, RELEASE] : [ROLLBACK]
   }
 
-  /** @param {Decide | null} decide */
-  end (decide) {
-    return this.#close(async () => {
-      let unseal = [UNSEAL]
-      const commit = await decide?.((call) => {
-        const steps = [...unseal, call]
-        unseal = []
-        return this.#connection.run(steps)
-      }) ?? false
-      await (commit ? this.#connection.run([...unseal, this.#commit]) : this.#abort())
-      return (this.#kept = commit)
-    })
-  }
-
-  /**
-   * Commits a last call in one round trip, and frees the connection.
-   * @param {Step} call @param {boolean} keep Whether the handler's rows commit too.
-   * @returns {Promise<Row>}
-   */
-  endWith (call, keep) {
-    return this.#close(async () => {
-      const row = await this.#connection.run([keep ? UNSEAL : UNDO, call, this.#commit])
-      this.#kept = keep
-      return row
-    })
-  }
-
-  /** @template T @param {() => Promise<T>} send */
-  async #close (send) {
+  /** @param {boolean} keep @param {Step} [call] */
+  async end (keep, call) {
+    const intact = this.#writable
     this.#writable = false
-    this.client.connection?.off('readyForQuery', this.#onReady)
+    await this.#connecting?.catch(() => {})
+    const connection = this.#connection
+    let kept = false
     try {
-      return await send()
+      if (keep && !intact) throw new Error('payonce_transaction was rolled back or never began, so it cannot commit')
+      const steps = keep && this.#begun
+        ? [...this.#sealed ? [UNSEAL] : [], call ?? CHECK, this.isNested ? RELEASE : COMMIT]
+        : [...this.#begun ? this.#undoing : [], ...call ? this.#wrap(call) : []]
+      const row = steps.length > 0 ? await connection?.run(steps) : undefined
+      kept = keep
+      return row ?? null
     } catch (error) {
-      await this.#abort()
+      if (connection && (this.#begun || !this.isNested)) await this.#abort(connection)
       throw error
     } finally {
-      this.#connection.release()
-      this.onEnd?.(this.#kept)
+      this.#begun = false
+      this.#release()
+      this.onEnd?.(kept)
     }
   }
 
-  /** A connection that cannot roll back is closed, which has the same effect. */
-  async #abort () {
-    const connection = this.#connection
-    if (!connection.broken) await connection.run(this.#nested ? [UNDO, RELEASE] : [ROLLBACK]).catch(() => { connection.broken = true })
+  /** @param {Connection} connection One that cannot roll back is closed, which has the same effect. */
+  async #abort (connection) {
+    if (!connection.broken) await connection.run(this.#undoing).catch(() => { connection.broken = true })
+  }
+
+  #release () {
+    this.#connection?.release()
+    this.#connection = undefined
   }
 }
 

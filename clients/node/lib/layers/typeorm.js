@@ -40,6 +40,9 @@ function interceptReplicas (driver) {
   driver.obtainSlaveConnection = () => driver.master && findContext(driver.master) ? driver.obtainMasterConnection() : obtainSlaveConnection.call(driver)
 }
 
+/** @type {(dataSource: any, runner: any) => boolean} */
+const belongsToTest = (dataSource, runner) => runner.isTransactionActive || runner === dataSource.manager.queryRunner
+
 /**
  * Borrows through a query runner, because that is where a test puts its transaction, and an application its tenant's search path.
  * @type {(dataSource: any) => Source}
@@ -54,10 +57,11 @@ const describeDataSource = (dataSource) => ({
   }),
   release (client, broken) {
     const runner = runners.get(client)
-    if (runner.isTransactionActive || runner === dataSource.manager.queryRunner) return // it belongs to a test
+    if (belongsToTest(dataSource, runner)) return
     if (broken) /** @type {any} */ (client).end().catch(() => {})
     runner.release()
   },
+  isShared: (client) => belongsToTest(dataSource, runners.get(client)),
   isFull: () => isPool(dataSource.driver.master) && isPoolFull(dataSource.driver.master),
   isClosed: () => !dataSource.driver.master
 })
@@ -82,11 +86,11 @@ function joinTypeOrm (dataSource) {
   return {
     ...createLayer(source, null),
     findSchema: () => dataSource.options.schema,
-    begin: (_, timeout, entry) => PgSession.begin(source, timeout, entry, begin),
+    open: (timeout) => PgSession.open(source, timeout, begin),
     async join (session) {
       const transaction = new Transaction(session, findMaster(dataSource))
       // A test's query runner sends its statements past the pool, where the guard would see them.
-      transaction.used = runners.get(/** @type {PgSession} */ (session).client).isTransactionActive
+      transaction.used = runners.get(/** @type {any} */ (session).client).isTransactionActive
       transaction.tx = createManager(dataSource, transaction)
       return transaction
     }

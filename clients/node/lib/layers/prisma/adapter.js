@@ -67,17 +67,16 @@ async function findPool (base) {
  */
 function lendConnection (transaction) {
   const session = /** @type {PgSession} */ (transaction.session)
-  const { client } = session
   return {
     /** @param {{ text: string }} config @param {unknown[]} [values] */
     async query (config, values) {
       if (!transaction.tx) return NO_ROWS
-      if (config.text !== 'COMMIT' && config.text !== 'ROLLBACK') return session.enqueue(() => client.query(config, values))
+      if (config.text !== 'COMMIT' && config.text !== 'ROLLBACK') return session.send(config.text, (client) => client.query(config, values))
       if (!transaction.ended) await session.forfeit() // Prisma is disconnecting
       return NO_ROWS
     },
-    on: client.on.bind(client),
-    removeListener: client.removeListener.bind(client),
+    on (/** @type {string} */ _event, /** @type {(error: Error) => void} */ listener) { session.onError = listener },
+    removeListener () {},
     release () {}
   }
 }
@@ -119,7 +118,7 @@ function joinAdapter (prisma) {
   const begin = nameStatement(`BEGIN ${describeIsolation(base._engineConfig.transactionOptions)}`)
   return {
     ...createLayer(source, base),
-    begin: (_, timeout, entry) => PgSession.begin(source, timeout, entry, begin),
+    open: (timeout) => PgSession.open(source, timeout, begin),
     async join (/** @type {any} */ session, lifetime) {
       const transaction = new Transaction(session, base)
       opening.add(transaction)

@@ -40,10 +40,10 @@ function intercept (base) {
     return transaction.submit(context?.transaction === transaction ? context.nested : null, async () => {
       if (!params.model) {
         const [sql] = [params.args].flat()
-        const text = sql?.strings?.[0] ?? sql
+        const text = sql?.strings?.join('?') ?? sql
         transaction.noteStatement(text)
         if (ENDS_TRANSACTION.test(text)) throw new Error('use $transaction instead of a raw COMMIT or ROLLBACK')
-        await transaction.session.seal?.()
+        await transaction.session.seal?.(text)
       }
       return request.call(this, { ...params, transaction: descriptors.get(transaction) })
     })

@@ -1,28 +1,52 @@
 'use strict'
-// Prisma on a driver whose connections the guard cannot reach. Its statements go through Prisma, and its claims are durable.
-/** @import { Decide, Layer, Session } from '../../transaction' */
+// Prisma on a driver whose connections the guard cannot reach. Its statements go through Prisma, and its claims use the guard's pool.
+/** @import { Step } from '../../batch' */
+/** @import { Layer, Session } from '../../transaction' */
 /** @import { Held } from './client' */
 
 const { FINISH_TIMEOUT } = require('../../connection')
 const contract = require('../../contract.json')
 const { Transaction } = require('../../transaction')
+const { needsSeal } = require('../seal')
 const { attach, describeIsolation, holdTransaction, intercept } = require('./client')
 
 const FIND_SEAL = "SELECT FROM pg_catalog.pg_cursors WHERE name = 'payonce_transaction'"
 
 /** @implements {Session} */
 class PrismaSession {
-  seesWarnings = false
   /** @type {Promise<unknown> | undefined} */
   #sealed
+  #prisma
+  /** @type {Held | undefined} */
+  #held
   #client
 
-  /** @param {any} base @param {Held} held */
-  constructor (base, held) {
-    this.held = held
+  /** @param {any} prisma */
+  constructor (prisma) {
+    const base = prisma._originalClient
+    this.#prisma = prisma
     // The guard's statements bypass the application's extensions, which could move them to another transaction.
     const { request } = intercept(base)
-    this.#client = Object.create(base, { _request: { value: (/** @type {object} */ params) => request.call(base, { ...params, transaction: held.descriptor }) } })
+    this.#client = Object.create(base, { _request: { value: (/** @type {object} */ params) => request.call(base, { ...params, transaction: this.#held?.descriptor }) } })
+  }
+
+  /** @param {number} lifetime */
+  async hold (lifetime) {
+    return (this.#held = await holdTransaction(this.#prisma, lifetime))
+  }
+
+  /** Prisma has no transaction object without a connection, so join begins it. */
+  async start () {}
+
+  /** @param {Step} call Only a transaction limits the wait for Prisma's pool. */
+  async call (call, timeout = 0) {
+    await this.hold(timeout + FINISH_TIMEOUT)
+    return this.#query(call).finally(() => this.end(false))
+  }
+
+  /** @param {Step} call */
+  async #query ({ text, values = [] }) {
+    return (await this.#client.$queryRawUnsafe(text, ...values))[0]
   }
 
   /** @param {string} text */
@@ -37,37 +61,30 @@ class PrismaSession {
     if (this.#sealed && !await this.#client.$executeRawUnsafe(FIND_SEAL)) this.#sealed = undefined
   }
 
-  /** Only raw SQL can commit, so other handlers save two round trips. */
-  seal () {
-    return (this.#sealed ??= this.execute(contract.statements.seal))
+  /** @param {any} text After the seal, PostgreSQL also refuses to lower the isolation level. */
+  seal (text) {
+    if (needsSeal(text) || /^\s*set\s+transaction\b/i.test(text)) this.#sealed ??= this.execute(contract.statements.seal)
+    return this.#sealed
   }
 
-  /** @param {Decide | null} decide */
-  async end (decide) {
+  /** @param {boolean} keep @param {Step} [call] Prisma hides a cancelled wait for the standby, so its row is not returned. */
+  async end (keep, call) {
     let commit = false
     try {
-      if (decide && this.#sealed) await this.execute(contract.statements.unseal)
-      commit = await decide?.(async ({ text, values = [] }) => (await this.#client.$queryRawUnsafe(text, ...values))[0]) ?? false
-      return commit
+      if (keep && this.#sealed) await this.execute(contract.statements.unseal)
+      if (keep) await this.#query(call ?? { name: '', text: 'SELECT 1' }) // it fails in an aborted transaction
+      commit = keep
+      return null
     } finally {
-      await this.held.finish(commit)
+      await this.#held?.finish(commit)
     }
   }
 }
 
 /** @type {(prisma: any, Session?: typeof PrismaSession) => Layer} */
 const joinEngine = (prisma, Session = PrismaSession) => ({
-  begin: async (lifetime) => new Session(prisma._originalClient, await holdTransaction(prisma, lifetime)),
-  // Only a transaction limits the wait for Prisma's pool.
-  async call (step, timeout) {
-    let row
-    await new Session(prisma._originalClient, await holdTransaction(prisma, timeout + FINISH_TIMEOUT)).end(async (call) => {
-      row = await call(step)
-      return false
-    })
-    return row
-  },
-  join: async (session) => attach(new Transaction(session, prisma._originalClient), /** @type {PrismaSession} */ (session).held)
+  open: async () => new Session(prisma),
+  join: async (session, lifetime) => attach(new Transaction(session, prisma._originalClient), await /** @type {PrismaSession} */ (session).hold(lifetime))
 })
 
 module.exports = { PrismaSession, joinEngine }

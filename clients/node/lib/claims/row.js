@@ -1,0 +1,106 @@
+'use strict'
+// The claim of a request: a row that commits before the handler runs.
+/** @import { Caller, Identity, KeyClaim, Settings, Stored } from '../attempt' */
+/** @import { Row } from '../database' */
+/** @import { Session } from '../transaction' */
+
+const { randomUUID } = require('node:crypto')
+const { isKeyLocked, isTransient } = require('../connection')
+
+const CANCEL_TIMEOUT = 60000
+const DENIED = '42501'
+
+/** @implements {KeyClaim} */
+class RowClaim {
+  downstreamKey = ''
+  recovered = false
+  /** @type {Caller} */
+  caller
+  #settings
+  #identity
+  #session
+  /** @type {Row | undefined} */
+  #row
+  /** @type {string | null | undefined} The schema of the application's tables. */
+  #schema
+
+  /** @param {Settings} settings @param {Identity} identity @param {Session} [session] */
+  constructor (settings, identity, session) {
+    this.#settings = settings
+    this.#identity = identity
+    this.#session = session
+    this.#schema = settings.layer ? settings.layer.findSchema?.() : null
+    this.caller = session?.isDirect && !session.isNested ? session : settings.database
+  }
+
+  get #holder () {
+    return [this.#identity.scope, this.#identity.key, this.#row?.fence]
+  }
+
+  async take () {
+    const row = await this.#open().catch((error) => {
+      if (error.code !== DENIED || this.caller !== this.#session) throw error
+      this.caller = this.#settings.database // the handler may set a role that has the privileges
+      return this.#open()
+    })
+    if (row.outcome !== 'claimed') return row
+    this.#row = row
+    this.#schema ??= row.schema ?? null
+    this.downstreamKey = row.downstream_key
+    this.recovered = row.check_first
+    return null
+  }
+
+  async #open () {
+    const { database, layer, recovers, lease, ttl } = this.#settings
+    const { scope, key, target, hash, previousHash } = this.#identity
+    const { caller } = this
+    if (caller === database) this.#schema ??= (await this.#session?.call(database.bind('current_schema', []), database.claimTimeout))?.name ?? null
+    const token = Buffer.from(randomUUID().replaceAll('-', ''), 'hex')
+    const values = [scope, key, target, hash, previousHash, token, recovers, Boolean(layer), lease, ttl]
+    let unanswered = 0
+    try {
+      const open = this.#schema === undefined ? database.bind('open_here', values) : database.bind('open_request', [...values, this.#schema])
+      const row = await caller.call(open, undefined, () => { unanswered++ })
+      unanswered = row.outcome === 'conflict' ? unanswered - 1 : 0
+      return row
+    } catch (error) {
+      if (isKeyLocked(error) || !isTransient(error)) unanswered--
+      throw error
+    } finally {
+      for (const delay of unanswered > 0 ? [500, 5000] : []) setTimeout(() => this.#cancel(token), delay) // twice, because the claim may still be running
+    }
+  }
+
+  /** @param {Buffer} token The call waits for a claim that waits for a standby, which must not tie up the application's pool. */
+  async #cancel (token) {
+    const { database, layer } = this.#settings
+    const call = database.bind('cancel', [this.#identity.scope, this.#identity.key, token])
+    try {
+      if (this.caller === database) return await database.call(call, CANCEL_TIMEOUT)
+      await (await layer?.open(database.claimTimeout))?.call(call)
+    } catch (error) {
+      console.warn('payonce: cancel failed for an idempotency key:', String(error))
+    }
+  }
+
+  async extend () {
+    const { database, layer, lease } = this.#settings
+    if (layer) return // above READ COMMITTED, an extension would make the transaction's commit fail
+    await database.call(database.bind('extend_request', [...this.#holder, lease]))
+      .catch((error) => console.warn('payonce: extend_request failed for an idempotency key:', error.message))
+  }
+
+  bindHold () {
+    return this.#settings.database.bind('hold_request', this.#holder)
+  }
+
+  /** @param {Stored} response @param {string} state */
+  bindClose (response, state) {
+    const { database, recovers, legacy, ttl } = this.#settings
+    const { target, hash } = this.#identity
+    return database.bind('close_request', [...this.#holder, this.#row?.recovered, target, hash, ...response, state, recovers, legacy, ttl, this.#schema])
+  }
+}
+
+module.exports = { RowClaim }

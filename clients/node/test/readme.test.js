@@ -1,0 +1,37 @@
+'use strict'
+// The README's three Express examples, with a provider whose first call takes the money and times out.
+
+const assert = require('node:assert/strict')
+const { readFileSync } = require('node:fs')
+const { test } = require('node:test')
+const { admin, createKey, createSender, startProgram } = require('./support')
+
+const PROVIDER = `const payments = []
+  const provider = {
+    find: async (key) => payments.find((payment) => payment.key === key),
+    async charge (amount, key) {
+      payments.push({ amount, key })
+      throw new DOMException('the provider timed out', 'TimeoutError')
+    }
+  }
+  app.get('/payments', (req, res) => res.json(payments.length))
+  app.use((error, req, res, next) => res.sendStatus(500))`
+
+for (const page of ['README.md', 'README.zh-CN.md']) {
+  test(`each example of ${page} takes effect once`, async (t) => {
+    const [first, ...others] = [...readFileSync(`${__dirname}/../${page}`, 'utf8').matchAll(/```js\n([^]*?)```/g)].slice(0, 3).map((block) => block[1])
+    const charging = first.replace('res.status(201)', 'await provider.charge(req.body.amount); $&').replace('app.listen', 'const server = $&')
+    const url = await startProgram(t, ['--input-type=module', '-e', [charging, ...others, PROVIDER, "server.on('listening', () => console.log(server.address().port))"].join('\n')])
+    await admin.query('DROP TABLE IF EXISTS charges; CREATE TABLE charges (id serial PRIMARY KEY, amount int)')
+    for (const [path, summaries, payments, rows] of [
+      ['/charges', ['500', '409 outcome_unknown', '409 outcome_unknown'], 1, 1],
+      ['/credits', ['201', '201 replay', '201 replay'], 1, 2],
+      ['/purchases', ['500', '201', '201 replay'], 2, 3]
+    ]) {
+      const key = createKey()
+      const send = () => createSender(url + path)(key, { headers: { 'X-User': 'alice' }, body: { amount: 5 } })
+      assert.deepEqual([await send(), await send(), await send()], summaries)
+      assert.deepEqual([await (await fetch(`${url}/payments`)).json(), (await admin.query('SELECT FROM charges')).rowCount], [payments, rows])
+    }
+  })
+}

@@ -1,0 +1,35 @@
+'use strict'
+// Requests on every data layer under a tracer. A tracer patches modules as they load, so each has its own process, and loads this file last.
+
+const assert = require('node:assert/strict')
+const { layers } = require('./layers')
+const { countRows, createKey, guard, serve, waitUntil } = require('./support')
+
+const SECRET = 'secret_of_the_response'
+// Base64 depends on the text's offset, and so do its first and last characters.
+const ENCODED = [SECRET, Buffer.from(SECRET).toString('hex'), [...Buffer.from(SECRET)].join(),
+  ...['', ' ', '  '].map((offset) => Buffer.from(offset + SECRET).toString('base64').slice(4, -4))]
+
+/** Checks the responses, and that the guard's calls were traced without them. readExport returns all spans so far as text. */
+async function checkTracer (t, readExport) {
+  for (const name of ['none', 'pg', 'knex', 'drizzle', 'prisma', 'typeorm']) {
+    const { open, close, insert, transact } = layers[name] ?? layers.pg
+    const db = await open(1)
+    t.after(() => close(db))
+    await db.ready
+    for (const status of [201, 402]) {
+      const key = createKey()
+      const send = await serve(t, guard.express({ scope: 'shop', transaction: name !== 'none' && db }), async (req, res) => {
+        await transact(db, (tx) => insert(tx, key))
+        res.status(status).json({ client_secret: SECRET })
+      })
+      assert.deepEqual([await send(key), await send(key), await countRows(key)], [`${status}`, `${status} replay`, Number(status === 201 || name === 'none')], name)
+      assert.ok(send.last.text.includes(SECRET))
+    }
+  }
+  await waitUntil(async () => (await readExport()).split('close_request').length > 12)
+  const exported = (await readExport()).toLowerCase()
+  for (const form of ENCODED) assert.ok(!exported.includes(form.toLowerCase()), form)
+}
+
+module.exports = { checkTracer }
