@@ -3,6 +3,8 @@
 package conformance_test
 
 import (
+	"fmt"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -19,6 +21,7 @@ func TestInstallGo(t *testing.T) {
 	p.run("go mod init shop")
 	p.followReadme("go", "main.go", "go build; exec ./shop")
 	require.Equal(t, "2", p.run(`psql -XAtc 'SELECT count(*) FROM charges' "$DATABASE_URL"`), "one charge for each user")
+	checkGoExamples(t, p)
 	require.NotRegexp(t, "gin-gonic|labstack|gorm", p.run("go list -deps"), "a net/http program compiles no framework")
 	require.Equal(t, strings.TrimSpace(readFile(t, "../../LICENSE")),
 		p.run(`cat "$(go list -m -f '{{.Dir}}' github.com/payonce/payonce/clients/go)/LICENSE"`))
@@ -43,6 +46,62 @@ func TestInstallGo(t *testing.T) {
 	require.Equal(t, "1", p.run(`psql -XAtc 'SELECT count(*) FROM orders' "$DATABASE_URL"`))
 }
 
+// goProvider is the provider's client of the README. It gives up on a charge when the provider has received it.
+const goProvider = `package main
+
+import ("context"; "net/http"; "net/http/httptrace"; "os")
+
+type client struct{}
+
+var provider client
+
+func (client) Charge(ctx context.Context, key string) error {
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: giveUp})
+	request, _ := http.NewRequestWithContext(ctx, "POST", os.Getenv("PROVIDER")+"/"+key, nil)
+	http.DefaultClient.Do(request)
+	return context.DeadlineExceeded
+}
+
+func (client) HasCharge(_ context.Context, key string) (bool, error) {
+	response, err := http.Get(os.Getenv("PROVIDER") + "/" + key)
+	return err == nil && response.StatusCode == 200, err
+}`
+
+// checkGoExamples runs the README's three examples with a provider whose charges time out.
+func checkGoExamples(t *testing.T, p *project) {
+	const page, place, serve = "clients/go/README.md", "// Call your payment provider here.", "log.Fatal(http.Listen"
+	var blocks []string
+	for _, text := range []string{place, `"POST /orders", g.`, `"POST /purchases"`} {
+		blocks = append(blocks, p.readBlock(page, text))
+		require.Equal(t, blocks[len(blocks)-1], p.readBlock("clients/go/README.zh-CN.md", text))
+	}
+	p.write("examples/provider.go", goProvider)
+	p.write("examples/main.go", strings.NewReplacer(
+		place, `if provider.Charge(r.Context(), "first") != nil { w.WriteHeader(500); return }`,
+		serve, blocks[1]+blocks[2]+serve).Replace(blocks[0]))
+	p.run(`psql -c 'CREATE TABLE orders (id bigserial)' "$DATABASE_URL"; cd examples; go build`)
+	psp := &provider{calls: map[string][]string{}}
+	server := httptest.NewServer(psp)
+	defer server.Close()
+	app, err := clientapps.Start(t.Context(), p.shell("exec examples/examples"), createLog(t), "PROVIDER="+server.URL)
+	require.NoError(t, err)
+	defer app.Kill()
+	for path, summaries := range map[string][]string{
+		"/charges": {"500", "409 outcome_unknown", "409 outcome_unknown"}, "/orders": {"201", "201 replay"}, "/purchases": {"500", "201", "201 replay"},
+	} {
+		(&target{App: app}).expect(t, newRequest(path).with("X-Tenant", "acme").with("X-User", "alice"), summaries...)
+	}
+	psp.mu.Lock()
+	defer psp.mu.Unlock()
+	require.Len(t, psp.calls, 2)
+	for key, charges := range psp.calls {
+		require.Len(t, charges, 1, key)
+	}
+	require.Equal(t, "2", p.run(`psql -XAtqc 'SELECT count(*) FROM orders' -c 'DROP TABLE orders' "$DATABASE_URL"`))
+}
+
 // TestGoRecipes runs the README's recipes with the real tools, as an owner who cannot create roles.
 func TestGoRecipes(t *testing.T) {
 	t.Parallel()
@@ -65,9 +124,33 @@ func TestGoRecipes(t *testing.T) {
 // The module's own tests use its oldest dependencies. Here they run with those of the tutorial apps.
 func TestGoWithNewestDependencies(t *testing.T) {
 	t.Parallel()
+	runGoTests(t, "frameworks/go", "-skip", "Standby", goIntegrationTests)
+}
+
+// The overlay adds lib/pq to the module's own tests, which then use it for their pools.
+func TestGoWithAnotherDriver(t *testing.T) {
+	t.Parallel()
+	p := &project{t: t, dir: t.TempDir()}
+	p.write("pq.go", `package integration; import _ "github.com/lib/pq"`)
+	p.write("overlay.json", fmt.Sprintf(`{"Replace": {%q: %q}}`, findRoot(t)+"/clients/go/internal/integration/pq_test.go", p.dir+"/pq.go"))
+	output := runGoTests(t, "frameworks/go", "-overlay", p.dir+"/overlay.json", "-v", "-skip", "Standby", goIntegrationTests)
+	require.Contains(t, output, "PASS: TestEightBuyersPayOnce/pq")
+}
+
+func TestGoWithTracers(t *testing.T) {
+	t.Parallel()
+	runGoTests(t, "apps/go-tracers", ".")
+}
+
+const goIntegrationTests = "github.com/payonce/payonce/clients/go/internal/integration"
+
+// runGoTests runs `go test` in another module, with a server of its own.
+func runGoTests(t *testing.T, module string, arguments ...string) string {
 	db := pgtest.Server(t).Empty(t)
 	new(target).install(t, db)
-	_, err := clientapps.Run(t.Context(), findRoot(t)+"/clients/conformance/frameworks/go", "env", "DATABASE_URL="+db.AppURL, "ADMIN_URL="+db.URL,
-		"go", "test", "-count=1", "-vet=off", "-ldflags=-s -w", "-skip", "Standby", "github.com/payonce/payonce/clients/go/internal/integration")
+	output, err := clientapps.Run(t.Context(), findRoot(t)+"/clients/conformance/"+module, append([]string{
+		"env", "DATABASE_URL=" + db.AppURL, "ADMIN_URL=" + db.URL, "go", "test", "-count=1", "-vet=off", "-ldflags=-s -w",
+	}, arguments...)...)
 	require.NoError(t, err)
+	return output
 }

@@ -23,6 +23,8 @@ func listGoTargets() []*target {
 		{name: "go-nethttp-pgx", runtime: "go/nethttp", tutorial: true, environments: true},
 		{name: "go-gin-gorm", runtime: "go/gin", tutorial: true, short: true, environments: true},
 		{name: "go-echo4-sql", runtime: "go/echo4", tutorial: true, environments: true, trips: promisedTrips},
+		// Only pgx can send several statements with arguments in one round trip.
+		{name: "go-echo4-pq", runtime: "go/echo4", tutorial: true, env: []string{"DRIVER=postgres"}, without: []string{"added cost"}},
 		{name: "go-echo5-pgx", runtime: "go/echo5", tutorial: true},
 	}
 }
@@ -85,6 +87,7 @@ func checkReleasedGo(t *testing.T, s *target) {
 	const replay = "200 replay"
 	checkGoProgram(t, s, "4e63e1b", "go", map[string]string{"/options": replay, "/legacy": replay, "/implicit-200": replay, "/once": "200"})
 	checkGoProgram(t, s, "f9bf0018", "go-format4", map[string]string{"/gorm": replay, "/sql": replay, "/pgx": replay})
+	checkGoProgram(t, s, "3eff043c", "go-format5", map[string]string{"/gorm": replay, "/durable": replay, "/tenant": replay})
 }
 
 // checkGoProgram builds one program with a released package and with today's, and lets each replay the other's keys.

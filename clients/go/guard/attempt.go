@@ -25,13 +25,13 @@ type Attempt struct {
 	claim    Claim
 	tx       *transaction
 
-	// A durable claim has a fencing token, and a claim inside the transaction has a ticket.
-	fence, ticket        string
-	tookOver, hasStandby bool
-	// tenant is the result of TenantSchema. schema is what a durable claim remembers, or nil without a transaction.
-	tenant       string
-	schema       any
-	held, closed atomic.Bool
+	fence    string
+	tookOver bool
+	// tenant is the result of TenantSchema. schema is what the claim remembers, or nil without a transaction.
+	tenant string
+	schema any
+	// usesGuardPool means that the route's connection may not make the guard's calls, or cannot confirm them.
+	usesGuardPool bool
 
 	// failed means that the handler returned an error or panicked; responded, that it had written by then.
 	failed, responded bool

@@ -78,7 +78,9 @@ func (c *Claim) hold(ctx context.Context, query queryFunc) error {
 	if c.attempt == nil || c.attempt.request.key == "" {
 		return nil
 	}
-	if held, err := c.attempt.hold(ctx, query); err != nil || held {
+	var held bool
+	hold := c.attempt.describeKey("hold_request", &held, c.attempt.fence)
+	if err := query(ctx, hold.text, hold.args...).Scan(hold.into...); err != nil || held {
 		return err
 	}
 	atomic.StoreUint32(&c.lost, 1)

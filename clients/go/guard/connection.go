@@ -20,13 +20,15 @@ var (
 type connection interface {
 	exec(ctx context.Context, text string) error
 	query(ctx context.Context, text string, args ...any) row
-	// withPgx calls use with the driver's own connection, or returns errOtherDriver.
+	// withPgx calls use with the driver's own connection. For another driver, and in a test's transaction, it returns errOtherDriver.
 	withPgx(use func(*pgx.Conn) error) error
 	// lend gives the handler its view of a transaction on this connection.
 	lend(*transaction, *Claim)
 	// release returns the connection to its pool. If it is not idle, the pool discards it.
 	release(isIdle bool)
 }
+
+func isPgx(conn connection) bool { return conn.withPgx(func(*pgx.Conn) error { return nil }) == nil }
 
 type connectFunc func(context.Context) (connection, error)
 
@@ -65,7 +67,12 @@ func (c *pgxConnection) query(ctx context.Context, text string, args ...any) row
 	return c.conn.QueryRow(ctx, text, args...)
 }
 
-func (c *pgxConnection) withPgx(use func(*pgx.Conn) error) error { return use(c.conn) }
+func (c *pgxConnection) withPgx(use func(*pgx.Conn) error) error {
+	if c.pooled == nil {
+		return errOtherDriver
+	}
+	return use(c.conn)
+}
 
 func (c *pgxConnection) lend(tx *transaction, claim *Claim) {
 	claim.Tx = &pgxTx{level: &level{tx: tx, errDone: pgx.ErrTxClosed}, conn: c.conn}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -15,6 +16,8 @@ const (
 	defaultClaimTimeout = 2 * time.Second
 	finishTimeout       = 10 * time.Second
 	directKey           = "payonce.direct"
+
+	claimLost, insufficientPrivilege, undefinedFunction, invalidSchema = "IK019", "42501", "42883", "3F000"
 )
 
 var tupleID = regexp.MustCompile(`\(\d+, ?\d+\)`)
@@ -25,6 +28,11 @@ func isTransient(err error) bool {
 	}
 	var state interface{ SQLState() string }
 	return !errors.As(err, &state) || contract.Transient.MatchString(state.SQLState())
+}
+
+func hasState(err error, codes ...string) bool {
+	var state interface{ SQLState() string }
+	return errors.As(err, &state) && slices.Contains(codes, state.SQLState())
 }
 
 // isKeyLocked tells a lock timeout on a row, whose context has a tuple ID, from one on the table.
@@ -53,14 +61,9 @@ type row interface{ Scan(into ...any) error }
 
 type queryFunc func(ctx context.Context, statement string, args ...any) row
 
-type pgxQuerier interface {
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-	Conn() *pgx.Conn
-}
-
 // queryPgx prepares statements on a direct connection. Elsewhere it sends them unnamed in
 // one round trip, which is safe behind any PgBouncer.
-func queryPgx(db pgxQuerier) queryFunc {
+func queryPgx(db pgx.Tx) queryFunc {
 	return func(ctx context.Context, statement string, args ...any) row {
 		mode := pgx.QueryExecModeExec
 		if mayPrepare(ctx, db.Conn()) {
@@ -104,10 +107,7 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 		}
 		defer conn.Release()
 		sent++
-		_ = takeWarning(conn.Conn()) // An earlier warning is not about this commit.
-		if err = queryPgx(conn)(ctx, query.text, query.args...).Scan(query.into...); err == nil {
-			err = takeWarning(conn.Conn())
-		}
+		err = sendPipeline(ctx, conn.Conn(), []statement{query})
 		// The guard's own pool does not ping. When one connection is lost, the idle ones probably are too.
 		if g.transactions != nil && conn.Conn().IsClosed() && ctx.Err() == nil {
 			g.claims.Reset()
@@ -117,8 +117,31 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 	return sent, err
 }
 
-func (g *Guard) tryCall(ctx context.Context, timeout time.Duration, name string, args ...any) {
-	if _, err := g.call(ctx, timeout, statement{text: g.statements[name], args: args, into: []any{new(bool)}}); err != nil {
+// call is Guard.call on the pool that has the attempt's claim.
+func (a *Attempt) call(ctx context.Context, timeout time.Duration, query statement) error {
+	s := a.route
+	if s.connect == nil || a.usesGuardPool {
+		_, err := s.guard.call(ctx, timeout, query)
+		return err
+	}
+	return retry(ctx, timeout, func(ctx context.Context) error {
+		conn, err := s.connect(ctx)
+		if err != nil {
+			return err
+		}
+		tx := newTransaction(conn, s.inTest)
+		defer tx.release(ctx)
+		return tx.send(ctx, false, tx.listCall(query)...)
+	})
+}
+
+// describeKey returns a call that takes the scope, the key and more arguments.
+func (a *Attempt) describeKey(name string, ok *bool, more ...any) statement {
+	return statement{text: a.route.guard.statements[name], args: append([]any{a.claim.scope, a.request.key}, more...), into: []any{ok}}
+}
+
+func (a *Attempt) tryCall(ctx context.Context, timeout time.Duration, name string, more ...any) {
+	if err := a.call(ctx, timeout, a.describeKey(name, new(bool), more...)); err != nil {
 		slog.WarnContext(ctx, "payonce: could not update an idempotency key", "statement", name, "error", err)
 	}
 }

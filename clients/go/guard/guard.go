@@ -21,7 +21,7 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
-// Guard owns the connections for durable claims. It is safe for concurrent use.
+// Guard owns the connections for routes without a transaction of the application. It is safe for concurrent use.
 type Guard struct {
 	// Two pools, so that long transactions cannot starve claims and replays.
 	claims, transactions *pgxpool.Pool
@@ -30,10 +30,8 @@ type Guard struct {
 	claimTimeout atomic.Int64
 	schema       string
 	statements   map[string]string
-	// enterInAnySchema does not compare the connection's schema with the key's.
-	enterInAnySchema string
-	// closeInTransaction also returns whether the commit will wait for a synchronous standby.
-	closeInTransaction string
+	// openHere is open_here with mustBeginLate as its last column.
+	openHere string
 	// joined is the configuration of an application's pool whose BeforeConnect also applies to the guard.
 	joined atomic.Pointer[pgxpool.Config]
 }
@@ -87,14 +85,13 @@ func Must(g *Guard, err error) *Guard {
 	return g
 }
 
-// NewWithConfig is New with pool settings and a schema. It sets its own OnNotice.
+// NewWithConfig is New with pool settings and a schema.
 func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (*Guard, error) {
 	g, err := newGuard(schema)
 	if err != nil {
 		return nil, err
 	}
 	config = config.Copy()
-	config.ConnConfig.OnNotice = OnNotice
 	if config.BeforeConnect == nil {
 		config.BeforeConnect = g.applyJoinedSettings
 	}
@@ -146,12 +143,11 @@ func (g *Guard) followPool(pool *pgxpool.Pool) {
 	}
 }
 
-func (g *Guard) applyJoinedSettings(ctx context.Context, config *pgx.ConnConfig) (err error) {
+func (g *Guard) applyJoinedSettings(ctx context.Context, config *pgx.ConnConfig) error {
 	if joined := g.joined.Load(); joined != nil {
-		err = joined.BeforeConnect(ctx, config)
-		config.OnNotice = OnNotice
+		return joined.BeforeConnect(ctx, config)
 	}
-	return err
+	return nil
 }
 
 func newGuard(schema string) (g *Guard, err error) {
@@ -161,9 +157,7 @@ func newGuard(schema string) (g *Guard, err error) {
 			return nil, err
 		}
 	}
-	g.enterInAnySchema = strings.TrimSuffix(g.statements["enter"], ")") + ", p_schema => NULL)"
-	g.closeInTransaction = `SELECT *, current_setting('synchronous_standby_names') <> ''
-		AND current_setting('synchronous_commit') NOT IN ('off', 'local') FROM (` + g.statements["close_request"] + ") AS closed"
+	g.openHere = "SELECT *, " + mustBeginLate + " FROM (" + g.statements["open_here"] + ") AS opened"
 	return g, nil
 }
 

@@ -40,9 +40,8 @@ func Join(db any) Option {
 }
 
 // JoinPool runs the handler in a transaction of the application's pool, Claim.Tx, whose writes
-// commit together with the response. The key is claimed in that transaction too, unless the route has
-// Recovers or DurableClaim. After a failure the handler runs again, so other writes repeat, and calls
-// to other services need Claim.DownstreamKey.
+// commit together with the response. The key is claimed first, on the same connection. After a failure
+// the handler runs again, so other writes repeat, and calls to other services need Claim.DownstreamKey.
 func JoinPool(pool *pgxpool.Pool) Option {
 	if pool == nil {
 		return joinNothing()

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -17,48 +18,62 @@ type level struct {
 	// errDone is the data layer's error for a transaction that has ended.
 	errDone       error
 	nested, ended bool
-	// savepoint is empty if the nested transaction shares the guard's savepoint.
+	// savepoint is empty if the level shares the top level, which had this many restarts then.
 	savepoint string
+	restarts  int
+	// wasSealed means that the seal is older than the savepoint.
+	wasSealed bool
 }
 
-// use runs one call of the handler, unless the transaction is over.
-func (l *level) use(call func() error) error {
+// use runs one call of the handler, unless the transaction is over. text is its statement, or "" if that is not known.
+func (l *level) use(ctx context.Context, text string, call func() error) error {
 	l.tx.mu.Lock()
 	defer l.tx.mu.Unlock()
-	if l.tx.isOver() || l.ended && l.nested {
+	if l.isOver() {
 		return l.errDone
 	}
-	defer func() { l.tx.used = true }()
+	l.tx.used = true
+	if err := l.tx.prepareFor(ctx, text); err != nil {
+		return err
+	}
 	return call()
 }
 
-// keepLocks replaces a ROLLBACK statement, which would unlock the key while the handler is still running.
-func (l *level) keepLocks(text string) string {
-	if rollbackStatement.MatchString(text) {
-		return l.tx.commands.undo
-	}
-	return text
+func (l *level) isOver() bool {
+	return l.tx.isOver() || l.nested && (l.ended || l.savepoint == "" && l.restarts != l.tx.restarts)
 }
 
-// nest begins a nested transaction. As the handler's first act, which is usual in GORM, it costs no round trip.
+// interceptRollback replaces a ROLLBACK statement, after which each write would commit by itself.
+func (l *level) interceptRollback(text string) string {
+	if !rollbackStatement.MatchString(text) {
+		return text
+	}
+	l.tx.isUndone, l.tx.isSealed = true, false
+	return l.tx.commands.undo
+}
+
+// nest begins a nested transaction. Before the handler's first statement, which is usual in GORM, it needs no savepoint.
 func (l *level) nest(ctx context.Context) (*level, error) {
-	inner := &level{tx: l.tx, errDone: l.errDone, nested: true}
-	err := l.use(func() error {
-		if !l.tx.used && l.tx.commands.undo == undoHandler.text {
-			return ctx.Err()
-		}
-		l.tx.savepoints++
-		inner.savepoint = fmt.Sprint("payonce_", l.tx.savepoints)
-		return l.tx.conn.exec(ctx, "SAVEPOINT "+inner.savepoint)
-	})
-	return inner, err
+	t := l.tx
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if l.isOver() {
+		return nil, l.errDone
+	}
+	inner := &level{tx: t, errDone: l.errDone, nested: true, restarts: t.restarts, wasSealed: t.isSealed}
+	if t.used = true; !t.hasWork {
+		return inner, ctx.Err()
+	}
+	t.savepoints++
+	inner.savepoint = fmt.Sprint("payonce_", t.savepoints)
+	return inner, t.conn.exec(ctx, "SAVEPOINT "+inner.savepoint)
 }
 
 // end runs the level's first commit or rollback.
 func (l *level) end(ctx context.Context, call func(context.Context) error) error {
 	l.tx.mu.Lock()
 	defer l.tx.mu.Unlock()
-	if l.tx.isOver() || l.ended {
+	if l.isOver() || l.ended {
 		return l.errDone
 	}
 	l.ended = true
@@ -79,13 +94,13 @@ func (l *level) keepWrites(ctx context.Context) error {
 }
 
 func (l *level) undoWrites(ctx context.Context) error {
-	switch {
-	case l.savepoint != "":
-		return l.tx.conn.exec(ctx, "ROLLBACK TO "+l.savepoint+"; RELEASE "+l.savepoint)
-	case l.nested:
-		return sendBatch(ctx, l.tx.conn, undoHandler, seal)
+	if l.savepoint != "" {
+		l.tx.isSealed = l.wasSealed
+		return cmp.Or(l.tx.conn.exec(ctx, "ROLLBACK TO "+l.savepoint+"; RELEASE "+l.savepoint), l.tx.sealIfExposed(ctx))
 	}
-	l.tx.closeResults()
-	l.tx.rolledBack = true
-	return l.tx.conn.exec(ctx, l.tx.commands.undo)
+	if !l.nested {
+		l.tx.closeResults()
+		l.tx.rolledBack = true
+	}
+	return l.tx.restart(ctx)
 }

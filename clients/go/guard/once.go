@@ -42,7 +42,7 @@ func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, 
 	}
 	var tx *transaction
 	err := retry(ctx, max(finishTimeout, g.limitClaim()), func(ctx context.Context) (err error) {
-		tx, err = g.Route(Transaction()).begin(ctx)
+		tx, err = g.Route(Transaction()).begin(ctx, "")
 		return err
 	})
 	if err != nil {
@@ -51,14 +51,14 @@ func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, 
 	defer tx.release(ctx)
 	defer tx.detach() // in case work panics
 	var lent Claim
-	tx.attach(&lent)
+	tx.conn.lend(tx, &lent)
 	first, err := g.OnceIn(ctx, lent.Tx, scope, key, ttl)
 	if first {
 		err = work(lent.Tx)
 	}
 	tx.detach()
 	if err == nil {
-		err = tx.commit(ctx, false, unseal) // a duplicate commits too, to wait for the standby
+		err = tx.commit(ctx) // a duplicate commits too, to wait for the standby
 	}
 	return first && err == nil, err
 }

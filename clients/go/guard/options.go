@@ -8,15 +8,14 @@ import (
 // Option configures a route.
 type Option func(*Route)
 
-// DurableClaim commits the claim before the route's transaction begins, as Recovers does. After a
-// crash, the retry then waits for the lease and has Claim.Recovered set. It costs a second commit.
-func DurableClaim() Option { return func(r *Route) { r.durable = true } }
+// DurableClaim does nothing, because every claim is committed before its handler runs.
+func DurableClaim() Option { return func(*Route) {} }
 
 // Recovers declares that the handler checks Claim.Recovered, so it may run again for a key in doubt.
 func Recovers() Option { return func(r *Route) { r.recovers = true } }
 
-// Lease sets how long a durable claim outlives its process. A claim inside a transaction ends with
-// its process, or after one to two leases. The default is a minute.
+// Lease sets how long a claim outlives its process. On a route with a transaction, a retry
+// may also take over from a handler that runs for longer. The default is a minute.
 func Lease(length time.Duration) Option { return func(r *Route) { r.lease = length } }
 
 // TTL sets how long a response is replayed. The default is a day.

@@ -3,6 +3,7 @@ package guard
 import (
 	"context"
 	"reflect"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -14,11 +15,11 @@ type pgxTx struct {
 	conn  *pgx.Conn
 }
 
-func (t *pgxTx) use() pgxRunner {
-	if t.level.use(func() error { return nil }) == nil {
-		return t.conn
+func (t *pgxTx) use(ctx context.Context, text string) pgxRunner {
+	if err := t.level.use(ctx, text, func() error { return nil }); err != nil {
+		return failedTx{failedBatch{err: err}}
 	}
-	return closedTx{}
+	return t.conn
 }
 
 // Conn returns nil after the request, when the connection may belong to another one.
@@ -29,7 +30,8 @@ func (t *pgxTx) Conn() *pgx.Conn {
 	if tx.detached {
 		return nil
 	}
-	tx.used = true
+	tx.used, tx.isExposed = true, true
+	_ = tx.prepareFor(context.Background(), "") // After an error, the connection's statements fail too.
 	return t.conn
 }
 
@@ -48,7 +50,7 @@ func (t *pgxTx) Commit(ctx context.Context) error {
 	t.level.tx.mu.Lock()
 	defer t.level.tx.mu.Unlock()
 	switch {
-	case t.level.tx.isOver() || t.conn.PgConn().TxStatus() == 'I':
+	case t.level.tx.isOver() || t.level.tx.isOpen && t.conn.PgConn().TxStatus() == 'I':
 		return pgx.ErrTxClosed
 	case t.conn.PgConn().TxStatus() == 'E':
 		return pgx.ErrTxCommitRollback
@@ -67,25 +69,32 @@ func (t *pgxTx) LargeObjects() (objects pgx.LargeObjects) {
 }
 
 func (t *pgxTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource) (int64, error) {
-	return t.use().CopyFrom(ctx, table, columns, source)
+	return t.use(ctx, "").CopyFrom(ctx, table, columns, source)
 }
 
 func (t *pgxTx) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
-	return t.use().SendBatch(ctx, batch)
+	var texts []string
+	for _, queued := range batch.QueuedQueries {
+		texts = append(texts, queued.SQL)
+	}
+	return t.use(ctx, strings.Join(texts, ";")).SendBatch(ctx, batch)
 }
 
 func (t *pgxTx) Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error) {
-	return t.use().Prepare(ctx, name, sql)
+	return t.use(ctx, sql).Prepare(ctx, name, sql)
 }
 
 func (t *pgxTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	return t.use().Exec(ctx, t.level.keepLocks(sql), args...)
+	if err := t.level.use(ctx, sql, func() error { sql = t.level.interceptRollback(sql); return nil }); err != nil {
+		return pgconn.CommandTag{}, err
+	}
+	return t.conn.Exec(ctx, sql, args...)
 }
 
 func (t *pgxTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	return t.use().Query(ctx, sql, args...)
+	return t.use(ctx, sql).Query(ctx, sql, args...)
 }
 
 func (t *pgxTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	return t.use().QueryRow(ctx, sql, args...)
+	return t.use(ctx, sql).QueryRow(ctx, sql, args...)
 }

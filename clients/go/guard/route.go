@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/payonce/payonce/clients/go/internal/testmode"
@@ -20,13 +21,15 @@ type Route struct {
 	around                func(*Claim, func())
 	classify              func(Response) Result
 
-	recovers, durable, optional, allowEmpty, legacy bool
+	recovers, optional, allowEmpty, legacy bool
 	// strict withdraws the implicit 200 of net/http.
 	strict     bool
 	lease, ttl time.Duration
 	limit      int64
 	store      []string
 	warned     sync.Once
+	// beginsLate is the last result of mustBeginLate. It only saves a BEGIN that would be rolled back.
+	beginsLate atomic.Bool
 }
 
 // Route applies options. Invalid options panic.
@@ -92,7 +95,7 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 	case standsIn:
 		instead = attempt.standIn(ctx)
 	default:
-		instead = attempt.start(ctx)
+		instead = attempt.open(ctx)
 	}
 	if instead != nil {
 		instead.send(w, r)
@@ -101,60 +104,37 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 	return attempt, true
 }
 
-// limitPoolWait returns how long a request waits for a connection. That wait uses up the lease of a durable claim.
+// limitPoolWait returns how long a request waits for a connection.
 func (s *Route) limitPoolWait() time.Duration {
 	return max(min(s.lease/2, finishTimeout), s.guard.limitClaim())
 }
 
-// begin begins a transaction that locks no key.
-func (s *Route) begin(ctx context.Context, setup ...statement) (*transaction, error) {
-	conn, err := s.connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return beginTransaction(ctx, conn, s.inTest, setup, nil)
-}
-
-// call is Guard.call, except that it stays inside a test's transaction.
-func (s *Route) call(ctx context.Context, timeout time.Duration, query statement) (sent int, err error) {
-	if !s.inTest {
-		return s.guard.call(ctx, timeout, query)
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	tx, err := s.begin(ctx)
-	if err != nil {
-		return 0, err
-	}
-	defer tx.release(ctx)
-	return 1, tx.commit(ctx, false, unseal, query)
-}
-
-// read runs a query that changes nothing, on the application's connection if the route has one.
-func (s *Route) read(ctx context.Context, query statement) error {
-	if s.connect == nil || s.inTest {
-		_, err := s.call(ctx, s.guard.limitClaim(), query)
-		return err
-	}
-	return s.borrow(ctx, func(ctx context.Context, conn connection) error {
-		err := sendBatch(ctx, conn, query)
-		conn.release(err == nil)
-		return err
+// begin begins a transaction without a claim.
+func (s *Route) begin(ctx context.Context, tenant string) (*transaction, error) {
+	return s.borrow(ctx, func(ctx context.Context, tx *transaction) (bool, error) {
+		return true, tx.send(ctx, true, tx.listBegin(tenant)...)
 	})
 }
 
-// borrow passes a connection to use, which must release or keep it, and retries transient errors.
-func (s *Route) borrow(ctx context.Context, use func(context.Context, connection) error) error {
+// borrow passes a connection to use, and retries transient errors. It returns the connection if use keeps it.
+func (s *Route) borrow(ctx context.Context, use func(context.Context, *transaction) (keep bool, err error)) (kept *transaction, err error) {
 	// A full pool is worth a longer wait than a database that fails.
 	waiting, cancel := context.WithTimeout(ctx, s.limitPoolWait())
 	defer cancel()
-	return retry(ctx, s.guard.limitClaim(), func(ctx context.Context) error {
+	err = retry(ctx, s.guard.limitClaim(), func(ctx context.Context) error {
 		conn, err := s.connect(waiting)
 		if err != nil {
 			return err
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.guard.limitClaim())
 		defer cancel()
-		return use(ctx, conn)
+		tx := newTransaction(conn, s.inTest)
+		if keep, err := use(ctx, tx); err != nil || !keep {
+			tx.release(ctx)
+			return err
+		}
+		kept = tx
+		return nil
 	})
+	return kept, err
 }

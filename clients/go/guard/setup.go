@@ -78,7 +78,7 @@ func (g *Guard) Check(ctx context.Context) error {
 		return fmt.Errorf("connect to the guard's database: %w", err)
 	}
 	defer func() { _ = conn.Hijack().Close(ctx) }()
-	return g.checkVersion(func(query statement) error { return queryPgx(conn)(ctx, query.text).Scan(query.into...) })
+	return g.checkVersion(func(query statement) error { return sendPipeline(ctx, conn.Conn(), []statement{query}) })
 }
 
 func (g *Guard) checkVersion(run func(statement) error) error {
@@ -106,8 +106,4 @@ func (g *Guard) explainMissingSQL(err error, run func(statement) error) error {
 	return err
 }
 
-func isMissingSQL(err error) bool {
-	const undefinedFunction, invalidSchema = "42883", "3F000"
-	var state interface{ SQLState() string }
-	return errors.As(err, &state) && (state.SQLState() == undefinedFunction || state.SQLState() == invalidSchema)
-}
+func isMissingSQL(err error) bool { return hasState(err, undefinedFunction, invalidSchema) }

@@ -31,8 +31,8 @@ func (t *SQLTx) DB() *sql.DB { return t.conn.db }
 
 // ExecContext runs a statement that returns no rows.
 func (t *SQLTx) ExecContext(ctx context.Context, query string, args ...any) (result sql.Result, err error) {
-	err = t.level.use(func() (err error) {
-		result, err = t.conn.ExecContext(ctx, t.level.keepLocks(query), args...)
+	err = t.level.use(ctx, query, func() (err error) {
+		result, err = t.conn.ExecContext(ctx, t.level.interceptRollback(query), args...)
 		return err
 	})
 	return result, err
@@ -40,7 +40,7 @@ func (t *SQLTx) ExecContext(ctx context.Context, query string, args ...any) (res
 
 // QueryContext runs a query.
 func (t *SQLTx) QueryContext(ctx context.Context, query string, args ...any) (rows *sql.Rows, err error) {
-	err = t.level.use(func() (err error) {
+	err = t.level.use(ctx, query, func() (err error) {
 		if rows, err = t.conn.QueryContext(ctx, query, args...); err == nil { //nolint:rowserrcheck,sqlclosecheck // the caller reads and closes them
 			t.level.tx.closers = append(t.level.tx.closers, rows.Close)
 		}
@@ -51,7 +51,7 @@ func (t *SQLTx) QueryContext(ctx context.Context, query string, args ...any) (ro
 
 // QueryRowContext runs a query that returns at most one row.
 func (t *SQLTx) QueryRowContext(ctx context.Context, query string, args ...any) (found *sql.Row) {
-	err := t.level.use(func() error {
+	err := t.level.use(ctx, query, func() error {
 		found = t.conn.QueryRowContext(ctx, query, args...)
 		t.level.tx.closers = append(t.level.tx.closers, func() error { return found.Scan() })
 		return nil
@@ -76,7 +76,8 @@ func (failingConnector) Driver() driver.Driver                          { return
 
 // PrepareContext prepares a statement, which is closed when the transaction ends.
 func (t *SQLTx) PrepareContext(ctx context.Context, query string) (statement *sql.Stmt, err error) {
-	err = t.level.use(func() (err error) {
+	err = t.level.use(ctx, "", func() (err error) {
+		t.level.tx.isExposed = true
 		if statement, err = t.conn.PrepareContext(ctx, query); err == nil { //nolint:sqlclosecheck // closers does
 			t.level.tx.closers = append(t.level.tx.closers, statement.Close)
 		}

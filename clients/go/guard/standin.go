@@ -22,20 +22,17 @@ func (a *Attempt) standIn(ctx context.Context) *outcome {
 		return nil
 	}
 	conn, err := s.connectStandIn(ctx)
-	if err == nil {
-		var setup []statement
-		if s.unusable == nil {
-			setup = a.selectTenant()
-		}
-		a.tx, err = beginTransaction(ctx, conn, s.inTest, setup, nil)
-	}
 	if err != nil {
 		return a.reportFailure(ctx, err)
 	}
-	if s.db != nil { // The handler's first transaction then needs no savepoint, which a mock would not expect.
-		a.tx.commands.undo = undoHandler.text
+	if a.tx = newTransaction(conn, s.inTest); s.unusable != nil {
+		a.tenant = ""
 	}
-	a.tx.attach(claim)
+	if err = a.tx.send(ctx, true, a.tx.listBegin(a.tenant)...); err != nil {
+		a.tx.release(ctx)
+		return a.reportFailure(ctx, err)
+	}
+	conn.lend(a.tx, claim)
 	return nil
 }
 
@@ -68,7 +65,7 @@ func (c *standInConnection) exec(ctx context.Context, text string) (err error) {
 		case ownTransaction.begin, seal.text, unseal.text:
 		case ownTransaction.commit:
 			err = c.own.end((*sql.Tx).Commit)
-		case ownTransaction.rollback, undoHandler.text:
+		case ownTransaction.rollback:
 			err = c.own.end((*sql.Tx).Rollback)
 		default:
 			err = c.sqlConnection.exec(ctx, command)

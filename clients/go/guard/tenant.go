@@ -4,7 +4,13 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
 )
+
+var schemaName = regexp.MustCompile(`"([^"]|"")*"|[^",\s][^,\s]*`)
 
 // prependSchema fails for a schema that does not exist, which search_path would skip.
 const prependSchema = `SELECT pg_catalog.set_config('search_path',
@@ -35,22 +41,26 @@ func (a *Attempt) findTenant(ctx context.Context) bool {
 	return true
 }
 
-// selectTenant returns the statements that begin the tenant's transaction.
-func (a *Attempt) selectTenant() []statement {
-	if a.tenant == "" {
+// selectTenant returns the statements that set the tenant's search_path for one transaction.
+func (t *transaction) selectTenant(tenant string) []statement {
+	if tenant == "" {
 		return nil
 	}
-	return []statement{{text: prependSchema, args: []any{a.tenant}, into: []any{new(string)}}}
+	return []statement{{text: prependSchema, args: []any{tenant}, into: []any{&t.searchPath}}}
 }
 
-// readSchema finds the schema in which the handler's transaction will run, for a claim that is made elsewhere.
-func (a *Attempt) readSchema(ctx context.Context) error {
-	name := a.tenant
-	if name == "" {
-		if err := a.route.read(ctx, statement{text: a.route.guard.statements["current_schema"], into: []any{&name}}); err != nil {
-			return err
+// listSearchPath returns the commands that repeat selectTenant without taking a snapshot.
+func (t *transaction) listSearchPath() []string {
+	var names []string
+	for _, name := range schemaName.FindAllString(t.searchPath, -1) {
+		if !strings.HasPrefix(name, `"`) {
+			names = append(names, pgx.Identifier{strings.ToLower(name)}.Sanitize())
+		} else if name != `""` {
+			names = append(names, name)
 		}
 	}
-	a.schema = name
-	return nil
+	if names == nil {
+		return nil
+	}
+	return []string{"SET LOCAL search_path = " + strings.Join(names, ", ")}
 }

@@ -2,21 +2,25 @@ package guard
 
 import (
 	"context"
-	"errors"
+	"regexp"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/jackc/pgx/v5"
 )
 
-// boundaries are the commands that begin and end the guard's transaction.
-// undo discards the handler's writes, after which rollback must still work.
-type boundaries struct{ begin, commit, undo, rollback string }
+// boundaries are the commands that begin and end the guard's transactions. beginCall begins one for
+// a call of the guard alone. undo discards the handler's writes, and keeps later ones from committing.
+type boundaries struct{ begin, beginCall, commit, undo, rollback string }
 
 var (
-	ownTransaction = boundaries{begin: "BEGIN", commit: "COMMIT", undo: "ROLLBACK", rollback: "ROLLBACK"}
+	ownTransaction = boundaries{
+		begin: "BEGIN", beginCall: "BEGIN ISOLATION LEVEL READ COMMITTED", commit: "COMMIT", undo: "ROLLBACK AND CHAIN", rollback: "ROLLBACK",
+	}
 	// inTestTransaction never ends the outer transaction.
 	inTestTransaction = boundaries{
-		begin: "SAVEPOINT payonce_test", commit: "RELEASE payonce_test",
+		begin: "SAVEPOINT payonce_test", beginCall: "SAVEPOINT payonce_test", commit: "RELEASE payonce_test",
 		undo: "ROLLBACK TO payonce_test", rollback: "ROLLBACK TO payonce_test; RELEASE payonce_test",
 	}
 
@@ -25,47 +29,108 @@ var (
 	seal   = statement{text: contract.Statements["seal"]}
 	unseal = statement{text: contract.Statements["unseal"]}
 
-	// The key's locks are taken before this savepoint, so they outlast a rollback to it.
-	markHandler = statement{text: "SAVEPOINT payonce_handler"}
-	undoHandler = statement{text: "ROLLBACK TO payonce_handler"}
+	takesNoSnapshot   = regexp.MustCompile(`(?is)^(\s|--[^\n]*\n|/\*.*?\*/)*(LOCK|SET|SHOW)\b`)
+	mayEndTransaction = regexp.MustCompile(`(?i)\b(COMMIT|END|ROLLBACK|ABORT|PREPARE)\b`)
 )
 
-// transaction is the guard's side of a transaction that it lends to a handler.
+// transaction is the guard's side of a connection whose transaction it lends to a handler.
 type transaction struct {
-	conn      connection
-	commands  boundaries
-	inTest    bool
-	committed bool
+	conn     connection
+	commands boundaries
+	// searchPath is the tenant's, if the route has TenantSchema.
+	searchPath string
 
 	mu sync.Mutex // guards the rest, which the handler's goroutines reach through a level
-	// rolledBack means that the handler has asked for a rollback, even if that failed.
-	used, rolledBack, detached bool
-	savepoints                 int
+	// isOpen and isSealed describe the server's transaction, and hasWork means that the handler has a statement in it.
+	isOpen, isSealed, hasWork bool
+	// isExposed means that the handler can run statements that the guard does not see.
+	isExposed bool
+	// isUndone means that the handler has run a ROLLBACK statement; rolledBack, that it has called Rollback.
+	used, isUndone, rolledBack, detached bool
+	savepoints, restarts                 int
 	// closers end the handler's results and statements, which would keep the connection.
 	closers []func() error
 }
 
-// beginTransaction takes over conn, and releases it on failure. After setup, enter, unless it is nil, locks a key for the transaction.
-func beginTransaction(ctx context.Context, conn connection, inTest bool, setup []statement, enter *statement) (*transaction, error) {
-	t := &transaction{conn: conn, commands: ownTransaction, inTest: inTest}
-	if inTest { // The handler may write through the test's transaction, which the guard cannot observe.
-		t.commands, t.used = inTestTransaction, true
+func newTransaction(conn connection, inTest bool) *transaction {
+	if inTest { // The handler may write through the test's transaction.
+		return &transaction{conn: conn, commands: inTestTransaction, isExposed: true, hasWork: true, used: true}
 	}
-	batch := append([]statement{{text: t.commands.begin}}, setup...)
-	if enter != nil {
-		batch, t.commands.undo = append(batch, *enter, markHandler), undoHandler.text
-	}
-	if err := sendBatch(ctx, conn, append(batch, seal)...); err != nil {
-		t.release(ctx)
-		return nil, err
-	}
-	return t, nil
+	return &transaction{conn: conn, commands: ownTransaction}
 }
 
-// attach hands the transaction to the handler.
-func (t *transaction) attach(claim *Claim) { t.conn.lend(t, claim) }
+// send runs a batch, after which the connection has a sealed transaction or none.
+func (t *transaction) send(ctx context.Context, staysOpen bool, batch ...statement) error {
+	err := sendBatch(ctx, t.conn, batch...)
+	t.isOpen, t.isSealed = staysOpen || err != nil, staysOpen
+	return err
+}
 
-// detach takes it back, and reports whether the handler used it.
+// listBegin returns the statements that begin the handler's transaction.
+func (t *transaction) listBegin(tenant string) []statement {
+	return slices.Concat([]statement{{text: t.commands.begin}}, t.selectTenant(tenant), []statement{seal})
+}
+
+// listCall returns the statements that roll back what is open, and commit queries in a transaction of their own.
+func (t *transaction) listCall(queries ...statement) (batch []statement) {
+	if t.isOpen {
+		batch = []statement{{text: t.commands.rollback}}
+	}
+	return slices.Concat(batch, []statement{{text: t.commands.beginCall}}, queries, []statement{{text: t.commands.commit}})
+}
+
+// prepareFor opens the transaction for a statement of the handler. The seal takes the snapshot, so it waits
+// for the first statement that does so anyway. Until then, the handler may lock tables and set the isolation level.
+func (t *transaction) prepareFor(ctx context.Context, text string) error {
+	if t.isSealed && t.hasWork {
+		return nil
+	}
+	var commands []string
+	isEarly := takesNoSnapshot.MatchString(text) && !mayEndTransaction.MatchString(text)
+	if t.isSealed && isEarly {
+		commands, t.isOpen, t.isSealed = append(commands, t.commands.rollback), false, false
+	}
+	begins := !t.isOpen
+	if begins {
+		commands = append(append(commands, t.commands.begin), t.listSearchPath()...)
+	}
+	if !t.isSealed && !isEarly {
+		commands = append(commands, seal.text)
+	}
+	t.isOpen, t.isSealed, t.hasWork = true, !isEarly, true
+	if commands == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
+	defer cancel()
+	err := t.conn.exec(ctx, strings.Join(commands, "; "))
+	if err != nil {
+		t.isSealed, t.rolledBack = false, t.rolledBack || begins
+	}
+	return err
+}
+
+// restart discards the handler's writes. Its next statement is the first of a new transaction.
+func (t *transaction) restart(ctx context.Context) error {
+	t.restarts++
+	if t.isOpen {
+		if err := t.conn.exec(ctx, t.commands.rollback); err != nil {
+			t.rolledBack = true
+			return err
+		}
+	}
+	t.isOpen, t.isSealed, t.hasWork, t.isUndone = false, false, false, false
+	return t.sealIfExposed(ctx)
+}
+
+func (t *transaction) sealIfExposed(ctx context.Context) error {
+	if t.isExposed {
+		return t.prepareFor(ctx, "")
+	}
+	return nil
+}
+
+// detach takes the transaction back from the handler, and reports whether the handler used it.
 func (t *transaction) detach() (used bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -84,46 +149,27 @@ func (t *transaction) closeResults() {
 	t.closers = nil
 }
 
-// commit runs the last statements and commits unless one fails. It returns errUnconfirmed after a commit that a
-// standby may lack. Only pgx shows the warning about that, so with a standby every other driver gets this error.
-func (t *transaction) commit(ctx context.Context, hasStandby bool, last ...statement) (err error) {
-	if t.rolledBack {
+// commit runs the last statements and commits, unless one fails.
+func (t *transaction) commit(ctx context.Context, last ...statement) error {
+	if t.rolledBack || t.isUndone {
 		return pgx.ErrTxCommitRollback
 	}
-	hasStandby = hasStandby && !t.inTest
-	isPgx := !errors.Is(t.conn.withPgx(takeWarning), errOtherDriver) // This also drops any earlier warning.
-	if !hasStandby || !isPgx {
-		err = sendBatch(ctx, t.conn, append(last, statement{text: t.commands.commit})...)
-	} else if err = sendBatch(ctx, t.conn, last...); err == nil {
-		err = t.conn.withPgx(func(conn *pgx.Conn) error { return commitWithNotices(ctx, conn.PgConn()) })
-	}
-	t.committed = err == nil
-	switch {
-	case err != nil:
+	if err := t.prepareFor(ctx, ""); err != nil {
 		return err
-	case isPgx:
-		return t.conn.withPgx(takeWarning)
-	case hasStandby:
-		return errUnconfirmed
 	}
-	return nil
+	return t.send(ctx, false, slices.Concat([]statement{unseal}, last, []statement{{text: t.commands.commit}})...)
 }
 
-// commitWithoutHandler discards the handler's writes, and commits one statement while the key is still locked.
-func (t *transaction) commitWithoutHandler(ctx context.Context, hasStandby bool, last statement) error {
-	t.rolledBack = false
-	return t.commit(ctx, hasStandby, undoHandler, last)
-}
-
-// release rolls back unless the transaction has committed, and returns the connection.
+// release rolls back what is open, and returns the connection.
 func (t *transaction) release(ctx context.Context) {
-	t.conn.release(t.committed || t.conn.exec(ctx, t.commands.rollback) == nil)
+	t.conn.release(!t.isOpen || t.conn.exec(ctx, t.commands.rollback) == nil)
 }
 
-// isHealthy reports whether the transaction is known to be open and free of errors.
-func (t *transaction) isHealthy() (healthy bool) {
+// isHealthy reports whether the transaction is known to be free of errors.
+func (t *transaction) isHealthy() bool {
+	healthy := !t.isOpen
 	_ = t.conn.withPgx(func(conn *pgx.Conn) error {
-		healthy = !conn.IsClosed() && !conn.PgConn().IsBusy() && conn.PgConn().TxStatus() == 'T'
+		healthy = healthy || !conn.IsClosed() && !conn.PgConn().IsBusy() && conn.PgConn().TxStatus() == 'T'
 		return nil
 	})
 	return healthy

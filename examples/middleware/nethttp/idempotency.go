@@ -19,5 +19,5 @@ type Claim = guard.Claim
 // Of returns the claim of a guarded request. It panics for any other request.
 func Of(r *http.Request) *Claim { return guard.Of(r) }
 
-// OnNotice detects a cancelled wait for a synchronous standby. Set it as the pool's ConnConfig.OnNotice.
+// OnNotice does nothing. The guard reads the warning about a synchronous standby itself.
 func OnNotice(conn *pgconn.PgConn, notice *pgconn.Notice) { guard.OnNotice(conn, notice) }

@@ -3,7 +3,6 @@ package integration
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"net/http"
 	"os"
@@ -11,46 +10,14 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
-// wrappedConnector hides pgx from the guard, as a tracing wrapper does.
-type wrappedConnector struct{ driver.Connector }
-
-func (c wrappedConnector) Connect(ctx context.Context) (driver.Conn, error) {
-	conn, err := c.Connector.Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return struct {
-		driver.Conn
-		driver.ExecerContext
-		driver.QueryerContext
-	}{conn, conn.(driver.ExecerContext), conn.(driver.QueryerContext)}, nil
-}
-
 // forEachJoin runs a test with each kind of pool. A pool has one connection.
 func forEachJoin(t *testing.T, test func(*fixture, guard.Option)) {
-	run(t, "pgx", func(f *fixture) {
-		config, err := pgxpool.ParseConfig(os.Getenv("DATABASE_URL"))
-		f.check(err)
-		config.MaxConns = 1
-		pool, err := pgxpool.NewWithConfig(f.t.Context(), config)
-		f.check(err)
-		defer pool.Close()
-		test(f, guard.JoinPool(pool))
-	})
-	direct := stdlib.GetConnector(*must(pgx.ParseConfig(os.Getenv("DATABASE_URL"))))
-	for name, connector := range map[string]driver.Connector{"sql": direct, "wrapped driver": wrappedConnector{direct}} {
-		run(t, name, func(f *fixture) {
-			db := sql.OpenDB(connector)
-			defer func() { _ = db.Close() }()
-			db.SetMaxOpenConns(1)
-			test(f, guard.JoinDB(db))
-		})
+	for _, kind := range listPools() {
+		run(t, kind, func(f *fixture) { test(f, f.openLayer(kind, os.Getenv("DATABASE_URL"), 1).join) })
 	}
 }
 

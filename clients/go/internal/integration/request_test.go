@@ -10,12 +10,6 @@ import (
 
 const reused = "422 key_reused"
 
-// forEachClaim runs a test with the claim inside the transaction, and with a durable one.
-func forEachClaim(t *testing.T, test func(*fixture, guard.Option)) {
-	run(t, "one commit", func(f *fixture) { test(f, func(*guard.Route) {}) })
-	run(t, "durable", func(f *fixture) { test(f, guard.DurableClaim()) })
-}
-
 func (f *fixture) expectBodies(handler http.Handler, bodiesAndSummaries ...string) {
 	f.t.Helper()
 	for pair := range slices.Chunk(bodiesAndSummaries, 2) {
@@ -27,21 +21,20 @@ func (f *fixture) expectBodies(handler http.Handler, bodiesAndSummaries ...strin
 func TestFingerprint(t *testing.T) {
 	const first, reordered = `{"b": 1.50, "a": "x"}`, `{"a":"\u0078","b":1.5}`
 	amount := guard.Fingerprint(func(r *http.Request, _ []byte) string { return r.PostFormValue("amount") })
-	forEachClaim(t, func(f *fixture, claim guard.Option) {
-		route := func(options ...guard.Option) http.Handler {
-			return f.order(http.StatusCreated, append(options, guard.JoinDB(f.db), claim)...)
-		}
-		f.expectBodies(route(), first, "201", reordered, reused)
-		f.expectBodies(route(guard.FingerprintJSON()), first, "201 replay", `{}`, reused)
-		f.key = newName()
-		f.expectBodies(route(guard.FingerprintJSON()), first, "201", reordered, "201 replay", `{"a":"x","b":1.6}`, reused)
-		f.key = newName()
-		f.expectBodies(route(guard.FingerprintJSON()), "9007199254740993", "201", "9007199254740993", "201 replay", "9007199254740992", reused)
-		f.key = newName()
-		f.expectBodies(route(amount), "amount=5&time=1", "201", "time=2&amount=5", "201 replay", "amount=6&time=1", reused)
-		f.key = newName()
-		f.expectBodies(route(amount), "time=1", "201", "time=1", "201 replay", "time=2", reused)
-	})
+	f := newFixture(t)
+	route := func(options ...guard.Option) http.Handler {
+		return f.order(http.StatusCreated, append(options, guard.JoinDB(f.db))...)
+	}
+	f.expectBodies(route(), first, "201", reordered, reused)
+	f.expectBodies(route(guard.FingerprintJSON()), first, "201 replay", `{}`, reused)
+	f.key = newName()
+	f.expectBodies(route(guard.FingerprintJSON()), first, "201", reordered, "201 replay", `{"a":"x","b":1.6}`, reused)
+	f.key = newName()
+	f.expectBodies(route(guard.FingerprintJSON()), "9007199254740993", "201", "9007199254740993", "201 replay", "9007199254740992", reused)
+	f.key = newName()
+	f.expectBodies(route(amount), "amount=5&time=1", "201", "time=2&amount=5", "201 replay", "amount=6&time=1", reused)
+	f.key = newName()
+	f.expectBodies(route(amount), "time=1", "201", "time=1", "201 replay", "time=2", reused)
 }
 
 func TestCookiesAreReplayed(t *testing.T) {

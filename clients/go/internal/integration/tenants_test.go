@@ -83,29 +83,27 @@ func TestTenantSchema(t *testing.T) {
 }
 
 func TestPoolForEachTenant(t *testing.T) {
-	forEachClaim(t, func(f *fixture, claim guard.Option) {
-		f.checkTenants(func(tenant string) []guard.Option {
-			config := must(pgx.ParseConfig(os.Getenv("DATABASE_URL")))
-			config.RuntimeParams["search_path"] = pgx.Identifier{tenant}.Sanitize()
-			db := sql.OpenDB(stdlib.GetConnector(*config))
-			f.t.Cleanup(func() { _ = db.Close() })
-			return []guard.Option{guard.JoinDB(db), claim}
-		})
+	f := newFixture(t)
+	f.checkTenants(func(tenant string) []guard.Option {
+		config := must(pgx.ParseConfig(os.Getenv("DATABASE_URL")))
+		config.RuntimeParams["search_path"] = pgx.Identifier{tenant}.Sanitize()
+		db := sql.OpenDB(stdlib.GetConnector(*config))
+		f.t.Cleanup(func() { _ = db.Close() })
+		return []guard.Option{guard.JoinDB(db)}
 	})
 }
 
 func TestPoolThatSelectsTheTenant(t *testing.T) {
-	forEachClaim(t, func(f *fixture, claim guard.Option) {
-		config := must(pgxpool.ParseConfig(os.Getenv("DATABASE_URL")))
-		config.MaxConns = 1
-		config.BeforeAcquire = func(ctx context.Context, conn *pgx.Conn) bool {
-			_, err := conn.Exec(ctx, "SET search_path = "+pgx.Identifier{ctx.Value(tenantKey{}).(string)}.Sanitize())
-			return err == nil
-		}
-		pool := must(pgxpool.NewWithConfig(f.t.Context(), config))
-		defer pool.Close()
-		f.checkTenants(func(string) []guard.Option { return []guard.Option{guard.JoinPool(pool), claim} })
-	})
+	f := newFixture(t)
+	config := must(pgxpool.ParseConfig(os.Getenv("DATABASE_URL")))
+	config.MaxConns = 1
+	config.BeforeAcquire = func(ctx context.Context, conn *pgx.Conn) bool {
+		_, err := conn.Exec(ctx, "SET search_path = "+pgx.Identifier{ctx.Value(tenantKey{}).(string)}.Sanitize())
+		return err == nil
+	}
+	pool := must(pgxpool.NewWithConfig(f.t.Context(), config))
+	defer pool.Close()
+	f.checkTenants(func(string) []guard.Option { return []guard.Option{guard.JoinPool(pool)} })
 }
 
 // With a standby and a driver that hides warnings, the guard's own connection confirms a replay.

@@ -63,7 +63,7 @@ func (f *fixture) nest(ctx context.Context, statement string, commit bool) error
 	return inner.Tx.Commit(ctx)
 }
 
-// The handler's first nested transaction has no savepoint of its own, and must behave like the later ones.
+// A nested transaction before the handler's first statement has no savepoint, and must behave like the later ones.
 func TestNestedTransactions(t *testing.T) {
 	for name, c := range map[string]struct {
 		statement string

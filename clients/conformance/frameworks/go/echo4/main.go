@@ -1,18 +1,21 @@
-// Command echo4 is the tutorial app with Echo 4 and database/sql.
+// Command echo4 is the tutorial app with Echo 4 and database/sql. DRIVER=postgres replaces pgx with lib/pq.
 package main
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
 	"fmt"
 	"log"
 	"net/http"
+	"os"
 	"time"
 
 	_ "github.com/jackc/pgx/v5/stdlib"
 	"github.com/labstack/echo/v4"
 	"github.com/labstack/echo/v4/middleware"
+	_ "github.com/lib/pq"
 
 	"github.com/payonce/payonce/clients/conformance/frameworks/go/shop"
 	"github.com/payonce/payonce/clients/go/guard"
@@ -25,7 +28,7 @@ type server struct {
 }
 
 func main() {
-	db, err := sql.Open("pgx", shop.ReadDatabaseURL())
+	db, err := sql.Open(cmp.Or(os.Getenv("DRIVER"), "pgx"), shop.ReadDatabaseURL())
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -1,0 +1,76 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+)
+
+// close ends the transaction and records the response. It returns what to send instead, if anything.
+func (a *Attempt) close(ctx context.Context, response Response, result Result) *outcome {
+	a.stopExtending()
+	state := "none"
+	if a.tx != nil && a.tx.detach() || atomic.LoadUint32(&a.claim.lost) != 0 {
+		state = "ended"
+	} else if a.tx != nil && result == ByStatus && response.Status >= http.StatusInternalServerError && a.request.key != "" {
+		slog.WarnContext(ctx, "payonce: a handler failed without using the route's transaction; it may have written elsewhere, so its key is in doubt")
+	}
+	var got outcome
+	isClosed := a.tx != nil && a.closeTransaction(ctx, response, result, state, &got)
+	if a.request.key == "" {
+		if !isClosed && state == "ended" && isSuccess(result, response.Status) {
+			return &outcome{name: "failed"}
+		}
+		return nil
+	}
+	if !isClosed { // This call also finds and confirms a commit that seemed lost.
+		if err := a.call(ctx, finishTimeout, a.describe(response, result, state, &got)); err != nil {
+			slog.ErrorContext(ctx, "payonce: could not record a response; its idempotency key may be in doubt", "error", err)
+			return &outcome{name: "unconfirmed"}
+		}
+	}
+	if got.name == "completed" || got.name == "released" || got.name == "abandoned" {
+		return nil
+	}
+	return &got
+}
+
+// closeTransaction commits a success with the handler's rows, and anything else without them.
+// It returns the connection, and reports whether nothing is left to record or to confirm.
+func (a *Attempt) closeTransaction(ctx context.Context, response Response, result Result, state string, got *outcome) bool {
+	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
+	defer cancel()
+	defer a.tx.release(ctx)
+	hasKey := a.request.key != ""
+	if isSuccess(result, response.Status) {
+		var last []statement
+		if hasKey {
+			last = append(last, a.describe(response, result, "committing", got))
+		}
+		err := a.tx.commit(ctx, last...)
+		if err == nil || errors.Is(err, errUnconfirmed) && !hasKey && !a.route.ownsPool { // Without a key, the pool's own rules apply.
+			return !a.usesGuardPool || isPgx(a.tx.conn)
+		}
+		if !errors.Is(err, errUnconfirmed) && !hasState(err, claimLost) {
+			slog.ErrorContext(ctx, "payonce: could not commit the handler's transaction", "error", err)
+		}
+	}
+	return hasKey && !a.usesGuardPool && a.tx.send(ctx, false, a.tx.listCall(a.describe(response, result, state, got))...) == nil
+}
+
+// describe returns the statement that records a response.
+func (a *Attempt) describe(response Response, result Result, state string, got *outcome) statement {
+	s, r := a.route, &a.request
+	var body any // NULL means too large
+	if response.Body == nil {
+		body = []byte{}
+	} else if int64(len(response.Body)) <= s.limit {
+		body = response.Body
+	}
+	return statement{text: s.guard.statements["close_request"], into: got.targets(), args: []any{
+		a.claim.scope, r.key, a.fence, a.tookOver, r.target, r.hash[:], response.Status, a.encodeHeaders(s.store), body,
+		string(result), state, s.recovers, s.legacy, s.ttl.Seconds(), a.schema,
+	}}
+}

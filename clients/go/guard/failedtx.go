@@ -1,0 +1,66 @@
+package guard
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// pgxRunner is what a *pgx.Conn and a pgx.Tx have in common.
+type pgxRunner interface {
+	CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource) (int64, error)
+	SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
+	Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error)
+	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+}
+
+// failedTx fails every call with one error.
+type failedTx struct{ batch failedBatch }
+
+func (t failedTx) CopyFrom(context.Context, pgx.Identifier, []string, pgx.CopyFromSource) (int64, error) {
+	return 0, t.batch.err
+}
+
+func (t failedTx) Prepare(context.Context, string, string) (*pgconn.StatementDescription, error) {
+	return nil, t.batch.err
+}
+
+func (t failedTx) SendBatch(context.Context, *pgx.Batch) pgx.BatchResults  { return t.batch }
+func (t failedTx) Query(context.Context, string, ...any) (pgx.Rows, error) { return t.batch.Query() }
+func (t failedTx) QueryRow(context.Context, string, ...any) pgx.Row        { return t.batch.QueryRow() }
+
+// failedBatch and failedRows embed their interfaces, so they still compile when pgx adds a method.
+type failedBatch struct {
+	pgx.BatchResults
+	err error
+}
+
+func (b failedBatch) Exec() (pgconn.CommandTag, error) { return pgconn.CommandTag{}, b.err }
+func (b failedBatch) Query() (pgx.Rows, error)         { return failedRows{err: b.err}, b.err }
+func (b failedBatch) QueryRow() pgx.Row                { return failedRows{err: b.err} }
+func (b failedBatch) Close() error                     { return b.err }
+func (failedBatch) Tx() pgx.Tx                         { return newClosedTx() }
+
+type failedRows struct {
+	pgx.Rows
+	err error
+}
+
+func (failedRows) Close()                                       {}
+func (r failedRows) Err() error                                 { return r.err }
+func (failedRows) CommandTag() pgconn.CommandTag                { return pgconn.CommandTag{} }
+func (failedRows) FieldDescriptions() []pgconn.FieldDescription { return nil }
+func (failedRows) Next() bool                                   { return false }
+func (r failedRows) Scan(...any) error                          { return r.err }
+func (r failedRows) Values() ([]any, error)                     { return nil, r.err }
+func (failedRows) RawValues() [][]byte                          { return nil }
+func (failedRows) Conn() *pgx.Conn                              { return nil }
+func (failedRows) TypeMap() *pgtype.Map                         { return nil }
+
+// newClosedTx returns a transaction that has ended.
+func newClosedTx() pgx.Tx {
+	return &pgxTx{level: &level{tx: &transaction{detached: true}, errDone: pgx.ErrTxClosed}}
+}

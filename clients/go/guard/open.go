@@ -1,0 +1,186 @@
+package guard
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+)
+
+// mustBeginLate is true where an open transaction would time out, or fix its snapshot, while the handler does other work.
+const mustBeginLate = `pg_catalog.current_setting('idle_in_transaction_session_timeout') <> '0'
+	OR pg_catalog.current_setting('default_transaction_isolation') <> 'read committed' AND pg_catalog.current_setting('idle_session_timeout') = '0'`
+
+// inspectRole returns the connection's schema, and whether it can set a role that may use the guard's schema.
+const inspectRole = `SELECT coalesce(pg_catalog.current_schema()::text, ''), EXISTS (SELECT FROM pg_catalog.pg_roles AS r
+	WHERE pg_catalog.pg_has_role(session_user, r.oid, 'MEMBER') AND pg_catalog.has_schema_privilege(r.oid, $1::text, 'USAGE'))`
+
+func newToken() []byte {
+	token := make([]byte, 16)
+	_, _ = rand.Read(token) // never fails
+	return token
+}
+
+// formatUUID makes a UUID of version 4 from 16 random bytes.
+func formatUUID(random []byte) string {
+	id := [16]byte(random)
+	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+}
+
+// open commits the claim and prepares the route's transaction, or returns what to send instead of running the handler.
+func (a *Attempt) open(ctx context.Context) *outcome {
+	s, claim, r, token := a.route, &a.claim, &a.request, newToken()
+	if s.unusable != nil {
+		return a.reportFailure(ctx, s.unusable)
+	}
+	var got outcome
+	query := statement{
+		text: s.guard.statements["open_request"],
+		args: []any{claim.scope, r.key, r.target, r.hash[:], r.rawHash[:], token, s.recovers, s.connect != nil, s.lease.Seconds(), s.ttl.Seconds(), nil},
+		into: got.targets(&a.fence, &a.tookOver, &claim.DownstreamKey, &claim.Recovered),
+	}
+	var sent int
+	var err error
+	switch {
+	case r.key == "":
+		claim.DownstreamKey, got.name = formatUUID(token), "claimed"
+		if s.connect != nil {
+			a.tx, err = s.begin(ctx, a.tenant)
+		}
+	case s.connect == nil:
+		sent, err = s.guard.call(ctx, s.guard.limitClaim(), query)
+	default:
+		sent, err = a.openInPool(ctx, query, &got)
+	}
+	if err != nil {
+		got = *a.reportFailure(ctx, err)
+	}
+	switch {
+	case got.name == "claimed" && a.tx != nil: // The lease is not extended: above READ COMMITTED, that would make the commit fail.
+		a.tx.conn.lend(a.tx, claim)
+		return nil
+	case got.name == "claimed":
+		a.keepLease(ctx)
+		return nil
+	case got.name != "unavailable" && got.name != "busy":
+		sent--
+	}
+	if sent > 0 && !s.inTest { // A call got no response. Cancel twice, because its claim may still be running.
+		cancel := func() { a.tryCall(ctx, time.Minute, "cancel", token) }
+		time.AfterFunc(500*time.Millisecond, cancel)
+		time.AfterFunc(5*time.Second, cancel)
+	}
+	return &got
+}
+
+// openInPool commits the claim on the connection that the handler gets, and begins its transaction in the same round trip.
+func (a *Attempt) openInPool(ctx context.Context, query statement, got *outcome) (sent int, err error) {
+	s := a.route
+	var schema string
+	var hasStandby, isLate bool
+	here := statement{text: s.guard.openHere, args: query.args[:10], into: append(query.into, &schema, &hasStandby, &isLate)}
+	a.tx, err = s.borrow(ctx, func(ctx context.Context, tx *transaction) (keep bool, err error) {
+		batch, beginsNow := tx.listCall(append(tx.selectTenant(a.tenant), here)...), !s.beginsLate.Load()
+		if beginsNow {
+			batch = append(batch, tx.listBegin(a.tenant)...)
+		}
+		sent++
+		err = tx.send(ctx, beginsNow, batch...)
+		a.schema = schema
+		if hasState(err, insufficientPrivilege) && !s.inTest {
+			err = a.openForRole(ctx, tx, query, err)
+		} else if a.usesGuardPool = hasStandby && !s.inTest && !isPgx(tx.conn); a.usesGuardPool && err == nil {
+			err = a.confirm(ctx, got)
+		}
+		if keep = err == nil && got.name == "claimed"; keep && !s.inTest {
+			if s.beginsLate.Store(isLate); isLate {
+				err = tx.restart(ctx)
+			}
+		}
+		return keep, err
+	})
+	return sent, err
+}
+
+// openForRole serves a connection that may call the guard only after the handler has set a role.
+func (a *Attempt) openForRole(ctx context.Context, tx *transaction, query statement, denied error) error {
+	var schema string
+	var hasRole bool
+	inspect := statement{text: inspectRole, args: []any{a.route.guard.schema}, into: []any{&schema, &hasRole}}
+	if err := tx.send(ctx, false, tx.listCall(append(tx.selectTenant(a.tenant), inspect)...)...); err != nil || !hasRole {
+		return cmp.Or(err, denied)
+	}
+	a.schema, a.usesGuardPool, query.args[10] = schema, true, schema
+	return a.call(ctx, a.route.guard.limitClaim(), query)
+}
+
+// confirm waits for the synchronous standby on the guard's pool, because only pgx shows the warning about a cancelled wait.
+func (a *Attempt) confirm(ctx context.Context, got *outcome) (err error) {
+	s, r := a.route, &a.request
+	var again outcome
+	var isHeld bool
+	switch got.name {
+	case "claimed":
+		err = a.call(ctx, s.guard.limitClaim(), a.describeKey("extend_request", &isHeld, a.fence, s.lease.Seconds()))
+	case "replay": // If the key has just expired, the claim of this call ends with its statement.
+		err = a.call(ctx, s.guard.limitClaim(), statement{
+			text: s.guard.statements["enter_in_schema"],
+			args: []any{a.claim.scope, r.key, r.target, r.hash[:], r.rawHash[:], s.lease.Seconds(), s.ttl.Seconds(), a.schema},
+			into: again.targets(new(string), new(bool), new(string), new(bool)),
+		})
+	default:
+		return nil
+	}
+	if !isHeld && again.name != "replay" {
+		got.name = "conflict"
+	}
+	return err
+}
+
+func (a *Attempt) reportFailure(ctx context.Context, err error) *outcome {
+	err = a.route.guard.explainMissingSQL(err, func(query statement) error { return a.call(ctx, a.route.guard.limitClaim(), query) })
+	switch {
+	case isKeyLocked(err):
+		return &outcome{name: "conflict"}
+	case errors.Is(err, errPoolFull):
+		slog.ErrorContext(ctx, "payonce: the connection pool is full, so the handler did not run", "error", err)
+		return &outcome{name: "busy"}
+	case isTransient(err):
+		slog.ErrorContext(ctx, "payonce: the database is unavailable, so the handler did not run", "error", err)
+		return &outcome{name: "unavailable"}
+	}
+	slog.ErrorContext(ctx, "payonce: the guard's setup is wrong, so the handler did not run", "error", err)
+	return &outcome{name: "failed"}
+}
+
+// keepLease extends the lease for ten times its length, so a hung handler cannot keep its key forever.
+func (a *Attempt) keepLease(ctx context.Context) {
+	if a.request.key == "" {
+		return
+	}
+	a.extending.Lock()
+	defer a.extending.Unlock()
+	lease := a.route.lease
+	until := time.Now().Add(10 * lease)
+	a.timer = time.AfterFunc(lease/3, func() {
+		a.extending.Lock()
+		defer a.extending.Unlock()
+		if a.timer != nil && time.Now().Before(until) {
+			a.tryCall(ctx, a.route.guard.limitClaim(), "extend_request", a.fence, lease.Seconds())
+			a.timer.Reset(lease / 3)
+		}
+	})
+}
+
+func (a *Attempt) stopExtending() {
+	a.extending.Lock()
+	defer a.extending.Unlock()
+	if a.timer != nil {
+		a.timer.Stop()
+		a.timer = nil
+	}
+}

@@ -1,0 +1,124 @@
+package guard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+var errUnconfirmed = errors.New("the wait for a synchronous standby was cancelled, so a failover may lose the commit")
+
+// OnNotice does nothing. The guard reads the warning about a synchronous standby itself, on every pool.
+func OnNotice(*pgconn.PgConn, *pgconn.Notice) {}
+
+// sendPipeline runs statements in one round trip. A pgx.Batch would hide the warning about a standby,
+// show the stored response to tracers, and name its statements behind a pooler.
+func sendPipeline(ctx context.Context, conn *pgx.Conn, batch []statement) error {
+	server, names := conn.PgConn(), make([]string, len(batch))
+	if err := ctx.Err(); err != nil || server.IsBusy() || server.IsClosed() {
+		return cmp.Or(err, errors.New("the connection is closed, or has a result that was not read"))
+	}
+	// A failed transaction cannot prepare anything before it has rolled back.
+	if server.TxStatus() != 'E' && mayPrepare(ctx, conn) {
+		for i, s := range batch {
+			prepared, err := conn.Prepare(ctx, s.text, s.text)
+			if err != nil {
+				return err
+			}
+			names[i] = prepared.Name
+		}
+	}
+	out := server.Frontend()
+	for i, s := range batch {
+		if names[i] == "" {
+			out.SendParse(&pgproto3.Parse{Query: s.text})
+		}
+		out.SendBind(encodeArguments(names[i], s.args))
+		out.SendExecute(&pgproto3.Execute{})
+	}
+	out.SendSync(&pgproto3.Sync{})
+
+	interrupt := func() { _ = server.Conn().SetDeadline(time.Unix(1, 0)) }
+	stop := context.AfterFunc(ctx, interrupt)
+	isReady, err := exchange(server, batch) //nolint:contextcheck // one watcher of ctx serves all messages
+	if stop() && isReady {
+		return err
+	}
+	// After a failed write, pgx cancels the running statement and drops the connection, in the background.
+	interrupt()
+	_, _ = server.Ping(context.WithoutCancel(ctx)), server.Close(ctx)
+	return cmp.Or(ctx.Err(), err)
+}
+
+func encodeArguments(name string, args []any) *pgproto3.Bind {
+	bind := &pgproto3.Bind{
+		PreparedStatement: name, ResultFormatCodes: []int16{pgx.BinaryFormatCode},
+		Parameters: make([][]byte, len(args)), ParameterFormatCodes: make([]int16, len(args)),
+	}
+	for i, arg := range args {
+		if raw, ok := arg.([]byte); ok {
+			bind.Parameters[i], bind.ParameterFormatCodes[i] = raw, pgx.BinaryFormatCode
+		} else if arg != nil {
+			bind.Parameters[i] = fmt.Append([]byte{}, arg)
+		}
+	}
+	return bind
+}
+
+// exchange sends the queued messages and reads their results. isReady means that the connection can be used again.
+func exchange(server *pgconn.PgConn, batch []statement) (isReady bool, err error) {
+	const unknownStatement = "26000"
+	broken, isStale := server.Frontend().Flush(), false
+	for broken == nil {
+		var received pgproto3.BackendMessage
+		received, broken = server.ReceiveMessage(context.Background())
+		switch message := received.(type) {
+		case *pgproto3.DataRow:
+			err = cmp.Or(err, decodeRow(message.Values, batch[0].into))
+		case *pgproto3.CommandComplete:
+			batch = batch[1:]
+		case *pgproto3.NoticeResponse:
+			if slices.Contains(contract.StandbyWarnings, message.Routine) {
+				err = errUnconfirmed
+			}
+		case *pgproto3.ErrorResponse:
+			err, isStale = pgconn.ErrorResponseToPgError(message), message.Code == unknownStatement
+		case *pgproto3.ReadyForQuery:
+			if isStale { // After DISCARD ALL, pgx still lists the statements. A new connection has no such list.
+				return false, errors.New("the guard's prepared statements were discarded")
+			}
+			return true, err
+		}
+	}
+	return false, broken
+}
+
+// decodeRow reads columns in binary format. A NULL becomes the zero value.
+func decodeRow(values [][]byte, into []any) error {
+	if len(values) != len(into) {
+		return setupError(fmt.Sprintf("the guard's SQL returned %d columns instead of %d", len(values), len(into)))
+	}
+	for i, value := range values {
+		switch target := into[i].(type) {
+		case *string:
+			*target = string(value)
+		case *[]byte:
+			*target = slices.Clone(value)
+		case *bool:
+			*target = len(value) == 1 && value[0] == 1
+		case *int:
+			*target = 0
+			for _, digit := range value {
+				*target = *target<<8 | int(digit)
+			}
+		}
+	}
+	return nil
+}
