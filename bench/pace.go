@@ -19,8 +19,8 @@ type pace struct {
 }
 
 var (
-	backToBack = pace{Name: "back to back", seconds: 0.07, rounds: 16}
-	paced      = pace{Name: "paced", pause: 10 * time.Millisecond, seconds: 0.13, rounds: 16}
+	backToBack = pace{Name: "back to back", seconds: 0.07, rounds: 14}
+	paced      = pace{Name: "paced", pause: 10 * time.Millisecond, seconds: 0.13, rounds: 14}
 	paces      = []pace{backToBack, paced}
 )
 

@@ -54,7 +54,8 @@ spring)
     compile_java -cp "$(cat "$cache/library.classpath")" "@$dir/sources"
     path=$dir:$(tr : '\n' <"$cache/boot4-jpa.classpath" | grep -v 'security[^/]*$' | paste -sd : -)
     compile_java -cp "$path" "$apps"/spring/*.java
-    print_command java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "-Djava.io.tmpdir=$dir" \
+    # Otherwise HikariCP tests each connection that was idle while the other apps were measured.
+    print_command java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "-Djava.io.tmpdir=$dir" -Dcom.zaxxer.hikari.aliveBypassWindowMs=600000 \
         -cp "$path:$clients/java/spring-boot-starter/src/main/resources" shop.Shop
     ;;
 *)

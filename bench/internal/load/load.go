@@ -26,6 +26,9 @@ const (
 	digits  = 3
 )
 
+// primingCalls outlasts the five executions for which a new PostgreSQL connection plans a prepared statement anew.
+const primingCalls = 6
+
 // Call is one measured call. client counts from 0 and is served by one
 // goroutine at a time; number counts the calls of the whole operation. An error
 // means a wrong answer as much as none.
@@ -58,7 +61,7 @@ type Plan struct {
 	Pause time.Duration
 	// For is the length of a slice.
 	For time.Duration
-	// Primed is how many clients make two unmeasured calls before the slice. That reopens
+	// Primed is how many clients make unmeasured calls before the slice. That reopens
 	// the connections that were closed while the operation was idle.
 	Primed int
 	// Seed selects the arrival schedule.
@@ -112,7 +115,7 @@ func Run(ctx context.Context, plan Plan, op *Op) (Sample, error) {
 	if run == nil {
 		run = func(plan Plan) (Sample, error) { return plan.runClients(ctx, op) }
 	}
-	if err := op.Warm(ctx, plan.Primed, 2); err != nil {
+	if err := op.Warm(ctx, plan.Primed, primingCalls); err != nil {
 		return Sample{}, fmt.Errorf("%s: %w", op.Name, err)
 	}
 	before := plan.Work()
