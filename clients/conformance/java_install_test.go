@@ -31,6 +31,23 @@ const springProject = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   </dependencies>
 </project>`
 
+// timingOutProvider records each charge in a commit of its own, and then times out.
+const timingOutProvider = `package shop;
+import java.util.Optional;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
+@org.springframework.stereotype.Component
+class Bank implements Purchases.Provider {
+    static JdbcTemplate ledger;
+    Bank(javax.sql.DataSource pool) { ledger = new JdbcTemplate(new DelegatingDataSource(pool)); }
+    static String timeOut(String key) {
+        ledger.update("INSERT INTO bank VALUES (?)", key);
+        throw new java.io.UncheckedIOException(new java.net.SocketTimeoutException());
+    }
+    public String charge(String key, int amount) { return timeOut(key); }
+    public Optional<String> findCharge(String key) { return ledger.queryForList("SELECT id FROM bank WHERE id = ?", String.class, key).stream().findAny(); }
+}`
+
 func TestJavaReadme(t *testing.T) {
 	t.Parallel()
 	const page = "clients/java/README.md"
@@ -48,12 +65,15 @@ func TestJavaReadme(t *testing.T) {
 
 	source := p.readBlock(page, " added\n")
 	require.LessOrEqual(t, strings.Count(source, " added\n"), 5)
-	p.write("src/main/java/shop/Shop.java", source)
+	const pasted = `if (body.get("amount") == 13) Bank.timeOut("pasted"); return Map.of(`
+	p.write("src/main/java/shop/Shop.java", strings.Replace(source, "return Map.of(", pasted, 1))
+	p.write("src/main/java/shop/Bank.java", timingOutProvider)
+	p.write("src/main/java/shop/Purchases.java", p.readBlock(page, "class Purchases"))
 	p.write("src/main/java/shop/Orders.java", p.readBlock(page, "class Orders"))
 	boot := p.run(`grep -o 'spring-boot/[^/]*' "` + cache + `/boot4-jpa.classpath" | cut -d / -f 2`)
 	p.write("pom.xml", fmt.Sprintf(springProject, boot, p.readBlock(page, "<dependency>")))
 	p.run(p.readBlock(page, "CREATE TABLE charges"))
-	p.run(`psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"
+	p.run(`psql -c 'CREATE TABLE public.orders (id text); CREATE TABLE public.bank (id text)' "$DATABASE_URL"
 		mvn --quiet -Dmdep.outputFile=classpath org.apache.maven.plugins:maven-compiler-plugin:3.13.0:compile \
 			org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath`)
 	database, err := url.Parse(p.db.URL)
@@ -74,6 +94,12 @@ func TestJavaReadme(t *testing.T) {
 	s.expect(t, r.withPath("/orders").with("Idempotency-Key").withBody(`{"requestNo": "2"}`), "200", "200 replay")
 	s.expect(t, newRequest("/events/3"), "200", "200")
 	require.Equal(t, "2", p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`))
+
+	// The first example and the third each charge once, although the provider's response is lost.
+	s.expect(t, r.with("Idempotency-Key", "4").withBody(`{"amount": 13}`), "500", "409 outcome_unknown", "409 outcome_unknown")
+	charge := s.expect(t, r.withPath("/purchases").with("Idempotency-Key", "5"), "500", "200", "200 replay").body
+	require.Equal(t, charge+"|1\npasted|0", p.run(`psql -XAtc 'SELECT id, count(o) FROM public.bank LEFT JOIN public.orders AS o USING (id)
+		GROUP BY id, bank.ctid ORDER BY id' "$DATABASE_URL"`))
 }
 
 func checkJar(t *testing.T, path string) {

@@ -23,7 +23,7 @@ func TestSpringAdoption(t *testing.T) {
 	t.Parallel()
 	stacks, classes := []string{"boot4", "boot3"}, ""
 	if testing.Short() {
-		stacks, classes = stacks[:1], "Tenants|Rollback|FreshKeys|Options|OpenApi|Slice|Json"
+		stacks, classes = stacks[:1], "Connections|Tenants|Rollback|FreshKeys|Options|OpenApi|Slice|Json"
 	}
 	for _, stack := range stacks {
 		t.Run(stack, func(t *testing.T) {

@@ -25,6 +25,7 @@ func listJavaTargets() []*target {
 		{"durable claim", true, checkSpringDurableClaim},
 		{"transactional test", true, checkSpringRollbackTest},
 		{"format 4 program", true, checkReleasedSpring},
+		{"format 5 program", true, checkSpringFormat5},
 	}
 	rotation := scenario{"rotated password", true, checkSpringPassword}
 	return []*target{
@@ -40,8 +41,8 @@ func listJavaTargets() []*target {
 			own: append(slices.Clip(spring), rotation, scenario{"flush", true, checkSpringFlush}, scenario{"released filter", true, checkReleasedJava}),
 		},
 		{
-			name: "spring-boot3-mybatis", runtime: "java/boot3-mybatis", environments: true, tutorial: true, trips: promisedTrips,
-			pooled: true, env: pooled, own: spring,
+			name: "spring-boot3-mybatis", runtime: "java/boot3-mybatis", environments: true, tutorial: true, pooled: true, env: pooled, own: spring,
+			trips: &tripBudget{newKey: 2, replay: 1, transaction: 3}, // Under REPEATABLE READ, the seal waits for the handler's first statement.
 		},
 		{
 			name: "spring-boot3.0-jdbc", runtime: "java/boot3.0-jdbc", environments: true, tutorial: true, trips: promisedTrips,
@@ -161,17 +162,13 @@ func checkReleasedJava(t *testing.T, s *target) {
 
 func checkSpringTransactions(t *testing.T, s *target) {
 	const doubt = "409 outcome_unknown"
-	separate := []string{"201", "201 replay"}
-	if s.pooled { // Under REPEATABLE READ, the key has changed since the request's snapshot.
-		separate = []string{"500 internal_error", doubt}
-	}
 	for _, c := range []struct {
 		path, then      string
 		responses       []string
 		runs, purchases int
 	}{
 		{"plain", "unused", []string{"500", doubt}, 1, 0},
-		{"plain", "requires_new", separate, 1, 1},
+		{"plain", "requires_new", []string{"201", "201 replay"}, 1, 1},
 		{"plain", "requires_new_throw", []string{"500", doubt}, 1, 1},
 		{"plain", "rollback_only", []string{"500 internal_error", "500 internal_error"}, 2, 0},
 		{"plain", "raw_commit", []string{"500"}, 1, 0},
@@ -267,6 +264,25 @@ func checkReleasedSpring(t *testing.T, s *target) {
 			require.Equal(t, map[string]int{"SUCCESS": 1}[result], s.countOrders(t, r.id), r.path)
 		}
 	}
+}
+
+func checkSpringFormat5(t *testing.T, s *target) {
+	sendToFormat5(t, s)
+	require.Equal(t, "key true NO_EFFECT false", s.expect(t, newRequest("/format5/tools"), "200").body)
+}
+
+// sendToFormat5 sends a success, a decline and an error to each route of the released program, and returns the responses' bodies.
+func sendToFormat5(t *testing.T, s *target) (bodies []string) {
+	for _, route := range []string{"annotation", "durable", "filter", "adapter"} {
+		for status, retry := range map[string]string{"201": "201 replay", "402": "402 replay", "500": "500"} {
+			r := newRequest("/format5/" + route + "?status=" + status)
+			body := s.expect(t, r, status).body
+			require.Equal(t, body, s.expect(t, r.withBody(" "+r.body), retry).body)
+			require.Equal(t, map[string]int{"201": 1}[status], s.countOrders(t, r.id), r.path)
+			bodies = append(bodies, body)
+		}
+	}
+	return bodies
 }
 
 func checkSpringPassword(t *testing.T, s *target) {

@@ -99,7 +99,7 @@ public class IdempotencyGuard implements Filter {
     public boolean recovers;
     /** If set, Claim.tx() comes from this pool and commits together with the response. After a failure the servlet runs again. */
     public DataSource transaction;
-    /** With transaction, the claim commits before the servlet runs, so a retry after a crash waits for the lease and sees Claim.recovered. */
+    /** With transaction, the claim commits on the guard's pool before the transaction begins. It is slower, and rarely needed. */
     public boolean durableClaim;
     /** How long a stalled or crashed attempt may keep its key. */
     public Duration lease = Duration.ofMinutes(1);
@@ -239,9 +239,6 @@ public class IdempotencyGuard implements Filter {
         /** Claims the key and begins the transaction. The handler may run if the outcome is claimed. */
         abstract Row open();
 
-        /** Rolls the transaction back, if it is still open. The key stays claimed. */
-        abstract void rollBack();
-
         /** Blocks takeovers until the given transaction ends. Returns false if another attempt has the key. */
         abstract boolean hold(Connection own) throws SQLException;
 
@@ -295,16 +292,15 @@ public class IdempotencyGuard implements Filter {
         final String findSchema() throws SQLException {
             for (Backoff backoff = new Backoff(); transaction != null;) {
                 try {
-                    return transaction.inspect(this::readSchema);
+                    return transaction.inspect(db -> guard.queryWithTimeout(db, Guard.CLOSE_TIMEOUT_MS, Contract.CURRENT_SCHEMA).text("name"));
                 } catch (SQLException e) {
-                    backoff.pauseOrThrow(e, Pools.isExhausted(e) ? 0 : guard.claimTimeoutMs);
+                    if (Pools.isExhausted(e)) {
+                        throw new Guard.PoolFullException(e);
+                    }
+                    backoff.pauseOrThrow(e, guard.claimTimeoutMs);
                 }
             }
             return null;
-        }
-
-        final String readSchema(Connection db) throws SQLException {
-            return Guard.runWithTimeout(db, Guard.CLOSE_TIMEOUT_MS, () -> guard.query(db, Contract.CURRENT_SCHEMA)).text("name");
         }
 
         /** Commits and ends the transaction if the outcome of its last statement is completed. */
@@ -323,9 +319,21 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Remembers whether the handler has used the transaction, which a rollback would hide. */
+        /** Rolls the transaction back, if it is still open. The key stays claimed. */
+        final void rollBack() {
+            noteUse();
+            endTransaction();
+        }
+
+        /** Remembers whether the handler has used the transaction, which a rollback would hide. A stand-in has no key that depends on it. */
         final void noteUse() {
-            unused = !transaction.isUsed();
+            if (connection != null && route != null) {
+                unused = !transaction.isUsed();
+            }
+        }
+
+        final boolean isUnused() {
+            return unused;
         }
 
         final void endTransaction() {
@@ -338,11 +346,6 @@ public class IdempotencyGuard implements Filter {
             } catch (SQLException e) {
                 Guard.LOG.log(Level.SEVERE, "could not end the handler's transaction", e);
             }
-        }
-
-        /** Returns the argument p_transaction for a response that is stored without the handler's rows. */
-        final String describeRollback() {
-            return claim.lost || transaction != null && !unused ? "ended" : "none";
         }
     }
 
@@ -918,13 +921,23 @@ public class IdempotencyGuard implements Filter {
         public record Problem(int status, int retryAfter, String code, String retry, String title, String detail) { }
     }
 
-    /** An attempt whose claim commits on the guard's pool before the handler runs. A null key runs without a claim. */
-    private static final class DurableAttempt extends Attempt {
+    /**
+     * An attempt whose claim commits as a row before the handler runs. A null key runs without a claim.
+     * The claim uses the connection of the route's transaction if that has no statements yet, and otherwise the guard's pool.
+     */
+    private static final class DatabaseAttempt extends Attempt {
+        /** The claim, with the columns of READ_SETTINGS as the next transaction will have them. */
+        private static final String CLAIM_HERE = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
+            + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
+            + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
+        private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
         private static final long CANCEL_TIMEOUT_MS = 60_000;
         /** Ten leases: a hung handler must not keep its key forever. */
         private static final int MAX_EXTENSIONS = 30;
         private static final SecureRandom RANDOM = new SecureRandom();
         private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
+        /** Whether the last request's seal waited for its handler. A wrong guess from this costs only a round trip. */
+        private static volatile boolean sealedLate;
 
         static {
             TIMERS.setRemoveOnCancelPolicy(true);
@@ -935,27 +948,32 @@ public class IdempotencyGuard implements Filter {
         private final Lock extending = new ReentrantLock();
         private Future<?> extensions;
         private int extensionsLeft = MAX_EXTENSIONS;
-        private String fence;
-        private boolean tookOver;
+        private Row claimed;
         private Guard.Text schema;
+        private boolean claimedHere;
+        /** The transaction's settings, if they were read before or with the claim. */
+        private Row settings;
+        private boolean sealedEarly;
+        private HandlerConnection lent;
+        /** Null unless a lock replaces the row. */
+        private KeyLock lock;
 
-        DurableAttempt(Guard guard, Route route, Transaction transaction, Identity id) {
+        DatabaseAttempt(Guard guard, Route route, Transaction transaction, Identity id) {
             super(guard, route, transaction, id);
         }
 
         @Override
         Row open() {
-            Row row = id.key() == null ? Row.withOutcome("claimed") : claimKey();
-            if (!row.outcome().equals("claimed")) {
-                return row;
+            claimed = id.key() == null ? Row.withOutcome("claimed") : claimKey();
+            if (!claimed.outcome().equals("claimed")) {
+                endTransaction();
+                return claimed;
             }
-            fence = row.text("fence");
-            tookOver = row.is("recovered");
-            claim = new Claim(this, row.text("downstream_key"), row.is("check_first"));
+            claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"));
             if (transaction != null) {
                 // The lease is not extended, because above READ COMMITTED that would fail the commit.
                 try {
-                    beginTransaction(() -> guard.query(connection, Contract.SEAL));
+                    sealTransaction();
                 } catch (SQLException e) {
                     close(new Ending(503, "{}", new byte[0], Result.NO_EFFECT));
                     return guard.reportFailure(e);
@@ -964,54 +982,60 @@ public class IdempotencyGuard implements Filter {
                 long period = route.lease().toNanos() / 3;
                 extensions = TIMERS.scheduleWithFixedDelay(this::extendLease, period, period, TimeUnit.NANOSECONDS);
             }
-            return row;
+            return claimed;
         }
 
         @Override
-        void rollBack() {
-            if (connection != null) {
-                noteUse();
-                endTransaction();
-            }
+        Connection lendConnection() {
+            return connection == null ? null : lent.proxy;
         }
 
         @Override
         boolean hold(Connection own) throws SQLException {
-            return guard.check(own, Contract.HOLD_REQUEST, id.scope(), id.key(), fence);
+            return lock == null ? guard.check(own, Contract.HOLD_REQUEST, id.scope(), id.key(), claimed.text("fence"))
+                : guard.check(own, Contract.RECORD_CLAIM, lock.listRecordArguments(false));
         }
 
         @Override
         boolean recordEffects() throws SQLException {
-            return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.RECORD_COMMIT, id.scope(), id.key(), fence).is("ok");
+            return guard.call(Guard.CLOSE_TIMEOUT_MS, chooseRecordStatement(), listRecordArguments()).is("ok");
+        }
+
+        /** Records in a transaction that its commit gives the request effects. It throws if another attempt has the key. */
+        void recordCommit(Connection db) throws SQLException {
+            if (id.key() != null) {
+                claim.requireHeld(guard.check(db, chooseRecordStatement(), listRecordArguments()));
+            }
         }
 
         @Override
         Row store(Ending ending) throws SQLException {
             stopExtending();
-            if (connection != null && ending.mayCommit() && commitTransaction(() -> storeSuccess(ending))) {
-                return Row.withOutcome("completed");
+            try {
+                if (connection != null && ending.mayCommit()) {
+                    if (commitTransaction(() -> storeSuccess(ending))) {
+                        return Row.withOutcome("completed");
+                    }
+                    rollBack();
+                }
+                return id.key() == null ? Row.withOutcome(transaction != null && ending.mayCommit() ? "failed" : "released") : storeAlone(ending);
+            } finally {
+                endTransaction();
+                if (lock != null) {
+                    lock.release();
+                }
             }
-            rollBack();
-            if (id.key() == null) {
-                return Row.withOutcome(transaction != null && ending.mayCommit() ? "failed" : "released");
-            }
-            return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.CLOSE_REQUEST, listArguments(ending, describeRollback()));
         }
 
         private Row claimKey() {
-            try {
-                schema = new Guard.Text(findSchema());
-            } catch (SQLException e) {
-                return guard.reportFailure(Pools.isExhausted(e) ? new Guard.PoolFullException(e) : e);
-            }
             byte[] token = new byte[16];
             RANDOM.nextBytes(token);
             AtomicInteger sent = new AtomicInteger();
             Row row;
             int responses;
             try {
-                row = guard.call(guard.claimTimeoutMs, sent, Contract.OPEN_REQUEST, id.scope(), id.key(), id.target(), id.hash(), id.previousHash(), token,
-                    route.recovers(), transaction != null, Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl()), schema);
+                row = sendClaim(sent, id.scope(), id.key(), id.target(), id.hash(), id.previousHash(), token, route.recovers(), transaction != null,
+                    Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl()));
                 responses = 1;
             } catch (SQLException e) {
                 row = guard.reportFailure(e);
@@ -1026,17 +1050,107 @@ public class IdempotencyGuard implements Filter {
             return row;
         }
 
-        private Row storeSuccess(Ending ending) throws SQLException {
-            if (id.key() == null) {
-                guard.query(connection, Contract.UNSEAL);
-                return Row.withOutcome("completed");
+        private Row sendClaim(AtomicInteger sent, Object... arguments) throws SQLException {
+            if (transaction == null || route.needsDurableClaim()) {
+                schema = new Guard.Text(findSchema());
+            } else {
+                settings = beginTransaction(() -> claimIfIdle(sent, arguments));
+                schema = new Guard.Text(settings.text(claimedHere ? "schema" : "name"));
+                if (claimedHere) {
+                    return settings;
+                }
+                if (!HandlerConnection.isReadCommitted(settings)) { // The transaction has its snapshot, which lacks the claim.
+                    if (!transaction.canBeginAgain()) {
+                        lock = KeyLock.take(this, schema);
+                        return lock.row();
+                    }
+                    endTransaction();
+                }
             }
-            return guard.query(connection, Contract.UNSEAL + "; " + Contract.CLOSE_REQUEST, listArguments(ending, "open"));
+            Object[] withSchema = Arrays.copyOf(arguments, arguments.length + 1);
+            withSchema[arguments.length] = schema;
+            return guard.call(guard.claimTimeoutMs, sent, Contract.OPEN_REQUEST, withSchema);
         }
 
-        private Object[] listArguments(Ending ending, String state) {
-            return new Object[] {id.scope(), id.key(), fence, tookOver, id.target(), id.hash(), ending.status(), ending.headers(),
-                ending.body(), ending.formatResult(), state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl()), schema};
+        /** Returns the transaction's settings with the claim, or with only the schema if a commit would include earlier statements. */
+        private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
+            claimedHere = !transaction.hasEarlierWork(connection);
+            sealedEarly = claimedHere && !sealedLate;
+            if (!claimedHere) {
+                return guard.queryWithTimeout(connection, Guard.CLOSE_TIMEOUT_MS, Contract.CURRENT_SCHEMA + "; " + HandlerConnection.READ_SETTINGS);
+            }
+            sent.incrementAndGet();
+            return guard.beginReadCommitted(connection, guard.claimTimeoutMs, sealedEarly ? CLAIM_AND_SEAL : CLAIM_HERE, arguments);
+        }
+
+        private void sealTransaction() throws SQLException {
+            if (connection == null) {
+                settings = beginTransaction(() -> {
+                    sealedEarly = !transaction.hasEarlierWork(connection);
+                    return guard.query(connection, HandlerConnection.READ_SETTINGS + (sealedEarly ? "; " + Contract.SEAL : ""));
+                });
+            } else {
+                transaction.attach(claim);
+            }
+            try {
+                lent = new HandlerConnection(connection, this);
+                sealedLate = lent.placeSeal(settings, claimedHere || sealedEarly, sealedEarly);
+            } catch (RuntimeException e) {
+                throw new SQLException(e.toString(), "XX000", e);
+            }
+        }
+
+        private Row storeSuccess(Ending ending) throws SQLException {
+            String unseal = lent.formatUnseal();
+            if (id.key() == null) {
+                guard.query(connection, unseal);
+                return Row.withOutcome("completed");
+            }
+            return transaction.allowsCommitStatement()
+                ? guard.query(connection, unseal + chooseStoreStatement() + "; COMMIT", listStoreArguments(ending, "committing"))
+                : guard.query(connection, unseal + chooseStoreStatement(), listStoreArguments(ending, "open"));
+        }
+
+        /** Records a response without the handler's rows. It prefers the pool or the connection that made the claim. */
+        private Row storeAlone(Ending ending) throws SQLException {
+            noteUse();
+            Object[] arguments = listStoreArguments(ending, claim.lost || transaction != null && !isUnused() ? "ended" : "none");
+            try {
+                if (claimedHere) {
+                    if (connection == null || connection.isClosed()) {
+                        endTransaction();
+                        connection = transaction.begin(claim);
+                    }
+                    connection.rollback();
+                    return guard.beginReadCommitted(connection, Guard.CLOSE_TIMEOUT_MS, Contract.CLOSE_REQUEST + "; COMMIT", arguments);
+                }
+                endTransaction();
+                if (lock != null) {
+                    return guard.queryWithTimeout(lock.holder(), Guard.CLOSE_TIMEOUT_MS, Contract.STORE + "; COMMIT", arguments);
+                }
+            } catch (SQLException | RuntimeException e) {
+                Guard.LOG.warning("could not record a response where its key was claimed; trying the guard's pool: " + e);
+                endTransaction();
+            }
+            return guard.call(Guard.CLOSE_TIMEOUT_MS, chooseStoreStatement(), arguments);
+        }
+
+        private String chooseStoreStatement() {
+            return lock == null ? Contract.CLOSE_REQUEST : Contract.STORE;
+        }
+
+        private Object[] listStoreArguments(Ending ending, String state) {
+            return lock != null ? lock.listStoreArguments(ending, state)
+                : new Object[] {id.scope(), id.key(), claimed.text("fence"), claimed.is("recovered"), id.target(), id.hash(), ending.status(),
+                    ending.headers(), ending.body(), ending.formatResult(), state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl()), schema};
+        }
+
+        private String chooseRecordStatement() {
+            return lock == null ? Contract.RECORD_COMMIT : Contract.RECORD_CLAIM;
+        }
+
+        private Object[] listRecordArguments() {
+            return lock == null ? new Object[] {id.scope(), id.key(), claimed.text("fence")} : lock.listRecordArguments(true);
         }
 
         private void extendLease() {
@@ -1044,7 +1158,7 @@ public class IdempotencyGuard implements Filter {
             try {
                 if (extensionsLeft > 0) {
                     extensionsLeft--;
-                    guard.tryCall(guard.claimTimeoutMs, Contract.EXTEND_REQUEST, id.scope(), id.key(), fence, Guard.toSeconds(route.lease()));
+                    guard.tryCall(guard.claimTimeoutMs, Contract.EXTEND_REQUEST, id.scope(), id.key(), claimed.text("fence"), Guard.toSeconds(route.lease()));
                 }
             } finally {
                 extending.unlock();
@@ -1144,7 +1258,7 @@ public class IdempotencyGuard implements Filter {
                     throw new IllegalStateException("this request is guarded twice");
                 }
             }
-            return start(newAttempt(chosen, transaction, identify(scope, key, fingerprint)));
+            return start(new DatabaseAttempt(chosen, route, transaction, identify(scope, key, fingerprint)));
         }
 
         private Attempt.Identity identify(String scope, String key, Fingerprint fingerprint) {
@@ -1220,11 +1334,6 @@ public class IdempotencyGuard implements Filter {
 
         boolean isResponseComplete() {
             return buffered.isComplete();
-        }
-
-        private Attempt newAttempt(Guard chosen, Transaction transaction, Attempt.Identity id) {
-            return transaction == null || id.key() == null || route.needsDurableClaim()
-                ? new DurableAttempt(chosen, route, transaction, id) : new TransactionalAttempt(chosen, route, transaction, id);
         }
 
         private Row close() {
@@ -1379,11 +1488,11 @@ public class IdempotencyGuard implements Filter {
             return query(tx, sql, arguments).is("ok");
         }
 
-        /** Sends one or more statements in one round trip, and returns the first row, if there is one. */
+        /** Sends one or more statements in one round trip, and returns the columns of their first rows. */
         Row query(Connection db, String sql, Object... arguments) throws SQLException {
             PgDriver.requirePostgres(db);
             try (PreparedStatement statement = db.prepareStatement(sql.replace(" guard.", qualifier))) {
-                PgDriver.prepareIfDirect(db, statement);
+                PgDriver.prepareIfDirect(db, statement, arguments.length > 0);
                 for (int i = 0; i < arguments.length; i++) {
                     if (arguments[i] == null) {
                         statement.setBytes(i + 1, null); // An untyped null costs a round trip.
@@ -1393,15 +1502,16 @@ public class IdempotencyGuard implements Filter {
                         statement.setObject(i + 1, arguments[i]);
                     }
                 }
-                boolean hasRows = statement.execute() || statement.getMoreResults();
+                boolean hasRows = statement.execute();
                 requireConfirmed(statement.getWarnings());
                 Map<String, Object> columns = new HashMap<>();
-                if (hasRows) {
+                for (; hasRows || statement.getUpdateCount() != -1; hasRows = statement.getMoreResults()) {
                     ResultSet row = statement.getResultSet();
-                    ResultSetMetaData names = row.getMetaData();
-                    row.next();
-                    for (int i = 1; i <= names.getColumnCount(); i++) {
-                        columns.put(names.getColumnLabel(i), row.getObject(i));
+                    if (hasRows && row.next()) {
+                        ResultSetMetaData names = row.getMetaData();
+                        for (int i = names.getColumnCount(); i > 0; i--) {
+                            columns.put(names.getColumnLabel(i), row.getObject(i));
+                        }
                     }
                 }
                 return new Row(columns);
@@ -1421,12 +1531,27 @@ public class IdempotencyGuard implements Filter {
             return Row.withOutcome(isTransient(e) ? "unavailable" : "failed");
         }
 
-        static Row runWithTimeout(Connection db, long timeoutMs, Call call) throws SQLException {
+        /**
+         * Begins a transaction at READ COMMITTED on an idle connection, with statements that may commit it and begin another.
+         * Auto-commit is on meanwhile, so that the driver adds neither its own BEGIN nor the savepoint of autosave.
+         */
+        Row beginReadCommitted(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
+            db.setAutoCommit(true);
+            try {
+                return queryWithTimeout(db, timeoutMs, "BEGIN ISOLATION LEVEL READ COMMITTED; " + sql, arguments);
+            } finally {
+                if (!db.isClosed()) {
+                    db.setAutoCommit(false);
+                }
+            }
+        }
+
+        Row queryWithTimeout(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
             PgDriver.requirePostgres(db);
             int previous = db.getNetworkTimeout();
             db.setNetworkTimeout(Pools.WORKERS, (int) timeoutMs);
             try {
-                return call.run();
+                return query(db, sql, arguments);
             } finally {
                 if (!db.isClosed()) {
                     db.setNetworkTimeout(Pools.WORKERS, previous);
@@ -1453,7 +1578,7 @@ public class IdempotencyGuard implements Filter {
             return error instanceof GuardSql.SetupException ? error.getMessage() : "check the options and that guard.sql has run: " + error;
         }
 
-        private Connection borrow(long timeoutMs) throws SQLException {
+        Connection borrow(long timeoutMs) throws SQLException {
             boolean wasInUse = RUNNING.get() > 0;
             try {
                 return Pools.borrow(pool, timeoutMs);
@@ -1466,7 +1591,7 @@ public class IdempotencyGuard implements Filter {
             db.setAutoCommit(true);
             RUNNING.incrementAndGet();
             try {
-                return runWithTimeout(db, timeoutMs, () -> query(db, sql, arguments));
+                return queryWithTimeout(db, timeoutMs, sql, arguments);
             } finally {
                 RUNNING.decrementAndGet();
             }
@@ -1553,7 +1678,7 @@ public class IdempotencyGuard implements Filter {
             String message = Contract.OLD_SQL_MESSAGE;
             int installed = 0;
             try (Connection db = Pools.borrow(database, CHECK_TIMEOUT_MS)) {
-                Row row = Guard.runWithTimeout(db, CHECK_TIMEOUT_MS, () -> new Guard(database, schema).query(db, Contract.VERSION));
+                Row row = new Guard(database, schema).queryWithTimeout(db, CHECK_TIMEOUT_MS, Contract.VERSION);
                 installed = (Integer) row.columns().get("version");
             } catch (SQLException e) {
                 if (!isMissing(e)) {
@@ -1664,38 +1789,122 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** The connection that a handler gets. It tells the attempt before the handler ends the transaction, and with it the key's lock. */
-    private static record HandlerConnection(Connection target, TransactionalAttempt attempt) implements InvocationHandler {
-        /** A handler may cast the connection to an interface of its driver. */
+    /**
+     * The connection that a handler gets, which it cannot commit. The seal refuses the statement COMMIT, but it also begins the
+     * transaction and takes its snapshot. Where that matters, the seal waits for the first statement that would take the snapshot.
+     */
+    private static final class HandlerConnection {
+        /** These statements take no snapshot. */
+        static final String READ_SETTINGS = "SHOW transaction_isolation; SHOW idle_in_transaction_session_timeout";
+        private static final Pattern PRELUDE = Pattern.compile(
+            "(?is)(?:\\s|/\\*.*?\\*/|--[^\\n]*)*+(?:lock|set|show)\\b(?!.*\\b(?:commit|end|rollback|abort|savepoint)\\b)");
+        private static final Pattern SET_ISOLATION = Pattern.compile("(?is)\\s*set\\s+transaction\\s.*\\bisolation\\b");
+        /** After these calls, the seal could be bypassed or rolled back. */
+        private static final Set<String> NEED_SEAL = Set.of("unwrap", "getConnection", "setAutoCommit", "setSavepoint");
+        /** A handler may cast a connection or a statement to an interface of its driver. */
         private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
             @Override
             protected Class<?>[] computeValue(Class<?> type) {
-                return Stream.concat(Stream.of(Connection.class), Stream.of(type.getInterfaces()))
+                return Stream.<Class<?>>iterate(type, each -> each != null, Class::getSuperclass).flatMap(each -> Stream.of(each.getInterfaces()))
                     .filter(each -> Modifier.isPublic(each.getModifiers())).distinct().toArray(Class<?>[]::new);
             }
         };
 
-        static Connection wrap(Connection target, TransactionalAttempt attempt) {
-            Class<?> type = target.getClass();
-            return (Connection) Proxy.newProxyInstance(type.getClassLoader(), INTERFACES.get(type), new HandlerConnection(target, attempt));
+        final Connection proxy;
+        private final Connection target;
+        private final DatabaseAttempt attempt;
+        private boolean awaitsSeal;
+        /** The transaction holds only the seal, so it can begin again. */
+        private boolean isFresh;
+        private boolean rolledBack;
+
+        HandlerConnection(Connection target, DatabaseAttempt attempt) {
+            this.target = target;
+            this.attempt = attempt;
+            proxy = (Connection) wrap(target, null);
         }
 
-        @Override
-        public Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
+        static boolean isReadCommitted(Row settings) {
+            return settings.text("transaction_isolation").startsWith("read ");
+        }
+
+        /** Seals now or leaves that for later, and returns true if later. wasIdle means that only the guard has used the transaction. */
+        boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
+            boolean isWatched = attempt.transaction.lend(proxy);
+            awaitsSeal = isWatched && !(isReadCommitted(settings) && settings.text("idle_in_transaction_session_timeout").equals("0"));
+            isFresh = isWatched && wasIdle && !awaitsSeal;
+            if (awaitsSeal && isSealed) {
+                target.rollback();
+            } else if (!awaitsSeal && !isSealed) {
+                attempt.guard.query(target, Contract.SEAL);
+            }
+            return awaitsSeal;
+        }
+
+        /** Returns the statement that removes the seal, which fails if the handler has ended the transaction. No seal is set after this call. */
+        String formatUnseal() {
+            String sql = awaitsSeal ? "" : Contract.UNSEAL + "; ";
+            stopWatching();
+            return sql;
+        }
+
+        /** prepared is the text of a prepared statement, or null. */
+        private Object wrap(Object inner, String prepared) {
+            InvocationHandler handler = (self, method, arguments) -> {
+                if (method.getName().equals("equals")) {
+                    return self == arguments[0];
+                }
+                String sql = arguments != null && arguments[0] instanceof String text ? text : prepared;
+                prepareCall(method, sql);
+                try {
+                    Object result = method.invoke(inner, arguments);
+                    return (awaitsSeal || isFresh) && result instanceof Statement ? wrap(result, sql) : result;
+                } catch (InvocationTargetException e) {
+                    throw e.getCause();
+                }
+            };
+            return Proxy.newProxyInstance(inner.getClass().getClassLoader(), INTERFACES.get(inner.getClass()), handler);
+        }
+
+        private void prepareCall(Method method, String sql) throws SQLException {
             String name = method.getName();
-            if (name.equals("equals")) {
-                return proxy == arguments[0];
+            if (name.equals("commit") && rolledBack) {
+                attempt.recordCommit(target); // The seal is gone, so this commit is real.
+            } else if (name.equals("commit")) {
+                proxy.rollback();
+                throw new SQLException("only payonce may commit this transaction", "2D000");
+            } else if (name.equals("rollback") && method.getParameterCount() == 0) {
+                rolledBack = true;
+                stopWatching();
+            } else if (isFresh && (name.equals("setTransactionIsolation") || name.startsWith("execute") && matches(SET_ISOLATION, sql))) {
+                target.rollback();
+                isFresh = false;
+                awaitsSeal = true;
+            } else if (awaitsSeal || isFresh) {
+                sealIfNeeded(method, sql);
             }
-            if (name.equals("commit")) {
-                attempt.prepareOwnCommit(target);
-            } else if (name.equals("close") || name.equals("rollback") && arguments == null) {
-                attempt.replaceLockWithRow();
+        }
+
+        private void sealIfNeeded(Method method, String sql) throws SQLException {
+            boolean executes = method.getName().startsWith("execute");
+            if (executes && awaitsSeal && matches(PRELUDE, sql)) {
+                return;
             }
-            try {
-                return method.invoke(target, arguments);
-            } catch (InvocationTargetException e) {
-                throw e.getCause();
+            if (executes || NEED_SEAL.contains(method.getName()) || !method.getDeclaringClass().getName().startsWith("java.")) {
+                if (awaitsSeal) {
+                    attempt.guard.query(target, Contract.SEAL);
+                }
+                stopWatching();
             }
+        }
+
+        private void stopWatching() {
+            awaitsSeal = false;
+            isFresh = false;
+        }
+
+        private static boolean matches(Pattern start, String sql) {
+            return sql != null && start.matcher(sql).lookingAt();
         }
     }
 
@@ -1740,6 +1949,11 @@ public class IdempotencyGuard implements Filter {
             owner = claim;
         }
 
+        @Override
+        public boolean lend(Connection view) {
+            return true; // The claim gives the handler that view.
+        }
+
         /** A connection without auto-commit may belong to a test, whose DataSource intercepts the method commit. */
         @Override
         public boolean allowsCommitStatement() {
@@ -1769,6 +1983,53 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
+    /**
+     * A claim that is a lock on one of the guard's connections. It serves a transaction above READ COMMITTED that is already open
+     * and cannot begin again, because that transaction would never see a row that is committed now.
+     */
+    private static record KeyLock(Attempt attempt, Connection holder, Row row) {
+        /** Claims the key. The connection stays open only if the row's outcome is claimed. */
+        static KeyLock take(Attempt attempt, Guard.Text schema) throws SQLException {
+            Attempt.Identity id = attempt.id;
+            Guard guard = attempt.guard;
+            Connection holder = guard.borrow(guard.claimTimeoutMs);
+            KeyLock lock = new KeyLock(attempt, holder, null);
+            try {
+                Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, Contract.ENTER_IN_SCHEMA, id.scope(), id.key(), id.target(), id.hash(),
+                    id.previousHash(), Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl()), schema);
+                if (!row.outcome().equals("claimed")) {
+                    guard.queryWithTimeout(holder, guard.claimTimeoutMs, "COMMIT"); // A standby must confirm a replay.
+                    holder.close();
+                }
+                return new KeyLock(attempt, holder, row);
+            } catch (SQLException | RuntimeException e) {
+                lock.release();
+                throw e;
+            }
+        }
+
+        Object[] listRecordArguments(boolean hasEffects) {
+            Attempt.Identity id = attempt.id;
+            return new Object[] {id.scope(), id.key(), row.text("ticket"), id.target(), id.hash(), hasEffects, id.previousHash(),
+                Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl())};
+        }
+
+        Object[] listStoreArguments(Attempt.Ending ending, String state) {
+            Attempt.Identity id = attempt.id;
+            Route route = attempt.route;
+            return new Object[] {id.scope(), id.key(), row.text("ticket"), id.target(), id.hash(), ending.status(), ending.headers(), ending.body(),
+                ending.formatResult(), state, route.store408(), id.previousHash(), Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
+        }
+
+        void release() {
+            try (holder) {
+                holder.rollback();
+            } catch (SQLException e) {
+                Guard.LOG.warning("the connection that locked a key was lost: " + e);
+            }
+        }
+    }
+
     /** The extensions of the PostgreSQL JDBC driver. Reflection keeps the driver off the compile class path. */
     private static final class PgDriver {
         private static final Map<Object, Boolean> DIRECT = Collections.synchronizedMap(new WeakHashMap<>());
@@ -1789,10 +2050,13 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. */
-        static void prepareIfDirect(Connection db, Statement statement) throws SQLException {
+        /**
+         * Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend.
+         * mayQuery allows a query to find that out, which would take a transaction's snapshot.
+         */
+        static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
             requireDriver();
-            invoke(SET_THRESHOLD, statement.unwrap(SET_THRESHOLD.getDeclaringClass()), isDirect(db) ? 1 : 0);
+            invoke(SET_THRESHOLD, statement.unwrap(SET_THRESHOLD.getDeclaringClass()), isDirect(db, mayQuery) ? 1 : 0);
         }
 
         /** Returns IDLE, OPEN or FAILED, without a round trip. */
@@ -1819,16 +2083,16 @@ public class IdempotencyGuard implements Filter {
         }
 
         /** A pooler makes up the process ID that it announces. */
-        private static boolean isDirect(Connection db) throws SQLException {
+        private static boolean isDirect(Connection db, boolean mayQuery) throws SQLException {
             Object physical = db.unwrap(GET_PID.getDeclaringClass());
             Boolean direct = DIRECT.get(physical);
-            if (direct == null) {
+            if (direct == null && mayQuery) {
                 try (Statement statement = db.createStatement(); ResultSet row = statement.executeQuery("SELECT pg_catalog.pg_backend_pid()")) {
                     direct = row.next() && invoke(GET_PID, physical).equals(row.getInt(1));
                 }
                 DIRECT.put(physical, direct);
             }
-            return direct;
+            return Boolean.TRUE.equals(direct);
         }
 
         private static Object invoke(Method method, Object target, Object... arguments) throws SQLException {
@@ -2096,7 +2360,7 @@ public class IdempotencyGuard implements Filter {
             this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
         }
 
-        /** Returns whether the claim commits before the handler runs, even if there is a transaction to hold it. */
+        /** Returns whether the claim commits on the guard's pool before the transaction begins, so that a lock never replaces it. */
         public boolean needsDurableClaim() {
             return recovers || durableClaim;
         }
@@ -2143,11 +2407,6 @@ public class IdempotencyGuard implements Filter {
         }
 
         @Override
-        void rollBack() {
-            endTransaction();
-        }
-
-        @Override
         boolean hold(Connection own) {
             return true;
         }
@@ -2170,7 +2429,7 @@ public class IdempotencyGuard implements Filter {
     public interface Transaction {
         /**
          * Begins the transaction and returns its connection. If it throws, nothing is left to roll back. It may be called again
-         * after {@link #close}. The claim is null if it will be made in this transaction, and then arrives through {@link #attach}.
+         * after {@link #close}. The claim is null if it has not been made yet, and then arrives through {@link #attach}.
          */
         Connection begin(Claim claim) throws SQLException;
 
@@ -2186,13 +2445,23 @@ public class IdempotencyGuard implements Filter {
         /** Rolls back whatever has not committed, and frees the connection. */
         void close() throws SQLException;
 
-        /** Receives a claim that was made in this transaction, before the handler runs. */
+        /** Receives a claim that was made after {@link #begin}, before the handler runs. */
         default void attach(Claim claim) {
         }
 
-        /** Returns whether {@link #commitConnection} would also commit statements that ran before {@link #begin} returned. */
+        /** Returns whether statements have run in the transaction, so that the claim cannot commit on its connection. */
         default boolean hasEarlierWork(Connection connection) throws SQLException {
             return !PgDriver.readTransactionState(connection).equals("IDLE");
+        }
+
+        /** Returns whether {@link #close} and another {@link #begin} would restore everything that the transaction had when it began. */
+        default boolean canBeginAgain() {
+            return true;
+        }
+
+        /** Sends the handler's statements through a view of the connection, so that the handler takes the snapshot. Returns false if it cannot. */
+        default boolean lend(Connection view) {
+            return false;
         }
 
         /** Returns whether the guard may send COMMIT with its last statement, because {@link #commit} has nothing to do first. */
@@ -2200,7 +2469,7 @@ public class IdempotencyGuard implements Filter {
             return false;
         }
 
-        /** Commits without telling the application's data layer, which sees a rollback at {@link #close}. */
+        /** Commits a connection, and throws unless {@link Guard#requireConfirmed} accepts its warnings. */
         default void commitConnection(Connection connection) throws SQLException {
             connection.clearWarnings();
             connection.commit();
@@ -2209,7 +2478,7 @@ public class IdempotencyGuard implements Filter {
 
         /**
          * Runs a query on a connection that is set up like the one from {@link #begin}, and leaves no transaction open.
-         * The guard reads the tenant's schema in this way before a durable claim. Null means that the schema is unknown.
+         * The guard reads the tenant's schema in this way if {@link Route#needsDurableClaim} is true. Null means that the schema is unknown.
          */
         default String inspect(Inspection query) throws SQLException {
             return null;
@@ -2218,187 +2487,6 @@ public class IdempotencyGuard implements Filter {
         /** A query for {@link #inspect}. */
         interface Inspection {
             String read(Connection connection) throws SQLException;
-        }
-    }
-
-    /** An attempt whose claim is a lock in the application's transaction, so that a success needs no other commit or connection. */
-    private static final class TransactionalAttempt extends Attempt {
-        private static final String ENTER = Contract.ENTER + "; SAVEPOINT payonce_handler; " + Contract.SEAL;
-        /** The last parameter's default is the schema of the connection, which is not the tenant's on the guard's pool. */
-        private static final String ENTER_IN_SCHEMA = Contract.ENTER.replace("?)", "?, ?)");
-        /** Removes the handler's rows and the seal. The key stays locked. */
-        private static final String UNDO = "ROLLBACK TO SAVEPOINT payonce_handler; ";
-        private static final String STORE_SUCCESS = Contract.UNSEAL + "; " + Contract.STORE;
-
-        private String ticket;
-        /** Statements ran before the guard's. They may commit only with a success, so other results go to the guard's pool. */
-        private boolean hasEarlierWork;
-        /** The transaction that locked the key has ended before the response was known. */
-        private boolean unlocked;
-        private Connection lent;
-
-        TransactionalAttempt(Guard guard, Route route, Transaction transaction, Identity id) {
-            super(guard, route, transaction, id);
-        }
-
-        @Override
-        Row open() {
-            try {
-                Row row = beginTransaction(() -> {
-                    hasEarlierWork = transaction.hasEarlierWork(connection);
-                    return query(ENTER, listEnterArguments());
-                });
-                if (row.outcome().equals("claimed")) {
-                    ticket = row.text("ticket");
-                    claim = new Claim(this, row.text("downstream_key"), row.is("recovered"));
-                    transaction.attach(claim);
-                } else if (row.is("confirm")) {
-                    row = confirmReplay();
-                    return row.outcome().equals("claimed") ? Row.withOutcome("conflict") : row;
-                }
-                return row;
-            } catch (SQLException e) {
-                return guard.reportFailure(e);
-            } finally {
-                if (claim == null) {
-                    endTransaction();
-                }
-            }
-        }
-
-        @Override
-        void rollBack() {
-            if (connection != null) {
-                noteUse();
-                replaceLockWithRow();
-                endTransaction();
-            }
-        }
-
-        @Override
-        boolean hold(Connection own) throws SQLException {
-            return guard.check(own, Contract.RECORD_CLAIM, listRecordArguments(false));
-        }
-
-        @Override
-        boolean recordEffects() throws SQLException {
-            return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.RECORD_CLAIM, listRecordArguments(true)).is("ok");
-        }
-
-        @Override
-        Row store(Ending ending) throws SQLException {
-            try {
-                if (connection != null && ending.mayCommit() && !claim.lost) {
-                    if (commitTransaction(() -> storeSuccess(ending))) {
-                        return Row.withOutcome("completed");
-                    }
-                    noteUse();
-                } else if (hasEarlierWork) {
-                    rollBack();
-                } else {
-                    return storeFailure(ending);
-                }
-            } catch (SQLException | RuntimeException e) {
-                Guard.LOG.warning("could not record a response on the application's connection; trying the guard's pool: " + e);
-            } finally {
-                endTransaction();
-            }
-            return guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.STORE, listStoreArguments(ending, describeRollback()));
-        }
-
-        @Override
-        Connection lendConnection() {
-            if (connection == null) {
-                return null;
-            }
-            if (lent == null) {
-                lent = HandlerConnection.wrap(connection, this);
-            }
-            return lent;
-        }
-
-        /**
-         * Undoes the handler's rows and commits the claim, which then keeps duplicates out until the response is known.
-         * The application's error handling is free to use transactions of its own in the meantime.
-         */
-        void replaceLockWithRow() {
-            if (unlocked || connection == null) {
-                return;
-            }
-            unlocked = true;
-            try {
-                // An attempt that has outlived its lease must not take the key from a retry that is running.
-                if (query(UNDO + Contract.ENTER, listEnterArguments()).outcome().equals("claimed")) {
-                    commitWithoutHandler("", Contract.RECORD_CLAIM, listRecordArguments(false));
-                }
-            } catch (SQLException | RuntimeException e) {
-                Guard.LOG.log(Level.WARNING, "could not keep a key claimed across a rollback; durableClaim does not depend on the transaction", e);
-            }
-        }
-
-        /** Refuses the handler's commit, as the seal would. After a rollback there is no seal, so the commit is recorded. */
-        void prepareOwnCommit(Connection db) throws SQLException {
-            if (!unlocked) {
-                replaceLockWithRow();
-                db.rollback();
-                throw new SQLException("only payonce may commit this transaction", "2D000");
-            }
-            claim.requireHeld(guard.check(db, Contract.RECORD_CLAIM, listRecordArguments(true)));
-        }
-
-        private Row confirmReplay() throws SQLException {
-            if (!hasEarlierWork) {
-                return commitWithoutHandler(UNDO, Contract.ENTER, listEnterArguments());
-            }
-            return commitWithoutHandler(UNDO, ENTER_IN_SCHEMA, Stream.concat(Arrays.stream(listEnterArguments()), Stream.of(readSchema(connection))).toArray());
-        }
-
-        private Row storeSuccess(Ending ending) throws SQLException {
-            return transaction.allowsCommitStatement()
-                ? guard.query(connection, STORE_SUCCESS + "; COMMIT", listStoreArguments(ending, "committing"))
-                : guard.query(connection, STORE_SUCCESS, listStoreArguments(ending, "open"));
-        }
-
-        private Row storeFailure(Ending ending) throws SQLException {
-            if (!unlocked) {
-                noteUse();
-                return commitWithoutHandler(UNDO, Contract.STORE, listStoreArguments(ending, describeRollback()));
-            }
-            rollBack();
-            return beginTransaction(() -> {
-                hasEarlierWork = transaction.hasEarlierWork(connection);
-                return commitWithoutHandler("", Contract.STORE, listStoreArguments(ending, describeRollback()));
-            });
-        }
-
-        /** Commits one of the guard's statements and nothing of the application's. undo is empty if there is nothing to undo. */
-        private Row commitWithoutHandler(String undo, String sql, Object... arguments) throws SQLException {
-            if (hasEarlierWork) {
-                return guard.call(Guard.CLOSE_TIMEOUT_MS, sql, arguments);
-            }
-            return Guard.runWithTimeout(connection, Guard.CLOSE_TIMEOUT_MS, () -> {
-                Row row = guard.query(connection, undo + sql, arguments);
-                transaction.commitConnection(connection);
-                return row;
-            });
-        }
-
-        private Row query(String sql, Object... arguments) throws SQLException {
-            return Guard.runWithTimeout(connection, Guard.CLOSE_TIMEOUT_MS, () -> guard.query(connection, sql, arguments));
-        }
-
-        private Object[] listEnterArguments() {
-            return new Object[] {id.scope(), id.key(), id.target(), id.hash(), id.previousHash(), Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
-        }
-
-        private Object[] listRecordArguments(boolean hasEffects) {
-            return new Object[] {id.scope(), id.key(), ticket, id.target(), id.hash(), hasEffects, id.previousHash(),
-                Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
-        }
-
-        private Object[] listStoreArguments(Ending ending, String state) {
-            return new Object[] {id.scope(), id.key(), ticket, id.target(), id.hash(), ending.status(), ending.headers(), ending.body(),
-                ending.formatResult(), state, route.store408(), id.previousHash(), Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
         }
     }
 

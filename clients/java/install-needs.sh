@@ -26,6 +26,7 @@ resolve boot3.0-jdbc 3.0.13 spring,security
 resolve library 3.0.13 spring,optional
 resolve boot4-junit 4.2.1 spring,jpa,junit,junit-boot4
 resolve boot3-junit 3.5.16 spring,jpa,junit,junit-boot3
+resolve tracers 4.2.1 tracers
 resolve checkstyle 3.5.16 checkstyle
 
 # A build without sources fetches the plugins and libraries that the install test needs.

@@ -133,6 +133,16 @@
           <groupId>org.liquibase</groupId>
           <artifactId>liquibase-core</artifactId>
         </dependency>
+        <dependency>
+          <groupId>org.mybatis</groupId>
+          <artifactId>mybatis</artifactId>
+          <version>3.5.19</version>
+        </dependency>
+        <dependency>
+          <groupId>org.mybatis</groupId>
+          <artifactId>mybatis-spring</artifactId>
+          <version>3.0.5</version>
+        </dependency>
       </dependencies>
     </profile>
     <profile>
@@ -164,6 +174,26 @@
         <dependency>
           <groupId>org.springframework.boot</groupId>
           <artifactId>spring-boot-liquibase</artifactId>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>tracers</id>
+      <dependencies>
+        <dependency>
+          <groupId>io.opentelemetry.javaagent</groupId>
+          <artifactId>opentelemetry-javaagent</artifactId>
+          <version>2.34.0</version>
+        </dependency>
+        <dependency>
+          <groupId>io.sentry</groupId>
+          <artifactId>sentry-spring-boot-4-starter</artifactId>
+          <version>8.64.0</version>
+        </dependency>
+        <dependency>
+          <groupId>com.datadoghq</groupId>
+          <artifactId>dd-java-agent</artifactId>
+          <version>1.68.1</version>
         </dependency>
       </dependencies>
     </profile>

@@ -24,7 +24,7 @@ func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error)
 	const app = "clients/conformance/frameworks/spring/"
 	_, layer, _ := strings.Cut(stack, "-")
 	return BuildSpringApp(ctx, root, dir, stack, "shop.ShopApplication", app+"resources",
-		app+"shop/*.java", app+layer+"/*.java", "clients/conformance/released/java/format4/*.java")
+		app+"shop/*.java", app+layer+"/*.java", "clients/conformance/released/java/format*/*.java")
 }
 
 // BuildSpringApp compiles the starter and sources for one of the class paths of install-needs.sh, and returns the command

@@ -40,10 +40,13 @@ record Client(MockMvc mvc, String tenant) {
         for (String summary : summaries) {
             MockHttpServletResponse response = send(path, key, item.startsWith("{") ? item : "{\"item\":\"" + item + "\"}");
             body = response.getContentAsString();
-            String detail = response.containsHeader("Idempotency-Replayed") ? " replay"
-                : "application/problem+json".equals(response.getContentType()) ? " " + JsonPath.<String>read(body, "$.code") : "";
-            assertThat(response.getStatus() + detail).as("%s %s %s", tenant, path, item).isEqualTo(summary);
+            assertThat(summarize(response)).as("%s %s %s", tenant, path, item).isEqualTo(summary);
         }
         return body;
+    }
+
+    static String summarize(MockHttpServletResponse response) throws Exception {
+        return response.getStatus() + (response.containsHeader("Idempotency-Replayed") ? " replay"
+            : "application/problem+json".equals(response.getContentType()) ? " " + JsonPath.<String>read(response.getContentAsString(), "$.code") : "");
     }
 }

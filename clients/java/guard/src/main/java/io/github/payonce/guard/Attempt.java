@@ -40,9 +40,6 @@ abstract class Attempt {
     /** Claims the key and begins the transaction. The handler may run if the outcome is claimed. */
     abstract Row open();
 
-    /** Rolls the transaction back, if it is still open. The key stays claimed. */
-    abstract void rollBack();
-
     /** Blocks takeovers until the given transaction ends. Returns false if another attempt has the key. */
     abstract boolean hold(Connection own) throws SQLException;
 
@@ -96,16 +93,15 @@ abstract class Attempt {
     final String findSchema() throws SQLException {
         for (Backoff backoff = new Backoff(); transaction != null;) {
             try {
-                return transaction.inspect(this::readSchema);
+                return transaction.inspect(db -> guard.queryWithTimeout(db, Guard.CLOSE_TIMEOUT_MS, Contract.CURRENT_SCHEMA).text("name"));
             } catch (SQLException e) {
-                backoff.pauseOrThrow(e, Pools.isExhausted(e) ? 0 : guard.claimTimeoutMs);
+                if (Pools.isExhausted(e)) {
+                    throw new Guard.PoolFullException(e);
+                }
+                backoff.pauseOrThrow(e, guard.claimTimeoutMs);
             }
         }
         return null;
-    }
-
-    final String readSchema(Connection db) throws SQLException {
-        return Guard.runWithTimeout(db, Guard.CLOSE_TIMEOUT_MS, () -> guard.query(db, Contract.CURRENT_SCHEMA)).text("name");
     }
 
     /** Commits and ends the transaction if the outcome of its last statement is completed. */
@@ -124,9 +120,21 @@ abstract class Attempt {
         }
     }
 
-    /** Remembers whether the handler has used the transaction, which a rollback would hide. */
+    /** Rolls the transaction back, if it is still open. The key stays claimed. */
+    final void rollBack() {
+        noteUse();
+        endTransaction();
+    }
+
+    /** Remembers whether the handler has used the transaction, which a rollback would hide. A stand-in has no key that depends on it. */
     final void noteUse() {
-        unused = !transaction.isUsed();
+        if (connection != null && route != null) {
+            unused = !transaction.isUsed();
+        }
+    }
+
+    final boolean isUnused() {
+        return unused;
     }
 
     final void endTransaction() {
@@ -139,10 +147,5 @@ abstract class Attempt {
         } catch (SQLException e) {
             Guard.LOG.log(Level.SEVERE, "could not end the handler's transaction", e);
         }
-    }
-
-    /** Returns the argument p_transaction for a response that is stored without the handler's rows. */
-    final String describeRollback() {
-        return claim.lost || transaction != null && !unused ? "ended" : "none";
     }
 }

@@ -97,7 +97,7 @@ public final class Exchange {
                 throw new IllegalStateException("this request is guarded twice");
             }
         }
-        return start(newAttempt(chosen, transaction, identify(scope, key, fingerprint)));
+        return start(new DatabaseAttempt(chosen, route, transaction, identify(scope, key, fingerprint)));
     }
 
     private Attempt.Identity identify(String scope, String key, Fingerprint fingerprint) {
@@ -173,11 +173,6 @@ public final class Exchange {
 
     boolean isResponseComplete() {
         return buffered.isComplete();
-    }
-
-    private Attempt newAttempt(Guard chosen, Transaction transaction, Attempt.Identity id) {
-        return transaction == null || id.key() == null || route.needsDurableClaim()
-            ? new DurableAttempt(chosen, route, transaction, id) : new TransactionalAttempt(chosen, route, transaction, id);
     }
 
     private Row close() {

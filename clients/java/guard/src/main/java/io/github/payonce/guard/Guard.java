@@ -97,11 +97,11 @@ public final class Guard {
         return query(tx, sql, arguments).is("ok");
     }
 
-    /** Sends one or more statements in one round trip, and returns the first row, if there is one. */
+    /** Sends one or more statements in one round trip, and returns the columns of their first rows. */
     Row query(Connection db, String sql, Object... arguments) throws SQLException {
         PgDriver.requirePostgres(db);
         try (PreparedStatement statement = db.prepareStatement(sql.replace(" guard.", qualifier))) {
-            PgDriver.prepareIfDirect(db, statement);
+            PgDriver.prepareIfDirect(db, statement, arguments.length > 0);
             for (int i = 0; i < arguments.length; i++) {
                 if (arguments[i] == null) {
                     statement.setBytes(i + 1, null); // An untyped null costs a round trip.
@@ -111,15 +111,16 @@ public final class Guard {
                     statement.setObject(i + 1, arguments[i]);
                 }
             }
-            boolean hasRows = statement.execute() || statement.getMoreResults();
+            boolean hasRows = statement.execute();
             requireConfirmed(statement.getWarnings());
             Map<String, Object> columns = new HashMap<>();
-            if (hasRows) {
+            for (; hasRows || statement.getUpdateCount() != -1; hasRows = statement.getMoreResults()) {
                 ResultSet row = statement.getResultSet();
-                ResultSetMetaData names = row.getMetaData();
-                row.next();
-                for (int i = 1; i <= names.getColumnCount(); i++) {
-                    columns.put(names.getColumnLabel(i), row.getObject(i));
+                if (hasRows && row.next()) {
+                    ResultSetMetaData names = row.getMetaData();
+                    for (int i = names.getColumnCount(); i > 0; i--) {
+                        columns.put(names.getColumnLabel(i), row.getObject(i));
+                    }
                 }
             }
             return new Row(columns);
@@ -139,12 +140,27 @@ public final class Guard {
         return Row.withOutcome(isTransient(e) ? "unavailable" : "failed");
     }
 
-    static Row runWithTimeout(Connection db, long timeoutMs, Call call) throws SQLException {
+    /**
+     * Begins a transaction at READ COMMITTED on an idle connection, with statements that may commit it and begin another.
+     * Auto-commit is on meanwhile, so that the driver adds neither its own BEGIN nor the savepoint of autosave.
+     */
+    Row beginReadCommitted(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
+        db.setAutoCommit(true);
+        try {
+            return queryWithTimeout(db, timeoutMs, "BEGIN ISOLATION LEVEL READ COMMITTED; " + sql, arguments);
+        } finally {
+            if (!db.isClosed()) {
+                db.setAutoCommit(false);
+            }
+        }
+    }
+
+    Row queryWithTimeout(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
         PgDriver.requirePostgres(db);
         int previous = db.getNetworkTimeout();
         db.setNetworkTimeout(Pools.WORKERS, (int) timeoutMs);
         try {
-            return call.run();
+            return query(db, sql, arguments);
         } finally {
             if (!db.isClosed()) {
                 db.setNetworkTimeout(Pools.WORKERS, previous);
@@ -171,7 +187,7 @@ public final class Guard {
         return error instanceof GuardSql.SetupException ? error.getMessage() : "check the options and that guard.sql has run: " + error;
     }
 
-    private Connection borrow(long timeoutMs) throws SQLException {
+    Connection borrow(long timeoutMs) throws SQLException {
         boolean wasInUse = RUNNING.get() > 0;
         try {
             return Pools.borrow(pool, timeoutMs);
@@ -184,7 +200,7 @@ public final class Guard {
         db.setAutoCommit(true);
         RUNNING.incrementAndGet();
         try {
-            return runWithTimeout(db, timeoutMs, () -> query(db, sql, arguments));
+            return queryWithTimeout(db, timeoutMs, sql, arguments);
         } finally {
             RUNNING.decrementAndGet();
         }

@@ -64,7 +64,7 @@ public final class GuardSql {
         String message = Contract.OLD_SQL_MESSAGE;
         int installed = 0;
         try (Connection db = Pools.borrow(database, CHECK_TIMEOUT_MS)) {
-            Row row = Guard.runWithTimeout(db, CHECK_TIMEOUT_MS, () -> new Guard(database, schema).query(db, Contract.VERSION));
+            Row row = new Guard(database, schema).queryWithTimeout(db, CHECK_TIMEOUT_MS, Contract.VERSION);
             installed = (Integer) row.columns().get("version");
         } catch (SQLException e) {
             if (!isMissing(e)) {

@@ -31,7 +31,7 @@ public class IdempotencyGuard implements Filter {
     public boolean recovers;
     /** If set, Claim.tx() comes from this pool and commits together with the response. After a failure the servlet runs again. */
     public DataSource transaction;
-    /** With transaction, the claim commits before the servlet runs, so a retry after a crash waits for the lease and sees Claim.recovered. */
+    /** With transaction, the claim commits on the guard's pool before the transaction begins. It is slower, and rarely needed. */
     public boolean durableClaim;
     /** How long a stalled or crashed attempt may keep its key. */
     public Duration lease = Duration.ofMinutes(1);

@@ -45,6 +45,11 @@ final class JdbcTransaction implements Transaction {
         owner = claim;
     }
 
+    @Override
+    public boolean lend(Connection view) {
+        return true; // The claim gives the handler that view.
+    }
+
     /** A connection without auto-commit may belong to a test, whose DataSource intercepts the method commit. */
     @Override
     public boolean allowsCommitStatement() {

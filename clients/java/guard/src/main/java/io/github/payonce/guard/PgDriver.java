@@ -29,10 +29,13 @@ final class PgDriver {
         }
     }
 
-    /** Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. */
-    static void prepareIfDirect(Connection db, Statement statement) throws SQLException {
+    /**
+     * Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend.
+     * mayQuery allows a query to find that out, which would take a transaction's snapshot.
+     */
+    static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
         requireDriver();
-        invoke(SET_THRESHOLD, statement.unwrap(SET_THRESHOLD.getDeclaringClass()), isDirect(db) ? 1 : 0);
+        invoke(SET_THRESHOLD, statement.unwrap(SET_THRESHOLD.getDeclaringClass()), isDirect(db, mayQuery) ? 1 : 0);
     }
 
     /** Returns IDLE, OPEN or FAILED, without a round trip. */
@@ -59,16 +62,16 @@ final class PgDriver {
     }
 
     /** A pooler makes up the process ID that it announces. */
-    private static boolean isDirect(Connection db) throws SQLException {
+    private static boolean isDirect(Connection db, boolean mayQuery) throws SQLException {
         Object physical = db.unwrap(GET_PID.getDeclaringClass());
         Boolean direct = DIRECT.get(physical);
-        if (direct == null) {
+        if (direct == null && mayQuery) {
             try (Statement statement = db.createStatement(); ResultSet row = statement.executeQuery("SELECT pg_catalog.pg_backend_pid()")) {
                 direct = row.next() && invoke(GET_PID, physical).equals(row.getInt(1));
             }
             DIRECT.put(physical, direct);
         }
-        return direct;
+        return Boolean.TRUE.equals(direct);
     }
 
     private static Object invoke(Method method, Object target, Object... arguments) throws SQLException {

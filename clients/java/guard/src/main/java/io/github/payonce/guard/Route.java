@@ -11,7 +11,7 @@ public record Route(boolean recovers, boolean optional, Duration lease, Duration
         this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
     }
 
-    /** Returns whether the claim commits before the handler runs, even if there is a transaction to hold it. */
+    /** Returns whether the claim commits on the guard's pool before the transaction begins, so that a lock never replaces it. */
     public boolean needsDurableClaim() {
         return recovers || durableClaim;
     }

@@ -26,11 +26,6 @@ final class StandInAttempt extends Attempt {
     }
 
     @Override
-    void rollBack() {
-        endTransaction();
-    }
-
-    @Override
     boolean hold(Connection own) {
         return true;
     }

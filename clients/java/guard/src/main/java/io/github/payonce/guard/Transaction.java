@@ -7,7 +7,7 @@ import java.sql.SQLException;
 public interface Transaction {
     /**
      * Begins the transaction and returns its connection. If it throws, nothing is left to roll back. It may be called again
-     * after {@link #close}. The claim is null if it will be made in this transaction, and then arrives through {@link #attach}.
+     * after {@link #close}. The claim is null if it has not been made yet, and then arrives through {@link #attach}.
      */
     Connection begin(Claim claim) throws SQLException;
 
@@ -23,13 +23,23 @@ public interface Transaction {
     /** Rolls back whatever has not committed, and frees the connection. */
     void close() throws SQLException;
 
-    /** Receives a claim that was made in this transaction, before the handler runs. */
+    /** Receives a claim that was made after {@link #begin}, before the handler runs. */
     default void attach(Claim claim) {
     }
 
-    /** Returns whether {@link #commitConnection} would also commit statements that ran before {@link #begin} returned. */
+    /** Returns whether statements have run in the transaction, so that the claim cannot commit on its connection. */
     default boolean hasEarlierWork(Connection connection) throws SQLException {
         return !PgDriver.readTransactionState(connection).equals("IDLE");
+    }
+
+    /** Returns whether {@link #close} and another {@link #begin} would restore everything that the transaction had when it began. */
+    default boolean canBeginAgain() {
+        return true;
+    }
+
+    /** Sends the handler's statements through a view of the connection, so that the handler takes the snapshot. Returns false if it cannot. */
+    default boolean lend(Connection view) {
+        return false;
     }
 
     /** Returns whether the guard may send COMMIT with its last statement, because {@link #commit} has nothing to do first. */
@@ -37,7 +47,7 @@ public interface Transaction {
         return false;
     }
 
-    /** Commits without telling the application's data layer, which sees a rollback at {@link #close}. */
+    /** Commits a connection, and throws unless {@link Guard#requireConfirmed} accepts its warnings. */
     default void commitConnection(Connection connection) throws SQLException {
         connection.clearWarnings();
         connection.commit();
@@ -46,7 +56,7 @@ public interface Transaction {
 
     /**
      * Runs a query on a connection that is set up like the one from {@link #begin}, and leaves no transaction open.
-     * The guard reads the tenant's schema in this way before a durable claim. Null means that the schema is unknown.
+     * The guard reads the tenant's schema in this way if {@link Route#needsDurableClaim} is true. Null means that the schema is unknown.
      */
     default String inspect(Inspection query) throws SQLException {
         return null;

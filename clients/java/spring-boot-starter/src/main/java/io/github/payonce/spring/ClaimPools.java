@@ -17,7 +17,7 @@ import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.util.Assert;
 
 /**
- * The guard's own pools. Durable claims need one: with open-in-view, a request may already hold one of the application's connections.
+ * The guard's own pools. A claim outside the route's transaction needs one: with open-in-view, a request may already hold one of the application's connections.
  * They are not beans, because a second DataSource bean turns off Spring Boot's own. Each starts at its first use.
  */
 final class ClaimPools {

@@ -80,8 +80,10 @@ final class GuardedRoute {
         }
     }
 
+    /** In a transactional test, the claim comes before the request's savepoint, so that it outlives a failure. */
     Route options() {
-        return options;
+        return !isInTest() ? options : new Route(options.recovers(), options.optional(), options.lease(), options.ttl(), options.limit(),
+            options.store(), options.classify(), options.store408());
     }
 
     boolean hasTransaction() {
@@ -93,10 +95,9 @@ final class GuardedRoute {
         return template.pools().find(hasTransaction());
     }
 
-    /** In a transactional test, a durable claim is made in the test's transaction, so that it rolls back with the route's rows. */
+    /** In a transactional test, the claim is made in the test's transaction, so that it rolls back with the route's rows. */
     Guard newGuard(DataSource pool) {
-        return template.newGuard(hasTransaction() && options.needsDurableClaim() && NestedTestTransaction.isInTest(dataSource)
-            ? NestedTestTransaction.lendConnection(dataSource) : pool);
+        return template.newGuard(isInTest() ? NestedTestTransaction.lendConnection(dataSource) : pool);
     }
 
     /** The pool is null for the stand-in. */
@@ -104,14 +105,14 @@ final class GuardedRoute {
         if (manager == null) {
             return null;
         }
-        if (NestedTestTransaction.isInTest(dataSource)) {
+        if (isInTest()) {
             return new NestedTestTransaction(manager, dataSource);
         }
         return new SpringTransaction(manager, definition, dataSource) {
             @Override
             void check(Connection connection) throws SQLException {
                 if (pool != null) {
-                    tenants.requireSameDatabase(connection, pool);
+                    tenants.requireSameDatabase(this, connection, pool);
                 }
             }
         };
@@ -131,6 +132,10 @@ final class GuardedRoute {
 
     Fingerprint findFingerprint(Object[] arguments) {
         return fingerprint.apply(arguments);
+    }
+
+    private boolean isInTest() {
+        return hasTransaction() && NestedTestTransaction.isInTest(dataSource);
     }
 
     private void warnOfSharedScope() {

@@ -39,7 +39,7 @@ public @interface Idempotent {
     /** The isolation level of that transaction. A service that joins it cannot choose another. */
     Isolation isolation() default Isolation.DEFAULT;
 
-    /** With transaction, the claim commits before the method runs, so a retry after a crash waits for the lease and sees Claim.recovered. */
+    /** With transaction, the claim commits on the guard's pool before the transaction begins, so it is never only a lock. */
     boolean durableClaim() default false;
 
     /** The method checks Claim.recovered, so it may run again for a key in doubt. */

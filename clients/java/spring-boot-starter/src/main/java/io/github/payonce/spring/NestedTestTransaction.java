@@ -61,19 +61,9 @@ final class NestedTestTransaction extends SpringTransaction {
     }
 
     @Override
-    public boolean hasEarlierWork(Connection db) {
-        return false;
-    }
-
-    @Override
-    public void commitConnection(Connection db) throws SQLException {
-        db.releaseSavepoint(savepoint);
-        savepoint = null;
-    }
-
-    @Override
     public void commit() throws SQLException {
-        commitConnection(connection);
+        connection.releaseSavepoint(savepoint);
+        savepoint = null;
         committed = true;
     }
 

@@ -10,6 +10,8 @@ import java.sql.Statement;
 import javax.sql.DataSource;
 import org.springframework.core.Ordered;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.CannotCreateTransactionException;
 import org.springframework.transaction.PlatformTransactionManager;
@@ -21,10 +23,9 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 /** The outermost Spring transaction of a request. Transactional services, JdbcTemplate, MyBatis and JPA join it. */
 class SpringTransaction implements Transaction {
-    /** A transaction keeps a lock on every table that it has read or written. The catalog and the guard's lookup of the key do not count. */
+    /** A transaction keeps a lock on every table that it has read or written. The catalog does not count. */
     private static final String HAS_USED_TABLES = "SELECT EXISTS (SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_class AS c ON c.oid = relation"
-        + " WHERE pid = pg_catalog.pg_backend_pid() AND relation >= 16384 AND relnamespace <> 'pg_catalog'::regnamespace"
-        + " AND relkind NOT IN ('i', 'I', 'c') AND NOT (relname ~ '^idempotency_keys' AND mode = 'AccessShareLock'))";
+        + " WHERE pid = pg_catalog.pg_backend_pid() AND relation >= 16384 AND relnamespace <> 'pg_catalog'::regnamespace)";
 
     private final PlatformTransactionManager manager;
     private final TransactionDefinition definition;
@@ -32,6 +33,9 @@ class SpringTransaction implements Transaction {
     private Claim claim;
     private TransactionStatus status;
     private Connection connection;
+    /** Replaces the manager's own holder of the connection, or is null. */
+    private ConnectionHolder lent;
+    private boolean hadSession;
     private boolean ending;
     private boolean committing;
     private boolean hasEffects;
@@ -48,6 +52,7 @@ class SpringTransaction implements Transaction {
         claim = owner;
         status = null;
         ending = false;
+        hadSession = !TransactionSynchronizationManager.getResourceMap().isEmpty();
         try {
             status = manager.getTransaction(definition);
             if (!TransactionSynchronizationManager.hasResource(dataSource)) {
@@ -93,6 +98,28 @@ class SpringTransaction implements Transaction {
         claim = owner;
     }
 
+    /** With open-in-view, a rollback would detach the request's entities, and the session would keep its connection. */
+    @Override
+    public boolean canBeginAgain() {
+        return !hadSession || manager instanceof DataSourceTransactionManager;
+    }
+
+    /** JdbcTemplate and MyBatis ask Spring for the connection. A JPA provider has it already. */
+    @Override
+    public boolean lend(Connection view) {
+        if (!(manager instanceof DataSourceTransactionManager) || !status.isNewTransaction()) {
+            return false;
+        }
+        ConnectionHolder own = (ConnectionHolder) TransactionSynchronizationManager.unbindResource(dataSource);
+        lent = new ConnectionHolder(view, true);
+        lent.setSynchronizedWithTransaction(true);
+        if (own.hasTimeout()) {
+            lent.setTimeoutInMillis(own.getDeadline().getTime() - System.currentTimeMillis());
+        }
+        TransactionSynchronizationManager.bindResource(dataSource, lent);
+        return true;
+    }
+
     @Override
     public boolean isUsed() {
         try {
@@ -107,7 +134,7 @@ class SpringTransaction implements Transaction {
     }
 
     boolean isRollbackOnly() {
-        return status.isRollbackOnly();
+        return status.isRollbackOnly() || lent != null && lent.isRollbackOnly();
     }
 
     void flushEntities() {

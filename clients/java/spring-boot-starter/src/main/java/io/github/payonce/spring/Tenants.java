@@ -1,6 +1,7 @@
 package io.github.payonce.spring;
 
 import com.zaxxer.hikari.HikariDataSource;
+import io.github.payonce.guard.Transaction;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
@@ -37,18 +38,22 @@ final class Tenants {
      * Throws if a tenant's transaction is in another database than the guard's pool, where a claim would protect nothing.
      * It asks once for each address that differs from the pool's.
      */
-    void requireSameDatabase(Connection tx, DataSource claims) throws SQLException {
+    void requireSameDatabase(Transaction transaction, Connection tx, DataSource claims) throws SQLException {
         if (sign == null) {
             return;
         }
         String address = String.valueOf(tx.getMetaData().getURL());
         List<String> pair = List.of(address, String.valueOf(claims instanceof HikariDataSource pool ? pool.getJdbcUrl() : null));
         if (!address.equals(pair.get(1)) && !matched.contains(pair)) {
+            boolean wasIdle = !transaction.hasEarlierWork(tx);
             try (Connection own = claims.getConnection()) {
                 if (!identify(own).equals(identify(tx))) {
                     throw new SQLException("this tenant's transaction is in another database than the guard's pool; "
                         + "for a database per tenant, use an AbstractRoutingDataSource of HikariCP pools", "0A000");
                 }
+            }
+            if (wasIdle) {
+                tx.rollback(); // This request must begin like every later one.
             }
             matched.add(pair);
         }

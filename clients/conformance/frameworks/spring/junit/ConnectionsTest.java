@@ -1,0 +1,143 @@
+package adoption;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import adoption.Scripted.Layer;
+import com.zaxxer.hikari.HikariDataSource;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.test.context.runner.WebApplicationContextRunner;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
+import org.springframework.web.context.WebApplicationContext;
+
+/** Connections that the driver or the application prepares in its own way. Each pool has one. */
+class ConnectionsTest {
+    private static final List<Layer> WITHOUT_JPA = List.of(Layer.FILTER, Layer.JDBC, Layer.MYBATIS);
+
+    @ParameterizedTest
+    @ValueSource(strings = {"TRANSACTION_READ_COMMITTED", "TRANSACTION_REPEATABLE_READ"})
+    void withTheSavepointsOfAutosave(String level) {
+        Database database = Database.createWithGuard();
+        try (HikariDataSource pool = database.newPool()) {
+            pool.setJdbcUrl(database.url() + "?autosave=always&cleanupSavepoints=true");
+            pool.setTransactionIsolation(level);
+            prepare(pool).run(context -> {
+                Logs.take();
+                for (Layer layer : WITHOUT_JPA) {
+                    checkResults(context, layer, null, database);
+                }
+                assertThat(Logs.take()).isEmpty();
+                database.awaitConnections(1);
+            });
+        }
+    }
+
+    /** The application's account has no rights until its DataSource sets a role for the transaction. */
+    @ParameterizedTest
+    @ValueSource(strings = {"TRANSACTION_READ_COMMITTED", "TRANSACTION_REPEATABLE_READ"})
+    void withARoleForEachTransaction(String level) {
+        Database database = Database.createWithGuard();
+        database.jdbc().execute("""
+            CREATE ROLE %1$s_clerk; CREATE ROLE %1$s_login LOGIN NOINHERIT PASSWORD 'secret' IN ROLE %1$s_clerk;
+            GRANT ALL ON orders TO %1$s_clerk; GRANT USAGE ON SCHEMA guard TO %1$s_clerk; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA guard TO %1$s_clerk
+            """.formatted(database.name()));
+        try (HikariDataSource pool = database.newPool()) {
+            pool.setUsername(database.name() + "_login");
+            pool.setPassword("secret");
+            pool.setAutoCommit(false);
+            pool.setTransactionIsolation(level);
+            prepare(runAtCheckout(pool, "SET LOCAL ROLE " + database.name() + "_clerk")).withPropertyValues(database.listProperties("payonce")).run(context -> {
+                for (Layer layer : WITHOUT_JPA) {
+                    checkResults(context, layer, database.source(), database);
+                }
+            });
+        }
+    }
+
+    /** Open-in-view keeps the connection, so its transaction cannot begin again. Only there is the claim a lock. */
+    @Test
+    void withAnOpenSnapshotInView() {
+        Database database = Database.createWithGuard();
+        try (HikariDataSource pool = database.newPool()) {
+            pool.setAutoCommit(false);
+            pool.setTransactionIsolation("TRANSACTION_REPEATABLE_READ");
+            prepare(runAtCheckout(pool, "SELECT set_config('shop.tenant', 'acme', true)")).withPropertyValues("spring.autoconfigure.exclude=").run(context -> {
+                checkResults(context, Layer.JPA, null, database);
+                Scripted route = context.getBean(Scripted.class);
+                pool.setMaximumPoolSize(2);
+                List<String> seen = new ArrayList<>();
+                route.use(context, Layer.JPA, null, (sql, claim) -> {
+                    seen.addAll(List.of(sql.read("SELECT current_setting('shop.tenant')"), "keys " + database.count("guard.idempotency_keys"),
+                        route.sendInBackground("k").join()));
+                    return 201;
+                });
+                assertThat(route.send("k", "{}")).isEqualTo("201");
+                assertThat(seen).containsExactly("acme", "keys 0", "409 key_in_progress");
+            });
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void withASlowProviderThatFillsThePool(boolean hasJpa) {
+        Database database = Database.createWithGuard();
+        try (HikariDataSource pool = database.newPool()) {
+            pool.setConnectionTimeout(1000);
+            (hasJpa ? prepare(pool).withPropertyValues("spring.autoconfigure.exclude=") : prepare(pool)).run(context -> {
+                Scripted route = context.getBean(Scripted.class);
+                for (Layer layer : hasJpa ? List.of(Layer.JPA) : WITHOUT_JPA) {
+                    List<String> seen = new ArrayList<>();
+                    route.use(context, layer, null, (sql, claim) -> {
+                        seen.add(claim.key.startsWith("slow") ? route.sendInBackground("late" + layer).join() : "charged");
+                        sql.run(ClaimTest.INSERT);
+                        return 201;
+                    });
+                    assertThat(List.of(route.send("slow" + layer, "{}"), route.send("late" + layer, "{}"))).containsOnly("201");
+                    assertThat(seen).containsExactly("503 server_busy", "charged");
+                }
+            });
+        }
+    }
+
+    /** Sends a success, a decline and an error, each twice. */
+    private static void checkResults(WebApplicationContext context, Layer layer, DataSource claims, Database database) throws Exception {
+        AtomicInteger runs = new AtomicInteger();
+        Scripted route = context.getBean(Scripted.class).use(context, layer, claims, (sql, claim) -> {
+            runs.incrementAndGet();
+            sql.run(ClaimTest.INSERT);
+            return Integer.parseInt(claim.key);
+        });
+        List<String> results = new ArrayList<>();
+        for (String status : List.of("201", "201", "402", "402", "500", "500")) {
+            results.add(route.send(status, "{}"));
+        }
+        assertThat(results).as(layer.name()).containsExactly("201", "201 replay", "402", "402 replay", "500", "500");
+        assertThat(List.of(runs.get(), database.count("orders"), database.count("pg_locks WHERE locktype = 'advisory'"))).containsExactly(4, 1, 0);
+        database.jdbc().execute("DELETE FROM orders; DELETE FROM guard.idempotency_keys");
+    }
+
+    private static WebApplicationContextRunner prepare(DataSource source) {
+        return Application.prepare(OrdersInMemory.class).withUserConfiguration(Scripted.class).withBean(DataSource.class, () -> source);
+    }
+
+    private static DataSource runAtCheckout(DataSource pool, String sql) {
+        return new DelegatingDataSource(pool) {
+            @Override
+            public Connection getConnection() throws SQLException {
+                Connection db = super.getConnection();
+                try (Statement statement = db.createStatement()) {
+                    statement.execute(sql);
+                }
+                return db;
+            }
+        };
+    }
+}

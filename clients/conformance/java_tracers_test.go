@@ -1,0 +1,99 @@
+//go:build slow && nightly && unix
+
+package conformance_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/base64"
+	"encoding/hex"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/clientapps"
+)
+
+// javaCollector keeps whatever a tracer's agent exports, in any protocol.
+type javaCollector struct {
+	mu       sync.Mutex
+	received []byte
+}
+
+func (c *javaCollector) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	if plain, err := gzip.NewReader(bytes.NewReader(body)); err == nil {
+		body, _ = io.ReadAll(plain)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.received = append(c.received, body...)
+}
+
+func (c *javaCollector) contains(text string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return bytes.Contains(c.received, []byte(text))
+}
+
+// listAgentSettings sends an agent's spans to address, and turns off everything that it would send elsewhere.
+func listAgentSettings(agent, address string) []string {
+	return map[string][]string{
+		"opentelemetry-javaagent": {
+			"OTEL_EXPORTER_OTLP_ENDPOINT=http://" + address, "OTEL_BSP_SCHEDULE_DELAY=100", "OTEL_METRICS_EXPORTER=none",
+			"OTEL_INSTRUMENTATION_COMMON_DB_STATEMENT_SANITIZER_ENABLED=false", "OTEL_INSTRUMENTATION_JDBC_EXPERIMENTAL_SQLCOMMENTER_ENABLED=true",
+		},
+		"sentry": {"SENTRY_DSN=http://public@" + address + "/1", "SENTRY_TRACESSAMPLERATE=1", "SENTRY_SENDDEFAULTPII=true"},
+		"dd-java-agent": {
+			"DD_TRACE_AGENT_URL=http://" + address, "DD_DBM_PROPAGATION_MODE=full", "DD_INSTRUMENTATION_TELEMETRY_ENABLED=false",
+			"DD_REMOTE_CONFIGURATION_ENABLED=false", "DD_JMXFETCH_ENABLED=false", "DD_RUNTIME_METRICS_ENABLED=false",
+			"DD_TRACE_HEALTH_METRICS_ENABLED=false", "DD_CRASHTRACKING_ENABLED=false",
+		},
+	}[agent]
+}
+
+// TestJavaTracers runs a Spring app, which also has routes behind the filter, under each tracer. The response's body is its downstream key.
+func TestJavaTracers(t *testing.T) {
+	t.Parallel()
+	root := findRoot(t)
+	cache, err := clientapps.FindMavenCache(t.Context(), root)
+	require.NoError(t, err)
+	jars := strings.Split(strings.TrimSpace(readFile(t, cache+"/tracers.classpath")), ":")
+	command, err := clientapps.Build(t.Context(), root, t.TempDir(), "java/boot4-jpa")
+	require.NoError(t, err)
+	server := startServer(t)
+	for _, agent := range []string{"opentelemetry-javaagent", "sentry", "dd-java-agent"} {
+		t.Run(agent, func(t *testing.T) {
+			spans := &javaCollector{}
+			collector := httptest.NewServer(spans)
+			t.Cleanup(collector.Close)
+			own := slices.DeleteFunc(slices.Clone(jars), func(path string) bool { return !strings.Contains(path, "/"+agent+"/") })
+			traced := slices.Insert(slices.Clone(command), 1, "-javaagent:"+own[0])
+			if agent == "sentry" { // Its starter is a library, and traces requests but not statements.
+				traced = slices.Clone(command)
+				traced[slices.Index(traced, "-cp")+1] += ":" + strings.Join(own, ":")
+			}
+			s := &target{runtime: "java", tutorial: true, env: listAgentSettings(agent, collector.Listener.Addr().String())}
+			s.setUp(t, server, func(string) []string { return traced })
+
+			s.expect(t, s.newPurchase(t, "/purchases", "").request, "201", "201 replay")
+			bodies := sendToFormat5(t, s)
+			s.expect(t, newRequest("/capture"), "204", "204 replay")
+			await(t, "the last request's spans are exported", func() bool { return spans.contains("/capture") })
+			require.Equal(t, agent != "sentry", spans.contains("close_request"), "an agent traces the guard's statements")
+			for _, body := range bodies {
+				forms := []string{body, hex.EncodeToString([]byte(body)), strings.ToUpper(hex.EncodeToString([]byte(body)))}
+				for offset := range 3 { // Base64 depends on the position in its input.
+					forms = append(forms, base64.StdEncoding.EncodeToString([]byte(body[offset:offset+30])))
+				}
+				require.False(t, slices.ContainsFunc(forms, spans.contains), "a span holds the body %s", body)
+			}
+		})
+	}
+}

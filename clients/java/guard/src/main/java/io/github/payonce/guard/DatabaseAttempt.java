@@ -1,0 +1,269 @@
+package io.github.payonce.guard;
+
+import java.security.SecureRandom;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+
+/**
+ * An attempt whose claim commits as a row before the handler runs. A null key runs without a claim.
+ * The claim uses the connection of the route's transaction if that has no statements yet, and otherwise the guard's pool.
+ */
+final class DatabaseAttempt extends Attempt {
+    /** The claim, with the columns of READ_SETTINGS as the next transaction will have them. */
+    private static final String CLAIM_HERE = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
+        + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
+        + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
+    private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
+    private static final long CANCEL_TIMEOUT_MS = 60_000;
+    /** Ten leases: a hung handler must not keep its key forever. */
+    private static final int MAX_EXTENSIONS = 30;
+    private static final SecureRandom RANDOM = new SecureRandom();
+    private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
+    /** Whether the last request's seal waited for its handler. A wrong guess from this costs only a round trip. */
+    private static volatile boolean sealedLate;
+
+    static {
+        TIMERS.setRemoveOnCancelPolicy(true);
+        // The executor wakes a thread whenever a new task is the next one due. This task is due before the usual extension.
+        TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
+    }
+
+    private final Lock extending = new ReentrantLock();
+    private Future<?> extensions;
+    private int extensionsLeft = MAX_EXTENSIONS;
+    private Row claimed;
+    private Guard.Text schema;
+    private boolean claimedHere;
+    /** The transaction's settings, if they were read before or with the claim. */
+    private Row settings;
+    private boolean sealedEarly;
+    private HandlerConnection lent;
+    /** Null unless a lock replaces the row. */
+    private KeyLock lock;
+
+    DatabaseAttempt(Guard guard, Route route, Transaction transaction, Identity id) {
+        super(guard, route, transaction, id);
+    }
+
+    @Override
+    Row open() {
+        claimed = id.key() == null ? Row.withOutcome("claimed") : claimKey();
+        if (!claimed.outcome().equals("claimed")) {
+            endTransaction();
+            return claimed;
+        }
+        claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"));
+        if (transaction != null) {
+            // The lease is not extended, because above READ COMMITTED that would fail the commit.
+            try {
+                sealTransaction();
+            } catch (SQLException e) {
+                close(new Ending(503, "{}", new byte[0], Result.NO_EFFECT));
+                return guard.reportFailure(e);
+            }
+        } else if (id.key() != null) {
+            long period = route.lease().toNanos() / 3;
+            extensions = TIMERS.scheduleWithFixedDelay(this::extendLease, period, period, TimeUnit.NANOSECONDS);
+        }
+        return claimed;
+    }
+
+    @Override
+    Connection lendConnection() {
+        return connection == null ? null : lent.proxy;
+    }
+
+    @Override
+    boolean hold(Connection own) throws SQLException {
+        return lock == null ? guard.check(own, Contract.HOLD_REQUEST, id.scope(), id.key(), claimed.text("fence"))
+            : guard.check(own, Contract.RECORD_CLAIM, lock.listRecordArguments(false));
+    }
+
+    @Override
+    boolean recordEffects() throws SQLException {
+        return guard.call(Guard.CLOSE_TIMEOUT_MS, chooseRecordStatement(), listRecordArguments()).is("ok");
+    }
+
+    /** Records in a transaction that its commit gives the request effects. It throws if another attempt has the key. */
+    void recordCommit(Connection db) throws SQLException {
+        if (id.key() != null) {
+            claim.requireHeld(guard.check(db, chooseRecordStatement(), listRecordArguments()));
+        }
+    }
+
+    @Override
+    Row store(Ending ending) throws SQLException {
+        stopExtending();
+        try {
+            if (connection != null && ending.mayCommit()) {
+                if (commitTransaction(() -> storeSuccess(ending))) {
+                    return Row.withOutcome("completed");
+                }
+                rollBack();
+            }
+            return id.key() == null ? Row.withOutcome(transaction != null && ending.mayCommit() ? "failed" : "released") : storeAlone(ending);
+        } finally {
+            endTransaction();
+            if (lock != null) {
+                lock.release();
+            }
+        }
+    }
+
+    private Row claimKey() {
+        byte[] token = new byte[16];
+        RANDOM.nextBytes(token);
+        AtomicInteger sent = new AtomicInteger();
+        Row row;
+        int responses;
+        try {
+            row = sendClaim(sent, id.scope(), id.key(), id.target(), id.hash(), id.previousHash(), token, route.recovers(), transaction != null,
+                Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl()));
+            responses = 1;
+        } catch (SQLException e) {
+            row = guard.reportFailure(e);
+            responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
+        }
+        if (!row.outcome().equals("claimed") && sent.get() > responses) {
+            for (int delay : List.of(500, 5000)) { // Twice, because the lost claim may still be running.
+                CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS, Pools.WORKERS)
+                    .execute(() -> guard.tryCall(CANCEL_TIMEOUT_MS, Contract.CANCEL, id.scope(), id.key(), token));
+            }
+        }
+        return row;
+    }
+
+    private Row sendClaim(AtomicInteger sent, Object... arguments) throws SQLException {
+        if (transaction == null || route.needsDurableClaim()) {
+            schema = new Guard.Text(findSchema());
+        } else {
+            settings = beginTransaction(() -> claimIfIdle(sent, arguments));
+            schema = new Guard.Text(settings.text(claimedHere ? "schema" : "name"));
+            if (claimedHere) {
+                return settings;
+            }
+            if (!HandlerConnection.isReadCommitted(settings)) { // The transaction has its snapshot, which lacks the claim.
+                if (!transaction.canBeginAgain()) {
+                    lock = KeyLock.take(this, schema);
+                    return lock.row();
+                }
+                endTransaction();
+            }
+        }
+        Object[] withSchema = Arrays.copyOf(arguments, arguments.length + 1);
+        withSchema[arguments.length] = schema;
+        return guard.call(guard.claimTimeoutMs, sent, Contract.OPEN_REQUEST, withSchema);
+    }
+
+    /** Returns the transaction's settings with the claim, or with only the schema if a commit would include earlier statements. */
+    private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
+        claimedHere = !transaction.hasEarlierWork(connection);
+        sealedEarly = claimedHere && !sealedLate;
+        if (!claimedHere) {
+            return guard.queryWithTimeout(connection, Guard.CLOSE_TIMEOUT_MS, Contract.CURRENT_SCHEMA + "; " + HandlerConnection.READ_SETTINGS);
+        }
+        sent.incrementAndGet();
+        return guard.beginReadCommitted(connection, guard.claimTimeoutMs, sealedEarly ? CLAIM_AND_SEAL : CLAIM_HERE, arguments);
+    }
+
+    private void sealTransaction() throws SQLException {
+        if (connection == null) {
+            settings = beginTransaction(() -> {
+                sealedEarly = !transaction.hasEarlierWork(connection);
+                return guard.query(connection, HandlerConnection.READ_SETTINGS + (sealedEarly ? "; " + Contract.SEAL : ""));
+            });
+        } else {
+            transaction.attach(claim);
+        }
+        try {
+            lent = new HandlerConnection(connection, this);
+            sealedLate = lent.placeSeal(settings, claimedHere || sealedEarly, sealedEarly);
+        } catch (RuntimeException e) {
+            throw new SQLException(e.toString(), "XX000", e);
+        }
+    }
+
+    private Row storeSuccess(Ending ending) throws SQLException {
+        String unseal = lent.formatUnseal();
+        if (id.key() == null) {
+            guard.query(connection, unseal);
+            return Row.withOutcome("completed");
+        }
+        return transaction.allowsCommitStatement()
+            ? guard.query(connection, unseal + chooseStoreStatement() + "; COMMIT", listStoreArguments(ending, "committing"))
+            : guard.query(connection, unseal + chooseStoreStatement(), listStoreArguments(ending, "open"));
+    }
+
+    /** Records a response without the handler's rows. It prefers the pool or the connection that made the claim. */
+    private Row storeAlone(Ending ending) throws SQLException {
+        noteUse();
+        Object[] arguments = listStoreArguments(ending, claim.lost || transaction != null && !isUnused() ? "ended" : "none");
+        try {
+            if (claimedHere) {
+                if (connection == null || connection.isClosed()) {
+                    endTransaction();
+                    connection = transaction.begin(claim);
+                }
+                connection.rollback();
+                return guard.beginReadCommitted(connection, Guard.CLOSE_TIMEOUT_MS, Contract.CLOSE_REQUEST + "; COMMIT", arguments);
+            }
+            endTransaction();
+            if (lock != null) {
+                return guard.queryWithTimeout(lock.holder(), Guard.CLOSE_TIMEOUT_MS, Contract.STORE + "; COMMIT", arguments);
+            }
+        } catch (SQLException | RuntimeException e) {
+            Guard.LOG.warning("could not record a response where its key was claimed; trying the guard's pool: " + e);
+            endTransaction();
+        }
+        return guard.call(Guard.CLOSE_TIMEOUT_MS, chooseStoreStatement(), arguments);
+    }
+
+    private String chooseStoreStatement() {
+        return lock == null ? Contract.CLOSE_REQUEST : Contract.STORE;
+    }
+
+    private Object[] listStoreArguments(Ending ending, String state) {
+        return lock != null ? lock.listStoreArguments(ending, state)
+            : new Object[] {id.scope(), id.key(), claimed.text("fence"), claimed.is("recovered"), id.target(), id.hash(), ending.status(),
+                ending.headers(), ending.body(), ending.formatResult(), state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl()), schema};
+    }
+
+    private String chooseRecordStatement() {
+        return lock == null ? Contract.RECORD_COMMIT : Contract.RECORD_CLAIM;
+    }
+
+    private Object[] listRecordArguments() {
+        return lock == null ? new Object[] {id.scope(), id.key(), claimed.text("fence")} : lock.listRecordArguments(true);
+    }
+
+    private void extendLease() {
+        extending.lock();
+        try {
+            if (extensionsLeft > 0) {
+                extensionsLeft--;
+                guard.tryCall(guard.claimTimeoutMs, Contract.EXTEND_REQUEST, id.scope(), id.key(), claimed.text("fence"), Guard.toSeconds(route.lease()));
+            }
+        } finally {
+            extending.unlock();
+        }
+    }
+
+    /** Waits for an extension in progress, which would otherwise revive the lease of an abandoned key. */
+    private void stopExtending() {
+        if (extensions != null) {
+            extensions.cancel(false);
+            extending.lock();
+            extensionsLeft = 0;
+            extending.unlock();
+        }
+    }
+}
