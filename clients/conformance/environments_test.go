@@ -32,7 +32,9 @@ func runEnvironments(t *testing.T, s, single *target) {
 			p := s.newOrder(t, "")
 			s.expect(t, p.request, "201")
 			s.expectIsolation(t, p, level)
-			runTransactionalScenarios(t, s, pooled)
+			first, peer := *s, *pooled
+			first.hasOldSnapshot, peer.hasOldSnapshot = s.readsBeforeGuard, s.readsBeforeGuard
+			runTransactionalScenarios(t, &first, &peer)
 		})
 	}
 
@@ -76,6 +78,11 @@ func checkKillInEnvironments(t *testing.T, s, victim, released *target) {
 	victim.Kill()
 	for level, peer := range retries {
 		s.configure(t, isolationSetting, level)
+		if s.readsBeforeGuard && level != "read committed" {
+			s.awaitUnlocked(t)
+			s.expectOrdered(t, orders[level], peer.expect(t, orders[level].request, "201", "201 replay"))
+			continue
+		}
 		peer.retryAfterKill(t, orders[level])
 	}
 }

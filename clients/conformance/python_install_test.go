@@ -50,13 +50,21 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 		_, _ = io.WriteString(w, "{}")
 	}))
 	defer provider.Close()
-	p.write("main.py", readFile(t, p.dir+"/main.py")+p.readBlock(pythonReadme, "def pay(")+p.readBlock(pythonReadme, "def transfer("))
+	var examples string
+	for _, name := range []string{"create_order", "check_out", "pay", "transfer"} {
+		examples += p.readBlock(pythonReadme, "def "+name+"(")
+	}
+	p.write("main.py", readFile(t, p.dir+"/main.py")+examples)
 	s := p.serve("WEBHOOK_SECRET=secret PROVIDER_URL=" + provider.URL + " exec python -m uvicorn main:app")
 	defer s.Kill()
 	post := func(path, body string) request { return newRequest(path).with("X-User", "alice").withBody(body) }
 	s.expect(t, post("/payments", `{"status":200}`), "201", "201 replay")
 	s.expect(t, post("/payments", `{"status":402}`), "402", "402 replay")
 	s.expect(t, post("/payments", `{"status":500}`), "500", "409 outcome_unknown")
+	s.expect(t, post("/orders", `{}`), "201", "201 replay")
+	s.expect(t, post("/checkouts", `{"status":200}`), "201", "201 replay")
+	s.expect(t, post("/checkouts", `{"status":402}`), "402", "402 replay")
+	s.expect(t, post("/checkouts", `{"status":500}`), "500", "500")
 	provider.Close()
 	s.expect(t, post("/payments", `{}`), "503", "503")
 
@@ -67,7 +75,7 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	signature.Write([]byte(event.body))
 	s.expect(t, event.with("X-Signature", "forged"), "401")
 	s.expect(t, event.with("X-Signature", hex.EncodeToString(signature.Sum(nil))), "204", "204")
-	require.Equal(t, "5", p.countOrders(), "four from /charges and one from the webhook")
+	require.Equal(t, "7", p.countOrders(), "four from /charges, and one each from /orders, /checkouts and the webhook")
 }
 
 // checkDjangoExamples runs the README's views in a new project, under Django's test runner.

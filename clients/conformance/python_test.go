@@ -11,16 +11,13 @@ import (
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
-// psycopg sends the claim with BEGIN, and the response with COMMIT.
-var psycopgTrips = &tripBudget{newKey: 2, replay: 1, transaction: 0}
-
 func listPythonTargets() []*target {
 	asyncpg := "DRIVER=asyncpg"
 	targets := []*target{
 		{name: "python-asyncpg", runtime: "python", short: true, environments: true, pooled: true, trips: promisedTrips, env: []string{asyncpg}},
-		{name: "python-psycopg-sqlalchemy", runtime: "python", environments: true, trips: psycopgTrips, env: []string{"SQLALCHEMY=sync"}},
+		{name: "python-psycopg-sqlalchemy", runtime: "python", environments: true, trips: promisedTrips, env: []string{"SQLALCHEMY=sync"}},
 		{name: "python-asyncpg-legacy", runtime: "python", legacy: true, env: []string{asyncpg, "SQLALCHEMY=async"}},
-		{name: "debian-psycopg", runtime: "debian-python", pooled: true, trips: psycopgTrips},
+		{name: "debian-psycopg", runtime: "debian-python", pooled: true, trips: promisedTrips},
 		{name: "debian-asyncpg-sqlalchemy", runtime: "debian-python", trips: promisedTrips, env: []string{asyncpg, "SQLALCHEMY=async"}},
 		{name: "debian-psycopg-legacy", runtime: "debian-python", legacy: true},
 	}
@@ -28,12 +25,12 @@ func listPythonTargets() []*target {
 		s.masksErrors, s.without, s.own = true, []string{"broken response"}, []scenario{{"FastAPI", true, checkFastAPI}}
 	}
 	return append(targets,
-		&target{name: "fastapi-async", runtime: "python/fastapi-async", tutorial: true, environments: true},
-		&target{name: "fastapi-sync", runtime: "python/fastapi-sync", tutorial: true, short: true, environments: true},
+		&target{name: "fastapi-async", runtime: "python/fastapi-async", tutorial: true, environments: true, readsBeforeGuard: true},
+		&target{name: "fastapi-sync", runtime: "python/fastapi-sync", tutorial: true, short: true, environments: true, readsBeforeGuard: true},
 		&target{name: "fastapi0.115-async", runtime: "python/fastapi-async@fastapi-0.115", tutorial: true},
 		&target{name: "fastapi0.92-sync", runtime: "debian-python/fastapi-sync", tutorial: true},
 		&target{name: "django", runtime: "python/django", tutorial: true, environments: true},
-		&target{name: "drf", runtime: "python/drf", tutorial: true, environments: true, env: []string{"API=drf"}},
+		&target{name: "drf", runtime: "python/drf", tutorial: true, environments: true, readsBeforeGuard: true, env: []string{"API=drf"}},
 	)
 }
 
@@ -96,6 +93,9 @@ func TestReleasedPython(t *testing.T) {
 	})
 	t.Run("format 4", func(t *testing.T) {
 		checkReleasedPython(t, "f9bf0018", "format4", "/begin", "/isolation", "/commit", "/joined", "/django/orders")
+	})
+	t.Run("format 5", func(t *testing.T) {
+		checkReleasedPython(t, "3eff043c", "format5", "/tenant", "/durable", "/snapshot", "/pool", "/own", "/django/orders")
 	})
 }
 

@@ -17,7 +17,7 @@ func TestPythonRoundTrips(t *testing.T) {
 	server := pgtest.Server(t)
 	asyncpg := []string{"DRIVER=asyncpg"}
 	for _, s := range []*target{
-		{name: "psycopg", runtime: "python", trips: psycopgTrips},
+		{name: "psycopg", runtime: "python", trips: promisedTrips},
 		{name: "asyncpg", runtime: "python", trips: promisedTrips, env: asyncpg},
 		// Before 0.30, asyncpg parses an unnamed statement in a round trip of its own.
 		{name: "debian-asyncpg-pooled", runtime: "debian-python", pooled: true, trips: &tripBudget{newKey: 4, replay: 2, transaction: 3}, env: asyncpg},
@@ -34,6 +34,12 @@ func TestPythonRoundTrips(t *testing.T) {
 			}
 		})
 	}
+}
+
+// These cases need tracers and other libraries that only some applications have.
+func TestPythonWithOtherLibraries(t *testing.T) {
+	t.Parallel()
+	runPythonTests(t, "PYTHONPATH=$PYTHONPATH:$VENV/extra python -m unittest extra_cases.py")
 }
 
 func TestPythonPackageWithOlderLibraries(t *testing.T) {

@@ -47,6 +47,9 @@ type target struct {
 	short bool
 	// environments repeats the transactional scenarios in other deployments. One target of each app has it.
 	environments bool
+	// readsBeforeGuard means that the login queries in the transaction that the route joins. Above READ COMMITTED,
+	// that gives an instance an old snapshot, which could not see a row.
+	readsBeforeGuard, hasOldSnapshot bool
 	// masksErrors means that the app's error handler responds 202 when the provider does.
 	masksErrors bool
 	// trips switches on the scenario that counts the app's messages to the database.
@@ -72,7 +75,7 @@ type target struct {
 }
 
 // claimsWithLock reports whether the instance's transactional routes claim a key without a row.
-func (s *target) claimsWithLock() bool { return s.release == clientapps.LockRelease }
+func (s *target) claimsWithLock() bool { return s.release == clientapps.LockRelease || s.hasOldSnapshot }
 
 func (s *target) isProxy() bool { return s.runtime == "proxy" }
 

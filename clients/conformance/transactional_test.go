@@ -191,7 +191,11 @@ func checkLostConnection(t *testing.T, s, peer *target) {
 		p := s.newOrder(t, "")
 		finish := s.sendPaused(t.Context(), t, p.request)
 		require.Positive(t, s.relay.cutTransactions())
-		peer.sendWhile(t.Context(), p.request).expect(t, "409 key_in_progress") // The handler is still running.
+		if s.claimsWithLock() {
+			s.awaitUnlocked(t)
+		} else {
+			peer.sendWhile(t.Context(), p.request).expect(t, "409 key_in_progress") // The handler is still running.
+		}
 		got := finish()
 		require.Len(t, s.psp.charges(p.id), 1)
 		require.GreaterOrEqual(t, got.status, http.StatusInternalServerError, got.body)

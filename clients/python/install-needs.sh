@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs tests/requirements*.txt from PyPI into a virtual environment outside the tree,
+# Installs tests/*requirements*.txt from PyPI into a virtual environment outside the tree,
 # unless they are there already, and prints its folder. With the argument "path" it only prints.
 set -eu
 cd "$(dirname "$0")/../.."
@@ -14,5 +14,11 @@ if [ "${1:-}" != path ] && [ ! -e "$venv/complete" ]; then
     "$venv/bin/pip" install --quiet --no-deps --requirement "$tests/requirements.txt" >&2
     "$venv/bin/pip" install --quiet --no-deps --target "$venv/fastapi-0.115" --requirement "$tests/requirements-fastapi-0.115.txt" >&2
     : >"$venv/complete"
+fi
+if [ "${1:-}" != path ] && ! cmp -s "$tests/extra-requirements.txt" "$venv/extra/requirements.txt"; then
+    rm -rf "$venv/extra"
+    umask 022
+    "$venv/bin/pip" install --quiet --no-deps --no-compile --target "$venv/extra" --requirement "$tests/extra-requirements.txt" >&2
+    cp "$tests/extra-requirements.txt" "$venv/extra/requirements.txt"
 fi
 echo "$venv"

@@ -16,7 +16,8 @@ from fastapi.middleware.gzip import GZipMiddleware
 from fastapi.responses import JSONResponse
 from idempotency_guard import Claim, IdempotencyGuard
 from payonce import Guard, once
-from payonce._transaction import enter, fetch
+from payonce._core.threads import enter
+from payonce._postgres.statements import fetch
 from pydantic import BaseModel
 
 SCHEMA, DRIVER, LEGACY = os.environ["SCHEMA"], os.environ.get("DRIVER", "psycopg"), bool(os.environ.get("LEGACY"))

@@ -3,17 +3,17 @@
 from importlib.util import find_spec
 from typing import TYPE_CHECKING
 
-from ._claim import Claim, LeaseLostError
-from ._contract import sql
-from ._errors import SetupError
-from ._http import Response, Result
-from ._transaction import once, once_sync
+from ._core.claim import Claim, LeaseLostError
+from ._core.contract import sql
+from ._core.errors import SetupError
+from ._core.http import Response, Result
+from ._postgres.statements import once, once_sync
 
 __all__ = ["Claim", "LeaseLostError", "Response", "Result", "SetupError", "once", "once_sync", "sql"]
 
 if TYPE_CHECKING or find_spec("starlette"):
-    from ._endpoint import join
-    from ._guard import Guard
-    from ._legacy import IdempotencyGuard
+    from ._asgi.endpoint import join
+    from ._asgi.guard import Guard
+    from ._asgi.legacy import IdempotencyGuard
 
     __all__ += ["Guard", "IdempotencyGuard", "join"]

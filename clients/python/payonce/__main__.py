@@ -5,8 +5,8 @@ import asyncio
 import os
 import sys
 
-from ._contract import sql
-from ._database import Database
+from ._core.contract import sql
+from ._postgres.database import Database
 
 
 def _describe_error(error: Exception) -> str:

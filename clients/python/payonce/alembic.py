@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from alembic import op
 
-from ._contract import build_uninstall, sql
+from ._core.contract import build_uninstall, sql
 
 __all__ = ["install_guard", "upgrade_guard"]
 

@@ -8,9 +8,9 @@ import unittest
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from . import _switch
-from ._blocking import run_apart
-from ._errors import log
+from ._core import switch
+from ._core.errors import log
+from ._core.threads import run_apart
 
 if TYPE_CHECKING:
     from . import Guard, django
@@ -39,13 +39,13 @@ class StandIn:
     def stop(self) -> None:
         if self in _active:
             del _active[-1 - _active[::-1].index(self)]
-            _switch.is_on, _switch.tx = (_active[-1]._is_on, _active[-1]._tx) if _active else (False, None)
+            switch.is_on, switch.tx = (_active[-1]._is_on, _active[-1]._tx) if _active else (False, None)
 
     def __enter__(self) -> None:
         _active.append(self)
-        _switch.is_on, _switch.tx = self._is_on, self._tx
-        if _switch.is_on and not _switch.was_announced:
-            _switch.was_announced = True
+        switch.is_on, switch.tx = self._is_on, self._tx
+        if switch.is_on and not switch.was_announced:
+            switch.was_announced = True
             log.warning("the stand-in of payonce.testing is on, so no request is de-duplicated")
 
     def __exit__(self, *_: object) -> None:
@@ -113,6 +113,5 @@ def reset(guard: "Guard | django.Guard", *, install: bool = False) -> None:
 
 async def reset_async(guard: "Guard | django.Guard", *, install: bool = False) -> None:
     """Like reset, without blocking the event loop."""
-    for database in guard._list_databases():
-        database.close_everywhere()
+    guard._database.close()
     await guard._database.reset(install)

@@ -4,10 +4,12 @@ import io
 import unittest
 import uuid
 from collections.abc import Callable, Iterator
+from contextlib import nullcontext
 from typing import Any
 from unittest.mock import Mock, patch
 
 import django
+import psycopg
 from django.conf import settings
 from django.contrib.auth.decorators import login_required, permission_required
 from django.core.exceptions import ImproperlyConfigured
@@ -18,6 +20,7 @@ from django.urls import clear_url_caches, path
 from payonce import SetupError
 from payonce.django import Guard, get_claim
 from payonce.testing import reset, stand_in
+from psycopg import IsolationLevel
 from psycopg.conninfo import conninfo_to_dict
 from support import RETRYABLE, URL, admin, count_connections, count_keys, count_writes, create_role, is_free, summarize
 
@@ -76,10 +79,10 @@ class ViewCase(unittest.TestCase):
 
 
 class ViewTest(ViewCase):
-    def test_claim_is_committed_only_if_durable(self) -> None:
+    def test_claim_is_committed_before_the_view(self) -> None:
         self.serve(lambda request: HttpResponse(f"{count_keys(self.key)} {is_free(self.key)}"))
         self.expect("200", writes=1)
-        self.assertEqual(self.body, b"%d False" % self.durable_claim)
+        self.assertEqual(self.body, b"1 False")
 
     def test_decline_discards_hooks_and_earlier_writes(self) -> None:
         def write_first(view: Any) -> Any:
@@ -110,6 +113,69 @@ class ViewTest(ViewCase):
         self.serve(lambda request: HttpResponse(connection.cursor().execute("SHOW transaction_isolation").fetchone()))
         self.expect("200", "200 replay", writes=0)
         self.assertEqual(self.body, b"serializable")
+
+    def run_sql(self, *statements: str) -> Any:
+        with connection.cursor() as cursor:
+            for statement in statements:
+                cursor.execute(statement)
+            return cursor.fetchone()[0] if cursor.description else None
+
+    def repeat_reads(self) -> None:
+        connection.close()
+        self.addCleanup(connection.close)
+        connection.settings_dict["OPTIONS"]["isolation_level"] = IsolationLevel.REPEATABLE_READ
+        self.addCleanup(connection.settings_dict["OPTIONS"].pop, "isolation_level")
+
+    def test_first_lock_precedes_the_snapshot(self) -> None:
+        def withdraw(request: HttpRequest) -> HttpResponse:
+            self.run_sql("SET LOCAL lock_timeout = '1min'")
+            admin.execute("INSERT INTO writes (key) VALUES (%s)", [self.key])  # another request, which had the lock first
+            seen = self.run_sql("LOCK TABLE writes IN SHARE ROW EXCLUSIVE MODE", f"SELECT count(*) FROM writes WHERE key = '{self.key}'")
+            return HttpResponse(status=402 if seen else 201)
+
+        self.repeat_reads()
+        self.write = lambda: None
+        self.serve(withdraw)
+        self.expect("402", writes=1)
+
+    def test_slow_provider_holds_no_transaction(self) -> None:
+        idle = "SELECT FROM pg_stat_activity WHERE datname = current_catalog AND state LIKE 'idle in transaction%'"
+        self.write = lambda: None
+        self.serve(lambda request: HttpResponse(str(admin.execute(idle).rowcount)))
+        self.assertEqual((self.post(), self.body), ("200", b"0"))
+
+    def test_view_runs_at_the_top_level(self) -> None:
+        self.serve(lambda request: HttpResponse(self.run_sql("SELECT pg_export_snapshot()")))
+        self.expect("200", writes=1)
+
+    def test_login_that_has_read_above_read_committed(self) -> None:
+        def log_in(view: Any) -> Any:
+            return lambda request: self.run_sql("SELECT 1") and view(request)
+
+        self.repeat_reads()
+        for status, writes in ((201, 1), (402, 0)):
+            self.key += "-next"
+            self.serve(lambda request, status=status: HttpResponse(status=status), outer=log_in)
+            if self.atomic_requests and self.durable_claim and status == 201:  # the login's snapshot is older than the row
+                self.expect("500 internal_error", writes=0)
+            else:
+                self.expect(str(status), f"{status} replay", writes=writes)
+
+    def test_exception_handler_of_rest_framework_can_write(self) -> None:
+        def decline(error: Exception, context: Any) -> Response:
+            self.write()
+            return Response(status=402)
+
+        self.serve(lambda request: self.run_sql("SELECT 1 / 0"), outer=api_view(["POST"]))
+        with patch.object(APIView, "get_exception_handler", lambda view: decline):
+            self.expect("402", "402 replay", writes=1)
+
+    def test_wrapped_atomic_changes_nothing(self) -> None:
+        """django-cacheops replaces these two methods."""
+        enter, leave = transaction.Atomic.__enter__, transaction.Atomic.__exit__
+        self.serve(lambda request: HttpResponse(status=201))
+        with self.assertNoLogs("payonce"), patch.multiple(transaction.Atomic, __enter__=lambda a: enter(a), __exit__=lambda *a: leave(*a)):
+            self.expect("201", "201 replay", writes=1)
 
     def test_on_commit_runs_once_after_the_commit(self) -> None:
         seen = []
@@ -321,6 +387,21 @@ class CredentialsTest(ViewCase):
             with create_role() as role, patch.dict(connection.settings_dict, USER=role, PASSWORD=role):
                 response = Client(SERVER_NAME="shop.test").post("/", HTTP_IDEMPOTENCY_KEY=role)  # the guard keeps its pool for this name
                 self.assertEqual((response.status_code, count_connections(role)), (200, 1))
+
+    def test_assumed_role_is_no_startup_parameter(self) -> None:
+        """Poolers refuse one. The login alone may not call the guard."""
+        self.write = lambda: None
+        self.serve(lambda request: HttpResponse(), transaction=False)
+        for is_direct in (True, False):
+            with (
+                create_role() as role, patch.dict(connection.settings_dict, USER=role, PASSWORD=role),
+                patch.dict(connection.settings_dict["OPTIONS"], assume_role="payonce_app"),
+                patch("psycopg.ConnectionInfo.backend_pid", 0) if not is_direct else nullcontext(),
+                patch("psycopg.connect", wraps=psycopg.connect) as connect,
+            ):
+                admin.execute(f"REVOKE payonce_app FROM {role}; ALTER ROLE {role} NOINHERIT; GRANT payonce_app TO {role}")
+                self.assertEqual([self.post(role), self.post(role)], ["200", "200 replay"])
+                self.assertNotIn("options", connect.call_args.args[0])
 
 
 class StartupTest(unittest.TestCase):

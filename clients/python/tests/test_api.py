@@ -2,7 +2,7 @@
 
 import uuid
 from typing import Any
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, patch
 
 import asyncpg
 import payonce
@@ -11,6 +11,7 @@ from fastapi import APIRouter, Depends, FastAPI, HTTPException
 from fastapi.responses import JSONResponse
 from psycopg.rows import dict_row
 from psycopg_pool import ConnectionPool
+from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 from starlette.applications import Starlette
 from starlette.authentication import requires
@@ -154,6 +155,22 @@ class APITest(AppTest):
         asked.append((b"access-control-request-headers", b"idempotency-key"))
         await self.app({"type": "http", "method": "OPTIONS", "path": "/", "headers": asked}, AsyncMock(), send := AsyncMock())
         self.assertEqual(send.call_args_list[0].args[0]["status"], 200)
+
+    async def test_first_example_of_the_readme_charges_once(self) -> None:
+        charges = []
+
+        def call_provider() -> None:
+            charges.append(1)
+            raise TimeoutError
+
+        source = read_example("# added").replace("# Call your payment provider here.", "call_provider()").replace('"/charges"', '"/"')
+        names: dict[str, Any] = {"call_provider": call_provider}
+        with patch("sqlalchemy.make_url", make_url, create=True):  # this and the driver are for SQLAlchemy 1.4
+            exec(source.replace("+psycopg", "+psycopg2"), names)
+        self.app = names["app"]
+        self.addAsyncCleanup(names["guard"].close)
+        await self.expect("500", "409 outcome_unknown", "409 outcome_unknown", x_user="alice", content_type="application/json")
+        self.assertEqual(charges, [1])
 
     async def test_object_is_no_scope(self) -> None:
         self.route(scope=Depends(lambda: object()))(fail)

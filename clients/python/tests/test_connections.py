@@ -66,6 +66,18 @@ class PsycopgTest(AppTest):
         statement = "SELECT"
         await self.expect("201", writes=2)
 
+    async def test_first_lock_precedes_the_snapshot(self, transaction: Any = True) -> None:
+        @self.route(transaction=transaction)
+        async def withdraw(claim: payonce.Claim) -> None:
+            await claim.tx.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+            admin.execute(self.build_insert())  # another request, which had the lock first
+            await claim.tx.execute("LOCK TABLE writes IN SHARE ROW EXCLUSIVE MODE")
+            await claim.tx.execute(f"INSERT INTO writes (key) SELECT key FROM writes WHERE key = '{self.key}'")
+            await claim.tx.execute("LOCK TABLE writes IN EXCLUSIVE MODE")
+            await claim.tx.execute("SELECT pg_export_snapshot()")
+
+        await self.expect("201", "201 replay", writes=2)
+
     async def test_failure_without_using_the_transaction_is_in_doubt(self) -> None:
         @self.route(transaction=True)
         async def charge() -> None:
@@ -102,7 +114,7 @@ class PsycopgTest(AppTest):
 
         first = asyncio.create_task(self.post("first-" + self.key))
         await entered.wait()
-        with patch("payonce._pool.POOL_TIMEOUT", 0.1):
+        with patch("payonce._postgres.pool.POOL_TIMEOUT", 0.1):
             self.assertEqual(await self.post_once(), "503 server_busy")
         resume.set()
         self.assertEqual(await first, "201")
@@ -157,9 +169,8 @@ class ApplicationPoolTest(AppTest):
     async def test_stale_connections_are_replaced(self) -> None:
         await PsycopgTest.test_stale_connections_are_replaced(self, (await self.open_pool()).connection)
 
-    async def test_libpq_without_pipelines(self) -> None:
-        with patch("payonce._wire._load_psycopg", lambda: (psycopg, False)):
-            await PsycopgTest.test_any_text_is_stored(self)
+    async def test_first_lock_precedes_the_snapshot(self) -> None:
+        await PsycopgTest.test_first_lock_precedes_the_snapshot(self, (await self.open_pool()).connection)
 
     async def test_rollback_keeps_duplicates_out(self) -> None:
         pool = ConnectionPool(URL, open=True, min_size=1)
@@ -178,6 +189,8 @@ class ApplicationPoolTest(AppTest):
         pool, asyncpg_pool = await self.open_pool(), await asyncpg.create_pool(URL, min_size=1, max_size=1)
         self.addAsyncCleanup(asyncpg_pool.close)
 
+        handled = []
+
         @asynccontextmanager
         async def connect_without_pool() -> AsyncIterator[Any]:
             async with await psycopg.AsyncConnection.connect(URL) as connection:
@@ -188,11 +201,12 @@ class ApplicationPoolTest(AppTest):
             with suppress(ZeroDivisionError):
                 async with connect() as connection, connection.transaction():
                     yield connection
-                    if status == "202":
+                    if status == "202" and handled and handled.pop():
                         raise ZeroDivisionError  # a hidden rollback
 
         async def charge(claim: payonce.Claim) -> Response:
-            self.assertEqual(count_keys(self.key), int(connect is connect_without_pool))
+            self.assertEqual(count_keys(self.key), 1)
+            handled.append(claim.tx)
             await claim.tx.execute(self.build_insert())
             return Response(status_code=int(status))
 
@@ -200,5 +214,6 @@ class ApplicationPoolTest(AppTest):
         for connect in (pool.connection, asyncpg_pool.acquire, connect_without_pool):  # noqa: B007
             for status, summaries in cases.items():
                 self.start()
+                handled.clear()
                 self.route(transaction=begin)(charge)
                 await self.expect(*summaries, writes=int(status == "201"))

@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from fastapi import Depends, Header, Request
-from payonce._fingerprint import canonicalize_json, serialize_fingerprint
-from payonce._http import RefusedError
+from payonce._core.fingerprint import canonicalize_json, serialize_fingerprint
+from payonce._core.http import RefusedError
 from support import AppTest
 
 VECTORS = Path(__file__).parents[2] / "testdata" / "fingerprints.json"

@@ -10,7 +10,7 @@ from typing import Any
 import payonce
 import psycopg
 from fastapi import Depends
-from payonce._contract import CONTRACT
+from payonce._core.contract import CONTRACT
 from payonce.testing import reset, reset_async
 from psycopg.conninfo import make_conninfo
 from psycopg_pool import AsyncConnectionPool
@@ -76,7 +76,7 @@ class CheckTest(AppTest):
         for timeout, summary in ((0.01, "503 database_unavailable"), (120, "201")):
             self.start(claim_timeout=timeout)
             self.route()(handle)
-            connect, self.guard._database._open = self.guard._database._open, wake_up
+            connect, self.guard._database._connect = self.guard._database._connect, wake_up
             if summary == "201":
                 asyncio.get_running_loop().call_later(0.1, awake.set)
             self.assertEqual(await self.post_once(), summary)

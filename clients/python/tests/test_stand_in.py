@@ -12,7 +12,7 @@ from unittest.mock import AsyncMock, MagicMock
 
 import payonce
 from fastapi import Depends, FastAPI, HTTPException, Request, Response
-from payonce import _switch
+from payonce._core import switch
 from payonce.testing import stand_in
 from sqlalchemy import create_engine, text
 from sqlalchemy.orm import Session, sessionmaker
@@ -74,9 +74,9 @@ class LifetimeTest(unittest.IsolatedAsyncioTestCase):
         second.start()
         first.stop()
         first.stop()
-        self.assertEqual((_switch.is_on, _switch.tx), (True, "second"))
+        self.assertEqual((switch.is_on, switch.tx), (True, "second"))
         second.stop()
-        self.assertEqual((_switch.is_on, _switch.tx), (False, None))
+        self.assertEqual((switch.is_on, switch.tx), (False, None))
 
     def test_decorated_case_is_covered_from_its_setup_to_its_end(self) -> None:
         seen = []
@@ -85,39 +85,39 @@ class LifetimeTest(unittest.IsolatedAsyncioTestCase):
         class Case(unittest.TestCase):
             @classmethod
             def setUpClass(cls) -> None:
-                seen.append(_switch.is_on)
+                seen.append(switch.is_on)
 
             def setUp(self) -> None:
-                seen.append(_switch.is_on)
+                seen.append(switch.is_on)
 
             @stand_in(False)
             def test_real(self) -> None:
-                seen.append(_switch.is_on)
+                seen.append(switch.is_on)
                 self.fail()
 
         @stand_in(False)
         class RealCase(Case):
             def test_real(self) -> None:
-                seen.append(_switch.is_on)
+                seen.append(switch.is_on)
 
         result = unittest.TestSuite([Case("test_real"), RealCase("test_real")]).run(unittest.TestResult())
-        self.assertEqual((seen, len(result.failures), _switch.is_on), ([True, True, False, False, False, False], 1, False))
+        self.assertEqual((seen, len(result.failures), switch.is_on), ([True, True, False, False, False, False], 1, False))
 
     async def test_methods_of_a_plain_class_are_covered(self) -> None:
         @stand_in()
         class Tests:
             def test_sync(self) -> bool:
-                return _switch.is_on
+                return switch.is_on
 
             async def test_async(self) -> bool:
-                return _switch.is_on
+                return switch.is_on
 
-        self.assertEqual((Tests().test_sync(), await Tests().test_async(), _switch.is_on), (True, True, False))
+        self.assertEqual((Tests().test_sync(), await Tests().test_async(), switch.is_on), (True, True, False))
 
     def test_application_that_imports_its_tests_keeps_the_guard(self) -> None:
         with tempfile.TemporaryDirectory() as folder:
             Path(folder, "tests").mkdir()
-            Path(folder, "tests/__init__.py").write_text(read_example(".start()") + "print(payonce._switch.is_on)\n")
+            Path(folder, "tests/__init__.py").write_text(read_example(".start()") + "print(payonce._core.switch.is_on)\n")
             Path(folder, "tests/test_one.py").write_text("import unittest\nclass Test(unittest.TestCase):\n    def test(self): ...\n")
             for arguments, is_on, logged in (
                 (["-c", "import pkgutil, unittest; list(pkgutil.walk_packages(['.']))"], False, "stays off"),

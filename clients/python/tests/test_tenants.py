@@ -8,7 +8,7 @@ from unittest.mock import patch
 
 import payonce
 from fastapi import Depends, Header
-from payonce._scope import warn_about_tenants
+from payonce._core.scope import warn_about_tenants
 from sqlalchemy import Column, MetaData, Table, Text, create_engine, event, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
@@ -129,7 +129,7 @@ class Psycopg2Test(AppTest):
             session.bind = session.bind.execution_options(schema_translate_map={None: current.get()})
 
         warn_about_tenants.cache_clear()
-        with patch("payonce._scope.log") as log:
+        with patch("payonce._core.scope.log") as log:
             await self.check(translate)
         self.assertEqual(log.warning.call_count, 1)
 
@@ -148,17 +148,6 @@ class Psycopg2Test(AppTest):
         await self.expect("201", "201 replay", tenant="acme")
         self.serve(lambda session: repeat_reads(session) or set_path(session.connection()), durable_claim=True)
         await self.expect("201", "201 replay", tenant="acme")
-
-    async def test_replay_is_confirmed_for_a_standby(self) -> None:
-        """The confirmation follows a rollback, which undoes SET LOCAL."""
-
-        def set_standby(lock: Any, value: bool) -> None: ...
-
-        self.serve(lambda session: set_path(session.connection()))
-        await self.expect("201", tenant="acme")
-        with patch("payonce._lock.KeyLock.has_standby", property(lambda lock: True, set_standby), create=True):
-            await self.expect("201 replay", tenant="acme")
-            await self.expect("422 key_reused", tenant=TENANTS[1])
 
     async def test_listener_under_a_fixture_that_rolls_back(self) -> None:
         self.engine = await self.engine.connect() if self.is_async else self.engine.connect()

@@ -3,7 +3,7 @@
 import functools
 import inspect
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, TypeVar, cast
@@ -16,17 +16,19 @@ from django.db import DEFAULT_DB_ALIAS, connections
 from django.http import HttpRequest, HttpResponseBase
 from django.urls import get_resolver
 
-from .. import _switch
-from .._attempt import Attempt, Options
-from .._blocking import BlockingDatabase, drive, run_apart
-from .._claim import Claim
-from .._database import CLAIM_TIMEOUT, Database
-from .._decorators import Handler, check_handler
-from .._errors import SetupError, log, require_postgresql
-from .._http import SAFE_METHODS, RefusedError, Response, Result, check_key
-from .._scope import check_scope, list_parts, require_scope, warn_about_tenants
-from .._transaction import to_seconds
-from ._atomic import AtomicTransaction, has_tenants
+from .._core import switch
+from .._core.attempt import Attempt, Options
+from .._core.claim import Claim
+from .._core.decorators import Handler, check_handler
+from .._core.errors import SetupError, log, require_postgresql
+from .._core.http import SAFE_METHODS, RefusedError, Response, Result, check_key
+from .._core.private import unwrap_rest_request
+from .._core.scope import check_scope, list_parts, require_scope, warn_about_tenants
+from .._core.threads import drive, run_apart
+from .._postgres.database import Database
+from .._postgres.deadline import CLAIM_TIMEOUT
+from .._postgres.statements import to_seconds
+from ._atomic import AtomicTransaction, SnapshotWatch, has_tenants
 from ._database import DjangoDatabase
 from ._requests import describe_request, read_key, read_length
 from ._responses import add_data, buffer_response, convert_response, describe_response
@@ -44,8 +46,8 @@ _guards: "WeakSet[Guard]" = WeakSet()
 class _Exchange:
     """What the middleware and the guarded view share about one request."""
 
-    outer_blocks: dict[str, int]
-    """The databases that were in an atomic block before the middleware, with the number of their savepoints."""
+    outer_transactions: set[str]
+    """The databases that were in a transaction before the middleware."""
     claim: Claim | None = None
     attempt: Attempt | None = None
     guard: "Guard | None" = None
@@ -55,11 +57,14 @@ class _Exchange:
     """The guard has responded instead of the view."""
 
 
+def _is_in_transaction(database: Any) -> bool:
+    return bool(database.in_atomic_block or not (database.autocommit if database.connection else database.settings_dict["AUTOCOMMIT"]))
+
+
 def _open_exchange(request: Any, is_direct: bool = False) -> _Exchange:
-    databases = connections.all(initialized_only=True)
-    exchange = _Exchange({db.alias: len(getattr(db, "savepoint_ids", ())) for db in databases if db.in_atomic_block}, is_direct=is_direct)
+    exchange = _Exchange({db.alias for db in connections.all(initialized_only=True) if _is_in_transaction(db)}, is_direct=is_direct)
     if request is not None:
-        vars(getattr(request, "_request", request))["_payonce"] = exchange
+        vars(unwrap_rest_request(request))["_payonce"] = exchange
     return exchange
 
 
@@ -84,6 +89,8 @@ class Middleware:
         _ = get_resolver().url_patterns  # imports the views, so that their limits are known and a wrong order fails now
         for guard in list(_guards):
             guard._check_at_startup()
+        aliases = {guard._using for guard in list(_guards) if guard._has_transactions and guard._using in connections}
+        self._atomic_aliases = [alias for alias in aliases if connections[alias].settings_dict["ATOMIC_REQUESTS"]]
 
     def __call__(self, request: HttpRequest) -> HttpResponseBase:
         if request.method in SAFE_METHODS:
@@ -94,7 +101,10 @@ class Middleware:
             with suppress(Exception):  # a guarded view reports it, and others may not need the body
                 _ = request.body  # before a parser consumes the stream
         try:
-            response = self._get_response(request)
+            with ExitStack() as watches:
+                for alias in self._atomic_aliases:
+                    watches.enter_context(connections[alias].execute_wrapper(SnapshotWatch()))
+                response = self._get_response(request)
             if exchange.attempt:
                 exchange.attempt.leave_handler(raised=getattr(response, "exception", False))  # REST framework's mark
                 recorded = buffer_response(response)
@@ -121,8 +131,8 @@ class Middleware:
 class Guard:
     """Runs a view once per Idempotency-Key.
 
-    using names the entry of DATABASES that has the guard's schema. For durable claims, the guard opens up to pool_size
-    connections of its own to it, or to url if that is given. claim_timeout limits connecting and claiming on those.
+    using names the entry of DATABASES that has the guard's schema. Where Django's connection cannot make a call,
+    the guard opens up to pool_size connections of its own to it, or to url if that is given. claim_timeout limits each claim.
     """
 
     def __init__(
@@ -130,7 +140,7 @@ class Guard:
         claim_timeout: float | timedelta = CLAIM_TIMEOUT,
     ) -> None:
         given = (schema, pool_size, to_seconds(claim_timeout))
-        self._using, self._database = using, BlockingDatabase(url, *given) if url else DjangoDatabase(using, *given)
+        self._using, self._database = using, Database(url, *given) if url else DjangoDatabase(using, *given)
         self._is_checked = self._has_transactions = self._has_constant_scope = False
         _guards.add(self)
 
@@ -145,7 +155,7 @@ class Guard:
             require_postgresql(connections[self._using].vendor)
 
     def _find_problem(self, may_connect: bool) -> str | None:
-        if _switch.is_on:
+        if switch.is_on:
             return None
         try:
             self._check_vendor()
@@ -168,13 +178,9 @@ class Guard:
         if self._using in connections and has_tenants(connections[self._using]):
             warn_about_tenants("django-tenants")
 
-    def _list_databases(self) -> list[Database]:
-        return [self._database]
-
     def close(self) -> None:
         """Closes the guard's own connections. They open again when needed."""
-        if self._database.has_pools():
-            drive(self._database.run(self._database.close()))
+        self._database.close()
 
     def route(
         self, *, scope: Any, transaction: bool = False, recovers: bool = False, durable_claim: bool = False,
@@ -186,7 +192,7 @@ class Guard:
 
         scope identifies the caller: a function of the request or a constant. Either may give a tuple, such as (tenant, user).
         transaction commits the view's writes together with the response.
-        durable_claim commits the claim before that transaction, as recovers does. Otherwise the claim is a lock inside it.
+        durable_claim commits the claim even inside a TestCase, or beside an open transaction above READ COMMITTED, as recovers does.
         key replaces the Idempotency-Key header: a function of the request that returns the key or None.
         optional lets a request without a key run unguarded.
         classify tells what a response means where its status does not.
@@ -221,14 +227,14 @@ class Guard:
             if request is not None and request.method in SAFE_METHODS:
                 return view(*args, **kwargs)
             exchange = _find_exchange(request)
-            transaction = AtomicTransaction(self._using, exchange.outer_blocks.get(self._using)) if is_transactional else None
+            transaction = AtomicTransaction(self._using, self._using in exchange.outer_transactions) if is_transactional else None
             attempt, exchange.guard = Attempt(options, transaction), self
-            if _switch.is_on:
+            if switch.is_on:
                 _begin_stand_in(attempt, options, request, self._using)
             elif refusal := self._begin(attempt, options, request, scope):
                 exchange.is_answered = True
                 return convert_response(refusal)
-            exchange.claim, exchange.attempt = attempt.claim, attempt if attempt.has_key or attempt.transaction else None
+            exchange.claim, exchange.attempt = attempt.claim, attempt if attempt.key or attempt.transaction else None
             try:
                 response = view(*args, **kwargs)
                 # REST framework would hide this error from process_exception.
@@ -271,11 +277,11 @@ def _check_view(view: Handler) -> None:
 
 def _find_request(args: Iterable[Any]) -> Any:
     for arg in args:
-        if isinstance(getattr(arg, "_request", arg), HttpRequest):
+        if isinstance(unwrap_rest_request(arg), HttpRequest):
             return arg
-    if _switch.is_on:  # the test may have passed a mock
+    if switch.is_on:  # the test may have passed a mock
         return None
-    raise TypeError(f"a guarded view must be given Django's or REST framework's request; for a mock, {_switch.HINT}")
+    raise TypeError(f"a guarded view must be given Django's or REST framework's request; for a mock, {switch.HINT}")
 
 
 def _find_exchange(request: Any) -> _Exchange:
@@ -284,11 +290,11 @@ def _find_exchange(request: Any) -> _Exchange:
         if exchange.claim:
             raise RuntimeError("this request is guarded twice")
         return exchange
-    if _switch.is_on:
+    if switch.is_on:
         return _open_exchange(request, is_direct=True)
     if _MIDDLEWARE not in settings.MIDDLEWARE:
         raise ImproperlyConfigured(_MISSING_MIDDLEWARE)
-    raise ImproperlyConfigured(f"this view is guarded, but was called directly, as with RequestFactory; {_switch.HINT}")
+    raise ImproperlyConfigured(f"this view is guarded, but was called directly, as with RequestFactory; {switch.HINT}")
 
 
 def _begin_stand_in(attempt: Attempt, options: Options, request: Any, using: str) -> None:

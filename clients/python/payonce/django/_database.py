@@ -6,19 +6,19 @@ from typing import Any
 
 from django.db import connections
 
-from .._blocking import BlockingDatabase
-from .._database import Connector
-from .._drivers import Connection, connect_with
-from .._errors import require_postgresql
-from .._transaction import Row, fetch_sync
+from .._core.errors import require_postgresql
+from .._postgres.connect import Connector, check_direct, connect_with
+from .._postgres.database import Database
+from .._postgres.drivers import Link, quote_name
+from .._postgres.statements import Row, fetch_sync
 
 # What Django passes to its driver besides libpq's connection parameters.
 _DRIVER_OPTIONS = ("client_encoding", "context", "cursor_factory", "prepare_threshold")
 
 
-class DjangoDatabase(BlockingDatabase):
+class DjangoDatabase(Database):
     def __init__(self, using: str, schema: str, size: int, claim_timeout: float) -> None:
-        super().__init__(Connector(self._connect_like_django), schema, size, claim_timeout)
+        super().__init__(Connector(self._connect_like_django, can_block=True), schema, size, claim_timeout)
         self._using = using
 
     def check_vendor(self) -> None:
@@ -35,16 +35,20 @@ class DjangoDatabase(BlockingDatabase):
         require_postgresql(database.vendor)
         return database
 
-    async def _connect_like_django(self) -> Connection:
+    async def _connect_like_django(self) -> Link:
         database = self._create_connection()
-        given = await asyncio.to_thread(database.get_connection_params)
+        options, given = database.settings_dict["OPTIONS"], database.get_connection_params()
         parameters = {name: value for name, value in given.items() if name not in _DRIVER_OPTIONS}
-        if role := database.settings_dict["OPTIONS"].get("assume_role"):
-            parameters["options"] = f"{parameters.get('options', '')} -c role={role}"
-        return await connect_with(parameters)
+        link = await connect_with(parameters, options.get("prepare_threshold", 0) is not None)
+        if role := options.get("assume_role"):  # not as a startup parameter, which poolers refuse
+            if await check_direct(link):
+                await link.execute("SET ROLE " + quote_name(role))
+            else:
+                link.role = role
+        return link
 
     async def _fetch_alone(self, statement: str) -> Row:
-        """Uses Django's own driver, because an application whose routes all have a transaction needs no other."""
+        """Uses Django's own connection class, which may know more than libpq's parameters."""
 
         def fetch() -> Row:
             database = self._create_connection()

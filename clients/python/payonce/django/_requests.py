@@ -6,24 +6,25 @@ from urllib.parse import quote
 from django.core.exceptions import RequestDataTooBig
 from django.http import HttpRequest, UnreadablePostError
 
-from .. import _switch
-from .._attempt import Options
-from .._fingerprint import canonicalize_json, hash_body, serialize_fingerprint
-from .._http import RefusedError, Request, parse_key_header, refuse_body_errors
+from .._core import switch
+from .._core.attempt import Options
+from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerprint
+from .._core.http import RefusedError, Request, parse_key_header, refuse_body_errors
+from .._core.private import unwrap_rest_request
 
 
 def read_key(options: Options, request: Any) -> object:
-    plain: HttpRequest = getattr(request, "_request", request)
+    plain: HttpRequest = unwrap_rest_request(request)
     if not options.key:
         return _read_key_header(plain)
-    if not _switch.is_on:  # in a direct call, a parser may have consumed the body
+    if not switch.is_on:  # in a direct call, a parser may have consumed the body
         _read_body(plain, options.limit)
     with refuse_body_errors("key"):
         return options.key(request)
 
 
 def describe_request(options: Options, request: Any) -> Request:
-    plain: HttpRequest = getattr(request, "_request", request)
+    plain: HttpRequest = unwrap_rest_request(request)
     body = _read_body(plain, options.limit)
     if callable(options.fingerprint):
         with refuse_body_errors("fingerprint"):

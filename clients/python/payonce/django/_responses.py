@@ -7,7 +7,7 @@ from typing import Any, cast
 
 from django.http import HttpResponse, HttpResponseBase, StreamingHttpResponse
 
-from .._http import Response, join_headers
+from .._core.http import Response, join_headers
 
 
 class _StoredCookie(Morsel):  # type: ignore[type-arg]

@@ -5,7 +5,7 @@ from typing import Any
 from django.db import router
 from django.db.migrations.operations.base import Operation
 
-from .._contract import build_uninstall, sql
+from .._core.contract import build_uninstall, sql
 
 __all__ = ["InstallGuard", "UpgradeGuard"]
 

@@ -8,7 +8,7 @@ from django.contrib.auth.models import User
 from django.db import connection
 from django.test import Client, SimpleTestCase, TestCase, override_settings
 from django_tenants.utils import tenant_context
-from payonce._scope import warn_about_tenants
+from payonce._core.scope import warn_about_tenants
 from shop.models import Order
 from tenants.models import Domain, Tenant
 

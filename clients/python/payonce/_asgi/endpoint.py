@@ -1,0 +1,193 @@
+"""The function that FastAPI or Starlette calls in place of a guarded handler."""
+
+import functools
+import inspect
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from importlib.util import find_spec
+from typing import Any
+
+from starlette.background import BackgroundTasks
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from .._core import switch
+from .._core.attempt import Options
+from .._core.claim import Claim
+from .._core.decorators import Handler, check_handler
+from .._core.http import SAFE_METHODS
+from .._core.threads import drive, run_in_thread
+from .._transactions.base import Transaction
+from .._transactions.managed import ManagedTransaction
+from .._transactions.pooled import PooledTransaction
+from . import stand_in
+from .exchange import Exchange, call_with_request
+
+_mark_as_async = getattr(inspect, "markcoroutinefunction", None)  # Python 3.12
+
+
+@dataclass(frozen=True)
+class _Join:
+    get_session: Callable[[Request], Any]
+
+
+def join(get_session: Callable[[Request], Any]) -> Any:
+    """For transaction=: joins the SQLAlchemy session that a function of the request returns, such as one that middleware opened."""
+    return _Join(get_session)
+
+
+def is_depends(option: object) -> bool:
+    return hasattr(option, "dependency")
+
+
+def unwrap_alias(option: Any) -> Any:
+    """Returns the Depends(...) of an alias such as Annotated[Session, Depends(get_db)], and any other option as it is."""
+    return next(filter(is_depends, reversed(getattr(option, "__metadata__", ()))), option)
+
+
+def joins_session(transaction: object) -> bool:
+    return is_depends(transaction) or isinstance(transaction, _Join)
+
+
+def _is_routed(args: Sequence[Any], context: object) -> bool:
+    """Tells a call by FastAPI or Starlette from a direct one."""
+    return bool(context) or (bool(args) and isinstance(args[-1], Request) and not {"endpoint", "payonce"}.isdisjoint(args[-1].scope))
+
+
+@functools.cache
+def _load_session_transaction() -> Callable[[Any, bool], Transaction]:
+    from .._transactions.session import SessionTransaction
+
+    return SessionTransaction
+
+
+def _open_stand_in(transaction: Any) -> Transaction | None:
+    if transaction and not joins_session(transaction):
+        return stand_in.open_transaction(None if transaction is True else transaction)
+    return None
+
+
+class Endpoint:
+    """guard finds the request's exchange."""
+
+    def __init__(self, guard: object, handler: Handler, scope: list[Any], transaction: Any, options: Options) -> None:
+        check_handler(handler)
+        self._is_async, self._is_joined = inspect.iscoroutinefunction(handler), joins_session(transaction)
+        if transaction is True and not self._is_async:
+            raise TypeError("transaction=True needs `async def`; for `def`, pass Depends(get_db), Session.begin or pool.connection")
+        self._guard, self._handler = guard, handler
+        self._scope, self._transaction, self._options = scope, transaction, options
+        self._signature = inspect.signature(handler, eval_str=True)
+        self._claims = [name for name, parameter in self._signature.parameters.items() if parameter.annotation is Claim]
+        self._injected: dict[str, str] = {}  # the parameter that has the value of each dependency
+        self.is_threaded = self._is_joined and not self._is_async
+        """FastAPI then applies the response model in a thread, where loading an attribute may wait for a connection."""
+        self.function = self._build_function()
+        if find_spec("fastapi"):
+            self._declare_dependencies()
+
+    def _build_function(self) -> Handler:
+        async def guarded(*args: Any, payonce_context: dict[str, Any] | None = None, **kwargs: Any) -> Any:
+            if _is_routed(args, payonce_context):
+                return await self._serve(args, kwargs, payonce_context)
+            result = self._call_directly(args, kwargs, {})
+            return await result if self._is_async else result
+
+        def guarded_def(*args: Any, payonce_context: dict[str, Any] | None = None, **kwargs: Any) -> Any:
+            """A test calls a `def` handler without awaiting it."""
+            if not _is_routed(args, payonce_context):
+                return self._call_directly(args, kwargs, {})
+            work = self._serve(args, kwargs, payonce_context)
+            return drive(work) if self.is_threaded else work  # driven, the claim and the handler share this thread
+
+        function: Handler = guarded_def if self.is_threaded else guarded
+        if _mark_as_async and not (self._is_async or self.is_threaded):
+            function = _mark_as_async(guarded_def)
+        functools.update_wrapper(function, self._handler)
+        vars(function).pop("__wrapped__")  # or FastAPI would judge by the handler whether to await
+        vars(function)["_payonce_options"] = self._options
+        return function
+
+    def _declare_dependencies(self) -> None:
+        from .fastapi import build_signature
+
+        given = {f"scope{number}": part for number, part in enumerate(self._scope)}
+        given |= {"key": self._options.key, "fingerprint": self._options.fingerprint, "session": self._transaction}
+        dependencies = {role: option for role, option in given.items() if is_depends(option)}
+        signature, self._injected = build_signature(self._signature, self._claims, dependencies, self._options, bool(self._transaction))
+        vars(self.function)["__signature__"] = signature
+
+    async def _serve(self, args: Sequence[Any], kwargs: dict[str, Any], given: dict[str, Any] | None) -> Any:
+        # FastAPI injects the context; Starlette passes only the request.
+        context = given or {"request": args[-1], "tasks": BackgroundTasks()}
+        if given:
+            context.update({role: kwargs[name] for role, name in self._injected.items()})
+            own, injected = self._signature.parameters, self._injected.values()
+            kwargs = {name: value for name, value in kwargs.items() if name in own or name not in injected}
+        request, tasks = context["request"], context["tasks"]
+        if request.method in SAFE_METHODS:
+            return await self._call(args, kwargs, None)
+        exchange: Exchange | None = request.scope.get("payonce", {}).get(self._guard)
+        if not exchange:
+            if not switch.is_on:
+                raise RuntimeError(f"call guard.attach(app) before the app starts; or, {switch.HINT}")
+            direct = functools.partial(self._call_directly, args, kwargs, context)
+            return await (direct() if self._is_async else run_in_thread(direct))
+        owner = [
+            context[f"scope{number}"] if is_depends(part) else await call_with_request(part, request)
+            for number, part in enumerate(() if switch.is_on else self._scope)
+        ]
+        if refusal := await exchange.begin(self._options, request, owner, context, await self._choose_transaction(request, context)):
+            return refusal
+        exchange.responds_early, attempt = self._is_joined, exchange.attempt
+        try:
+            result = await self._call(args, kwargs, request.scope["idempotency_claim"])
+        except BaseException as error:
+            if attempt:
+                attempt.leave_handler(error)
+            raise
+        if attempt:
+            attempt.leave_handler(raised=False)
+        # Background tasks start when the response has been stored and sent.
+        if isinstance(result, Response) and result.background not in (None, tasks):
+            tasks.tasks, result.background = [result.background], None
+        exchange.background, tasks.tasks = list(tasks.tasks), []
+        return result
+
+    def _call(self, args: Sequence[Any], kwargs: dict[str, Any], claim: Claim | None) -> Any:
+        call = functools.partial(self._handler, *args, **kwargs, **dict.fromkeys(self._claims, claim))
+        if self._is_async:
+            return call()
+        return run_in_thread(call) if self._is_joined else run_in_threadpool(call)
+
+    async def _choose_transaction(self, request: Request, context: dict[str, Any]) -> Transaction | None:
+        transaction, database = self._transaction, self._options.database
+        if self._is_joined:
+            is_dependency = is_depends(transaction)
+            session = context["session"] if is_dependency else await call_with_request(transaction.get_session, request)
+            return (stand_in.join_session if switch.is_on else _load_session_transaction())(session, is_dependency)
+        if not transaction:
+            return None
+        if switch.is_on:
+            return _open_stand_in(transaction)
+        if transaction is not True:
+            return ManagedTransaction(transaction, database.claim_timeout)
+        if database.supplied:
+            return ManagedTransaction(database.supplied.begin, database.claim_timeout)
+        return PooledTransaction(database)
+
+    def _call_directly(self, args: Sequence[Any], kwargs: dict[str, Any], context: dict[str, Any]) -> Any:
+        """Returns what the handler returns, which is a coroutine if it is asynchronous."""
+        handler, transaction = self._handler, self._transaction
+        if not switch.is_on:
+            raise RuntimeError(f"{handler.__name__} is guarded, but was called directly instead of through its app; {switch.HINT}")
+        given = self._signature.bind_partial(*args, **kwargs).arguments
+        request = context.get("request") or next((value for value in given.values() if isinstance(value, Request)), None)
+        session = context.get("session", given.get(self._injected.get("session", "")))
+        if isinstance(transaction, _Join) and request and not inspect.iscoroutinefunction(transaction.get_session):
+            session = transaction.get_session(request)
+        chosen = _open_stand_in(transaction) if session is None else stand_in.join_session(session, is_dependency=False)
+        direct = stand_in.DirectCall(self._options, chosen, session, request)
+        run: Any = direct.run if self._is_async else direct.run_sync
+        return run(lambda claim: handler(*args, **kwargs, **{name: claim for name in self._claims if name not in given}))

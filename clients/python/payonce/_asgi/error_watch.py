@@ -1,0 +1,63 @@
+"""Records the response to an unhandled exception, which Starlette makes outside all middleware."""
+
+from starlette.applications import Starlette
+from starlette.middleware import Middleware
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+from .._core.http import SAFE_METHODS
+from .exchange import Exchange
+
+
+class ErrorWatch:
+    """One request's way out of the app."""
+
+    def __init__(self, send: Send) -> None:
+        self.is_watching = True
+        self.exchanges: list[Exchange] = []
+        """Those whose exception is on its way to the error handler."""
+        self._send = send
+
+    async def send(self, message: Message) -> None:
+        if self.is_watching and self.exchanges:
+            await self.exchanges[0].hold(message, self._send, respond_at_once=True)
+        else:
+            self.is_watching = False  # the client's response has started
+            await self._send(message)
+
+
+class _WatchedStack:
+    def __init__(self, app: ASGIApp) -> None:
+        self.app = app
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
+            return await self.app(scope, receive, send)
+        watch = scope["payonce.errors"] = ErrorWatch(send)
+        try:
+            return await self.app(scope, receive, watch.send)
+        finally:
+            watch.is_watching = False
+            for exchange in watch.exchanges:
+                await exchange.give_up()
+
+
+def watch_errors(app: Starlette) -> None:
+    """Puts the watch around the app's whole middleware stack."""
+    build_plain_stack = app.build_middleware_stack
+
+    def build_stack() -> ASGIApp:
+        stack = build_plain_stack()
+        # Instrumentation that has wrapped this function expects Starlette's own stack. Then the first event adds the watch.
+        return _WatchedStack(stack) if app.build_middleware_stack is build_stack else stack
+
+    def add_watch_later(app: ASGIApp) -> ASGIApp:
+        async def forward(scope: Scope, receive: Receive, send: Send) -> None:
+            if owner.middleware_stack and not isinstance(owner.middleware_stack, _WatchedStack):
+                owner.middleware_stack = _WatchedStack(owner.middleware_stack)
+            await app(scope, receive, send)
+
+        return app if owner.build_middleware_stack is build_stack else forward
+
+    owner = app
+    vars(app)["build_middleware_stack"] = build_stack
+    app.user_middleware.append(Middleware(add_watch_later))

@@ -1,0 +1,237 @@
+"""The ASGI side: records the request body and holds back the response of a claimed request."""
+
+import asyncio
+import inspect
+from collections import deque
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+from urllib.parse import quote
+
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+from .._core import http, switch
+from .._core.attempt import Attempt, Options
+from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerprint
+from .._core.http import RefusedError, check_key, join_headers, parse_key_header, refuse_body_errors
+from .._core.scope import check_scope
+from .._core.threads import Work, run_in_loop, shield
+from .._transactions.base import Transaction
+
+
+class Exchange:
+    """Passes everything through until begin claims a key."""
+
+    def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int) -> None:
+        self.background: list[Callable[[], Awaitable[None]]] = []
+        self.attempt: Attempt | None = None
+        self.responds_early = False
+        """The response must be stored before dependencies with yield close, because one of them has the transaction."""
+        self._scope, self._receive, self._send, self._limit = scope, receive, send, limit
+        self._body = bytearray()
+        self._has_body = self._disconnected = self._has_given_up = False
+        self._unread: deque[Message] = deque()
+        self._held: list[Message] = []
+
+    async def begin(
+        self, options: Options, request: Request, owner: Sequence[object], injected: Mapping[str, object] | None = None,
+        transaction: Transaction | None = None,
+    ) -> Response | None:
+        """Claims the request's key, or returns what to send instead of running the handler.
+
+        owner has the value of each part of the scope, and injected that of each option that is a dependency.
+        """
+        if "idempotency_claim" in request.scope:
+            raise RuntimeError("this request is guarded twice")
+        attempt, injected, key = Attempt(options, transaction), injected or {}, None
+        try:
+            if switch.is_on:
+                with suppress(RefusedError):
+                    key = await self._read_key(options, request, injected)
+                start = attempt.begin_stand_in(key)
+            else:
+                parts = None if options.optional else check_scope(owner)
+                key = await self._read_key(options, request, injected)
+                if key is None and options.optional:
+                    start = attempt.begin_unguarded()
+                else:
+                    start = attempt.begin(parts or check_scope(owner), check_key(key), await self._describe(options, request, injected))
+        except RefusedError as error:
+            return _to_starlette(error.to_response())
+        is_held = key is not None or bool(transaction) or switch.is_on
+        with shield():
+            if refusal := await attempt.run(self._start(attempt, start, is_held)):
+                return _to_starlette(refusal)
+        request.scope["idempotency_claim"] = attempt.claim
+        if is_held:  # extensions such as pathsend would bypass the stored body
+            extensions = request.scope.get("extensions") or {}
+            request.scope["extensions"] = {name: value for name, value in extensions.items() if not name.startswith("http.response.")}
+        return None
+
+    async def _start(self, attempt: Attempt, start: Work[http.Response | None], is_held: bool) -> http.Response | None:
+        refusal = await start
+        if is_held and not refusal:
+            self.attempt = attempt
+            if self._has_given_up:  # the request was cancelled while a worker thread claimed its key
+                attempt.claim.release()
+                await self.give_up()
+                raise RuntimeError("the request was cancelled before its handler ran")
+        return refusal
+
+    async def _read_key(self, options: Options, request: Request, injected: Mapping[str, object]) -> object:
+        if options.key is None:
+            return parse_key_header(request.headers.getlist("idempotency-key"))
+        if "key" in injected:
+            return injected["key"]
+        await self._read_body(request, options.limit)
+        with refuse_body_errors("key"):
+            return await call_with_request(options.key, request)
+
+    async def _describe(self, options: Options, request: Request, injected: Mapping[str, object]) -> http.Request:
+        headers = join_headers((name.decode("latin-1"), value.decode("latin-1")) for name, value in request.scope["headers"])
+        body = await self._read_body(request, options.limit)
+        if isinstance(options.fingerprint, str):
+            form = canonicalize_json(body) if options.fingerprint == "json" else None
+        else:
+            with refuse_body_errors("fingerprint"):
+                value = injected["fingerprint"] if "fingerprint" in injected else await call_with_request(options.fingerprint, request)
+            form = serialize_fingerprint(value)
+        hashes = hash_body(body, headers.get("content-type", ""), form)
+        return http.Request(_read_target(request), hashes, headers.get("accept-encoding", ""))
+
+    async def _read_body(self, request: Request, limit: int) -> bytes:
+        length = int(request.headers.get("content-length", 0))
+        if length > limit:
+            raise RefusedError("body_too_large")
+        await self.receive_body(limit)
+        if len(self._body) > limit:
+            raise RefusedError("body_too_large")
+        if not self._has_body:
+            raise RefusedError("body_malformed")
+        if length and not self._body:
+            raise RuntimeError("earlier middleware has consumed the body, so retries cannot be compared")
+        return bytes(self._body)
+
+    async def receive_body(self, limit: int) -> None:
+        """Waits for the body, or for more than limit bytes of it. The app can still read it."""
+        while not (self._has_body or self._disconnected) and len(self._body) <= limit:
+            self._unread.append(await run_in_loop(self._record()))
+
+    async def run(self, app: ASGIApp, can_respond_early: Callable[[], bool] = lambda: False) -> None:
+        """Runs the app. The response normally leaves when it returns, after its sessions have committed."""
+
+        async def send(message: Message) -> None:
+            await self.hold(message, self._send, bool(self.attempt) and (self.responds_early or can_respond_early()))
+
+        is_watched = False
+        try:
+            await app(self._scope, self._deliver, send)
+            if self._has_response():
+                await self._respond(self._send)
+        except Exception:
+            is_watched = await self._pass_error_on()
+            raise
+        finally:
+            if not is_watched:
+                await self.give_up()
+        for task in self.background:
+            await task()
+
+    async def _pass_error_on(self) -> bool:
+        """Rolls back, and leaves the key to the ErrorWatch if there is one."""
+        if not (attempt := self.attempt):
+            return False
+        if attempt.raised and self._has_response():  # from the error handler of a mounted app
+            await self._respond(self._send)
+            return False
+        await self.abort()
+        watch = self._scope.get("payonce.errors")
+        if not (watch and watch.is_watching):
+            return False
+        watch.exchanges.append(self)
+        return True
+
+    async def abort(self) -> None:
+        if self.attempt:
+            self._held = []
+            with shield():
+                await self.attempt.abort()
+
+    async def hold(self, message: Message, send: Send, respond_at_once: bool) -> None:
+        if not self.attempt:
+            await send(message)
+            return
+        self._held.append(message)
+        if respond_at_once and self._has_response():
+            await self._respond(send)
+
+    async def give_up(self) -> None:
+        """Ends an attempt that made no complete response."""
+        self._has_given_up = True
+        if self.attempt:
+            self.attempt.leave_handler(raised=True)
+            await self._finish(None)
+
+    async def _record(self) -> Message:
+        message = await self._receive()
+        if message["type"] == "http.request":
+            self._body += message.get("body", b"")[: self._limit + 1 - len(self._body)]
+            self._has_body = not message.get("more_body")
+        else:
+            self._disconnected = True
+        return message
+
+    async def _deliver(self) -> Message:
+        if self._unread:
+            return self._unread.popleft()
+        if self.attempt and self._has_body:
+            await asyncio.Event().wait()  # a disconnect must not stop the work
+        return await self._record()
+
+    def _has_response(self) -> bool:
+        return bool(self._held) and self._held[-1]["type"] == "http.response.body" and not self._held[-1].get("more_body")
+
+    async def _finish(self, response: http.Response | None) -> http.Response | None:
+        attempt, self.attempt, self._held = self.attempt, None, []
+        if attempt:
+            with shield():
+                return await attempt.finish(response)
+        return None
+
+    async def _respond(self, send: Send) -> None:
+        start, body = self._held[0], b"".join(part.get("body", b"") for part in self._held)
+        start["headers"] = list(start.get("headers", ()))
+        headers = join_headers((name.decode("latin-1"), value.decode("latin-1")) for name, value in start["headers"])
+        if other := await self._finish(http.Response(int(start["status"]), headers, body)):
+            self.background.clear()
+            await _to_starlette(other)(self._scope, self._receive, send)
+        else:
+            await send({"type": "http.response.start", "status": start["status"], "headers": start["headers"]})
+            await send({"type": "http.response.body", "body": body})
+
+
+async def call_with_request(function: Any, request: Request) -> Any:
+    """Resolves a constant, or a synchronous or asynchronous function of the request."""
+
+    async def call() -> Any:
+        value = function(request)
+        return await value if inspect.isawaitable(value) else value
+
+    return await run_in_loop(call()) if callable(function) else function
+
+
+def _to_starlette(response: http.Response) -> Response:
+    converted = Response(response.body, response.status, response.headers)
+    if "set-cookie" in converted.headers:
+        del converted.headers["set-cookie"]
+        for name, value in response.list_headers():
+            if name.lower() == "set-cookie":
+                converted.headers.append(name, value)
+    return converted
+
+
+def _read_target(request: Request) -> str:
+    path = request.scope.get("raw_path") or quote(request.scope["path"]).encode()
+    return f"{request.method} " + b"?".join(filter(None, (path, request.scope["query_string"]))).decode("latin-1")

@@ -1,0 +1,73 @@
+"""FastAPI's dependency injection and OpenAPI schema."""
+
+from collections.abc import AsyncIterator
+from inspect import Parameter, Signature
+from typing import Any
+
+from fastapi import BackgroundTasks, Depends, Header, Request
+
+from .._core.attempt import Options
+from .._core.http import SAFE_METHODS
+from .._core.openapi import HEADER, PROBLEM_NAME, build_problem_schema, describe_key, describe_operation
+from .routes import list_own_routes
+
+
+def build_signature(
+    signature: Signature, claims: list[str], dependencies: dict[str, Any], options: Options, is_transactional: bool,
+) -> tuple[Signature, dict[str, str]]:
+    """Replaces the handler's Claim parameters with what the guard needs. Also returns the parameter's name for each dependency."""
+
+    async def collect(**values: Any) -> dict[str, Any]:
+        return values
+
+    async def collect_and_watch(**values: Any) -> AsyncIterator[dict[str, Any]]:
+        """Rolls back before other dependencies and error handlers see an exception, also one from the response model."""
+        try:
+            yield values
+        except Exception:
+            for exchange in values["request"].scope.get("payonce", {}).values():
+                await exchange.abort()
+            raise
+
+    needs = [_declare("request", Request), _declare("tasks", BackgroundTasks)]
+    if not options.key:  # it is declared optional so that the guard reports its absence, with 400
+        needs.append(_declare("idempotency_key", str, Header(None, alias=HEADER, description=describe_key(options))))
+    collector = collect_and_watch if is_transactional else collect
+    vars(collector)["__signature__"] = Signature(needs)
+    parameters = [parameter for name, parameter in signature.parameters.items() if name not in claims]
+    names = {}
+    for role, dependency in dependencies.items():
+        # FastAPI walks through a dependency's whole tree each time that it is declared, even if its value is cached.
+        declared = next((parameter for parameter in parameters if _declares(parameter, dependency)), None)
+        if not declared:
+            parameters.append(declared := _declare("payonce_" + role, Any, dependency))
+        names[role] = declared.name
+    return signature.replace(parameters=[*parameters, _declare("payonce_context", Parameter.empty, Depends(collector))]), names
+
+
+def _declare(name: str, annotation: Any, default: Any = Parameter.empty) -> Parameter:
+    return Parameter(name, Parameter.KEYWORD_ONLY, annotation=annotation, default=default)
+
+
+def _declares(parameter: Parameter, dependency: Any) -> bool:
+    markers = (*getattr(parameter.annotation, "__metadata__", ())[-1:], parameter.default)
+    return bool(dependency.use_cache) and any(type(marker) is type(dependency) and vars(marker) == vars(dependency) for marker in markers)
+
+
+def describe_in_openapi(app: Any) -> None:
+    """Completes the app's document. Call it again after the application may have replaced app.openapi."""
+    generate = app.openapi
+
+    def openapi() -> Any:
+        document = generate()
+        for route in list_own_routes(app.router):
+            options = getattr(getattr(route, "endpoint", None), "_payonce_options", None)
+            operations = document.get("paths", {}).get(route.path_format, {}) if options else {}
+            for method, operation in operations.items():
+                if options and method.upper() in set(route.methods or ()).difference(SAFE_METHODS):
+                    describe_operation(operation, options)
+                    document.setdefault("components", {}).setdefault("schemas", {})[PROBLEM_NAME] = build_problem_schema()
+        return document
+
+    if getattr(generate, "__code__", None) is not openapi.__code__:
+        app.openapi = openapi

@@ -1,0 +1,177 @@
+"""The per-route guard for FastAPI and Starlette."""
+
+import functools
+import inspect
+import re
+import sys
+from collections.abc import Awaitable, Callable, Sequence
+from datetime import timedelta
+from importlib import import_module
+from typing import Any
+
+from starlette.applications import Starlette
+from starlette.middleware import Middleware
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+from .._core import http, switch
+from .._core.attempt import Options
+from .._core.decorators import Handler
+from .._core.errors import log
+from .._core.http import SAFE_METHODS, Result
+from .._core.scope import list_parts, require_scope
+from .._postgres.database import Database
+from .._postgres.deadline import CLAIM_TIMEOUT
+from .._postgres.statements import to_seconds
+from .endpoint import Endpoint, joins_session, unwrap_alias
+from .error_watch import watch_errors
+from .exchange import Exchange
+from .routes import list_routes, match_path_end, spare_threads
+
+
+class Guard:
+    """Runs a route once per Idempotency-Key, after its dependencies.
+
+    database is a PostgreSQL URL, a SQLAlchemy engine, or an async psycopg or asyncpg pool reserved for the guard.
+    pool_size limits each pool of connections that the guard opens itself.
+    claim_timeout limits each claim. Raise it for a database that sleeps.
+    """
+
+    def __init__(
+        self, database: Any, *, schema: str = "guard", pool_size: int = 10, claim_timeout: float | timedelta = CLAIM_TIMEOUT,
+    ) -> None:
+        settings = (schema, pool_size, to_seconds(claim_timeout))
+        vendor = getattr(database, "name", None) if hasattr(database, "pool") else None  # only an engine has both
+        if vendor == "postgresql":
+            from .._postgres.engine import build_engine_connector, get_siblings
+
+            self._database = Database(build_engine_connector(database), *settings)
+            get_siblings(database)[self._database] = self._database
+        else:
+            self._database = Database(vendor + "://" if vendor else database, *settings)
+        self._is_checked = False
+        self._limit = self._limit_without_header = 0
+        self._handlers: list[Handler] = []
+        self._threaded_endpoints: list[Handler] = []
+
+    def attach(self, app: Starlette) -> None:
+        """Prepares an app for guarded routes. The order of its other middleware does not matter."""
+
+        def wrap(app: ASGIApp) -> ASGIApp:
+            threaded = []
+            for documented in (owner, *(getattr(route, "app", None) for route in list_routes(router))):
+                _describe_in_openapi(documented)
+            for route in list_routes(router):
+                endpoint = getattr(route, "endpoint", None)
+                if endpoint in self._handlers:
+                    message = f"{route.path} is not guarded: put @guard.route below the route's own decorator"
+                    return functools.partial(_fail_startup, message)
+                if endpoint and inspect.unwrap(endpoint) in self._threaded_endpoints:
+                    threaded.append(match_path_end(route))
+            return functools.partial(self._serve, app, threaded)
+
+        owner, router = app, app.router
+        app.user_middleware.append(Middleware(wrap))
+        watch_errors(app)
+        _describe_in_openapi(app)
+
+    async def check(self) -> None:
+        """Raises SetupError unless the database is PostgreSQL and has the SQL that this package needs. An attached app logs that."""
+        await self._database.check()
+
+    async def _check_at_startup(self) -> None:
+        """An application may start before its database or its migration, so this never stops it."""
+        database = self._database
+        if not (self._is_checked or switch.is_on or (database.supplied and not database.supplied.is_open())):
+            self._is_checked = True
+            if problem := await database.find_problem():
+                log.error("%s", problem)
+
+    async def close(self) -> None:
+        """Closes the guard's own pools. An attached app does this at shutdown."""
+        self._database.close()
+
+    async def _serve(self, app: ASGIApp, threaded: list[re.Pattern[str]], scope: Scope, receive: Receive, send: Send) -> None:
+        if scope["type"] == "lifespan":
+            send = call_before(call_before(send, "lifespan.shutdown.", self.close), "lifespan.startup.complete", self._check_at_startup)
+        if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
+            return await app(scope, receive, send)
+        self._database.note_server_loop()
+        has_key = any(name == b"idempotency-key" for name, _ in scope["headers"])
+        limit = self._limit if has_key else self._limit_without_header
+        exchange = scope.setdefault("payonce", {})[self] = Exchange(scope, receive, send, limit)
+        if not any(path.search(scope["path"]) for path in threaded):
+            return await exchange.run(app)
+
+        async def admit(scope: Scope, receive: Receive, send: Send) -> None:
+            await exchange.receive_body(limit)  # first, or slow clients could occupy every place
+            async with spare_threads():
+                await app(scope, receive, send)
+
+        return await exchange.run(admit)
+
+    def route(
+        self, *, scope: Any, transaction: Any = False, recovers: bool = False, durable_claim: bool = False,
+        lease: float | timedelta = 60, ttl: float | timedelta = 86400, limit: int = 1 << 20, store: Sequence[str] = (),
+        key: Any = None, optional: bool = False, classify: Callable[[http.Response], Result | None] | None = None,
+        fingerprint: Any = "raw",
+    ) -> Callable[[Handler], Handler]:
+        """Guards a handler. A parameter annotated with Claim receives the claim.
+
+        scope identifies the caller: Depends(...), a function of the request or a constant, or a tuple such as (tenant, user).
+        transaction commits the handler's writes together with the response. Depends(get_db) or payonce.join(...) joins the
+        application's SQLAlchemy session. True, or a function whose context manager commits on exit, opens claim.tx.
+        durable_claim commits the claim even inside a test's transaction, or beside an open one above READ COMMITTED, as recovers does.
+        key replaces the Idempotency-Key header: Depends(...) or a function of the request that returns the key or None.
+        optional lets a request without a key run unguarded.
+        classify tells what a response means where its status does not.
+        fingerprint is what a retry must repeat of the body: "raw" bytes, the meaning of its "json", or the result of a function or Depends.
+        """
+        require_scope(scope)
+        scope = [unwrap_alias(part) for part in list_parts(scope)]
+        transaction, key, fingerprint = map(unwrap_alias, (transaction, key, fingerprint))
+        if not (isinstance(transaction, bool) or callable(transaction) or joins_session(transaction)):
+            raise TypeError("transaction must be Depends(get_db), payonce.join(...), True, or a function such as Session.begin")
+        options = Options(
+            self._database, bool(recovers), to_seconds(lease), to_seconds(ttl), limit, store, key, optional, classify,
+            durable_claim=bool(durable_claim), fingerprint=fingerprint,
+        )
+        self._limit = max(self._limit, limit)
+        if key or joins_session(transaction):
+            self._limit_without_header = max(self._limit_without_header, limit)
+        # These add listeners, which is not safe while other threads use SQLAlchemy.
+        if joins_session(transaction):
+            import_module(".._transactions.session", __package__)
+        elif callable(transaction) and "sqlalchemy" in sys.modules:
+            import_module(".._transactions.provided", __package__)
+
+        def decorate(handler: Handler) -> Handler:
+            endpoint = Endpoint(self, handler, scope, transaction, options)
+            self._handlers.append(handler)
+            if endpoint.is_threaded:
+                self._threaded_endpoints.append(endpoint.function)
+            return endpoint.function
+
+        return decorate
+
+
+async def _fail_startup(message: str, scope: Scope, receive: Receive, send: Send) -> None:
+    if scope["type"] == "lifespan":  # servers take a bare exception to mean "no lifespan support"
+        await receive()
+        await send({"type": "lifespan.startup.failed", "message": message})
+    raise RuntimeError(message)
+
+
+def _describe_in_openapi(app: Any) -> None:
+    if hasattr(app, "openapi"):
+        from .fastapi import describe_in_openapi
+
+        describe_in_openapi(app)
+
+
+def call_before(send: Send, event: str, function: Callable[[], Awaitable[None]]) -> Send:
+    async def forward(message: Message) -> None:
+        if message["type"].startswith(event):
+            await function()
+        await send(message)
+
+    return forward

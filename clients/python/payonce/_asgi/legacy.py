@@ -1,0 +1,66 @@
+"""The application-wide middleware."""
+
+import inspect
+from collections.abc import Sequence
+from typing import Any
+
+from starlette.requests import Request
+from starlette.types import ASGIApp, Receive, Scope, Send
+
+from .._core.attempt import Options
+from .._core.errors import log
+from .._core.http import SAFE_METHODS
+from .._postgres.database import Database
+from .exchange import Exchange, call_with_request
+from .guard import call_before
+
+
+class IdempotencyGuard:
+    """Guards every unsafe request, before dependencies run. Prefer Guard, which runs after authentication.
+
+    A scope of None leaves a request unguarded, and a 408 is stored.
+    """
+
+    def __init__(
+        self, app: ASGIApp, *, pool: Any, scope: Any, recovers: bool = False, lease: float = 60, ttl: float = 86400,
+        limit: int = 1 << 20, store: Sequence[str] = (), schema: str = "guard",
+    ) -> None:
+        self.app, self.scope = app, scope
+        self._options = Options(Database(pool, schema), bool(recovers), float(lease), float(ttl), limit, store, store_408=True)
+        self._warned = False
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        if scope["type"] == "lifespan":
+            send = call_before(send, "lifespan.shutdown.", self._close)
+        if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
+            return await self.app(scope, receive, send)
+        request = Request(scope)
+        owner = await call_with_request(self.scope, request)
+        if owner is None:
+            if not self._warned:
+                self._warned = True
+                log.warning("a request without a scope is not guarded; payonce.Guard rejects such requests")
+            return await self.app(scope, receive, send)
+        exchange = Exchange(scope, receive, send, self._options.limit)
+        refusal = await exchange.begin(self._options, request, [owner])
+        return await exchange.run(refusal or self.app, lambda: not self._may_commit_later(scope))
+
+    async def _close(self) -> None:
+        self._options.database.close()
+
+    def _may_commit_later(self, scope: Scope) -> bool:
+        """Custom middleware and dependencies with yield can still roll back after the response."""
+        app: Any = self.app
+        while not hasattr(app, "routes"):
+            if not type(app).__module__.startswith(("starlette.", "fastapi.", "payonce.")):
+                return True
+            app = getattr(app, "app", None)
+        dependant = getattr(scope.get("route"), "dependant", None)
+        return _has_yield(dependant) if dependant else not inspect.isroutine(scope.get("endpoint"))
+
+
+def _has_yield(dependant: Any) -> bool:
+    calls = (dependant.call, inspect.unwrap(dependant.call), type(dependant.call).__call__)
+    if any(inspect.isgeneratorfunction(call) or inspect.isasyncgenfunction(call) for call in calls):
+        return True
+    return any(map(_has_yield, dependant.dependencies))

@@ -1,0 +1,220 @@
+"""One attempt at a request, from its claim to its stored response. PostgreSQL makes the decisions."""
+
+import inspect
+import json
+import uuid
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, get_args
+
+from .._postgres.database import Database
+from .._postgres.statements import Call
+from .._transactions.base import Ending, Transaction
+from .claim import Claim
+from .contract import CONTRACT
+from .errors import is_sql_missing, log, report_failure
+from .http import Request, Response, Result, build_problem, build_response
+from .key import Key
+from .scope import join_scope, warn_about_tenants
+from .threads import T, Work, drive, is_in_loop, run_in_thread
+
+_ERROR = Response(500, {}, b"")
+
+
+@dataclass(frozen=True)
+class Options:
+    database: Database
+    recovers: bool
+    lease: float
+    ttl: float
+    limit: int
+    store: Sequence[str]
+    key: Any = None
+    optional: bool = False
+    classify: Callable[[Response], Result | None] | None = None
+    store_408: bool = False
+    durable_claim: bool = False
+    fingerprint: Any = "raw"
+
+    def __post_init__(self) -> None:
+        if not (0 < self.lease <= 86400 and self.lease <= self.ttl <= 3650 * 86400):
+            raise ValueError("lease must be above 0 and at most a day; ttl at least the lease and at most 3650 days")
+        if not (self.key is None or callable(self.key) or hasattr(self.key, "dependency")):
+            raise TypeError("key must be a function of the request")
+        if not (self.fingerprint in ("raw", "json") or callable(self.fingerprint) or hasattr(self.fingerprint, "dependency")):
+            raise TypeError('fingerprint must be "raw", "json" or a function of the request')
+        if not (self.classify is None or callable(self.classify)) or inspect.iscoroutinefunction(self.classify):
+            raise TypeError("classify must be a synchronous function of the response")
+        object.__setattr__(self, "store", (self.store,) if isinstance(self.store, str) else tuple(self.store))
+
+    @cached_property
+    def stored_names(self) -> dict[str, str]:
+        return {name.lower(): name for name in (*self.store, *CONTRACT["stored_headers"])}
+
+
+class Attempt:
+    """Call a begin method, run the handler, and call finish. Without a key, it only commits or rolls back the transaction."""
+
+    def __init__(self, options: Options, transaction: Transaction | None) -> None:
+        self.claim = Claim(recovered=False)
+        self.transaction = transaction
+        self.key: Key | None = None
+        """It is set once the key is claimed."""
+        self.raised = self._is_open = False
+        self._options, self._accept_encoding = options, ""
+
+    async def run(self, step: Work[T]) -> T:
+        """Runs one of the steps below. With a blocking data layer, an event loop changes threads once for the whole step."""
+        if self.transaction and is_in_loop() and self.transaction.is_blocking():
+            return await run_in_thread(drive, step)
+        return await step
+
+    async def begin(self, parts: Sequence[str], name: str, request: Request) -> Response | None:
+        """Claims the key in the scope with these parts, or returns what to send instead of running the handler."""
+        claim, transaction, self._accept_encoding = self.claim, self.transaction, request.accept_encoding
+        key = Key(self._options, join_scope(parts), name, request, bool(transaction))
+        try:
+            row = await key.claim((lambda: transaction.claim(key)) if transaction else key.claim_apart)
+        except Exception as error:
+            problem = await key.database.find_problem() if is_sql_missing(error) else None
+            return build_problem(report_failure(problem or error))
+        if len(parts) == 1 and transaction and transaction.tenant_evidence:
+            warn_about_tenants(transaction.tenant_evidence)
+        if row[0] != "claimed":
+            return build_response(row, self._accept_encoding)
+        self.key, claim.key, claim.recovered, claim.downstream_key = key, name, key.recovered, key.downstream_key
+        claim._hold, claim._record_commit = key.build_record(False), key.build_record(True)
+        return await self._start_transaction()
+
+    async def begin_unguarded(self) -> Response | None:
+        self.claim.key, self.claim.downstream_key = "", str(uuid.uuid4())
+        return await self._start_transaction()
+
+    async def begin_stand_in(self, key: object) -> Response | None:
+        """Runs like a request without a key. The claim has a key wherever a real one would."""
+        refusal = await self.begin_unguarded()
+        self.claim.key = str(key or ("" if self._options.optional else uuid.uuid4()))
+        return refusal
+
+    async def _start_transaction(self) -> Response | None:
+        if not self.transaction:
+            return None
+        try:
+            await self.transaction.start(self.claim)
+        except Exception as error:
+            problem = build_problem(report_failure(error))
+            return (await self._record(self.key, problem, "no_effect", "ended") if self.key else None) or problem
+        self._is_open = True
+        return None
+
+    def leave_handler(self, raised: BaseException | bool) -> None:
+        self.raised |= bool(raised)
+        if self.transaction and self._is_open:
+            self.transaction.leave(raised)
+
+    async def abort(self, error: BaseException | None = None) -> None:
+        """Rolls back after an exception, before error handlers run. Call finish with their response."""
+        self.leave_handler(error or True)
+        if self._is_open:
+            await self.run(self._roll_back())
+
+    async def _roll_back(self) -> None:
+        if self.transaction and self._is_open:
+            self._is_open = False
+            try:
+                await self.transaction.rollback()
+            except Exception as error:
+                log.warning("could not roll back the handler's transaction: %s", error)
+
+    async def finish(self, response: Response | None) -> Response | None:
+        """Records the response that the framework made, if any. Returns another if that must be sent instead."""
+        result = self._classify(response)
+        response = response or _ERROR
+        if self.raised and self._looks_successful(response, result):
+            response, result = _ERROR, "by_status"
+        is_success = result == "success" or (result == "by_status" and response.status < 400 and response.status not in (307, 308))
+        if self.transaction and self._is_open and is_success and not self.claim._lost:
+            return await self.run(self._commit(self.transaction, response, result))
+        return await self.run(self._end_without_commit(response, result))
+
+    async def _end_without_commit(self, response: Response, result: str) -> Response | None:
+        await self._roll_back()
+        if not self.key:
+            return None
+        if self.transaction and self.transaction.was_bypassed:
+            log.error("a handler ended its transaction directly on the driver, so an error leaves its idempotency key in doubt")
+            return await self._record(self.key, response, result, "none")
+        is_used = self.transaction and self.transaction.was_used()
+        if self.transaction and not is_used and result == "by_status" and response.status >= 500:
+            log.warning("a handler failed without using the guard's transaction, so its idempotency key stays in doubt")
+        return await self._record(self.key, response, result, "ended" if is_used or self.claim._lost else "none")
+
+    def _classify(self, response: Response | None) -> str:
+        if self.claim.abandoned:
+            return "unknown"
+        if self.claim.released:
+            return "no_effect"
+        try:
+            result = self._options.classify(response) if response and self._options.classify else None
+            if result is not None and result not in get_args(Result):
+                raise ValueError(f"classify must return None or one of {get_args(Result)}")
+        except Exception:
+            log.exception("could not classify a response, so its idempotency key stays in doubt")
+            return "unknown"
+        return result or "by_status"
+
+    def _looks_successful(self, response: Response, result: str) -> bool:
+        """Raising a redirect is a usual way to end a handler, but it rolls a transaction back."""
+        return result == "success" or (result == "by_status" and response.status < (400 if self.transaction else 300))
+
+    async def _commit(self, transaction: Transaction, response: Response, result: str) -> Response | None:
+        self._is_open, key = False, self.key
+        try:
+            ending = await transaction.commit(self._build_close(key, response, result, transaction.closing_state) if key else None)
+        except Exception as error:
+            # SQLAlchemy's errors quote the parameters, and so the response.
+            log.error("could not commit the handler's transaction: %r", getattr(error, "orig", None) or error)
+            ending = Ending.FAILED
+        except BaseException:
+            if key:
+                await key.release()
+            raise
+        if not key:
+            return build_problem("failed") if ending is Ending.FAILED else None
+        if ending is Ending.CONFIRMED:
+            await key.release()
+            return None
+        if ending is Ending.NEEDLESS:
+            return await self._record(key, response, result, "none")
+        # Both calls return completed if the commit went through. Only a used transaction frees the key if it did not.
+        if transaction.was_used() and not transaction.was_bypassed:
+            return await self._record(key, response, result, "ended")
+        return await self._record(key, _ERROR, "unknown", "none", ("completed",))
+
+    async def _record(
+        self, key: Key, response: Response, result: str, state: str, accepted: Sequence[str] = ("completed", "released", "abandoned"),
+    ) -> Response | None:
+        commit_here = self.transaction.commit_here if self.transaction else None
+        try:
+            row = await key.close(self._build_close(key, response, result, state), commit_here)
+        except Exception as error:
+            # Not with a traceback: error trackers record its variables, and so the response.
+            log.error("could not record a response; its idempotency key may be in doubt: %r", getattr(error, "orig", None) or error)
+            return build_problem("unconfirmed")
+        finally:
+            await key.release()
+        if row[0] in accepted:
+            return None
+        if row[0] in ("replay", "conflict", "other_schema"):
+            return build_response(row, self._accept_encoding)
+        log.error(
+            "the handler's transaction did not commit. A function given as transaction= must commit on exit. With recovers or"
+            " durable_claim above READ COMMITTED, a joined transaction must not have read anything before the guard"
+        )
+        return build_problem("failed")
+
+    def _build_close(self, key: Key, response: Response, result: str, state: str) -> Call:
+        names, body = self._options.stored_names, response.body if len(response.body) <= self._options.limit else None
+        headers = json.dumps({names[name]: value.replace("\0", "") for name, value in response.headers.items() if name in names})
+        return key.build_close((int(response.status), headers, body, result, state))

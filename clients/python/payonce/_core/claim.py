@@ -1,0 +1,75 @@
+"""A handler's view of its idempotency key."""
+
+from importlib.util import find_spec
+from typing import TYPE_CHECKING, Any
+
+from .._postgres.statements import Call, check, check_sync
+
+if TYPE_CHECKING or find_spec("starlette"):
+    from starlette.requests import Request  # FastAPI reads the annotation of Claim.of
+
+
+class LeaseLostError(Exception):
+    """Another attempt has taken the key over. Roll back."""
+
+
+class Claim:
+    """A handler's view of its idempotency key."""
+
+    key: str
+    """Empty if the route is optional and the request has no key."""
+    downstream_key: str
+    """A UUID for a provider's idempotency key: the same for every attempt at this request."""
+
+    def __init__(self, recovered: bool) -> None:
+        self.recovered = recovered
+        """An earlier attempt may have done the work: check before repeating it."""
+        self.released = False
+        self.abandoned = False
+        self._tx: Any = None
+        self._took_tx = self._was_held = self._lost = False
+        self._hold: Call | None = None
+        self._record_commit: Call | None = None
+
+    @property
+    def tx(self) -> Any:
+        """The connection or session of a route with transaction=. The guard commits it."""
+        self._took_tx = True
+        return self._tx
+
+    @tx.setter
+    def tx(self, tx: Any) -> None:
+        self._tx = tx
+
+    def release(self) -> None:
+        """Declares that this attempt had no effect, so a retry runs the handler again.
+
+        The key stays in doubt instead if the handler has committed the route's transaction itself, or if recovered is true.
+        """
+        self.released = True
+
+    def abandon(self) -> None:
+        """Declares that the result is unknown, so the key stays in doubt whatever the response says. It overrides release."""
+        self.abandoned = True
+
+    async def hold(self, tx: Any) -> None:
+        """Fences a transaction of your own: raises LeaseLostError, or blocks takeovers until tx ends."""
+        self._require(not self._hold or await check(tx, *self._hold))
+
+    def hold_sync(self, tx: Any) -> None:
+        """Like hold, for synchronous handlers."""
+        self._require(not self._hold or check_sync(tx, *self._hold))
+
+    def _require(self, held: bool) -> None:
+        self._was_held = True
+        if not held:
+            self._lost = True
+            raise LeaseLostError("another attempt has taken over this idempotency key, or the transaction's snapshot predates the claim")
+
+    @staticmethod
+    async def of(request: "Request") -> "Claim":
+        """Returns the claim of a guarded FastAPI or Starlette request."""
+        claim = request.scope.get("idempotency_claim")
+        if not isinstance(claim, Claim):
+            raise RuntimeError("this request has no claim yet: under @guard.route, declare the parameter `claim: Claim`")
+        return claim

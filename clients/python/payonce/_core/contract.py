@@ -1,0 +1,44 @@
+"""The install script, and the statements and error texts that all payonce packages share."""
+
+import json
+import re
+from functools import cache
+from importlib.resources import files
+from typing import Any
+
+CONTRACT: dict[str, Any] = json.loads(files("payonce").joinpath("contract.json").read_bytes())
+_OWN_STATEMENTS = {
+    # Like open_here, with a suffix for the schema. It also returns the role, for later calls on other connections.
+    "open_under": "SELECT opened.*, here.name, pg_catalog.current_setting('role')"
+    " FROM (SELECT coalesce(pg_catalog.current_schema()::text, '') || $1::text AS name) AS here,"
+    " guard.open_request($2, $3, $4, $5, $6, $7, $8, $9, $10, $11, here.name) AS opened",
+    "surroundings": "SELECT coalesce(pg_catalog.current_schema()::text, ''), pg_catalog.current_setting('role'),"
+    " pg_catalog.current_setting('transaction_isolation')",
+    "first_schema": "SELECT coalesce((SELECT name FROM pg_catalog.unnest($1::text[]) WITH ORDINALITY AS path (name, place)"
+    " JOIN pg_catalog.pg_namespace ON nspname = name ORDER BY place LIMIT 1), '')",
+}
+
+
+def sql(schema: str = "guard") -> str:
+    """Returns one statement that installs or upgrades the guard. It is safe to run again."""
+    return _rename_schema(files("payonce").joinpath("guard.sql").read_text("utf-8"), schema)
+
+
+def build_uninstall(schema: str) -> str:
+    return f"DROP SCHEMA IF EXISTS {_check_schema(schema)} CASCADE"
+
+
+@cache
+def get_statements(schema: str) -> dict[str, str]:
+    return {name: _rename_schema(text, schema) for name, text in (CONTRACT["statements"] | _OWN_STATEMENTS).items()}
+
+
+def _check_schema(schema: str) -> str:
+    if not re.fullmatch(r"(?!pg_)[a-z_][a-z0-9_]{0,62}", schema):
+        raise ValueError(f"invalid schema {schema!r}: use lowercase letters, digits and underscores")
+    return schema
+
+
+def _rename_schema(text: str, schema: str) -> str:
+    _check_schema(schema)
+    return re.sub(CONTRACT["schema_pattern"], lambda found: found[0].replace("guard", schema), text)

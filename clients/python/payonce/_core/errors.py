@@ -1,0 +1,89 @@
+"""Tells failures apart, whichever driver reports them."""
+
+import logging
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from .contract import CONTRACT
+
+log = logging.getLogger("payonce")
+
+
+class UnconfirmedError(Exception):
+    """The wait for a synchronous standby was cancelled, so a failover may lose the commit."""
+
+
+class BusyError(Exception):
+    """The database works, but every connection of a pool stayed in use."""
+
+
+class SetupError(Exception):
+    """The database is not PostgreSQL, or its guard's SQL is missing or older than this package needs."""
+
+
+def require_postgresql(vendor: str) -> None:
+    if vendor not in ("postgresql", "postgres"):
+        raise SetupError(CONTRACT["messages"]["not_postgresql"].format(database=vendor) + ": payonce.testing.stand_in()")
+
+
+def is_named(error: BaseException, *names: str) -> bool:
+    """Matches classes by name, because each driver is optional."""
+    return any(kind.__name__ in names for kind in type(error).__mro__)
+
+
+def get_sqlstate(error: BaseException) -> str | None:
+    """SQLAlchemy and Django wrap the driver's error."""
+    own = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
+    return own or (get_sqlstate(error.__cause__) if error.__cause__ and is_named(error, "DBAPIError", "Error") else None)
+
+
+def is_sql_missing(error: BaseException) -> bool:
+    """Reports whether a schema or a function does not exist."""
+    return get_sqlstate(error) in ("3F000", "42883")
+
+
+@contextmanager
+def report_full_pool() -> Iterator[None]:
+    """Goes around taking a connection from the application's pool."""
+    try:
+        yield
+    except Exception as error:
+        if is_named(error, "TimeoutError", "PoolTimeout"):
+            raise BusyError("no connection for the handler's transaction became free in time") from error
+        raise
+
+
+def is_transient(error: BaseException) -> bool:
+    if getattr(error, "connection_invalidated", False):  # SQLAlchemy
+        return True
+    if state := get_sqlstate(error):
+        return bool(re.match(CONTRACT["transient_sqlstates"], state))
+    return is_named(error, "OSError", "TimeoutError", "OperationalError", "InterfaceError", "InternalClientError", "UnconfirmedError")
+
+
+def is_key_locked(error: Any) -> bool:
+    """Tells a lock timeout on a row, whose context has a tuple ID, from one on the table."""
+    if get_sqlstate(error) != "55P03":
+        return False
+    if not (hasattr(error, "diag") or hasattr(error, "context")):
+        return bool(error.__cause__) and is_key_locked(error.__cause__)
+    return bool(re.search(r"\(\d+, ?\d+\)", getattr(error, "diag", error).context or ""))
+
+
+def report_failure(error: Exception) -> str:
+    """Logs why the handler cannot run, and returns the name of the problem to send."""
+    if is_key_locked(error):
+        return "conflict"
+    if isinstance(error, BusyError):
+        log.error("the handler did not run: %s", error)
+        return "busy"
+    if isinstance(error, SetupError):
+        log.error("the handler did not run: %s", error)
+        return "failed"
+    if is_transient(error):
+        log.error("the database is unavailable, so the handler did not run: %s", error)
+        return "unavailable"
+    log.error("the handler did not run; check the guard's options and its database role", exc_info=error)
+    return "failed"

@@ -1,0 +1,104 @@
+"""What a retry must repeat of a request's body."""
+
+import hashlib
+import json
+import math
+import re
+import sys
+from collections.abc import Mapping
+from datetime import date, time
+from decimal import Decimal
+from typing import Any, NoReturn
+from uuid import UUID
+
+from .errors import log
+from .http import RefusedError
+
+_MAX_DEPTH = 200
+_MAX_DIGITS = 15  # every IEEE double keeps this many
+_DAMAGED_TEXT = re.compile("[\ud800-\udfff\ufffd]")
+_BOUNDARY = re.compile(r'multipart/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))', re.IGNORECASE)
+
+
+def hash_body(body: bytes, content_type: str, form: bytes | None) -> tuple[bytes, bytes]:
+    """Returns the hash to store, and one that an earlier comparison may have stored. form replaces the body if it is given."""
+    found = _BOUNDARY.match(content_type)  # the boundary changes on a retry
+    raw = hashlib.sha256(body.replace(b"--" + (found[1] or found[2]).encode("latin-1"), b"--") if found else body).digest()
+    if form:
+        return hashlib.sha256(form).digest(), raw
+    return raw, hashlib.sha256(body).digest() if found else raw
+
+
+def canonicalize_json(body: bytes) -> bytes | None:
+    """Returns the form of RFC 8785, or None unless every parser reads the same value. Two amounts must never share a form."""
+    try:
+        value = json.loads(
+            body.decode(), parse_int=_read_number, parse_float=_read_number, parse_constant=_refuse, object_pairs_hook=_read_object,
+        )
+        return _write_value(value, 0).encode()
+    except (ValueError, RecursionError):
+        return None
+
+
+def _refuse(_: object = None) -> NoReturn:
+    raise ValueError("not exact JSON")
+
+
+def _read_number(text: str) -> float:
+    digits, number = text.lower().partition("e")[0].replace(".", "").lstrip("-0"), float(text)
+    if len(digits) > _MAX_DIGITS or math.isinf(number) or (digits and abs(number) < sys.float_info.min):
+        _refuse()
+    return number
+
+
+def _read_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    members = dict(pairs)
+    return members if len(members) == len(pairs) else _refuse()
+
+
+def _write_value(value: Any, depth: int) -> str:
+    if depth > _MAX_DEPTH or (isinstance(value, str) and _DAMAGED_TEXT.search(value)):
+        _refuse()
+    if isinstance(value, dict):
+        names = sorted(value, key=lambda name: name.encode("utf-16-be"))
+        return "{" + ",".join([f"{_write_value(name, depth)}:{_write_value(value[name], depth + 1)}" for name in names]) + "}"
+    if isinstance(value, list):
+        return "[" + ",".join([_write_value(item, depth + 1) for item in value]) + "]"
+    return _write_number(value) if isinstance(value, float) else _write_json(value)
+
+
+_write_json = json.JSONEncoder(ensure_ascii=False, sort_keys=True, separators=(",", ":")).encode
+
+
+def _write_number(number: float) -> str:
+    """Writes the shortest digits as ECMAScript does, which uses an exponent in fewer cases than Python."""
+    text = repr(number)
+    if "e" not in text:
+        return text.removesuffix(".0") if number else "0"
+    mantissa, exponent = text.split("e")
+    return format(Decimal(text), "f") if -7 < int(exponent) < 21 else f"{mantissa}e{int(exponent):+d}"
+
+
+def serialize_fingerprint(value: object) -> bytes | None:
+    """Turns the result of a route's fingerprint function into bytes."""
+    if value is None or isinstance(value, bytes | bytearray | memoryview):
+        return bytes(value or b"")
+    try:
+        return (value if isinstance(value, str) else _write_json(_to_json(value))).encode(errors="surrogatepass")
+    except RecursionError:
+        return None
+    except TypeError as error:
+        log.error("a fingerprint function must return text, bytes or a JSON value: %s", error)
+        raise RefusedError("failed") from error
+
+
+def _to_json(value: Any) -> object:
+    if isinstance(value, Mapping):
+        if not all(isinstance(name, str) for name in value):
+            raise TypeError("the names of an object must be text")
+        # The forms and query strings of Django and Starlette show only the last value of a repeated name.
+        read = getattr(value, "getlist", value.__getitem__)
+        return {name: _to_json(read(name)) for name in value}
+    if isinstance(value, list | tuple):
+        return [_to_json(item) for item in value]
+    return str(value) if isinstance(value, Decimal | UUID | date | time) else value

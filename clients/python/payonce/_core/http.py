@@ -1,0 +1,135 @@
+"""Keys, fingerprints, replays and problem responses, in no framework's types."""
+
+import json
+import re
+import zlib
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from typing import Any, Literal
+from uuid import UUID
+
+from .._postgres.statements import Row
+from .contract import CONTRACT
+from .errors import log
+
+SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
+# What a key or fingerprint function raises when the body lacks the expected shape. Other exceptions are the framework's to handle.
+_BODY_ERRORS = (ValueError, LookupError, TypeError, AttributeError)
+# A date in Expires also has a comma, but no cookie's name follows that one.
+_COOKIE_SEPARATOR = re.compile(r", (?=[^\s;,=]+=)")
+_PROBLEMS = CONTRACT["problems"] | {
+    "body_unexpected": CONTRACT["problems"]["body_malformed"] | {"detail": "The body lacks a field, or has one of another type."},
+}
+Result = Literal["success", "failure", "no_effect", "unknown"]
+
+
+@dataclass
+class Response:
+    """A complete response, as a route's classify function sees it."""
+
+    status: int
+    headers: dict[str, str]
+    """For classify, names are in lowercase, and the values of a repeated header are joined with commas."""
+    body: bytes
+
+    def json(self) -> Any:
+        is_compressed = self.headers.get("content-encoding") in ("gzip", "deflate")
+        return json.loads(_decompress(self.body) if is_compressed else self.body)
+
+    def list_headers(self) -> list[tuple[str, str]]:
+        """Returns the headers as they are sent, with one for each cookie."""
+        return [
+            (name, line) for name, value in self.headers.items()
+            for line in (_COOKIE_SEPARATOR.split(value) if name.lower() == "set-cookie" else [value])
+        ]
+
+
+@dataclass
+class Request:
+    """What the guard compares between a request and its retries."""
+
+    target: str
+    hashes: tuple[bytes, bytes]
+    """The hash of its body, and one that an earlier comparison may have stored."""
+    accept_encoding: str
+
+
+class RefusedError(Exception):
+    """The handler must not run. The argument names the problem to send."""
+
+    def to_response(self) -> Response:
+        return build_problem(self.args[0])
+
+
+def build_problem(name: str) -> Response:
+    problem = dict(_PROBLEMS[name])
+    headers = {"Cache-Control": "no-store", "Content-Type": "application/problem+json"}
+    if seconds := problem.pop("retry_after"):
+        headers["Retry-After"] = str(seconds)
+    return Response(problem["status"], headers, json.dumps({"type": CONTRACT["problem_base"] + problem["code"], **problem}).encode())
+
+
+def build_response(row: Row, accept_encoding: str) -> Response:
+    """Maps an outcome to its replay or problem."""
+    outcome, status, headers, body = row[:4]
+    if outcome == "other_schema":
+        log.error(CONTRACT["messages"]["other_schema"])
+    if outcome != "replay":
+        return build_problem(outcome)
+    headers, body = json.loads(headers), bytes(body or b"")  # some drivers return a memoryview
+    coding = headers.get("Content-Encoding")
+    if coding in ("gzip", "deflate") and not _accepts(accept_encoding, coding):
+        with suppress(zlib.error):
+            body = _decompress(body)
+            del headers["Content-Encoding"]
+    return Response(status, {**headers, "Idempotency-Replayed": "true"}, body)
+
+
+def _decompress(body: bytes) -> bytes:
+    return zlib.decompress(body, 32 + zlib.MAX_WBITS)
+
+
+def _accepts(accept_encoding: str, coding: str) -> bool:
+    offers = accept_encoding.lower().replace(" ", "").split(",")
+    return any(offer.split(";")[0] == coding and not re.search(r";q=[0.]+$", offer) for offer in offers)
+
+
+def join_headers(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
+    headers: dict[str, str] = {}
+    for name, value in pairs:
+        name = name.lower()
+        headers[name] = f"{headers[name]}, {value}" if name in headers else value
+    return headers
+
+
+def parse_key_header(values: Sequence[str]) -> str | None:
+    """A quoted key (RFC 8941) equals the bare one."""
+    if len(values) > 1:
+        raise RefusedError("key_repeated")
+    if values and values[0].startswith('"'):
+        quoted = re.fullmatch(r'"((?:[^"\\]|\\["\\])*)"', values[0])
+        return re.sub(r"\\(.)", r"\1", quoted[1]) if quoted else ""
+    return values[0] if values else None
+
+
+def check_key(key: object) -> str:
+    if key is None:
+        raise RefusedError("key_missing")
+    if not is_identifier(key) or not re.fullmatch(r"[ -~]{1,255}", str(key)):
+        raise RefusedError("key_invalid")
+    return str(key)
+
+
+@contextmanager
+def refuse_body_errors(option: str) -> Iterator[None]:
+    """Goes around the function of that option. An error's message is not logged, because it may quote the body."""
+    try:
+        yield
+    except _BODY_ERRORS as error:
+        log.warning("the %s function raised %s, so the request is refused", option, type(error).__name__)
+        raise RefusedError("key_invalid" if option == "key" else "body_unexpected") from error
+
+
+def is_identifier(value: object) -> bool:
+    return isinstance(value, str | int | UUID) and not isinstance(value, bool)

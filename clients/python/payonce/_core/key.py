@@ -1,0 +1,218 @@
+"""The calls that claim one request's key and end that claim."""
+
+import os
+import threading
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from .._postgres.database import Database
+from .._postgres.deadline import FINISH_TIMEOUT, Deadline
+from .._postgres.drivers import Link, quote_name
+from .._postgres.pool import Pool
+from .._postgres.statements import Call, Row
+from .errors import BusyError, get_sqlstate, is_key_locked, is_transient, log
+from .http import Request
+from .threads import sleep, spawn, spawn_later
+
+if TYPE_CHECKING:
+    from .attempt import Options
+
+Commit = Callable[[Call, Deadline], Awaitable[Row]]
+"""Runs and commits one call on a connection of the application's."""
+Fetch = Callable[[Call], Awaitable[Row]]
+_CANCEL_TIMEOUT = 60.0
+_MAX_EXTENSIONS = 30  # so that a hung handler cannot keep its key forever
+_NO_PRIVILEGE = "42501"
+_cancellations = threading.Semaphore(100)  # bounds the threads during an outage; the lease frees the other keys
+
+
+class Key:
+    """The claim is a row that commits before the handler runs: see claim_here and claim_apart.
+
+    Only where the handler's transaction must not or cannot see such a row is it a lock: see lock_inside and lock_apart.
+    Each of the four is one try, and returns the outcome, status, headers and body.
+    """
+
+    def __init__(self, options: "Options", scope: str, name: str, request: Request, is_transactional: bool) -> None:
+        self.given_database: Database = options.database
+        self.database = options.database
+        """It gets the calls that no connection of the application's takes. A transaction may choose a sibling."""
+        self.deadline = Deadline(options.database.claim_timeout)
+        self.may_lock = not (options.recovers or options.durable_claim)
+        self.recovered, self.downstream_key = False, ""
+        self._options, self._statements, self._is_transactional = options, options.database.statements, is_transactional
+        self._name, self._request, self._previous_hash = (scope, name), (request.target, request.hashes[0]), request.hashes[1]
+        self._token, self._fence, self._took_over, self._ticket = os.urandom(16), "", False, ""
+        self._schema: str | None = None
+        self._role: str | None = None
+        self._inside: Fetch | None = None
+        self._holder: tuple[Pool, Link] | None = None
+        self._stop_timer: Callable[[], object] = int
+        self._is_closing = self._is_extending = False
+
+    async def claim(self, try_once: Callable[[], Awaitable[Row]]) -> Row:
+        """Repeats try_once until the deadline. A claim whose result was lost is cancelled, so that a retry need not wait."""
+        answered = 0
+        try:
+            try:
+                row = await self.deadline.repeat(try_once)
+            except Exception as error:
+                if get_sqlstate(error) != _NO_PRIVILEGE or not self._is_transactional:
+                    raise
+                # The handler may take a role that its login lacks, so this turns to the connections that the guard was given.
+                self.database, self.deadline, self._role = self.given_database, Deadline(self.deadline.seconds), None
+                row = await self.deadline.repeat(self.claim_apart)
+            answered = 1 if row[0] == "conflict" else self.deadline.sent
+            return row
+        except Exception as error:
+            answered = is_key_locked(error) or not (is_transient(error) or isinstance(error, BusyError))
+            raise
+        finally:
+            if self.deadline.sent > answered and _cancellations.acquire(blocking=False):
+                spawn(self._cancel())
+
+    async def _cancel(self) -> None:
+        try:
+            await sleep(0.5)  # until a blocked claim has reached its lock timeout
+            await self._try_call("cancel", (*self._name, self._token), _CANCEL_TIMEOUT)
+        finally:
+            _cancellations.release()
+
+    def _list_open_args(self) -> Row:
+        options = self._options
+        settings = (options.recovers, self._is_transactional, options.lease, options.ttl)
+        return (*self._name, *self._request, self._previous_hash, self._token, *settings)
+
+    def _accept_row(self, row: Row) -> Row:
+        self._fence, self._took_over, self.downstream_key, self.recovered = row[4:8]
+        # Above READ COMMITTED, an extension would make the handler's transaction fail.
+        if row[0] == "claimed" and not self._is_transactional:
+            self._extend_later(_MAX_EXTENSIONS)
+        return row
+
+    async def claim_here(self, commit: Commit, suffix: str = "") -> Row:
+        """Claims on a connection like the handler's, and so under its schema. suffix is what else chooses the handler's tables."""
+        try:
+            row = await commit((self._statements["open_under"], (suffix, *self._list_open_args())), self.deadline)
+        except Exception as error:
+            if get_sqlstate(error) == _NO_PRIVILEGE:  # see claim
+                with suppress(Exception):
+                    self._schema = (await commit((self._statements["current_schema"], ()), self.deadline))[0] + suffix
+            raise
+        self.set_surroundings(row[8], row[9])
+        return self._accept_row(row)
+
+    def set_surroundings(self, schema: str, role: str) -> None:
+        self._schema, self._role = schema, None if role == "none" else role
+
+    async def claim_apart(self) -> Row:
+        """Claims on a connection of the guard's."""
+        call = (self._statements["open_request"], (*self._list_open_args(), self._schema))
+        return self._accept_row(await self._commit(call, self.deadline))
+
+    async def _commit(self, call: Call, deadline: Deadline) -> Row:
+        return await self.database.commit(call, deadline, self._role)
+
+    def _build_enter(self) -> Call:
+        args = (*self._name, *self._request, self._previous_hash, self._options.lease, self._options.ttl, self._schema)
+        return self._statements["enter_in_schema"], args
+
+    def _accept_lock(self, row: Row) -> Row:
+        self._ticket, self.recovered, self.downstream_key = row[4:7]
+        return row
+
+    async def lock_inside(self, fetch: Fetch) -> Row:
+        """Keeps the key in a test's outer transaction, so that it rolls back with the test."""
+        self._inside = fetch
+        return self._accept_lock(await fetch(self._build_enter()))
+
+    async def lock_apart(self) -> Row:
+        """Serves a transaction whose snapshot is older than any row could be. A connection of the guard's holds the lock until release."""
+        pool = self.database.get_pool(serves_handlers=True)
+        link = await pool.take(self.deadline, serves_handlers=True)
+        self._holder, role = (pool, link), self._role or link.role
+
+        async def enter() -> Row:
+            # At this level, enter_request waits for an attempt that is committing, even if that has lost its lock.
+            script = "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL idle_in_transaction_session_timeout = "
+            script += str(int(self._options.lease * 2000) + 10_000)
+            await link.execute(script + (f"; SET LOCAL ROLE {quote_name(role)}" if role else ""))
+            row = await link.fetch(self._build_enter())
+            if row[0] != "claimed":
+                await link.execute("COMMIT")  # confirms a replay
+            return row
+
+        try:
+            row = self._accept_lock(await link.confirm(enter(), self.deadline))
+        finally:
+            self.deadline.sent = 0  # a lock leaves nothing to cancel
+            if not self._ticket:
+                await self.release()
+        return row
+
+    async def release(self) -> None:
+        """Gives back the connection of lock_apart."""
+        if self._holder:
+            (pool, link), self._holder = self._holder, None
+            try:
+                if not (link.is_broken or link.is_idle()):
+                    with suppress(Exception):
+                        await link.limit(link.execute("ROLLBACK"), Deadline(FINISH_TIMEOUT))
+            finally:
+                pool.put(link)
+
+    def _extend_later(self, left: int) -> None:
+        async def extend() -> None:
+            self._extend_later(left - 1)
+            if self._is_extending:
+                return
+            self._is_extending = True
+            try:
+                if not self._is_closing:
+                    await self._try_call("extend_request", (*self._name, self._fence, self._options.lease), self.database.claim_timeout)
+            finally:
+                self._is_extending = False
+
+        if left and not self._is_closing:
+            self._stop_timer = spawn_later(self._options.lease / 3, extend)
+
+    async def _try_call(self, name: str, args: Row, timeout: float) -> None:
+        deadline = Deadline(timeout)
+        try:
+            await deadline.repeat(lambda: self._commit((self._statements[name], args), deadline))
+        except Exception as error:
+            log.warning("the statement %r failed for an idempotency key: %s", name, error)
+
+    def build_record(self, has_effects: bool) -> Call:
+        """Returns the call that fences a commit of the handler's own."""
+        if not self._ticket:
+            return self._statements["record_commit" if has_effects else "hold_request"], (*self._name, self._fence)
+        settings = (self._previous_hash, self._options.lease, self._options.ttl)
+        return self._statements["record_claim"], (*self._name, self._ticket, *self._request, has_effects, *settings)
+
+    def build_close(self, result: Row) -> Call:
+        """result has the arguments from p_status to p_transaction."""
+        options = self._options
+        if self._ticket:
+            settings = (options.store_408, self._previous_hash, options.lease, options.ttl)
+            return self._statements["store"], (*self._name, self._ticket, *self._request, *result, *settings)
+        claim = (*self._name, self._fence, self._took_over, *self._request)
+        return self._statements["close_request"], (*claim, *result, options.recovers, options.store_408, options.ttl, self._schema)
+
+    async def close(self, call: Call, commit_here: Commit | None) -> Row:
+        """Commits a call of build_close outside the handler's transaction. After a failure, the guard's pool repeats it."""
+        self._is_closing = True
+        self._stop_timer()
+        while self._is_extending:  # or it could renew the lease of an abandoned key
+            await sleep(0.005)
+        if self._inside:
+            return await self._inside(call)
+        if first := self._holder[1].commit if self._holder else commit_here:
+            try:
+                return await first(call, Deadline(FINISH_TIMEOUT))
+            except Exception as error:
+                log.info("could not record a response on the request's connection, so the guard uses its pool: %s", type(error).__name__)
+                await self.release()
+        deadline = Deadline(FINISH_TIMEOUT)
+        return await deadline.repeat(lambda: self._commit(call, deadline))

@@ -1,0 +1,39 @@
+"""The scope of a key: its parts, and the text that is stored for them."""
+
+import json
+from collections.abc import Sequence
+from functools import cache
+
+from .errors import log
+from .http import RefusedError, is_identifier
+
+
+def list_parts(scope: object) -> list[object]:
+    return list(scope) if isinstance(scope, list | tuple) else [scope]
+
+
+def require_scope(scope: object) -> None:
+    """Checks a route's option, whose parts may still be functions or dependencies."""
+    if not scope or any(part is None or part == "" for part in list_parts(scope)):
+        raise TypeError("scope is required, and none of its parts may be empty: it keeps one caller's responses from another")
+
+
+def check_scope(values: Sequence[object]) -> list[str]:
+    """Returns the parts of one request's scope. Each value is what one part of the option gave, which may be several parts."""
+    parts = [part for value in values for part in list_parts(value) or [None]]
+    for part in parts:
+        is_empty = part is None or part == ""
+        if is_empty or not is_identifier(part):
+            found = part if is_empty else type(part)
+            log.error("scope must be a str, int or UUID that identifies the caller, or a tuple of them; got %r", found)
+            raise RefusedError("scope_missing" if is_empty else "failed")
+    return [str(part) for part in parts]
+
+
+def join_scope(parts: Sequence[str]) -> str:
+    return parts[0] if len(parts) == 1 else json.dumps(parts, ensure_ascii=False, separators=(",", ":"))
+
+
+@cache
+def warn_about_tenants(evidence: str) -> None:
+    log.warning("this application uses %s, but a route's scope has one part; if it has tenants, make the scope (tenant, user)", evidence)

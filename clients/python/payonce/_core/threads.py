@@ -1,0 +1,181 @@
+"""Lets one set of coroutines serve event loops and threads. In a thread, drive runs them, and they block instead of suspending."""
+
+import asyncio
+import math
+import os
+import threading
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
+from functools import cache
+from typing import Any, TypeVar
+
+import anyio
+import anyio.from_thread
+import anyio.to_thread
+from anyio.lowlevel import RunVar
+
+T = TypeVar("T")
+Work = Coroutine[Any, Any, T]
+_tasks: set[asyncio.Task[Any]] = set()
+_limiter: RunVar[anyio.CapacityLimiter] = RunVar("payonce_limiter")
+
+
+class _Driving(threading.local):
+    blocked_loop: asyncio.AbstractEventLoop | None = None
+    """An asynchronous test may call synchronous code, which must then ignore the test's loop."""
+
+
+_driving = _Driving()
+
+
+def _find_loop() -> asyncio.AbstractEventLoop | None:
+    try:
+        return asyncio.get_running_loop()
+    except RuntimeError:
+        return None
+
+
+def is_in_loop() -> bool:
+    """It is false while drive runs the caller."""
+    loop = _find_loop()
+    return loop is not None and loop is not _driving.blocked_loop
+
+
+def drive(work: Work[T]) -> T:
+    """Runs a coroutine that never suspends. It stays in this thread, which has the application's transaction."""
+    earlier, _driving.blocked_loop = _driving.blocked_loop, _find_loop()
+    try:
+        work.send(None)
+    except StopIteration as stop:
+        result: T = stop.value
+        return result
+    finally:
+        _driving.blocked_loop = earlier
+    work.close()
+    raise RuntimeError("payonce suspended in synchronous code")
+
+
+def shield() -> AbstractContextManager[object]:
+    return anyio.CancelScope(shield=True) if is_in_loop() else nullcontext()
+
+
+async def sleep(seconds: float) -> None:
+    if is_in_loop():
+        await asyncio.sleep(seconds)
+    else:
+        time.sleep(seconds)  # noqa: ASYNC251
+
+
+async def run_in_loop(work: Awaitable[T]) -> T:
+    """Awaits work. In a worker thread, it blocks while the event loop does that."""
+    if is_in_loop():
+        return await work
+
+    async def run() -> T:
+        with shield():
+            result = await work
+        return result
+
+    return anyio.from_thread.run(run)
+
+
+async def run_in_thread(function: Callable[..., T], *args: object) -> T:
+    if not is_in_loop():
+        return function(*args)
+    # Not the shared limiter: threads that wait for a connection must not block the one that returns it.
+    if (limiter := _limiter.get(None)) is None:
+        _limiter.set(limiter := anyio.CapacityLimiter(math.inf))
+    return await anyio.to_thread.run_sync(function, *args, limiter=limiter)
+
+
+def run_apart(work: Work[T]) -> T:
+    """Runs work in a thread and an event loop that end with it, so a server may fork afterwards."""
+    with ThreadPoolExecutor(1) as executor:
+        return executor.submit(asyncio.run, work).result()
+
+
+def start_thread(function: Callable[..., object], *args: object) -> None:
+    threading.Thread(target=function, args=args, name="payonce", daemon=True).start()
+
+
+def spawn(work: Work[None]) -> None:
+    """Starts work that may outlive its caller, in a task or a thread. It must not raise."""
+    if is_in_loop():
+        _tasks.add(task := asyncio.create_task(work))
+        task.add_done_callback(_tasks.discard)
+    else:
+        start_thread(drive, work)
+
+
+@cache
+def get_background_loop(process_id: int) -> asyncio.AbstractEventLoop:
+    """Serves threads that have only an asynchronous driver. Threads do not survive a fork, so each process has its own."""
+    loop = asyncio.new_event_loop()
+    start_thread(loop.run_forever)
+    return loop
+
+
+class _Alarms:
+    """Timers for blocking code. Setting and cancelling one wakes no thread unless it is the earliest."""
+
+    def __init__(self) -> None:
+        self._changed, self._wake_at = threading.Condition(), math.inf
+        self._pending: dict[object, tuple[float, Callable[[], object]]] = {}
+        start_thread(self._ring)
+
+    def set(self, at: float, function: Callable[[], object]) -> Callable[[], bool]:
+        def cancel() -> bool:
+            with self._changed:
+                return self._pending.pop(name, None) is not None
+
+        with self._changed:
+            self._pending[name := object()] = (at, function)
+            if at < self._wake_at:
+                self._wake_at = at
+                self._changed.notify()
+        return cancel
+
+    def _ring(self) -> None:
+        with self._changed:
+            while True:
+                if (pause := self._wake_at - time.monotonic()) > 0:
+                    self._changed.wait(min(pause, 3600))
+                    continue
+                for name in [name for name, (at, _) in self._pending.items() if at <= time.monotonic()]:
+                    start_thread(self._pending.pop(name)[1])
+                self._wake_at = min((at for at, _ in self._pending.values()), default=math.inf)
+
+
+@cache
+def _get_alarms(process_id: int) -> _Alarms:
+    return _Alarms()
+
+
+def set_alarm(seconds: float, function: Callable[[], object]) -> Callable[[], bool]:
+    """Calls function later, in a thread of its own. The result cancels that, and reports whether it was in time."""
+    return _get_alarms(os.getpid()).set(time.monotonic() + seconds, function)
+
+
+def spawn_later(seconds: float, function: Callable[[], Work[None]]) -> Callable[[], object]:
+    """Like spawn, after a delay. The result cancels it."""
+    if is_in_loop():
+        return asyncio.get_running_loop().call_later(seconds, lambda: spawn(function())).cancel
+    return set_alarm(seconds, lambda: drive(function()))
+
+
+@asynccontextmanager
+async def enter(manager: Any) -> AsyncIterator[Any]:
+    """Enters a synchronous or asynchronous context manager."""
+    if hasattr(manager, "__aenter__"):
+        async with manager as tx:
+            yield tx
+        return
+    tx = await run_in_thread(manager.__enter__)
+    try:
+        yield tx
+    except BaseException as error:
+        await run_in_thread(manager.__exit__, type(error), error, error.__traceback__)
+        raise
+    await run_in_thread(manager.__exit__, None, None, None)

@@ -1,0 +1,1 @@
+"""Talking to PostgreSQL: the drivers, the guard's own connections and their time limits."""

@@ -1,0 +1,97 @@
+"""Opens the guard's own connections, in autocommit mode. They prepare statements unless a pooler is in the way."""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from importlib import import_module
+from importlib.util import find_spec
+from typing import Any
+from urllib.parse import quote, unquote, urlencode
+
+from .._core.threads import is_in_loop
+from .drivers import Asyncpg, AsyncPsycopg, Connect, Link, Psycopg, Psycopg2
+
+# SQLAlchemy passes these to the driver as arguments. In a URL, PostgreSQL would reject them as unknown settings.
+_CLIENT_OPTIONS = (
+    "async_fallback", "command_timeout", "max_cacheable_statement_size", "max_cached_statement_lifetime", "prepare_threshold",
+    "prepared_statement_cache_size", "statement_cache_size", "timeout",
+)
+_SSL_MODES = {"true": "require", "1": "require", "on": "require", "false": "disable", "0": "disable", "off": "disable"}
+
+
+@dataclass(frozen=True)
+class Connector:
+    """A source of connections that reads the application's settings each time."""
+
+    connect: Connect
+    can_block: bool
+    """Outside an event loop, connect gives a blocking connection."""
+
+
+def build_connector(url: str) -> Connector:
+    """The URL may be in SQLAlchemy's form."""
+    driver, url = _choose_driver(url)
+    return Connector(lambda: _connect(driver, url), driver == "psycopg")
+
+
+async def connect_with(parameters: dict[str, Any], prepares: bool = True) -> Link:
+    """Takes libpq's parameters. It prefers psycopg, which knows all of them."""
+    url = "postgresql://?" + urlencode({name: value for name, value in parameters.items() if value not in (None, "")}, quote_via=quote)
+    if find_spec("psycopg"):
+        return await _connect("psycopg", url, prepares)
+    return await (_connect(*_choose_driver(url)) if is_in_loop() else _connect("psycopg2", url))
+
+
+async def _connect(driver: str, url: str, prepares: bool = True) -> Link:
+    module = import_module(driver)
+    if driver == "asyncpg":
+        if await check_direct(link := Asyncpg(await module.connect(url))):
+            return link
+        link.close()  # the cache, which a handler would use, cannot be turned off on an open connection
+        return Asyncpg(await module.connect(url, statement_cache_size=0), prepares=False)
+    if driver == "psycopg2":
+        raw = module.connect(url)
+        raw.autocommit = True
+        return Psycopg2(raw)
+    if is_in_loop():
+        opened: Link = AsyncPsycopg(await module.AsyncConnection.connect(url, autocommit=True))
+    else:
+        opened = Psycopg(module.connect(url, autocommit=True))
+    if not (prepares and await check_direct(opened)):
+        opened.raw.prepare_threshold = None
+    return opened
+
+
+async def check_direct(link: Link) -> bool:
+    """Like is_direct, for a new connection that nobody else would close."""
+    try:
+        return await link.is_direct()
+    except BaseException:
+        link.close()
+        raise
+
+
+def _choose_driver(url: str) -> tuple[str, str]:
+    """Returns the driver, and the URL in its form."""
+    # The type of claim.tx follows from this order, so it must not change.
+    if find_spec("psycopg_pool") and not re.match(r"\w+\+asyncpg:", url):
+        return "psycopg", _translate_url(url, _CLIENT_OPTIONS)
+    if find_spec("asyncpg"):
+        return "asyncpg", _translate_url(url, (*_CLIENT_OPTIONS, "connect_timeout"))
+    if find_spec("psycopg"):
+        return "psycopg", _translate_url(url, _CLIENT_OPTIONS)
+    raise ImportError("no database driver: install psycopg or asyncpg")
+
+
+def _translate_url(url: str, dropped: Sequence[str]) -> str:
+    if not re.match(r"[\w+]+://", url):  # libpq's keyword form
+        return url
+    address, _, query = re.sub(r"^(\w+)\+\w+://", r"\1://", url).partition("?")
+    kept = []
+    for parameter in filter(None, query.split("&")):
+        name, _, value = parameter.partition("=")
+        if name == "ssl":
+            kept.append("sslmode=" + _SSL_MODES.get(value.lower(), value))
+        elif unquote(name) not in dropped:
+            kept.append(parameter)
+    return "?".join(filter(None, (address, "&".join(kept))))

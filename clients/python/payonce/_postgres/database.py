@@ -1,0 +1,179 @@
+"""A database that the guard reaches on connections of its own."""
+
+import asyncio
+import os
+import re
+from contextlib import suppress
+from time import monotonic
+from typing import Any
+from weakref import WeakSet
+
+from .._core.contract import CONTRACT, get_statements, sql
+from .._core.errors import SetupError, is_sql_missing, log, require_postgresql
+from .._core.threads import T, Work, get_background_loop, is_in_loop
+from .connect import Connector, build_connector
+from .deadline import CLAIM_TIMEOUT, FINISH_TIMEOUT, Deadline
+from .drivers import Link
+from .pool import LoopPool, Pool, SuppliedPool, ThreadPool
+from .statements import Call, Row, fetch
+
+
+class Database:
+    """Connections open on first use. Each event loop has a pool, and all threads share one, so no call changes its thread."""
+
+    def __init__(self, source: Any, schema: str, size: int = 10, claim_timeout: float = CLAIM_TIMEOUT) -> None:
+        if size < 1:
+            raise ValueError("pool_size must be at least 1")
+        if not 0 < claim_timeout <= 3600:
+            raise ValueError("claim_timeout must be above 0 and at most an hour")
+        self.statements, self.claim_timeout = get_statements(schema), claim_timeout
+        self.supplied: SuppliedPool | None = None
+        self._schema, self._size, self._vendor = schema, size, "postgresql"
+        self._connector: Connector | None = None
+        self._pools: dict[tuple[asyncio.AbstractEventLoop | int, bool], Pool] = {}  # by loop or process ID, and kind
+        self._server_loop: asyncio.AbstractEventLoop | None = None
+        self._siblings: WeakSet[Database] = WeakSet()
+        self._diagnosis: tuple[float, SetupError | None] = (float("-inf"), None)
+        if hasattr(source, "render_as_string"):  # SQLAlchemy's URL
+            source = source.render_as_string(hide_password=False)
+        if isinstance(source, Connector):
+            self._connector = source
+        elif isinstance(source, str) and source:
+            if scheme := re.match(r"(\w+)(?:\+\w+)?://", source):
+                self._vendor = scheme[1]
+            with suppress(SetupError):  # tests on another database need no driver
+                require_postgresql(self._vendor)
+                self._connector = build_connector(source)
+        else:
+            self.supplied = SuppliedPool(source)
+
+    def add_sibling(self, connector: Connector) -> "Database":
+        """Returns a database with the same options, whose connections close with these."""
+        self._siblings.add(sibling := Database(connector, self._schema, self._size, self.claim_timeout))
+        return sibling
+
+    def check_vendor(self) -> None:
+        require_postgresql(self._vendor)
+
+    def require_access(self) -> None:
+        """Raises if the calling thread must not use this database."""
+
+    async def _connect(self) -> Link:
+        require_postgresql(self._vendor)
+        assert self._connector
+        return await self._connector.connect()
+
+    def can_lend(self) -> bool:
+        """Reports whether get_pool works in the calling thread."""
+        return not self.supplied and (is_in_loop() or not self._connector or self._connector.can_block)
+
+    def get_pool(self, serves_handlers: bool = False) -> Pool:
+        """Connections that stay in use while a handler runs have their own pool, so that they cannot starve short calls."""
+        name = (asyncio.get_running_loop() if is_in_loop() else os.getpid(), serves_handlers)
+        if name not in self._pools:
+            for other in list(self._pools):  # test clients start a loop for each request
+                if not isinstance(other[0], int) and other[0].is_closed():
+                    self._pools.pop(other, None)
+            pool = LoopPool(self._connect, self._size, self._close_blocking) if is_in_loop() else ThreadPool(self._connect, self._size)
+            return self._pools.setdefault(name, pool)
+        return self._pools[name]
+
+    def note_server_loop(self) -> None:
+        """The connections of worker threads then close when this loop ends."""
+        if self._server_loop is not (loop := asyncio.get_running_loop()):
+            self._server_loop = loop
+            self.get_pool()
+
+    async def commit(self, call: Call, deadline: Deadline, role: str | None = None) -> Row:
+        """Runs and commits one call, once."""
+        if self.can_lend():
+            return await self.get_pool().commit(call, deadline, role)
+        if self.supplied and is_in_loop():
+            return await self.supplied.commit(call, deadline, role)
+        return self._run_in_loop(self.commit(call, deadline, role))
+
+    def _run_in_loop(self, work: Work[T]) -> T:
+        """Blocks a thread for work that needs an asynchronous driver."""
+        return asyncio.run_coroutine_threadsafe(work, self._server_loop or get_background_loop(os.getpid())).result()
+
+    def has_pools(self) -> bool:
+        return bool(self._pools)
+
+    def _close_blocking(self) -> None:
+        for database in (self, *self._siblings):
+            for (owner, _), pool in list(database._pools.items()):
+                if owner == os.getpid():
+                    pool.close_idle()
+
+    def close(self) -> None:
+        """Closes all pools. Any thread may call it, and they open again when needed."""
+        for sibling in list(self._siblings):
+            sibling.close()
+        pools, self._pools, self._server_loop = self._pools, {}, None
+        for (owner, _), pool in pools.items():
+            with suppress(RuntimeError):  # the loop has been closed
+                if isinstance(owner, int):
+                    if owner == os.getpid():
+                        pool.close()
+                elif owner.is_running() and not (is_in_loop() and owner is asyncio.get_running_loop()):
+                    owner.call_soon_threadsafe(pool.close)
+                else:
+                    pool.close()
+
+    async def _fetch_alone(self, statement: str) -> Row:
+        """Commits a statement on a connection that closes afterwards. Only a SELECT returns a row."""
+        if self.supplied:
+            async with self.supplied.begin() as tx:
+                return await fetch(tx, statement, ())
+        link = await self._connect()
+        try:
+            if statement.startswith("SELECT"):
+                return await link.fetch((statement, ()))
+            await link.execute(statement)
+            return ()
+        finally:
+            link.close()
+
+    async def install(self) -> None:
+        await self._fetch_alone(sql(self._schema))
+        self._diagnosis = (float("-inf"), None)
+
+    async def check(self) -> None:
+        """Raises SetupError, or the driver's error if the database cannot be asked."""
+        installed, needed = 0, CONTRACT["guard_version"]
+        try:
+            installed = (await asyncio.wait_for(self._fetch_alone(self.statements["version"]), self.claim_timeout))[0]
+        except asyncio.TimeoutError:
+            raise TimeoutError(f"the database did not respond within {self.claim_timeout:g} s") from None
+        except Exception as error:
+            if not is_sql_missing(error):
+                raise
+        if installed < needed:
+            message = CONTRACT["messages"]["old_sql" if installed else "no_sql"]
+            raise SetupError(message.format(installed=installed, needed=needed, schema=self._schema))
+
+    async def find_problem(self) -> SetupError | None:
+        """Like check, but it never raises, and asks the database at most every few seconds."""
+        if not is_in_loop():
+            return self._run_in_loop(self.find_problem())
+        asked_at, problem = self._diagnosis
+        if monotonic() - asked_at > FINISH_TIMEOUT:
+            self._diagnosis, problem = (monotonic(), problem), None
+            try:
+                await self.check()
+            except SetupError as error:
+                problem = error
+            except Exception as error:
+                log.info("could not check the version of the guard's SQL: %s", error)
+            self._diagnosis = (monotonic() if problem else float("-inf"), problem)
+        return problem
+
+    async def reset(self, install: bool) -> None:
+        if install and await self.find_problem():
+            await self.install()
+        # An open transaction of the test may have locked a key, and would never let the DELETE finish.
+        try:
+            await self._fetch_alone(f"DO $$ BEGIN SET LOCAL lock_timeout = '{FINISH_TIMEOUT:g}s'; {self.statements['reset']}; END $$")
+        except Exception:
+            await self.check()
+            raise

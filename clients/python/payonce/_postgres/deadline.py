@@ -1,0 +1,82 @@
+"""The time that one call to PostgreSQL may take, with all its tries."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
+from time import monotonic
+
+from .._core.errors import is_key_locked, is_transient
+from .._core.threads import T, sleep
+
+CLAIM_TIMEOUT = 2.0
+FINISH_TIMEOUT = 10.0
+GRACE = 1.0
+"""How long PostgreSQL may take to react to a cancellation before its connection is cut."""
+
+
+class Deadline:
+    def __init__(self, seconds: float) -> None:
+        self.seconds, self._end = seconds, monotonic() + seconds
+        self.sent = 0
+        """Counts the tries that may have reached PostgreSQL."""
+
+    def get_remaining(self) -> float:
+        return self._end - monotonic()
+
+    def set_remaining(self, seconds: float) -> None:
+        self._end = monotonic() + seconds
+
+    @contextmanager
+    def pause(self) -> Iterator[None]:
+        """Goes around the wait for a busy pool, which has a limit of its own."""
+        remaining = self.get_remaining()
+        yield
+        self.set_remaining(remaining)
+
+    @contextmanager
+    def forbid_repeat(self) -> Iterator[None]:
+        """Goes around work on a connection that cannot be replaced."""
+        try:
+            yield
+        except BaseException:
+            self.set_remaining(0)
+            raise
+
+    def build_error(self) -> TimeoutError:
+        return TimeoutError(f"the database did not respond within {self.seconds:g} s")
+
+    async def repeat(self, work: Callable[[], Awaitable[T]]) -> T:
+        """Tries again after transient errors. After a restart, every idle connection of a pool fails once."""
+        pause = 0.001
+        while True:
+            try:
+                return await work()
+            except Exception as error:
+                if not is_transient(error) or is_key_locked(error) or pause >= self.get_remaining():
+                    raise
+            await sleep(pause)
+            pause = min(pause * 1.5, 0.25)
+
+    async def limit(self, work: Awaitable[T]) -> T:
+        """Cancels work in the event loop when the time is over. The drivers then ask PostgreSQL to cancel too."""
+        loop, task, cancellations = asyncio.get_running_loop(), asyncio.current_task(), 0
+        assert task
+        timer: asyncio.TimerHandle
+
+        def expire(is_first: bool) -> None:
+            nonlocal timer, cancellations
+            # A loop that was stalled first gets a moment to read a result that has arrived.
+            timer = loop.call_later(0.01 if is_first else GRACE, expire, False)
+            cancellations += not is_first and task.cancel()
+
+        timer = loop.call_later(self.get_remaining(), expire, True)
+        try:
+            return await work
+        except asyncio.CancelledError:
+            if not cancellations:
+                raise
+            raise self.build_error() from None
+        finally:
+            timer.cancel()
+            for _ in range(cancellations):
+                getattr(task, "uncancel", int)()  # Python 3.11

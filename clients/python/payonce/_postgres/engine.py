@@ -1,0 +1,87 @@
+"""Reaches the driver below a SQLAlchemy engine or connection."""
+
+import functools
+from collections.abc import Callable
+from importlib import import_module
+from typing import Any
+
+from sqlalchemy.util import await_only, greenlet_spawn
+
+from .._core.private import create_engine_connection
+from .._core.threads import T, Work, drive, run_in_loop, run_in_thread
+from .connect import Connector, build_connector, check_direct, connect_with
+from .database import Database
+from .deadline import Deadline
+from .drivers import DRIVERS, Asyncpg, Link, open_link
+from .statements import Call, Row
+
+
+async def run_sync(is_async: bool, work: Callable[[], T]) -> T:
+    """Runs code that uses SQLAlchemy's synchronous API."""
+    return await (run_in_loop(greenlet_spawn(work)) if is_async else run_in_thread(work))
+
+
+def wait(is_async: bool, work: Work[T]) -> T:
+    """Runs a coroutine from within run_sync."""
+    return await_only(work) if is_async else drive(work)
+
+
+def find_link(connection: Any) -> Link | None:
+    """Returns None for a driver that the guard does not know, or that SQLAlchemy before 1.4.24 does not show."""
+    pooled = connection.connection
+    if "payonce" not in pooled.info:  # SQLAlchemy clears this when it reconnects
+        pooled.info["payonce"] = open_link(getattr(pooled, "driver_connection", None))
+    link: Link | None = pooled.info["payonce"]
+    return link
+
+
+async def commit_on(connection: Any, link: Link, call: Call, deadline: Deadline) -> Row:
+    """SQLAlchemy does not see an error on the driver, so this tells its pool."""
+    try:
+        return await link.commit(call, deadline)
+    finally:
+        if link.is_broken:
+            await run_sync(connection.dialect.is_async, connection.invalidate)
+
+
+def get_siblings(engine: Any) -> dict[Database, Database]:
+    """Maps each guard's database to its connections with this engine's settings. The copies of an engine share its dialect."""
+    siblings: dict[Database, Database] = vars(engine.dialect).setdefault("_payonce", {})
+    return siblings
+
+
+def find_sibling(engine: Any, given: Database) -> Database:
+    """A session's engine may name another database than the guard's, such as a tenant's or a test's."""
+    if engine.dialect.driver not in DRIVERS:
+        return given
+    siblings = get_siblings(engine)
+    return siblings.get(given) or siblings.setdefault(given, given.add_sibling(build_engine_connector(engine)))
+
+
+def close_siblings(engine: Any) -> None:
+    for database in list(get_siblings(engine).values()):
+        database.close()
+
+
+def build_engine_connector(engine: Any) -> Connector:
+    """The connections have the engine's current settings, such as a rotated password. For other drivers, they have its URL."""
+    if engine.dialect.driver in DRIVERS:
+        return Connector(functools.partial(_connect_like, engine), not engine.dialect.is_async)
+    return build_connector(engine.url.render_as_string(hide_password=False))
+
+
+async def _connect_like(engine: Any) -> Link:
+    dialect = engine.dialect
+    adapter = await run_sync(dialect.is_async, lambda: create_engine_connection(engine))
+    raw = getattr(adapter, "driver_connection", None) if dialect.is_async else adapter
+    if raw and dialect.driver == "asyncpg":
+        await check_direct(link := Asyncpg(raw))
+        return link
+    try:
+        if raw is None:
+            return await build_connector(engine.url.render_as_string(hide_password=False)).connect()
+        parameters = raw.info.get_parameters() if dialect.driver == "psycopg" else import_module("psycopg2.extensions").parse_dsn(raw.dsn)
+        parameters["password"] = raw.info.password
+    finally:
+        await run_sync(dialect.is_async, adapter.close)
+    return await connect_with(parameters, getattr(raw, "prepare_threshold", 0) is not None)

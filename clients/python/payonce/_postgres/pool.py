@@ -1,0 +1,201 @@
+"""The guard's connection pools.
+
+The drivers' pools cost a round trip or several task switches for each use, hand out stale connections one by one
+after a restart, and report a full pool and a dead server with the same error.
+"""
+
+import asyncio
+import contextvars
+import inspect
+import threading
+from abc import ABC, abstractmethod
+from collections import deque
+from collections.abc import AsyncGenerator, AsyncIterator, Callable
+from concurrent import futures
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from time import monotonic
+from typing import Any
+
+from .._core.errors import BusyError
+from .._core.private import bind_asyncpg_pool
+from .._core.threads import drive, start_thread
+from .deadline import Deadline
+from .drivers import Asyncpg, AsyncPsycopg, Connect, Link
+from .statements import Call, Row
+
+POOL_TIMEOUT = 10.0
+MAX_IDLE = 300.0  # firewalls drop idle connections silently
+
+
+class Pool(ABC):
+    """Hands out the connection that was used last, whose caches are warm."""
+
+    _slots: asyncio.Semaphore | threading.Semaphore
+
+    def __init__(self, connect: Connect, size: int) -> None:
+        self._connect, self._size = connect, size
+        self._idle: deque[Link] = deque()
+        self._returned_at = float("-inf")
+        self._closed = False
+
+    @abstractmethod
+    async def _reserve(self, patience: float) -> None:
+        """Waits for a slot, and calls _check_wait whenever patience has passed."""
+
+    @abstractmethod
+    async def _open(self, deadline: Deadline) -> Link: ...
+
+    def _check_wait(self, began: float, patience: float) -> None:
+        if patience < POOL_TIMEOUT and monotonic() - self._returned_at >= patience:
+            raise Deadline(patience).build_error()
+        if monotonic() - began >= POOL_TIMEOUT:
+            raise BusyError(f"all {self._size} connections stayed in use for {POOL_TIMEOUT:g} s; consider a larger pool_size")
+
+    async def take(self, deadline: Deadline, serves_handlers: bool = False) -> Link:
+        """Call put when done. Unless handlers keep the connections, it means a hanging database if none comes back in time."""
+        with deadline.pause():
+            await self._reserve(POOL_TIMEOUT if serves_handlers else min(deadline.seconds, POOL_TIMEOUT))
+        try:
+            with suppress(IndexError):  # other threads may empty it at any time
+                while self._idle[0].idle_since < monotonic() - MAX_IDLE:
+                    self._idle.popleft().close()
+                return self._idle.pop()
+            return await self._open(deadline)
+        except BaseException:
+            self._slots.release()
+            raise
+
+    def put(self, link: Link) -> None:
+        if not (self._closed or link.is_broken) and link.is_idle():
+            self._returned_at = link.idle_since = monotonic()
+            self._idle.append(link)
+        else:
+            link.close()
+            self.close_idle()  # they have probably lost their server too
+        self._slots.release()
+
+    async def commit(self, call: Call, deadline: Deadline, role: str | None) -> Row:
+        link = await self.take(deadline)
+        try:
+            return await link.commit(call, deadline, role)
+        finally:
+            self.put(link)
+
+    def close(self) -> None:
+        self._closed = True
+        self.close_idle()
+
+    def close_idle(self) -> None:
+        with suppress(IndexError):
+            while True:
+                self._idle.pop().close()
+
+
+class LoopPool(Pool):
+    """A pool for one event loop."""
+
+    _slots: asyncio.Semaphore
+
+    def __init__(self, connect: Connect, size: int, on_end: Callable[[], None]) -> None:
+        super().__init__(connect, size)
+        self._slots = asyncio.Semaphore(size)
+        self._closer = self._close_with_loop(on_end)
+        with suppress(StopIteration):
+            self._closer.asend(None).send(None)
+
+    async def _close_with_loop(self, on_end: Callable[[], None]) -> AsyncGenerator[None, None]:
+        """A loop that shuts down closes its generators. Nothing else tells a test client's pool, or a mounted app's, that it has ended."""
+        try:
+            yield
+        finally:
+            self.close()
+            on_end()
+
+    async def _reserve(self, patience: float) -> None:
+        if not self._slots.locked():
+            await self._slots.acquire()
+            return
+        began, waiter = monotonic(), asyncio.create_task(self._slots.acquire())
+        try:
+            while not (await asyncio.wait([waiter], timeout=patience))[0]:
+                self._check_wait(began, patience)
+        except BaseException:
+            if not waiter.cancel():
+                self._slots.release()
+            raise
+
+    async def _open(self, deadline: Deadline) -> Link:
+        return await deadline.limit(self._connect())
+
+
+class ThreadPool(Pool):
+    """A pool of blocking connections, for all threads of one process."""
+
+    _slots: threading.Semaphore
+
+    def __init__(self, connect: Connect, size: int) -> None:
+        super().__init__(connect, size)
+        self._slots = threading.Semaphore(size)
+
+    async def _reserve(self, patience: float) -> None:
+        began = monotonic()
+        while not self._slots.acquire(timeout=patience):
+            self._check_wait(began, patience)
+
+    async def _open(self, deadline: Deadline) -> Link:
+        """Connects in another thread, because nothing can interrupt a driver or the application's creator."""
+        opened: futures.Future[Link] = futures.Future()
+
+        async def connect() -> None:
+            try:
+                opened.set_result(await self._connect())
+            except Exception as error:
+                opened.set_exception(error)
+
+        start_thread(contextvars.copy_context().run, drive, connect())
+        if futures.wait([opened], deadline.get_remaining()).done:
+            return opened.result()
+        opened.add_done_callback(lambda _: opened.exception() or opened.result().close())
+        raise deadline.build_error()
+
+
+class SuppliedPool:
+    """A psycopg or asyncpg pool that the application made. The guard prepares no call of its own on it."""
+
+    def __init__(self, pool: Any) -> None:
+        self._is_asyncpg = hasattr(pool, "acquire")
+        if not self._is_asyncpg and not inspect.iscoroutinefunction(getattr(pool, "getconn", None)):
+            raise TypeError(
+                f"the guard needs a pool (psycopg_pool.AsyncConnectionPool or asyncpg) or a database URL, not {type(pool).__name__}"
+            )
+        self._pool = pool
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._opening = asyncio.Lock()
+
+    @asynccontextmanager
+    async def _connect(self) -> AsyncIterator[Any]:
+        pool, loop = self._pool, asyncio.get_running_loop()
+        if self._loop is not loop:
+            self._loop, self._opening = loop, asyncio.Lock()
+            if self._is_asyncpg:
+                bind_asyncpg_pool(pool, loop)
+        async with self._opening:
+            await (pool if self._is_asyncpg else pool.open())
+        async with (pool.acquire if self._is_asyncpg else pool.connection)(timeout=POOL_TIMEOUT) as conn:
+            yield conn
+
+    def is_open(self) -> bool:
+        return bool(self._pool.get_size() if self._is_asyncpg else not self._pool.closed)
+
+    @asynccontextmanager
+    async def begin(self) -> AsyncIterator[Any]:
+        async with self._connect() as conn, conn.transaction():
+            yield conn
+
+    async def commit(self, call: Call, deadline: Deadline, role: str | None) -> Row:
+        async with AsyncExitStack() as stack:
+            conn = await deadline.limit(stack.enter_async_context(self._connect()))
+            link = Asyncpg(conn) if self._is_asyncpg else AsyncPsycopg(conn)
+            link.prepares = False
+            stack.callback(link.close_if_broken)
+            return await link.commit(call, deadline, role)

@@ -1,0 +1,67 @@
+"""What a SQLAlchemy session is connected to."""
+
+import copy
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from typing import Any
+
+from sqlalchemy.engine import Connection
+from sqlalchemy.orm import Session
+
+from .._core.errors import report_full_pool
+from .._core.private import get_session_connections
+
+
+def has_plain_bind(session: Any) -> bool:
+    """Otherwise the guard cannot know which connection a statement gets, and leaves that to the session."""
+    return type(session).get_bind is Session.get_bind and session.bind is not None and not session.twophase
+
+
+def find_connection(session: Any, bind: Any) -> Any:
+    """Returns the connection that a session is using for a bind, if any."""
+    entry = get_session_connections(session).get(bind)
+    return entry[0] if entry else None
+
+
+def is_nested(session: Any) -> bool:
+    """Reports whether the session runs inside a transaction that it cannot commit, as under a test's fixture."""
+    if not isinstance(session.bind, Connection) or not session.bind.in_transaction():
+        return False
+    if not (entry := get_session_connections(session).get(session.bind)):
+        return True
+    return not entry[2] or entry[1] is not session.bind.get_transaction()
+
+
+def protect_outer_transaction(session: Any, connection: Any) -> None:
+    """Gives a nested session a savepoint. In SQLAlchemy's default mode, its rollback would end the test's transaction."""
+    entries = get_session_connections(session)
+    if not entries[connection][2]:
+        # Python's SQLite driver begins only before a write. Releasing a savepoint that came first would commit.
+        if connection.dialect.name == "sqlite" and not connection.connection.driver_connection.in_transaction:
+            connection.exec_driver_sql("BEGIN")
+        entries[connection] = entries[connection.engine] = (connection, connection.begin_nested(), True, False)
+
+
+@contextmanager
+def borrow_connection(session: Any, bind: Any, has_listeners: bool) -> Iterator[Any]:
+    """Yields a connection like the handler's, for a session that has none. Whatever it has not committed is rolled back.
+
+    Applications set a tenant's search path or role in listeners, so those see a transaction begin. A copy of the session has it,
+    because the handler may want to begin its own, and a rollback would expire the session's objects.
+    """
+    with ExitStack() as stack, report_full_pool():
+        if not (has_listeners or isinstance(bind, Connection)):
+            connection = stack.enter_context(bind.connect())
+        else:
+            if isinstance(bind, Connection) and bind.in_transaction():  # it is a test's
+                savepoint = bind.begin_nested()
+                stack.callback(lambda: savepoint.rollback() if savepoint.is_active else None)
+            trial = copy.copy(session)
+            Session.__init__(trial, bind=bind)
+            vars(trial).update(dispatch=session.dispatch, info=dict(session.info))
+            trial.execution_options = getattr(session, "execution_options", {})  # SQLAlchemy 2.1
+            stack.callback(trial.close)
+            connection = trial.connection()
+        cleanup = stack.pop_all()
+    with cleanup:
+        yield connection

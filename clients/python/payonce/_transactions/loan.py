@@ -1,0 +1,103 @@
+"""What the handler gets of a transaction that the guard has opened and sealed."""
+
+import functools
+import inspect
+import re
+from collections.abc import Callable
+from types import MethodType
+from typing import Any
+
+from .._core.private import get_asyncpg_proxy_class
+from .._core.threads import drive
+from .._postgres.drivers import Link
+from .._postgres.statements import SEAL, Call, takes_snapshot
+
+_PRECEDES_SNAPSHOT = re.compile(r"\bLOCK\s|ISOLATION", re.IGNORECASE)
+_IS_UNWRITTEN: Call = ("SELECT pg_catalog.pg_current_xact_id_if_assigned() IS NULL", ())
+
+
+class Opening:
+    """The seal takes the transaction's snapshot, but a handler's first statements may have to come before that.
+
+    For LOCK or an isolation level, the transaction begins again with those statements, and is sealed after them.
+    """
+
+    def __init__(self, link: Link) -> None:
+        self.link = link
+        self._statements: list[str] = []
+
+    async def admit(self, statement: str) -> None:
+        """Call it before each statement that takes no snapshot, until the first one that does."""
+        self._statements.append(statement.rstrip().removesuffix(";"))
+        if _PRECEDES_SNAPSHOT.search(statement) and (await self.link.fetch(_IS_UNWRITTEN))[0]:
+            await self.link.execute("\n;".join(("ROLLBACK AND CHAIN", *self._statements, SEAL)))
+
+
+class Loan:
+    """A pooled connection that stops working when its request ends, so that a late write cannot join another request's transaction."""
+
+    def __init__(self, connection: Any, opening: Opening | None) -> None:
+        vars(self).update(_payonce_connection=connection, _payonce_class=type(connection), _payonce_opening=opening)
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> Any:
+        return self._payonce_class
+
+    def _get_connection(self) -> Any:
+        connection = self._payonce_connection
+        if connection is None:
+            raise RuntimeError("claim.tx has ended with its request; a background task needs its own connection")
+        # Outside the transaction, each statement would commit by itself, and a retry would repeat it.
+        if not (connection.pgconn.transaction_status if hasattr(connection, "pgconn") else connection.is_in_transaction()):
+            raise RuntimeError("claim.tx has ended: only the guard may commit it or roll it back")
+        return connection
+
+    def __getattr__(self, name: str) -> Any:
+        connection, opening = self._get_connection(), self._payonce_opening
+        value = getattr(connection, name)
+        if name == "rollback":
+            return self._roll_back
+        if inspect.ismethod(value) and value.__self__ is connection:
+            value = MethodType(value.__func__, self)  # a saved method, or a cursor that it made, then ends with the loan too
+        if opening and name == "execute":
+            return functools.partial(self._execute_first, value)
+        vars(self)["_payonce_opening"] = None  # the guard cannot see what other members send
+        return value
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        setattr(self._get_connection(), name, value)
+
+    def _roll_back(self) -> Any:
+        """Ends the loan with the transaction. The driver's method could not finish on a loan that has ended."""
+        connection = self._get_connection()
+        recall(self)
+        return connection.rollback()
+
+    def _execute_first(self, execute: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+        opening, vars(self)["_payonce_opening"] = self._payonce_opening, None
+        if not opening or len(args) != 1 or kwargs or takes_snapshot(args[0]):
+            return execute(*args, **kwargs)
+        self._get_connection()
+        is_async = not opening.link.is_blocking
+
+        async def run() -> Any:
+            await opening.admit(args[0])
+            result = await execute(*args) if is_async else execute(*args)
+            vars(self)["_payonce_opening"] = opening
+            return result
+
+        return run() if is_async else drive(run())
+
+
+@functools.cache
+def _define_asyncpg_loan() -> type[Loan]:
+    return type("Loan", (Loan, get_asyncpg_proxy_class()), {})
+
+
+def lend(connection: Any, opening: Opening | None) -> Loan:
+    return (Loan if hasattr(connection, "pgconn") else _define_asyncpg_loan())(connection, opening)
+
+
+def recall(tx: object) -> None:
+    if isinstance(tx, Loan):
+        vars(tx)["_payonce_connection"] = None

@@ -1,0 +1,188 @@
+"""transaction=function: a sealed transaction from the application's context manager, which also provides the claim's connection."""
+
+import inspect
+from collections.abc import Callable
+from contextlib import AsyncExitStack, nullcontext, suppress
+from typing import Any
+
+from .._core.claim import Claim
+from .._core.errors import report_full_pool
+from .._core.key import Key
+from .._core.threads import enter, is_in_loop
+from .._postgres.deadline import Deadline
+from .._postgres.drivers import Asyncpg, Link, open_link
+from .._postgres.pool import SuppliedPool
+from .._postgres.statements import SEAL, UNSEAL, Call, Row, fetch
+from .base import Ending, RollbackError, Transaction
+from .loan import Opening, lend, recall
+from .schema import read_surroundings
+
+
+class Provided:
+    """What the context manager yields: a driver's connection. SQLAlchemy's objects have a subclass."""
+
+    def __init__(self, tx: Any) -> None:
+        self.tx, self.link, self.suffix = tx, open_link(tx), ""
+        self.is_in_test = False
+        self.is_from_asyncpg_pool = any(kind.__name__ == "PoolConnectionProxy" for kind in type(tx).__mro__)
+        self.is_own_transaction = self.is_from_asyncpg_pool
+        """It is known to be no test's, so the guard may commit it directly."""
+        if isinstance(self.link, Asyncpg):
+            self.link.prepares = True  # inside a transaction, as the application's statements are
+
+    def choose_database(self, key: Key) -> None: ...
+
+    async def fetch(self, call: Call) -> Row:
+        return await fetch(self.tx, *call)
+
+    async def commit(self, link: Link, call: Call, deadline: Deadline) -> Row:
+        try:
+            return await link.commit(call, deadline)
+        finally:
+            link.close_if_broken()
+
+    def lend(self, opening: Opening | None) -> Any:
+        return lend(self.tx, opening) if hasattr(self.tx, "pgconn") else self.tx  # asyncpg's pool lends in this way itself
+
+    def recall(self) -> None: ...
+
+
+class ManagedTransaction(Transaction):
+    _claim: Claim
+
+    def __init__(self, function: Callable[[], Any], claim_timeout: float) -> None:
+        self._function, self._timeout, self._exit = function, claim_timeout, AsyncExitStack()
+        self._manager: Any = None  # made, and not entered yet
+        self._provided: Provided | None = None
+        self._is_blocking: bool | None = None
+        self._is_trusted = inspect.ismethod(function) and (
+            isinstance(function.__self__, SuppliedPool) or function.__module__.startswith(("psycopg_pool.", "sqlalchemy."))
+        )
+        """A function of the application's own could hide a rollback."""
+
+    def is_blocking(self) -> bool:
+        if self._is_blocking is None:
+            with suppress(Exception):  # _open calls it again, and the attempt reports that error
+                self._manager = self._function()
+            self._is_blocking = not hasattr(self._manager, "__aenter__")
+        return self._is_blocking
+
+    def was_used(self) -> bool:
+        return self._claim._took_tx
+
+    async def _open(self) -> Provided:
+        if not self._provided:
+            manager, self._manager = self._manager, None
+            try:
+                with report_full_pool():
+                    tx = await self._exit.enter_async_context(enter(self._function() if manager is None else manager))
+                    if hasattr(tx, "scalar"):
+                        from .provided import connect_provided
+
+                        self._provided = await connect_provided(tx)
+                    else:
+                        self._provided = Provided(tx)
+            except BaseException as error:
+                await self._leave(error)
+                raise
+        return self._provided
+
+    async def _leave(self, error: BaseException | None) -> None:
+        provided, self._provided = self._provided, None
+        if provided:
+            provided.recall()
+        with suppress(RollbackError):
+            async with self._exit:
+                if error:
+                    raise RollbackError from error
+
+    async def claim(self, key: Key) -> Row:
+        with key.deadline.pause():
+            provided, row = await self._open(), ("",)
+        try:
+            provided.choose_database(key)
+            suffix, link = self.note_translation(provided.suffix), provided.link
+            if link and not provided.is_in_test and (self._can_commit_directly(provided, link) or link.is_blocking != is_in_loop()):
+                self.commit_here = self._commit_alone
+                row = await key.claim_here(self._commit_call, suffix)
+            else:
+                await read_surroundings(key, provided.fetch, suffix, may_query=True)
+                if provided.is_in_test and key.may_lock:
+                    row = await key.lock_inside(provided.fetch)
+                else:
+                    await self._leave(RollbackError())  # the handler's transaction must begin after the claim
+                    row = await key.claim_apart()
+            return row
+        finally:
+            if row[0] != "claimed":
+                await self._leave(RollbackError())
+
+    def _can_commit_directly(self, provided: Provided, link: Link) -> bool:
+        return link.is_idle() or self._is_trusted or provided.is_own_transaction
+
+    async def _commit_call(self, call: Call, deadline: Deadline) -> Row:
+        """Keeps the connection only if the function has not begun a transaction. A commit would end what it has set in one."""
+        with deadline.pause():
+            provided = await self._open()
+        link = provided.link
+        assert link
+
+        async def commit_by_leaving() -> Row:
+            row = await link.fetch(call)
+            await self._leave(None)
+            return row
+
+        is_kept = False
+        try:
+            if not self._can_commit_directly(provided, link):
+                return await link.confirm(commit_by_leaving(), deadline)
+            was_idle, row = link.is_idle(), await provided.commit(link, call, deadline)
+            is_kept = was_idle
+            return row
+        finally:
+            if not is_kept:
+                await self._leave(RollbackError())
+
+    async def _commit_alone(self, call: Call, deadline: Deadline) -> Row:
+        try:
+            return await self._commit_call(call, deadline)
+        finally:
+            await self._leave(RollbackError())
+
+    async def start(self, claim: Claim) -> None:
+        self._claim, claim.tx = claim, await Deadline(self._timeout).repeat(self._begin)
+
+    async def _begin(self) -> Any:
+        provided = await self._open()
+        opening = Opening(provided.link) if provided.link and provided.link.is_idle() and not provided.is_in_test else None
+        try:
+            await fetch(provided.tx, SEAL, ())
+        except BaseException as error:
+            await self._leave(error)
+            raise
+        return provided.lend(opening)
+
+    async def commit(self, close: Call | None) -> Ending:
+        recall(self._claim._tx)
+        provided = self._provided
+        assert provided
+        provided.recall()
+        link = None if provided.is_in_test else provided.link
+        try:
+            await fetch(provided.tx, UNSEAL, ())
+            if close and (await (link.fetch(close) if link else fetch(provided.tx, *close)))[0] != "completed":
+                raise RollbackError
+        except BaseException as error:
+            await self._leave(error)
+            if isinstance(error, RollbackError):
+                return Ending.FAILED
+            raise
+        # asyncpg's pool takes the connection away before the guard could stop listening.
+        is_watched = self._is_trusted and not provided.is_from_asyncpg_pool
+        with link.watch_standby() if link and is_watched else nullcontext(["unknown"]) as warnings:
+            await self._leave(None)
+        return Ending.REPORTED if warnings and not provided.is_in_test else Ending.CONFIRMED
+
+    async def rollback(self) -> None:
+        recall(self._claim._tx)
+        await self._leave(RollbackError())

@@ -1,0 +1,61 @@
+"""A SQLAlchemy session or connection that a route's function provides, such as Session.begin."""
+
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from .._core.errors import require_postgresql
+from .._core.key import Key
+from .._postgres.deadline import Deadline
+from .._postgres.drivers import Link
+from .._postgres.engine import commit_on, find_link, find_sibling, run_sync, wait
+from .._postgres.statements import Call, Row, fetch_sync, takes_snapshot
+from .binds import has_plain_bind, is_nested, protect_outer_transaction
+from .events import Watcher, watch
+from .loan import Opening
+from .managed import Provided
+from .schema import describe_translation
+
+
+class _ProvidedLayer(Provided, Watcher):
+    def __init__(self, tx: Any, plain: Any) -> None:
+        super().__init__(tx)
+        self._is_async = plain is not tx
+        self._opening: Opening | None = None
+        self._connection = connection = plain.connection() if isinstance(plain, Session) else plain
+        require_postgresql(connection.dialect.name)
+        self.is_in_test = is_nested(plain) if isinstance(plain, Session) else connection.in_nested_transaction()
+        if self.is_in_test and isinstance(plain, Session):
+            protect_outer_transaction(plain, connection)
+        self.link = find_link(connection) if not isinstance(plain, Session) or has_plain_bind(plain) else None
+        self.suffix, self.is_own_transaction = describe_translation(plain, connection), True
+
+    def choose_database(self, key: Key) -> None:
+        if self.link:
+            key.database = find_sibling(self._connection.engine, key.given_database)
+
+    async def fetch(self, call: Call) -> Row:
+        """In a test, this still works after the session has closed."""
+        return await run_sync(self._is_async, lambda: fetch_sync(self._connection, *call))
+
+    async def commit(self, link: Link, call: Call, deadline: Deadline) -> Row:
+        return await commit_on(self._connection, link, call, deadline)
+
+    def lend(self, opening: Opening | None) -> Any:
+        self._opening = opening
+        watch(self._connection, self)
+        return self.tx
+
+    def recall(self) -> None:
+        watch(self._connection, None)
+
+    def note_statement(self, connection: Any, statement: str) -> None:
+        if not self._opening or takes_snapshot(statement) or "%" in statement:  # only the driver could fill in a parameter
+            self.recall()
+        else:
+            wait(self._is_async, self._opening.admit(statement))
+
+
+async def connect_provided(tx: Any) -> Provided:
+    plain = getattr(tx, "sync_session", None) or getattr(tx, "sync_connection", None) or tx
+    return await run_sync(plain is not tx, lambda: _ProvidedLayer(tx, plain))

@@ -1,0 +1,53 @@
+"""Claims beside a transaction that is already open, under its schema and role. A response is never replayed under another schema."""
+
+import json
+import re
+from typing import Any
+
+from .._core.key import Fetch, Key
+from .._postgres.statements import Row
+
+_PATH_ENTRY = re.compile(r'"((?:[^"]|"")*)"|([^\s,]+)')
+
+
+async def read_surroundings(key: Key, fetch: Fetch, suffix: str, may_query: bool) -> bool:
+    """Tells the key a transaction's schema and role, and reports whether its isolation level is above READ COMMITTED.
+
+    Unless may_query is true, it uses only SHOW. A query would take the handler's snapshot, and fix its isolation level.
+    """
+
+    async def show(setting: str) -> str:
+        return str((await fetch(("SHOW " + setting, ())))[0])
+
+    with key.deadline.forbid_repeat():  # an error has ended the transaction
+        if may_query:
+            schema, role, level = await fetch((key.database.statements["surroundings"], ()))
+        else:
+            role, level = await show("role"), await show("transaction_isolation")
+            names = [quoted.replace('""', '"') or bare.lower() for quoted, bare in _PATH_ENTRY.findall(await show("search_path"))]
+            if "$user" in names:
+                names[names.index("$user")] = await show("session_authorization") if role == "none" else role
+    if not may_query:
+        schema = (await key.database.commit((key.database.statements["first_schema"], (names,)), key.deadline))[0]
+        key.deadline.sent -= 1  # it was no claim
+    key.set_surroundings(schema + suffix, role)
+    return level in ("repeatable read", "serializable")
+
+
+async def claim_beside(key: Key, fetch: Fetch, suffix: str, has_snapshot: bool | None) -> Row:
+    """has_snapshot is None if the data layer has seen none of the transaction's statements."""
+    is_isolated = await read_surroundings(key, fetch, suffix, bool(has_snapshot))
+    if is_isolated and has_snapshot is not False and key.may_lock and key.database.can_lend():
+        return await key.lock_apart()
+    return await key.claim_apart()
+
+
+def describe_translation(*sources: Any) -> str:
+    """Names SQLAlchemy's schema_translate_map, which chooses a schema without the search path. Later sources override earlier ones."""
+    translation: Any = None
+    for source in sources:
+        options = source.get_execution_options() if hasattr(source, "get_execution_options") else getattr(source, "execution_options", {})
+        translation = options.get("schema_translate_map", translation)
+    # SQLAlchemy adds the entry _none to the application's map when it first uses it.
+    pairs = sorted((name or "", target or "") for name, target in (translation or {}).items() if name != "_none")
+    return json.dumps(pairs) if pairs else ""

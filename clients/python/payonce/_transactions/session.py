@@ -1,0 +1,253 @@
+"""Joins the SQLAlchemy session that the application already has for the request."""
+
+from collections.abc import Callable
+from contextlib import ExitStack
+from typing import Any
+
+from sqlalchemy import event, exc
+from sqlalchemy.orm import Session
+
+from .._core import switch
+from .._core.claim import Claim
+from .._core.errors import require_postgresql
+from .._core.key import Key
+from .._core.threads import T, Work
+from .._postgres.drivers import Link
+from .._postgres.engine import commit_on, find_link, find_sibling, run_sync, wait
+from .._postgres.statements import SEAL, Call, Row, fetch_sync, refuse_transaction_end, unwrap_session
+from .base import Ending, Transaction
+from .binds import borrow_connection, find_connection, has_plain_bind, is_nested, protect_outer_transaction
+from .events import Watcher, has_snapshot, watch
+from .schema import claim_beside, describe_translation, read_surroundings
+
+
+class SessionTransaction(Transaction, Watcher):
+    """A commit by the handler is real: it is fenced, and marks the key as having effects. The guard commits the rest."""
+
+    _claim: Claim
+
+    def __init__(self, session: Any, is_dependency: bool) -> None:
+        self._given, self._is_dependency = unwrap_session(session), is_dependency
+        self._session = getattr(self._given, "sync_session", self._given)
+        self._is_async = self._given is not self._session
+        self._postponements = ExitStack()
+        self._watched: list[Any] = []
+        self._working: set[Any] = set()  # the connections whose current transaction has run a statement
+        self._pending_before: set[int] = set()
+        self._final: Any = None  # the transaction that was open when the handler returned
+        self._is_connected = self._may_commit = self._must_close = self._has_left = False
+        self._is_used = self._is_nested = self._has_begun = self._has_late_statement = False
+
+    async def _run(self, work: Callable[[], T]) -> T:
+        return await run_sync(self._is_async, work)
+
+    def is_blocking(self) -> bool:
+        return not self._is_async
+
+    def was_used(self) -> bool:
+        return self._is_used
+
+    def _require_session(self) -> None:
+        if not isinstance(self._session, Session):
+            raise TypeError(f"transaction= must provide a SQLAlchemy session, not {type(self._session).__name__}; {switch.HINT}")
+
+    async def claim(self, key: Key) -> Row:
+        self._require_session()
+        return await self._run(lambda: self._claim_key(key))
+
+    def _claim_key(self, key: Key) -> Row:
+        session, bind = self._session, self._session.get_bind()
+        require_postgresql(bind.dialect.name)
+        is_plain, is_in_test, held = has_plain_bind(session), is_nested(session), find_connection(session, bind)
+        if is_plain:
+            key.database = find_sibling(bind.engine, key.given_database)
+        with ExitStack() as stack:
+            with key.deadline.pause():
+                connection = held or stack.enter_context(borrow_connection(session, bind, self._has_begin_listeners(bind)))
+            suffix = self.note_translation(describe_translation(session, connection))
+            link = find_link(connection) if is_plain and not is_in_test else None
+            if link and (not held or link.is_idle()):
+                if held:
+                    stack.enter_context(key.deadline.forbid_repeat())
+                return self._wait(key.claim_here(lambda call, deadline: commit_on(connection, link, call, deadline), suffix))
+            is_snapshot_taken = has_snapshot(connection) if held else True
+            fetch = link.fetch if link and is_snapshot_taken else self._build_fetch(connection)
+            if held and not is_in_test:
+                return self._wait(claim_beside(key, fetch, suffix, is_snapshot_taken))
+            self._wait(read_surroundings(key, fetch, suffix, is_in_test or bool(is_snapshot_taken)))
+        return self._wait(key.lock_inside(self._build_fetch(bind)) if is_in_test and key.may_lock else key.claim_apart())
+
+    def _wait(self, work: Work[T]) -> T:
+        return wait(self._is_async, work)
+
+    def _build_fetch(self, connection: Any) -> Callable[[Call], Any]:
+        return lambda call: self._run(lambda: fetch_sync(connection, *call))
+
+    def _has_begin_listeners(self, bind: Any) -> bool:
+        return len(self._session.dispatch.after_begin) > 1 or bool(bind.dispatch.begin)  # one of them is the guard's
+
+    async def start(self, claim: Claim) -> None:
+        self._require_session()
+        session = self._session
+        self._claim, claim.tx = claim, self._given
+        self._pending_before, self._is_nested, self._has_begun = self._list_pending(), is_nested(session), session.in_transaction()
+        if self._has_begun and (connection := find_connection(session, session.get_bind())):
+            if self._is_nested:
+                await self._run(lambda: self._note_connection(None, connection))
+            else:
+                self._note_connection(None, connection)
+            if has_snapshot(connection) is not None:
+                self._working.add(connection)
+        session._payonce = self
+
+    def _list_pending(self) -> set[int]:
+        session = self._session
+        return {id(item) for group in (session.new, session.dirty, session.deleted) for item in group}
+
+    def _note_transaction(self, transaction: Any) -> None:
+        self._has_begun = True
+
+    def _note_connection(self, transaction: Any, connection: Any) -> None:
+        if getattr(connection.connection, "autocommit", False) is True:  # SQLite's default is -1
+            raise TypeError("transaction= needs a session with transactions, but its isolation level is AUTOCOMMIT")
+        if self._is_nested:
+            protect_outer_transaction(self._session, connection)
+        watch(connection, self)
+        self._watched.append(connection)
+        if self._may_commit and not self._is_connected:  # a later before_commit listener has begun to work
+            self._record_claim(connection)
+        self._is_connected = True
+
+    def note_statement(self, connection: Any, statement: str) -> None:
+        self._is_used |= not self._has_left
+        self._has_late_statement = True
+        self._check_driver(connection)
+        refuse_transaction_end(statement)
+
+    def note_result(self, connection: Any) -> None:
+        if connection in self._watched:  # and not a copy, as SQLAlchemy 1.4 makes them
+            self._working.add(connection)
+
+    def note_end(self, connection: Any, is_commit: bool) -> None:
+        self._check_driver(connection)
+        # PostgreSQL then refuses a commit that bypasses the session. An exception here would skip the rollback.
+        if is_commit and not self._may_commit and connection.dialect.name == "postgresql":
+            connection.exec_driver_sql(SEAL)
+        self._working.discard(connection)
+
+    def _check_driver(self, connection: Any) -> None:
+        """A driver that is idle in the middle of SQLAlchemy's transaction was committed or rolled back directly."""
+        if connection in self._working and not connection.invalidated and (link := find_link(connection)):
+            self.was_bypassed |= link.is_idle()
+
+    def _record_commit(self) -> None:
+        if self._session.in_nested_transaction() or self._may_commit:
+            return
+        self._session.flush()  # first, so that the key's row stays locked only for the commit
+        if self._is_connected:
+            self._record_claim(self._session)
+        self._may_commit = True
+
+    def _record_claim(self, tx: Any) -> None:
+        if self._claim._record_commit:
+            self._claim._require(fetch_sync(tx, *self._claim._record_commit)[0])
+
+    def _forget_commit(self, transaction: Any) -> None:
+        if not transaction.parent:
+            self._is_connected = self._may_commit = False
+
+    def leave(self, error: BaseException | bool) -> None:
+        # The dependency is about to close the session. Unlike a rollback, that leaves its objects readable for error handlers.
+        self._must_close |= bool(error) and self._is_dependency
+        if self._has_left:
+            return
+        self._has_left = True
+        self._is_used |= bool(self._list_pending() - self._pending_before) or (self._has_begun and _is_failed_checkout(error))
+        self._final = self._session.get_transaction()
+        # FastAPI 0.106 to 0.117, and a dependency with scope="function", commit and close before the response exists.
+        if self._final:
+            self._postpone(self._final, "commit", lambda *_, **__: None)
+            if not error:
+                self._postpone(self._session, "close", lambda: setattr(self, "_must_close", True))
+
+    def _postpone(self, target: Any, name: str, substitute: Callable[..., None]) -> None:
+        setattr(target, name, substitute)
+        self._postponements.callback(delattr, target, name)
+
+    async def commit(self, close: Call | None) -> Ending:
+        self._postponements.close()
+        if not (self._final or self._is_nested or self._session.in_transaction() or self._list_pending()):
+            self._detach()
+            return Ending.NEEDLESS
+        return await self._run(lambda: self._commit(close))
+
+    def _commit(self, close: Call | None) -> Ending:
+        session = self._session
+        try:
+            if self._final and self._final is not session.get_transaction():
+                return Ending.FAILED  # a dependency has rolled the handler's work back
+            session.flush()
+            link = self._find_final_link() if close else None
+            if close and (self._wait(link.fetch(close)) if link and not link.is_idle() else fetch_sync(session, *close))[0] != "completed":
+                return Ending.FAILED
+            self._may_commit, self._has_late_statement = True, False
+            if not link:
+                session.commit()
+                # Confirming would wait for the key's row, which a test's transaction keeps locked.
+                return Ending.CONFIRMED if self._is_nested else Ending.REPORTED
+            with link.watch_standby() as warnings:
+                session.commit()
+            # If a listener's statement has failed, PostgreSQL took the commit for a rollback.
+            return Ending.REPORTED if warnings or self._has_late_statement else Ending.CONFIRMED
+        finally:
+            self._end()
+
+    def _find_final_link(self) -> Link | None:
+        if self._is_nested or not has_plain_bind(self._session):
+            return None
+        connection = find_connection(self._session, self._session.bind) or self._session.connection()
+        self._check_driver(connection)
+        return find_link(connection)
+
+    async def rollback(self) -> None:
+        self._postponements.close()
+        await self._run(self._end)
+
+    def _end(self) -> None:
+        for connection in self._working:
+            self._check_driver(connection)
+        self._detach()
+        if self._must_close:
+            self._session.close()
+        while self._session.in_transaction():  # SQLAlchemy 1.4 rolls back one savepoint at a time
+            self._session.rollback()
+
+    def _detach(self) -> None:
+        vars(self._session).pop("_payonce", None)
+        while self._watched:
+            watch(self._watched.pop(), None)
+
+
+def _is_failed_checkout(error: object) -> bool:
+    """The handler then did try to work in its session, although no statement shows that."""
+    while isinstance(error, BaseException):
+        if isinstance(error, exc.TimeoutError) or (isinstance(error, exc.DBAPIError) and error.statement is None):
+            return True
+        error = error.__context__
+    return False
+
+
+def _forward_event(name: str, method: Callable[..., None]) -> None:
+    """Listens once for all sessions, as the module events does for connections."""
+
+    def forward(session: Session, *args: Any) -> None:
+        if transaction := vars(session).get("_payonce"):
+            method(transaction, *args)
+
+    event.listen(Session, name, forward)
+
+
+_forward_event("after_transaction_create", SessionTransaction._note_transaction)
+_forward_event("after_begin", SessionTransaction._note_connection)
+_forward_event("before_commit", SessionTransaction._record_commit)
+_forward_event("after_transaction_end", SessionTransaction._forget_commit)
