@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 )
 
@@ -51,7 +52,7 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	}))
 	defer provider.Close()
 	var examples string
-	for _, name := range []string{"create_order", "check_out", "pay", "transfer"} {
+	for _, name := range []string{"create_order", "check_out", "pay", "transfer", "create_account"} {
 		examples += p.readBlock(pythonReadme, "def "+name+"(")
 	}
 	p.write("main.py", readFile(t, p.dir+"/main.py")+examples)
@@ -70,6 +71,19 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 
 	s.expect(t, post("/transfers", `{"request_no":"7"}`).with("Idempotency-Key"), "200", "200 replay")
 	s.expect(t, post("/transfers", `{}`), "200", "200")
+
+	account := newRequest("/accounts").with("X-Basket-Token", "1").withBody(`{"name":"bob","password":"a"}`)
+	lock, err := pgx.Connect(t.Context(), p.db.AppURL)
+	require.NoError(t, err)
+	defer lock.Close(t.Context())
+	_, err = lock.Exec(t.Context(), "SELECT pg_advisory_lock(hashtext('bob'))")
+	require.NoError(t, err)
+	s.expect(t, account, "409", "409")
+	_, err = lock.Exec(t.Context(), "SELECT pg_advisory_unlock_all()")
+	require.NoError(t, err)
+	s.expect(t, account, "201")
+	s.expect(t, account.with("X-User", "bob").withBody(`{"name":"bob","password":"b"}`), "201 replay")
+	s.expect(t, account.with("X-Basket-Token", "2"), "201")
 
 	event, signature := post("/webhooks", `{"id":"1","order":"2"}`), hmac.New(sha256.New, []byte("secret"))
 	signature.Write([]byte(event.body))

@@ -75,7 +75,9 @@ type target struct {
 }
 
 // claimsWithLock reports whether the instance's transactional routes claim a key without a row.
-func (s *target) claimsWithLock() bool { return s.release == clientapps.LockRelease || s.hasOldSnapshot }
+func (s *target) claimsWithLock() bool {
+	return s.release == clientapps.LockRelease || s.hasOldSnapshot
+}
 
 func (s *target) isProxy() bool { return s.runtime == "proxy" }
 

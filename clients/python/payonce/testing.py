@@ -2,6 +2,7 @@
 
 import functools
 import inspect
+import re
 import sys
 import traceback
 import unittest
@@ -9,7 +10,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._core import switch
-from ._core.errors import log
+from ._core.errors import SetupError, log
 from ._core.threads import run_apart
 
 if TYPE_CHECKING:
@@ -19,6 +20,7 @@ __all__ = ["StandIn", "reset", "reset_async", "stand_in"]
 
 _Test = TypeVar("_Test", bound=Callable[..., Any])
 _TEST_RUNNERS = ("_pytest", "unittest", "nose2", "behave")
+_TEST_NAME = re.compile(r"(?<![a-z])(?:py|unit)?test(?:s|ing|db)?(?![a-z])", re.IGNORECASE)
 _active: list["StandIn"] = []
 """The latest one applies. They may end in any order."""
 
@@ -100,18 +102,27 @@ def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:
     return StandIn(enabled, tx)
 
 
-def reset(guard: "Guard | django.Guard", *, install: bool = False) -> None:
+def reset(guard: "Guard | django.Guard", *, install: bool = False, database: str | None = None) -> None:
     """Deletes every key in the guard's database, in a commit of its own, and closes the guard's idle connections.
 
+    It refuses unless that database is a test's: Django's test database, one with the word test in its name, or the one that database names.
     The database role must own the guard's schema. install first installs the SQL if it is missing or old.
     """
     if guard._database.supplied:
         raise TypeError("this guard was given an asynchronous pool: await reset_async(guard) in that pool's event loop")
     guard._database.require_access()
-    run_apart(reset_async(guard, install=install))
+    run_apart(reset_async(guard, install=install, database=database))
 
 
-async def reset_async(guard: "Guard | django.Guard", *, install: bool = False) -> None:
+async def reset_async(guard: "Guard | django.Guard", *, install: bool = False, database: str | None = None) -> None:
     """Like reset, without blocking the event loop."""
-    guard._database.close()
-    await guard._database.reset(install)
+    own = guard._database
+    own.check_vendor()
+    own.close()
+    name = await own.read_name()
+    if not (name == database if database is not None else _TEST_NAME.search(name) or own.is_runners(name)):
+        raise SetupError(
+            f"reset refuses to delete the keys of the database {name!r}, which may not be the test's."
+            " Give the guard your test's database; if this is the one, pass its name as database="
+        )
+    await own.reset(install)

@@ -4,7 +4,7 @@ import io
 import unittest
 import uuid
 from collections.abc import Callable, Iterator
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from typing import Any
 from unittest.mock import Mock, patch
 
@@ -13,21 +13,22 @@ import psycopg
 from django.conf import settings
 from django.contrib.auth.decorators import login_required, permission_required
 from django.core.exceptions import ImproperlyConfigured
-from django.db import connection, transaction
+from django.db import DatabaseError, connection, transaction
 from django.http import HttpRequest, HttpResponse, StreamingHttpResponse
-from django.test import Client, RequestFactory, TestCase, TransactionTestCase, override_settings
+from django.test import Client, RequestFactory, TestCase, TransactionTestCase, modify_settings, override_settings
 from django.urls import clear_url_caches, path
 from payonce import SetupError
 from payonce.django import Guard, get_claim
 from payonce.testing import reset, stand_in
 from psycopg import IsolationLevel
 from psycopg.conninfo import conninfo_to_dict
-from support import RETRYABLE, URL, admin, count_connections, count_keys, count_writes, create_role, is_free, summarize
+from support import DATABASE, RETRYABLE, URL, admin, count_connections, count_keys, count_writes, create_role, is_free, summarize
 
 options = conninfo_to_dict(URL) | {"application_name": "django_cases"}
 settings.configure(
     DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}},
-    INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes"], ALLOWED_HOSTS=["testserver", "shop.test"],
+    INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes", "django.contrib.sessions"],
+    ALLOWED_HOSTS=["testserver", "shop.test"],
     SECRET_KEY="only for tests",
     MIDDLEWARE=["django.middleware.csrf.CsrfViewMiddleware", "payonce.django.Middleware"], ROOT_URLCONF=__name__,
 )
@@ -177,6 +178,29 @@ class ViewTest(ViewCase):
         with self.assertNoLogs("payonce"), patch.multiple(transaction.Atomic, __enter__=lambda a: enter(a), __exit__=lambda *a: leave(*a)):
             self.expect("201", "201 replay", writes=1)
 
+    def test_failed_hook_is_no_failed_commit(self) -> None:
+        self.serve(lambda request: transaction.on_commit(lambda: 1 / 0) or HttpResponse(status=201))
+        with self.assertLogs("payonce") as logs, self.assertRaises(ZeroDivisionError):  # the client raises what the signal reports
+            Client().post("/", HTTP_IDEMPOTENCY_KEY=self.key)
+        self.assertRegex("".join(logs.output), "(?s)^[^\n]*has committed.*ZeroDivisionError")
+        self.expect("201 replay", writes=1)
+
+    def test_decorator_retries_with_the_same_claim(self) -> None:
+        def retry(view: Any) -> Any:
+            def call(request: HttpRequest) -> Any:
+                with suppress(DatabaseError):
+                    return view(request)
+                return view(request)
+
+            return call
+
+        divisors = [1, 0]
+        self.serve(lambda request: HttpResponse(self.run_sql(f"SELECT 1 / {divisors.pop()}")), outer=retry)
+        self.expect("200", "200 replay", writes=1)
+        self.key += "-twice"
+        self.serve(lambda request: HttpResponse(), outer=lambda view: lambda request: view(request) and view(request))
+        self.expect("500", writes=0)
+
     def test_on_commit_runs_once_after_the_commit(self) -> None:
         seen = []
         self.serve(lambda request: transaction.on_commit(lambda: seen.append(count_writes(self.key))) or HttpResponse(status=201))
@@ -280,11 +304,11 @@ class UsersTestCase(ViewCase):
             self.assertEqual(count_keys(self.key) + count_keys("declined-" + self.key), 0)
 
     def test_transaction_test_case_deletes_its_keys(self) -> None:
-        self.run_twice(TransactionTestCase, available_apps=[], setUp=lambda _: reset(guard))
+        self.run_twice(TransactionTestCase, available_apps=[], setUp=lambda _: reset(guard, database=DATABASE))
 
     def test_test_case_deletes_its_durable_claims(self) -> None:
         self.durable_claim = True
-        self.run_twice(TestCase, setUp=lambda _: reset(guard))
+        self.run_twice(TestCase, setUp=lambda _: reset(guard, database=DATABASE))
 
 
 class OptionsTest(ViewCase):
@@ -318,7 +342,39 @@ class OptionsTest(ViewCase):
         self.serve(lambda request: Response({"id": 7}), outer=api_view(["POST"]))
         self.assertEqual([Client().post("/", HTTP_IDEMPOTENCY_KEY=self.key).data for _ in range(2)], [{"id": 7}] * 2)
         self.assertEqual(Client().post("/").data["code"], "idempotency_key_missing")
-        self.assertFalse(hasattr(Client(SERVER_NAME="shop.test").post("/", HTTP_IDEMPOTENCY_KEY=self.key), "data"))
+        replay = Client(SERVER_NAME="shop.test").post("/", HTTP_IDEMPOTENCY_KEY=self.key)  # as in production
+        self.assertEqual((replay.data, replay.rendered_content, "Allow" in replay), ({"id": 7}, b'{"id":7}', True))
+
+    def test_wrappers_cannot_change_replays_and_refusals(self) -> None:
+        def finalize(view: APIView, request: Any, response: Any, *args: Any, **kwargs: Any) -> Any:
+            return plain(view, request, Response({"code": 0, "data": {"id": response.data["id"]}}), *args, **kwargs)
+
+        plain = APIView.finalize_response
+        self.serve(lambda request: Response({"id": 7}), outer=api_view(["POST"]))
+        with patch.object(APIView, "finalize_response", finalize):
+            self.assertEqual(Client().post("/").status_code, 400)
+            self.expect("200", "200 replay", writes=1)
+        self.assertEqual(self.body, b'{"code":0,"data":{"id":7}}')
+
+    def test_session_survives_a_decline(self) -> None:
+        def decline(request: Any) -> HttpResponse:
+            request.session["basket"] = 1
+            request.session.save()
+            return HttpResponse(status=402)
+
+        admin.execute("CREATE TABLE django_session (session_key text PRIMARY KEY, session_data text, expire_date timestamptz)")
+        self.addCleanup(admin.execute, "DROP TABLE django_session")
+        self.serve(decline)
+        with modify_settings(MIDDLEWARE={"prepend": "django.contrib.sessions.middleware.SessionMiddleware"}):
+            self.assertEqual((client := Client()).post("/", HTTP_IDEMPOTENCY_KEY=self.key).status_code, 402)
+            self.assertEqual(client.session["basket"], 1)
+            self.expect("402 replay", writes=0)
+
+    def test_upload_names_the_setting_that_limits_it(self) -> None:
+        self.serve(lambda request: HttpResponse(), limit=1000)
+        with override_settings(DATA_UPLOAD_MAX_MEMORY_SIZE=300), self.assertLogs("payonce") as logs:
+            self.assertEqual(self.post(file=io.BytesIO(b"a" * 500)), "413 body_too_large")
+        self.assertIn("DATA_UPLOAD_MAX_MEMORY_SIZE", logs.output[0])
 
     def test_durable_claim_takes_no_snapshot(self) -> None:
         def repeat_reads(view: Any) -> Any:
@@ -369,6 +425,13 @@ class StandInTest(ViewCase):
             self.serve(lambda request: Response(request.data), api_view(["POST"]), classify=lambda response: response.json()["result"])
             self.assertEqual(urlpatterns[0].callback(APIRequestFactory().post("/", {"result": result}, format="json")).status_code, 200)
         self.assertEqual(count_writes(self.key), 1)
+
+    @stand_in()
+    def test_broken_scope_is_reported(self) -> None:
+        self.serve(lambda request: HttpResponse(), scope=lambda request: request.tenant.pk)
+        with self.assertLogs("payonce", "ERROR") as logs:
+            self.expect("200", writes=1)
+        self.assertRegex(logs.output[0], "(?s)scope function raised.*tenant")
 
     @stand_in()
     def test_requests_are_not_deduplicated(self) -> None:

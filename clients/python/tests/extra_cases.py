@@ -8,7 +8,10 @@ import unittest
 import uuid
 from collections.abc import Iterator
 
+import django_cases
 import payonce
+from django.http import HttpRequest
+from django.urls import clear_url_caches, path
 from fastapi import Depends
 from sqlalchemy import create_engine, make_url
 from sqlalchemy.orm import Session, sessionmaker
@@ -27,6 +30,32 @@ class TracerTest(unittest.TestCase):
                 self.assertEqual(run.returncode, 0, run.stderr.decode())
                 self.assertTrue(b"SELECT 'handler'" in run.stdout and b"close_request" in run.stdout, "the tracer records statements")
                 self.assertEqual([form for form in forms if form in run.stdout.replace(b"\\\\", b"\\")], [])
+
+
+class NinjaTest(django_cases.ViewCase):
+    def test_guard_runs_after_authentication(self) -> None:
+        from ninja import NinjaAPI  # it reads the settings
+        from ninja.decorators import decorate_view
+
+        route = django_cases.guard.route(scope=lambda request: request.auth, transaction=True)
+        users = ["alice"]
+        for number, decorate in enumerate((route, decorate_view(route))):
+            api = NinjaAPI(auth=lambda request: users[-1], urls_namespace=f"shop{number}")
+
+            @api.post("/", response={201: dict})
+            @decorate
+            def order(request: HttpRequest) -> tuple[int, dict[str, int]]:
+                self.write()
+                return 201, {"id": 7}
+
+            django_cases.urlpatterns[:] = [path("", api.urls)]
+            clear_url_caches()
+            self.key += "-next"
+            self.expect("201", "201 replay", writes=1)
+            self.assertEqual(self.body, b'{"id": 7}')
+            users.append(None)
+            self.expect("401", writes=1)
+            users.pop()
 
 
 class Pg8000Test(AppTest):

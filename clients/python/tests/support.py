@@ -20,6 +20,7 @@ URL = os.environ["DATABASE_URL"]
 RETRYABLE = (b"database_unavailable", b"key_in_progress", b"server_busy")
 logging.getLogger().addHandler(logging.NullHandler())
 admin = psycopg.connect(URL, autocommit=True)
+[DATABASE] = admin.execute("SELECT current_database()").fetchone()
 admin.execute("CREATE TABLE IF NOT EXISTS writes (id serial PRIMARY KEY, key text)")
 
 
@@ -35,9 +36,9 @@ def read_example(text: str) -> str:
 
 
 @contextmanager
-def create_database(owner: str = "DEFAULT") -> Iterator[str]:
+def create_database(owner: str = "DEFAULT", prefix: str = "test_") -> Iterator[str]:
     """Yields the URL of an empty database. Dropping it fails if a connection remains."""
-    name = "empty_" + uuid.uuid4().hex
+    name = prefix + uuid.uuid4().hex
     admin.execute(f"CREATE DATABASE {name} OWNER {owner}")
     try:
         yield re.sub(r"/\w+(?=\?|$)", "/" + name, URL, count=1)

@@ -1,6 +1,8 @@
 """Options, startup checks and error handling of the FastAPI and Starlette guard."""
 
+import functools
 import uuid
+from contextlib import suppress
 from typing import Any
 from unittest.mock import AsyncMock, patch
 
@@ -9,10 +11,14 @@ import payonce
 import psycopg
 from fastapi import APIRouter, Depends, FastAPI, HTTPException
 from fastapi.responses import JSONResponse
+from payonce._postgres.statements import fetch
+from payonce.testing import stand_in
 from psycopg.rows import dict_row
 from psycopg_pool import ConnectionPool
+from sqlalchemy import create_engine
 from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
+from sqlalchemy.orm import Session, sessionmaker
 from starlette.applications import Starlette
 from starlette.authentication import requires
 from starlette.background import BackgroundTask
@@ -20,11 +26,15 @@ from starlette.middleware.errors import ServerErrorMiddleware
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
-from support import URL, AppTest, read_example
+from support import URL, AppTest, read_example, with_driver
 
 
 async def read_request_no(request: Request) -> Any:
     return (await request.json())["no"]
+
+
+async def receipt() -> dict[str, int]:
+    return {"id": 7}
 
 
 def fail() -> None:
@@ -171,6 +181,69 @@ class APITest(AppTest):
         self.addAsyncCleanup(names["guard"].close)
         await self.expect("500", "409 outcome_unknown", "409 outcome_unknown", x_user="alice", content_type="application/json")
         self.assertEqual(charges, [1])
+
+    async def test_wrappers_cannot_change_replays_and_refusals(self) -> None:
+        for wrap in (lambda data: {"code": 0, "data": data}, lambda data: {"code": 0, "data": {"id": data["id"]}}):
+            self.start()
+            guarded = self.guard.route(scope="shop")(receipt)
+
+            @self.app.post("/", status_code=201, response_model=Any)
+            @functools.wraps(guarded)
+            async def envelop(**kwargs: Any) -> Any:
+                return wrap(await guarded(**kwargs))  # noqa: B023
+
+            await self.expect("400 idempotency_key_missing", key="")
+            await self.expect("201", "201 replay")
+            self.assertEqual((self.body, self.error), (b'{"code":0,"data":{"id":7}}', None))
+
+    async def test_decorator_retries_with_the_same_claim(self) -> None:
+        engine = create_engine(with_driver("psycopg2"))
+        self.addCleanup(engine.dispose)
+        session, sessions, claims = Session(engine), sessionmaker(engine), []
+        for transaction in (False, True, sessions.begin, payonce.join(lambda request: session)):
+            self.start()
+            claims.clear()
+
+            @self.guard.route(scope="shop", transaction=transaction)
+            async def guarded(claim: payonce.Claim) -> None:
+                claims.append(claim)
+                if claim.tx is not None:
+                    await fetch(claim.tx, "INSERT INTO writes (key) VALUES ($1::text) RETURNING 1", (self.key,))
+                if len(claims) == 1:
+                    raise ConnectionError
+
+            @self.app.post("/", status_code=201)
+            @functools.wraps(guarded)
+            async def retry(**kwargs: Any) -> None:
+                with suppress(ConnectionError):
+                    await guarded(**kwargs)
+                session.rollback()
+                await guarded(**kwargs)
+
+            await self.expect("201", "201 replay", writes=int(bool(transaction)))
+            self.assertEqual(claims, [claims[0]] * 2)
+
+    async def test_annotations_for_a_type_checker(self) -> None:
+        @self.route()
+        async def pay(claim: "Claim", user: "User" = Depends(lambda: 1)) -> "Receipt":  # noqa: F821
+            return [user, claim.key]
+
+        await self.expect("201", "201 replay")
+
+    async def test_stand_in_reports_broken_options(self) -> None:
+        for option in ("scope", "fingerprint"):
+            self.start()
+            self.route(**{option: lambda request: request.state.tenant})(receipt)
+            with stand_in(), self.assertLogs("payonce", "WARNING") as logs:
+                await self.expect("201")
+            self.assertIn(f"{option} function raised", logs.output[-1])
+
+    async def test_unused_transaction_is_logged_once(self) -> None:
+        self.route(transaction=True)(receipt)
+        with self.assertLogs("payonce", "WARNING") as logs:
+            await self.expect("201")
+            await self.expect("201", key=self.key + "-next")
+        self.assertEqual(["receipt succeeded without using its transaction" in line for line in logs.output], [True])
 
     async def test_object_is_no_scope(self) -> None:
         self.route(scope=Depends(lambda: object()))(fail)

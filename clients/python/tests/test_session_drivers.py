@@ -102,6 +102,12 @@ class Psycopg2Test(AppTest):
             await self.expect_alone("402", "402 replay", writes=0)
         self.assertEqual(commits, [1, 1])
 
+    async def test_failed_hook_is_no_failed_commit(self) -> None:
+        self.serve(lambda session: event.listen(session, "after_commit", lambda _: 1 / 0), self.write)
+        with self.assertLogs("payonce") as logs:
+            await self.expect_alone("201", "201 replay", writes=1)
+        self.assertRegex("".join(logs.output), "(?s)^[^\n]*has committed.*ZeroDivisionError")
+
     async def test_earlier_writes_stay_the_applications_to_commit(self) -> None:
         for login in (self.write, lambda session: session.add(Write(key=self.key))):
             self.serve(lambda session: self.assertEqual(count_keys(self.key), 1), login=login, commits=True)
@@ -424,7 +430,6 @@ class Psycopg2Test(AppTest):
             self.serve(self.write, scope="slow", **options)
             self.guard._database.claim_timeout = 0.2
             self.assertEqual((await self.post_once(), count_writes(self.key)), ("503 database_unavailable", 0))
-        await asyncio.sleep(1.5)  # lets the event loop send the cancellations
 
 
 class AsyncpgTest(Psycopg2Test):

@@ -12,11 +12,11 @@ import psycopg
 from fastapi import Depends
 from payonce._core.contract import CONTRACT
 from payonce.testing import reset, reset_async
-from psycopg.conninfo import make_conninfo
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg_pool import AsyncConnectionPool
 from sqlalchemy import create_engine
 from sqlalchemy.orm import Session
-from support import URL, AppTest, admin, count_keys, create_database, with_driver
+from support import DATABASE, URL, AppTest, admin, count_keys, create_database, with_driver
 
 NEEDED = CONTRACT["guard_version"]
 
@@ -112,6 +112,20 @@ class ResetTest(AppTest):
                     await self.expect("201", "201 replay")
                 await reset_async(self.guard)
 
+    async def test_real_database_is_refused(self) -> None:
+        with create_database(prefix="latest_") as url:
+            with psycopg.connect(url) as connection:
+                connection.execute(payonce.sql())
+            self.start(url)
+            self.route()(handle)
+            await self.expect("201")
+            for options in ({}, {"install": True}, {"database": "test_shop"}):
+                self.assertRaisesRegex(payonce.SetupError, "refuses", reset, self.guard, **options)
+            await self.expect("201 replay")
+            reset(self.guard, database=conninfo_to_dict(url)["dbname"])
+            await self.expect("201")
+            await self.guard.close()
+
     async def test_pool_of_the_application(self) -> None:
         async with AsyncConnectionPool(URL, open=False, min_size=1) as pool:
             self.start(pool)
@@ -119,7 +133,7 @@ class ResetTest(AppTest):
             self.assertRaisesRegex(TypeError, "reset_async", reset, self.guard)
             for _ in range(2):
                 await self.expect("201", "201 replay")
-                await reset_async(self.guard)
+                await reset_async(self.guard, database=DATABASE)
             await self.guard.check()
 
     async def test_connections_end_with_their_event_loop(self) -> None:

@@ -3,6 +3,7 @@
 import functools
 import inspect
 from collections.abc import Callable, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass
 from importlib.util import find_spec
 from typing import Any
@@ -15,8 +16,9 @@ from starlette.responses import Response
 from .._core import switch
 from .._core.attempt import Options
 from .._core.claim import Claim
-from .._core.decorators import Handler, check_handler
+from .._core.decorators import Handler, check_handler, name_handler, read_signature
 from .._core.http import SAFE_METHODS
+from .._core.scope import check_scope, report_option_errors
 from .._core.threads import drive, run_in_thread
 from .._transactions.base import Transaction
 from .._transactions.managed import ManagedTransaction
@@ -76,9 +78,9 @@ class Endpoint:
         self._is_async, self._is_joined = inspect.iscoroutinefunction(handler), joins_session(transaction)
         if transaction is True and not self._is_async:
             raise TypeError("transaction=True needs `async def`; for `def`, pass Depends(get_db), Session.begin or pool.connection")
-        self._guard, self._handler = guard, handler
+        self._guard, self._handler, self._name = guard, handler, name_handler(handler)
         self._scope, self._transaction, self._options = scope, transaction, options
-        self._signature = inspect.signature(handler, eval_str=True)
+        self._signature = read_signature(handler)
         self._claims = [name for name, parameter in self._signature.parameters.items() if parameter.annotation is Claim]
         self._injected: dict[str, str] = {}  # the parameter that has the value of each dependency
         self.is_threaded = self._is_joined and not self._is_async
@@ -134,11 +136,14 @@ class Endpoint:
                 raise RuntimeError(f"call guard.attach(app) before the app starts; or, {switch.HINT}")
             direct = functools.partial(self._call_directly, args, kwargs, context)
             return await (direct() if self._is_async else run_in_thread(direct))
-        owner = [
-            context[f"scope{number}"] if is_depends(part) else await call_with_request(part, request)
-            for number, part in enumerate(() if switch.is_on else self._scope)
-        ]
-        if refusal := await exchange.begin(self._options, request, owner, context, await self._choose_transaction(request, context)):
+        owner: list[object] = []
+        with report_option_errors("scope") if switch.is_on else nullcontext():
+            for number, part in enumerate(self._scope):
+                owner.append(context[f"scope{number}"] if is_depends(part) else await call_with_request(part, request))
+            if switch.is_on and not self._options.optional:
+                check_scope(owner)
+        transaction = await self._choose_transaction(request, context)
+        if refusal := await exchange.begin(self._options, request, owner, context, transaction, self._name):
             return refusal
         exchange.responds_early, attempt = self._is_joined, exchange.attempt
         try:

@@ -14,9 +14,10 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from .._core import http, switch
 from .._core.attempt import Attempt, Options
+from .._core.errors import log
 from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerprint
 from .._core.http import RefusedError, check_key, join_headers, parse_key_header, refuse_body_errors
-from .._core.scope import check_scope
+from .._core.scope import check_scope, report_option_errors
 from .._core.threads import Work, run_in_loop, shield
 from .._transactions.base import Transaction
 
@@ -34,22 +35,31 @@ class Exchange:
         self._has_body = self._disconnected = self._has_given_up = False
         self._unread: deque[Message] = deque()
         self._held: list[Message] = []
+        self._answer: http.Response | None = None  # a replay or a refusal
 
     async def begin(
         self, options: Options, request: Request, owner: Sequence[object], injected: Mapping[str, object] | None = None,
-        transaction: Transaction | None = None,
+        transaction: Transaction | None = None, handler_name: str = "",
     ) -> Response | None:
         """Claims the request's key, or returns what to send instead of running the handler.
 
         owner has the value of each part of the scope, and injected that of each option that is a dependency.
         """
         if "idempotency_claim" in request.scope:
-            raise RuntimeError("this request is guarded twice")
-        attempt, injected, key = Attempt(options, transaction), injected or {}, None
+            if self.attempt:
+                with shield():
+                    await self.attempt.resume(options)
+            elif not (options.optional and not request.scope["idempotency_claim"].key):
+                raise RuntimeError("this request is guarded twice")
+            return None
+        attempt, injected, key, self._answer = Attempt(options, transaction, handler_name), injected or {}, None, None
         try:
             if switch.is_on:
                 with suppress(RefusedError):
                     key = await self._read_key(options, request, injected)
+                if callable(options.fingerprint):
+                    with report_option_errors("fingerprint"):
+                        await self._describe(options, request, injected)
                 start = attempt.begin_stand_in(key)
             else:
                 parts = None if options.optional else check_scope(owner)
@@ -59,16 +69,28 @@ class Exchange:
                 else:
                     start = attempt.begin(parts or check_scope(owner), check_key(key), await self._describe(options, request, injected))
         except RefusedError as error:
-            return _to_starlette(error.to_response())
+            return self._give_answer(error.to_response())
         is_held = key is not None or bool(transaction) or switch.is_on
         with shield():
             if refusal := await attempt.run(self._start(attempt, start, is_held)):
-                return _to_starlette(refusal)
+                return self._give_answer(refusal)
         request.scope["idempotency_claim"] = attempt.claim
         if is_held:  # extensions such as pathsend would bypass the stored body
             extensions = request.scope.get("extensions") or {}
             request.scope["extensions"] = {name: value for name, value in extensions.items() if not name.startswith("http.response.")}
         return None
+
+    def _give_answer(self, answer: http.Response) -> Response:
+        """The caller returns the result. Whatever the application's decorators make of it, the client gets the answer."""
+        self._answer = answer
+        return _to_starlette(answer)
+
+    async def _send_answer(self, answer: http.Response) -> None:
+        held, self._held, response = self._held, [], _to_starlette(answer)
+        if held and held[0].get("status") == answer.status and b"".join(part.get("body", b"") for part in held) == answer.body:
+            own = {name for name, _ in response.raw_headers}  # inner middleware may have added others
+            response.raw_headers += [header for header in held[0].get("headers", ()) if header[0].lower() not in own]
+        await response(self._scope, self._receive, self._send)
 
     async def _start(self, attempt: Attempt, start: Work[http.Response | None], is_held: bool) -> http.Response | None:
         refusal = await start
@@ -123,19 +145,27 @@ class Exchange:
         """Runs the app. The response normally leaves when it returns, after its sessions have committed."""
 
         async def send(message: Message) -> None:
-            await self.hold(message, self._send, bool(self.attempt) and (self.responds_early or can_respond_early()))
+            if self._answer:
+                self._held.append(message)
+            else:
+                await self.hold(message, self._send, bool(self.attempt) and (self.responds_early or can_respond_early()))
 
         is_watched = False
         try:
             await app(self._scope, self._deliver, send)
-            if self._has_response():
+            if self._has_response() and not self._answer:
                 await self._respond(self._send)
-        except Exception:
+        except Exception as error:
+            if self._answer:
+                log.warning("the application raised %r after the guard had answered a request; the client gets that answer", error)
+                return await self._send_answer(self._answer)
             is_watched = await self._pass_error_on()
             raise
         finally:
             if not is_watched:
                 await self.give_up()
+        if self._answer:
+            await self._send_answer(self._answer)
         for task in self.background:
             await task()
 

@@ -25,7 +25,7 @@ from .._postgres.statements import to_seconds
 from .endpoint import Endpoint, joins_session, unwrap_alias
 from .error_watch import watch_errors
 from .exchange import Exchange
-from .routes import list_routes, match_path_end, spare_threads
+from .routes import get_thread_gate, list_routes, match_path_end
 
 
 class Guard:
@@ -104,7 +104,7 @@ class Guard:
 
         async def admit(scope: Scope, receive: Receive, send: Send) -> None:
             await exchange.receive_body(limit)  # first, or slow clients could occupy every place
-            async with spare_threads():
+            async with get_thread_gate():
                 await app(scope, receive, send)
 
         return await exchange.run(admit)

@@ -1,17 +1,16 @@
 """What the guard learns from an ASGI app's routes at startup."""
 
+import asyncio
 import re
-from collections.abc import AsyncIterator, Iterator
-from contextlib import asynccontextmanager
+from collections.abc import Iterator
 from importlib import import_module
 from importlib.util import find_spec
 from typing import Any
 
-import anyio
 import anyio.to_thread
 from anyio.lowlevel import RunVar
 
-_thread_gate: RunVar[anyio.Semaphore] = RunVar("payonce_thread_gate")
+_thread_gate: RunVar[asyncio.Semaphore] = RunVar("payonce_thread_gate")
 
 
 def list_own_routes(router: Any) -> Iterator[Any]:
@@ -33,8 +32,7 @@ def match_path_end(route: Any) -> re.Pattern[str]:
     return re.compile(route.path_regex.pattern.removeprefix("^"))
 
 
-@asynccontextmanager
-async def spare_threads() -> AsyncIterator[None]:
+def get_thread_gate() -> asyncio.Semaphore:
     """Admits fewer requests than there are worker threads.
 
     Each synchronous dependency waits for a thread of its own. In a burst, every thread would wait for a database
@@ -44,6 +42,5 @@ async def spare_threads() -> AsyncIterator[None]:
         gate = _thread_gate.get()
     except LookupError:
         threads = min(anyio.to_thread.current_default_thread_limiter().total_tokens, 10_000)
-        _thread_gate.set(gate := anyio.Semaphore(max(1, int(threads * 3 / 4))))
-    async with gate:
-        yield
+        _thread_gate.set(gate := asyncio.Semaphore(max(1, int(threads * 3 / 4))))
+    return gate

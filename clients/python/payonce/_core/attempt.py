@@ -4,7 +4,7 @@ import inspect
 import json
 import uuid
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, get_args
 
@@ -36,6 +36,8 @@ class Options:
     store_408: bool = False
     durable_claim: bool = False
     fingerprint: Any = "raw"
+    reported: set[str] = field(default_factory=set)
+    """The handlers whose unused transaction has been logged."""
 
     def __post_init__(self) -> None:
         if not (0 < self.lease <= 86400 and self.lease <= self.ttl <= 3650 * 86400):
@@ -56,13 +58,13 @@ class Options:
 class Attempt:
     """Call a begin method, run the handler, and call finish. Without a key, it only commits or rolls back the transaction."""
 
-    def __init__(self, options: Options, transaction: Transaction | None) -> None:
+    def __init__(self, options: Options, transaction: Transaction | None, handler_name: str = "") -> None:
         self.claim = Claim(recovered=False)
         self.transaction = transaction
         self.key: Key | None = None
         """It is set once the key is claimed."""
         self.raised = self._is_open = False
-        self._options, self._accept_encoding = options, ""
+        self._options, self._handler_name, self._accept_encoding = options, handler_name, ""
 
     async def run(self, step: Work[T]) -> T:
         """Runs one of the steps below. With a blocking data layer, an event loop changes threads once for the whole step."""
@@ -107,6 +109,16 @@ class Attempt:
             return (await self._record(self.key, problem, "no_effect", "ended") if self.key else None) or problem
         self._is_open = True
         return None
+
+    async def resume(self, options: Options) -> None:
+        """A decorator calls the handler again after an exception, such as a deadlock. The request keeps its claim."""
+        if options is not self._options or not self.raised:
+            raise RuntimeError("this request is guarded twice")
+        if self.transaction:
+            is_open, self._is_open = self._is_open, False
+            await self.run(self.transaction.resume(self.claim, is_open))
+            self._is_open = True
+        self.raised = self.claim.released = False
 
     def leave_handler(self, raised: BaseException | bool) -> None:
         self.raised |= bool(raised)
@@ -170,6 +182,9 @@ class Attempt:
 
     async def _commit(self, transaction: Transaction, response: Response, result: str) -> Response | None:
         self._is_open, key = False, self.key
+        if key and not transaction.was_used() and self._handler_name not in self._options.reported:
+            self._options.reported.add(self._handler_name)
+            log.warning("%s succeeded without using its transaction, so a retry may repeat its work after a crash", self._handler_name)
         try:
             ending = await transaction.commit(self._build_close(key, response, result, transaction.closing_state) if key else None)
         except Exception as error:
@@ -208,10 +223,7 @@ class Attempt:
             return None
         if row[0] in ("replay", "conflict", "other_schema"):
             return build_response(row, self._accept_encoding)
-        log.error(
-            "the handler's transaction did not commit. A function given as transaction= must commit on exit. With recovers or"
-            " durable_claim above READ COMMITTED, a joined transaction must not have read anything before the guard"
-        )
+        log.error("the handler's transaction did not commit%s", self.transaction.advice if self.transaction else "")
         return build_problem("failed")
 
     def _build_close(self, key: Key, response: Response, result: str, state: str) -> Call:

@@ -4,8 +4,29 @@ import inspect
 from collections.abc import Callable
 from typing import Any
 
+from .claim import Claim
+
 Handler = Callable[..., Any]
 _AUTHORIZERS = ("starlette.authentication", "django.contrib.auth.decorators")
+
+
+def name_handler(handler: Handler) -> str:
+    return f"the handler {getattr(handler, '__qualname__', handler)}"
+
+
+def read_signature(handler: Handler) -> inspect.Signature:
+    """Evaluates annotations that are text. One whose names exist only for a type checker means Any, which FastAPI accepts too."""
+    signature, inner = inspect.signature(handler), inspect.unwrap(handler)
+    names = getattr(inspect.unwrap(getattr(inner, "func", inner)), "__globals__", None) or getattr(inner.__call__, "__globals__", {})
+
+    def evaluate(annotation: object) -> object:
+        try:
+            return eval(annotation, names) if isinstance(annotation, str) else annotation
+        except NameError:
+            return Claim if annotation in ("Claim", "payonce.Claim") else Any
+
+    parameters = [parameter.replace(annotation=evaluate(parameter.annotation)) for parameter in signature.parameters.values()]
+    return signature.replace(parameters=parameters, return_annotation=evaluate(signature.return_annotation))
 
 
 def check_handler(handler: Handler) -> None:

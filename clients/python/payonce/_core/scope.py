@@ -1,7 +1,9 @@
 """The scope of a key: its parts, and the text that is stored for them."""
 
 import json
-from collections.abc import Sequence
+import logging
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from functools import cache
 
 from .errors import log
@@ -25,9 +27,21 @@ def check_scope(values: Sequence[object]) -> list[str]:
         is_empty = part is None or part == ""
         if is_empty or not is_identifier(part):
             found = part if is_empty else type(part)
-            log.error("scope must be a str, int or UUID that identifies the caller, or a tuple of them; got %r", found)
+            level = logging.WARNING if is_empty else logging.ERROR  # a guest is an ordinary event
+            log.log(level, "scope must be a str, int or UUID that identifies the caller, or a tuple of them; got %r", found)
             raise RefusedError("scope_missing" if is_empty else "failed")
     return [str(part) for part in parts]
+
+
+@contextmanager
+def report_option_errors(option: str) -> Iterator[None]:
+    """Goes around an option's function under the stand-in, which needs no value but must not hide a fault."""
+    try:
+        yield
+    except RefusedError:
+        pass  # the test sends no key, or the reason has been logged
+    except Exception:
+        log.exception("the route's %s function raised, so this request would fail with the real guard", option)
 
 
 def join_scope(parts: Sequence[str]) -> str:

@@ -9,7 +9,7 @@ from typing import Any
 from urllib.parse import quote, unquote, urlencode
 
 from .._core.threads import is_in_loop
-from .drivers import Asyncpg, AsyncPsycopg, Connect, Link, Psycopg, Psycopg2
+from .drivers import Asyncpg, Connect, Link, Psycopg, Psycopg2
 
 # SQLAlchemy passes these to the driver as arguments. In a URL, PostgreSQL would reject them as unknown settings.
 _CLIENT_OPTIONS = (
@@ -53,10 +53,7 @@ async def _connect(driver: str, url: str, prepares: bool = True) -> Link:
         raw = module.connect(url)
         raw.autocommit = True
         return Psycopg2(raw)
-    if is_in_loop():
-        opened: Link = AsyncPsycopg(await module.AsyncConnection.connect(url, autocommit=True))
-    else:
-        opened = Psycopg(module.connect(url, autocommit=True))
+    opened = Psycopg(await module.AsyncConnection.connect(url, autocommit=True) if is_in_loop() else module.connect(url, autocommit=True))
     if not (prepares and await check_direct(opened)):
         opened.raw.prepare_threshold = None
     return opened

@@ -134,6 +134,13 @@ class Database:
         finally:
             link.close()
 
+    async def read_name(self) -> str:
+        return str((await self._fetch_alone("SELECT pg_catalog.current_database()"))[0])
+
+    def is_runners(self, name: str) -> bool:
+        """Reports whether a test runner has made the database with this name."""
+        return False
+
     async def install(self) -> None:
         await self._fetch_alone(sql(self._schema))
         self._diagnosis = (float("-inf"), None)

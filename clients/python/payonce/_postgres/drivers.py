@@ -6,13 +6,13 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager, suppress
-from functools import cache
+from functools import cache, partial
 from importlib import import_module
 from typing import Any
 
 from .._core.contract import CONTRACT
 from .._core.errors import UnconfirmedError, get_sqlstate
-from .._core.threads import T, Work, drive, is_in_loop, run_in_thread, set_alarm, start_thread
+from .._core.threads import T, Work, drive, enter, is_in_loop, run_in_thread, set_alarm, start_thread
 from .deadline import GRACE, Deadline
 from .statements import Call, Row, to_placeholders
 
@@ -23,10 +23,8 @@ _IDLE = 0  # libpq's transaction status
 class Link(ABC):
     """One connection, which the guard or the application owns."""
 
-    is_blocking = False
-
-    def __init__(self, raw: Any) -> None:
-        self.raw = raw
+    def __init__(self, raw: Any, is_blocking: bool) -> None:
+        self.raw, self.is_blocking = raw, is_blocking
         self.is_broken = False
         """A call was interrupted, so the owner must discard the connection."""
         self.role: str | None = None
@@ -45,9 +43,14 @@ class Link(ABC):
     async def execute(self, script: str) -> None:
         """Runs statements without parameters, in one round trip."""
 
-    @abstractmethod
     async def _set_autocommit(self, is_on: bool) -> bool:
-        """Returns the earlier setting."""
+        """Returns the earlier setting. asyncpg has none."""
+        was_on: bool = getattr(self.raw, "autocommit", True)
+        if was_on != is_on and self.is_blocking:
+            self.raw.autocommit = is_on
+        elif was_on != is_on:
+            await self.raw.set_autocommit(is_on)
+        return was_on
 
     @abstractmethod
     def _listen(self, note: Callable[[str], object]) -> Callable[[], object]:
@@ -56,9 +59,9 @@ class Link(ABC):
     @abstractmethod
     def close(self) -> None: ...
 
-    @abstractmethod
     async def is_direct(self) -> bool:
         """A pooler makes up the process ID that it announces."""
+        return bool((await self.fetch((_PID, ())))[0] == self.raw.info.backend_pid)
 
     def close_if_broken(self) -> None:
         """Makes the application's pool discard the connection."""
@@ -66,7 +69,29 @@ class Link(ABC):
             self.close()
 
     async def limit(self, work: Work[T], deadline: Deadline) -> T:
-        return await deadline.limit(work)
+        """Cancels work when the time is over. The connection must then be discarded."""
+        if not self.is_blocking:
+            return await deadline.limit(work)
+        if is_in_loop():
+            return await run_in_thread(drive, self.limit(work, deadline))
+        cancel_alarm = set_alarm(deadline.get_remaining(), self._interrupt)
+        try:
+            return await work
+        finally:
+            if not cancel_alarm():
+                raise deadline.build_error()
+
+    def _interrupt(self) -> None:
+        """Runs in another thread. Cutting the socket wakes the caller even if the network hangs."""
+
+        def cancel() -> None:
+            with suppress(Exception):
+                getattr(self.raw, "cancel_safe", self.raw.cancel)()
+
+        with suppress(Exception), socket.fromfd(self.raw.fileno(), socket.AF_INET, socket.SOCK_STREAM) as twin:
+            start_thread(cancel)
+            time.sleep(GRACE)
+            twin.shutdown(socket.SHUT_RDWR)
 
     @contextmanager
     def watch_standby(self) -> Iterator[list[str]]:
@@ -133,30 +158,42 @@ def quote_name(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
 
 
-_PID: Call = ("SELECT pg_catalog.pg_backend_pid()", ())
+_PID = "SELECT pg_catalog.pg_backend_pid()"
 
 
-@cache
-def _has_pipelines() -> bool:
-    """With them, a call and its COMMIT share a round trip."""
-    return bool(import_module("psycopg").Pipeline.is_supported())
-
-
-class _Psycopg3(Link):
+class Psycopg(Link):
     """psycopg prepares nothing if the connection's prepare_threshold is None."""
 
-    def __init__(self, raw: Any, cursor_class: str) -> None:
-        super().__init__(raw)
-        self.prepares = True
-        self._cursor_class = cursor_class
+    def __init__(self, raw: Any, prepares: bool = True) -> None:
+        self._module = import_module("psycopg")
+        super().__init__(raw, not isinstance(raw, self._module.AsyncConnection))
+        self._prepares = prepares
         self._cursors: dict[str, Any] = {}
 
-    def _get_cursor(self, statement: str) -> Any:
+    async def _send(self, statement: str, args: Row | None = None, prepares: bool = False) -> Any:
         """A cursor that repeats its query keeps its adapters. The connection's own class of cursors may bind on the client."""
-        if not (cursor := self._cursors.get(statement)):
-            psycopg = import_module("psycopg")
-            cursor = self._cursors[statement] = getattr(psycopg, self._cursor_class)(self.raw, row_factory=psycopg.rows.tuple_row)
+        if not (cursor := self._cursors.get(name := statement if args else "")):
+            kind = self._module.Cursor if self.is_blocking else self._module.AsyncCursor
+            cursor = self._cursors[name] = kind(self.raw, row_factory=self._module.rows.tuple_row)
+        send = partial(cursor.execute, to_placeholders(statement) if args else statement, args, prepare=prepares and self._prepares)
+        await (run_in_thread(send) if self.is_blocking else send())
         return cursor
+
+    async def fetch(self, call: Call) -> Row:
+        found = (await self._send(*call, prepares=call[0] != _PID)).fetchone()
+        return tuple(found if self.is_blocking else await found)
+
+    async def execute(self, script: str) -> None:
+        await self._send(script)
+
+    async def commit_with(self, call: Call, script: str) -> None:
+        """In a pipeline, they all share one round trip."""
+        if not self._module.Pipeline.is_supported():
+            return await super().commit_with(call, script)
+        async with enter(self.raw.pipeline()):
+            await self._send(*call, prepares=True)
+            for statement in script.split("; "):
+                await self._send(statement)
 
     def is_idle(self) -> bool:
         return bool(self.raw.pgconn.transaction_status == _IDLE)
@@ -168,96 +205,11 @@ class _Psycopg3(Link):
     def close(self) -> None:
         self.raw.pgconn.finish()
 
-    async def is_direct(self) -> bool:
-        prepares, self.prepares = self.prepares, False
-        try:
-            return bool((await self.fetch(_PID))[0] == self.raw.info.backend_pid)
-        finally:
-            self.prepares = prepares
 
-
-class AsyncPsycopg(_Psycopg3):
+class Psycopg2(Link):
     def __init__(self, raw: Any) -> None:
-        super().__init__(raw, "AsyncCursor")
+        super().__init__(raw, is_blocking=True)
 
-    async def fetch(self, call: Call) -> Row:
-        cursor = await self._get_cursor(call[0]).execute(to_placeholders(call[0]), call[1], prepare=self.prepares)
-        row: Row = await cursor.fetchone()
-        return row
-
-    async def execute(self, script: str) -> None:
-        await self._get_cursor("").execute(script, prepare=False)
-
-    async def commit_with(self, call: Call, script: str) -> None:
-        if not _has_pipelines():
-            return await super().commit_with(call, script)
-        async with self.raw.pipeline():
-            await self._get_cursor(call[0]).execute(to_placeholders(call[0]), call[1], prepare=self.prepares)
-            for statement in script.split("; "):
-                await self._get_cursor(statement).execute(statement, prepare=False)
-
-    async def _set_autocommit(self, is_on: bool) -> bool:
-        was_on: bool = self.raw.autocommit
-        if was_on != is_on:
-            await self.raw.set_autocommit(is_on)
-        return was_on
-
-
-class _Blocking(Link):
-    """Its methods block their thread. An event loop hands them to a worker."""
-
-    is_blocking = True
-
-    async def _set_autocommit(self, is_on: bool) -> bool:
-        was_on: bool = self.raw.autocommit
-        if was_on != is_on:
-            self.raw.autocommit = is_on
-        return was_on
-
-    async def limit(self, work: Work[T], deadline: Deadline) -> T:
-        if is_in_loop():
-            return await run_in_thread(drive, self.limit(work, deadline))
-        cancel_alarm = set_alarm(deadline.get_remaining(), self._interrupt)
-        try:
-            return await work
-        finally:
-            if not cancel_alarm():
-                raise deadline.build_error()
-
-    def _interrupt(self) -> None:
-        """Runs in another thread. Cutting the socket wakes the caller even if the network hangs."""
-        with suppress(Exception), socket.fromfd(self.raw.fileno(), socket.AF_INET, socket.SOCK_STREAM) as twin:
-            start_thread(self._cancel)
-            time.sleep(GRACE)
-            twin.shutdown(socket.SHUT_RDWR)
-
-    def _cancel(self) -> None:
-        with suppress(Exception):
-            getattr(self.raw, "cancel_safe", self.raw.cancel)()
-
-
-class Psycopg(_Blocking, _Psycopg3):
-    def __init__(self, raw: Any) -> None:
-        super().__init__(raw, "Cursor")
-
-    async def fetch(self, call: Call) -> Row:
-        cursor = self._get_cursor(call[0])
-        row: Row = await run_in_thread(lambda: cursor.execute(to_placeholders(call[0]), call[1], prepare=self.prepares).fetchone())
-        return row
-
-    async def execute(self, script: str) -> None:
-        await run_in_thread(lambda: self._get_cursor("").execute(script, prepare=False))
-
-    async def commit_with(self, call: Call, script: str) -> None:
-        if not _has_pipelines():
-            return await super().commit_with(call, script)
-        with self.raw.pipeline():
-            self._get_cursor(call[0]).execute(to_placeholders(call[0]), call[1], prepare=self.prepares)
-            for statement in script.split("; "):
-                self._get_cursor(statement).execute(statement, prepare=False)
-
-
-class Psycopg2(_Blocking):
     def is_idle(self) -> bool:
         return not self.raw.closed and self.raw.get_transaction_status() == _IDLE
 
@@ -296,9 +248,6 @@ class Psycopg2(_Blocking):
     def close(self) -> None:
         self.raw.close()
 
-    async def is_direct(self) -> bool:
-        return bool((await self.fetch(_PID))[0] == self.raw.get_backend_pid())
-
 
 @cache
 def _can_reparse() -> bool:
@@ -307,11 +256,13 @@ def _can_reparse() -> bool:
 
 
 class Asyncpg(Link):
-    def __init__(self, raw: Any, prepares: bool | None = None) -> None:
+    def __init__(self, raw: Any, prepares: bool | None = None, is_borrowed: bool = False) -> None:
         """Statements go through the connection's cache if prepares is true. None means: unless a pooler is in the way."""
-        super().__init__(raw)
+        super().__init__(raw, is_blocking=False)
         self.prepares = prepares
+        self.is_borrowed, self._is_listening = is_borrowed, False
         self._unnamed: dict[str, Any] = {}
+        self._notes: list[Callable[[str], object]] = []
 
     def is_idle(self) -> bool:
         return not self.raw.is_closed() and not self.raw.is_in_transaction()
@@ -333,27 +284,40 @@ class Asyncpg(Link):
     async def execute(self, script: str) -> None:
         await self.raw.execute(script)
 
-    async def _set_autocommit(self, is_on: bool) -> bool:
-        return True
+    async def limit(self, work: Work[T], deadline: Deadline) -> T:
+        """asyncpg cancels in the background, which closing the connection would stop. Its next statement waits for that."""
+        try:
+            return await deadline.limit(work)
+        except TimeoutError:
+            with suppress(Exception):
+                await asyncio.wait_for(self.raw.execute("SELECT"), GRACE)
+            raise
 
     def _listen(self, note: Callable[[str], object]) -> Callable[[], object]:
-        self.raw.add_log_listener(listener := lambda _, message: note(message.server_source_function))
+        """Adding a listener is slow, so it stays. Only a borrowed connection goes back without it."""
 
         def stop() -> None:
-            with suppress(Exception):  # a pool takes a lost connection away from its borrower
-                self.raw.remove_log_listener(listener)
+            self._notes.remove(note)
+            if self.is_borrowed:
+                self._is_listening = False
+                with suppress(Exception):  # the pool takes a lost connection away from its borrower
+                    self.raw.remove_log_listener(self._pass_on)
 
+        if not self._is_listening:
+            self.raw.add_log_listener(self._pass_on)
+            self._is_listening = True
+        self._notes.append(note)
         return stop
+
+    def _pass_on(self, connection: object, message: Any) -> None:
+        for note in self._notes:
+            note(message.server_source_function)
 
     def close_if_broken(self) -> None:
         """asyncpg's pool waits for a cancellation and resets the connection itself."""
 
     def close(self) -> None:
-        """An interrupted call's request to cancel is still on its way, and terminating would drop it."""
-        if self.is_broken and is_in_loop():
-            asyncio.get_running_loop().call_later(GRACE, self.raw.terminate)
-        else:
-            self.raw.terminate()
+        self.raw.terminate()
 
 
 Connect = Callable[[], Awaitable[Link]]
@@ -362,7 +326,7 @@ Connect = Callable[[], Awaitable[Link]]
 def open_link(raw: Any) -> Link | None:
     """Returns None for a connection of another driver. A tracer may have put a proxy around it."""
     if hasattr(raw, "pgconn"):
-        return AsyncPsycopg(raw) if isinstance(raw, import_module("psycopg").AsyncConnection) else Psycopg(raw)
+        return Psycopg(raw)
     if hasattr(raw, "fetchrow"):
         return Asyncpg(raw)
     return Psycopg2(raw) if hasattr(raw, "get_transaction_status") else None

@@ -20,7 +20,7 @@ from .._core.errors import BusyError
 from .._core.private import bind_asyncpg_pool
 from .._core.threads import drive, start_thread
 from .deadline import Deadline
-from .drivers import Asyncpg, AsyncPsycopg, Connect, Link
+from .drivers import Asyncpg, Connect, Link, Psycopg
 from .statements import Call, Row
 
 POOL_TIMEOUT = 10.0
@@ -195,7 +195,6 @@ class SuppliedPool:
     async def commit(self, call: Call, deadline: Deadline, role: str | None) -> Row:
         async with AsyncExitStack() as stack:
             conn = await deadline.limit(stack.enter_async_context(self._connect()))
-            link = Asyncpg(conn) if self._is_asyncpg else AsyncPsycopg(conn)
-            link.prepares = False
+            link = Asyncpg(conn, prepares=False, is_borrowed=True) if self._is_asyncpg else Psycopg(conn, prepares=False)
             stack.callback(link.close_if_broken)
             return await link.commit(call, deadline, role)

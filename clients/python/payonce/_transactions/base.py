@@ -32,6 +32,8 @@ class Transaction(ABC):
     """The handler ended it directly on the driver, and may have committed."""
     commit_here: Commit | None = None
     """Commits a call after this transaction has ended, without a connection of the guard's."""
+    advice = ""
+    """What usually keeps this kind of transaction from committing."""
 
     def is_blocking(self) -> bool:
         """If so, an event loop hands each step of the attempt to one thread."""
@@ -52,6 +54,12 @@ class Transaction(ABC):
     @abstractmethod
     async def start(self, claim: Claim) -> None:
         """Begins or joins the transaction, and sets claim.tx."""
+
+    async def resume(self, claim: Claim, is_open: bool) -> None:
+        """Serves a handler that has raised, and that a decorator now calls again."""
+        if is_open:
+            await self.rollback()
+        await self.start(claim)
 
     def leave(self, error: BaseException | bool) -> None:  # noqa: B027
         """Notes that the handler has returned or raised. The response is not complete yet."""

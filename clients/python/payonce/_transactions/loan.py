@@ -60,7 +60,8 @@ class Loan:
         if inspect.ismethod(value) and value.__self__ is connection:
             value = MethodType(value.__func__, self)  # a saved method, or a cursor that it made, then ends with the loan too
         if opening and name == "execute":
-            return functools.partial(self._execute_first, value)
+            execute = functools.partial(self._execute_first, opening.link.is_blocking, value)
+            return (lambda *args, **kwargs: drive(execute(*args, **kwargs))) if opening.link.is_blocking else execute
         vars(self)["_payonce_opening"] = None  # the guard cannot see what other members send
         return value
 
@@ -73,20 +74,15 @@ class Loan:
         recall(self)
         return connection.rollback()
 
-    def _execute_first(self, execute: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+    async def _execute_first(self, is_blocking: bool, execute: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
         opening, vars(self)["_payonce_opening"] = self._payonce_opening, None
-        if not opening or len(args) != 1 or kwargs or takes_snapshot(args[0]):
-            return execute(*args, **kwargs)
-        self._get_connection()
-        is_async = not opening.link.is_blocking
-
-        async def run() -> Any:
+        is_early = opening and len(args) == 1 and not kwargs and not takes_snapshot(args[0])
+        if is_early:
+            self._get_connection()
             await opening.admit(args[0])
-            result = await execute(*args) if is_async else execute(*args)
-            vars(self)["_payonce_opening"] = opening
-            return result
-
-        return run() if is_async else drive(run())
+        result = execute(*args, **kwargs) if is_blocking else await execute(*args, **kwargs)
+        vars(self)["_payonce_opening"] = opening if is_early else None
+        return result
 
 
 @functools.cache

@@ -28,7 +28,7 @@ class Provided:
         self.is_own_transaction = self.is_from_asyncpg_pool
         """It is known to be no test's, so the guard may commit it directly."""
         if isinstance(self.link, Asyncpg):
-            self.link.prepares = True  # inside a transaction, as the application's statements are
+            self.link.prepares = self.link.is_borrowed = True  # it prepares as the application's own statements do
 
     def choose_database(self, key: Key) -> None: ...
 
@@ -49,6 +49,7 @@ class Provided:
 
 class ManagedTransaction(Transaction):
     _claim: Claim
+    advice = "; a function given as transaction= must commit on exit"
 
     def __init__(self, function: Callable[[], Any], claim_timeout: float) -> None:
         self._function, self._timeout, self._exit = function, claim_timeout, AsyncExitStack()

@@ -9,7 +9,7 @@ from sqlalchemy.orm import Session
 
 from .._core import switch
 from .._core.claim import Claim
-from .._core.errors import require_postgresql
+from .._core.errors import log, require_postgresql
 from .._core.key import Key
 from .._core.threads import T, Work
 from .._postgres.drivers import Link
@@ -25,6 +25,7 @@ class SessionTransaction(Transaction, Watcher):
     """A commit by the handler is real: it is fenced, and marks the key as having effects. The guard commits the rest."""
 
     _claim: Claim
+    advice = "; with recovers or durable_claim above READ COMMITTED, the session must not have read anything before the guard"
 
     def __init__(self, session: Any, is_dependency: bool) -> None:
         self._given, self._is_dependency = unwrap_session(session), is_dependency
@@ -36,7 +37,7 @@ class SessionTransaction(Transaction, Watcher):
         self._pending_before: set[int] = set()
         self._final: Any = None  # the transaction that was open when the handler returned
         self._is_connected = self._may_commit = self._must_close = self._has_left = False
-        self._is_used = self._is_nested = self._has_begun = self._has_late_statement = False
+        self._is_used = self._is_nested = self._has_begun = self._has_late_statement = self._is_committed = False
 
     async def _run(self, work: Callable[[], T]) -> T:
         return await run_sync(self._is_async, work)
@@ -100,6 +101,11 @@ class SessionTransaction(Transaction, Watcher):
                 self._working.add(connection)
         session._payonce = self
 
+    async def resume(self, claim: Claim, is_open: bool) -> None:
+        """Whether to roll back is the decorator's decision, as it is without the guard."""
+        self._postponements.close()
+        self._has_left = self._must_close = False
+
     def _list_pending(self) -> set[int]:
         session = self._session
         return {id(item) for group in (session.new, session.dirty, session.deleted) for item in group}
@@ -154,7 +160,7 @@ class SessionTransaction(Transaction, Watcher):
 
     def _forget_commit(self, transaction: Any) -> None:
         if not transaction.parent:
-            self._is_connected = self._may_commit = False
+            self._is_connected = self._may_commit = self._is_committed = False
 
     def leave(self, error: BaseException | bool) -> None:
         # The dependency is about to close the session. Unlike a rollback, that leaves its objects readable for error handlers.
@@ -190,7 +196,7 @@ class SessionTransaction(Transaction, Watcher):
             link = self._find_final_link() if close else None
             if close and (self._wait(link.fetch(close)) if link and not link.is_idle() else fetch_sync(session, *close))[0] != "completed":
                 return Ending.FAILED
-            self._may_commit, self._has_late_statement = True, False
+            self._may_commit, self._has_late_statement, self._is_committed = True, False, False
             if not link:
                 session.commit()
                 # Confirming would wait for the key's row, which a test's transaction keeps locked.
@@ -199,8 +205,17 @@ class SessionTransaction(Transaction, Watcher):
                 session.commit()
             # If a listener's statement has failed, PostgreSQL took the commit for a rollback.
             return Ending.REPORTED if warnings or self._has_late_statement else Ending.CONFIRMED
+        except Exception:
+            if not (self._is_committed and self._may_commit):
+                raise
+            log.exception("the handler's transaction has committed, but an after_commit listener raised")
+            self._must_close = True  # SQLAlchemy allows nothing else now
+            return Ending.REPORTED
         finally:
             self._end()
+
+    def _note_commit(self) -> None:
+        self._is_committed = True
 
     def _find_final_link(self) -> Link | None:
         if self._is_nested or not has_plain_bind(self._session):
@@ -250,4 +265,5 @@ def _forward_event(name: str, method: Callable[..., None]) -> None:
 _forward_event("after_transaction_create", SessionTransaction._note_transaction)
 _forward_event("after_begin", SessionTransaction._note_connection)
 _forward_event("before_commit", SessionTransaction._record_commit)
+_forward_event("after_commit", SessionTransaction._note_commit)
 _forward_event("after_transaction_end", SessionTransaction._forget_commit)

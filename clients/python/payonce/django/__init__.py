@@ -12,18 +12,20 @@ from weakref import WeakSet
 from django.conf import settings
 from django.core import mail
 from django.core.exceptions import ImproperlyConfigured
+from django.core.signals import got_request_exception
 from django.db import DEFAULT_DB_ALIAS, connections
+from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponseBase
 from django.urls import get_resolver
 
 from .._core import switch
 from .._core.attempt import Attempt, Options
 from .._core.claim import Claim
-from .._core.decorators import Handler, check_handler
+from .._core.decorators import Handler, check_handler, name_handler
 from .._core.errors import SetupError, log, require_postgresql
 from .._core.http import SAFE_METHODS, RefusedError, Response, Result, check_key
 from .._core.private import unwrap_rest_request
-from .._core.scope import check_scope, list_parts, require_scope, warn_about_tenants
+from .._core.scope import check_scope, list_parts, report_option_errors, require_scope, warn_about_tenants
 from .._core.threads import drive, run_apart
 from .._postgres.database import Database
 from .._postgres.deadline import CLAIM_TIMEOUT
@@ -31,7 +33,7 @@ from .._postgres.statements import to_seconds
 from ._atomic import AtomicTransaction, SnapshotWatch, has_tenants
 from ._database import DjangoDatabase
 from ._requests import describe_request, read_key, read_length
-from ._responses import add_data, buffer_response, convert_response, describe_response
+from ._responses import buffer_response, convert_response, describe_response, restore_answer
 
 __all__ = ["Guard", "Middleware", "get_claim"]
 
@@ -49,12 +51,17 @@ class _Exchange:
     outer_transactions: set[str]
     """The databases that were in a transaction before the middleware."""
     claim: Claim | None = None
+    started: Attempt | None = None
     attempt: Attempt | None = None
+    """The started one, while the middleware has yet to finish it."""
     guard: "Guard | None" = None
     is_direct: bool = False
     """A test has called the view without the middleware."""
-    is_answered: bool = False
-    """The guard has responded instead of the view."""
+    request: Any = None
+    """The request that the view gets, which may be REST framework's."""
+    answer: Response | None = None
+    """A replay or a refusal. The middleware sends it, whatever the application's code makes of it."""
+    session_key: str | None = None
 
 
 def _is_in_transaction(database: Any) -> bool:
@@ -105,14 +112,16 @@ class Middleware:
                 for alias in self._atomic_aliases:
                     watches.enter_context(connections[alias].execute_wrapper(SnapshotWatch()))
                 response = self._get_response(request)
+            if exchange.answer:
+                return restore_answer(exchange.answer, exchange.request, response)
             if exchange.attempt:
                 exchange.attempt.leave_handler(raised=getattr(response, "exception", False))  # REST framework's mark
                 recorded = buffer_response(response)
                 attempt, exchange.attempt = exchange.attempt, None
                 if other := drive(attempt.finish(recorded)):
-                    response, exchange.is_answered = convert_response(other), True
-            if exchange.is_answered and is_test:  # other middleware may take this attribute to mean that it can render again
-                add_data(response)
+                    response = convert_response(other, exchange.request)
+                if attempt.transaction:
+                    _restore_session(request, exchange.session_key)
             return response
         finally:
             if exchange.attempt:
@@ -121,11 +130,32 @@ class Middleware:
             if exchange.guard and is_test:
                 exchange.guard.close()  # or the test runner could not drop its database
 
-    def process_exception(self, request: HttpRequest, exception: Exception) -> None:
+    def process_exception(self, request: HttpRequest, exception: Exception) -> HttpResponseBase | None:
         """Sees what fails after the view: rendering, outer decorators, and the commit of ATOMIC_REQUESTS."""
         exchange: _Exchange | None = getattr(request, "_payonce", None)
-        if exchange and exchange.attempt:
-            drive(exchange.attempt.abort())
+        if exchange and exchange.answer:
+            log.warning("the application raised %r after the guard had answered a request; the client gets that answer", exception)
+            return convert_response(exchange.answer, exchange.request)
+        _abort(request=request)
+        return None
+
+
+@receiver(got_request_exception)
+def _abort(request: Any = None, **_: Any) -> None:
+    """The signal also reports what process_exception does not see, such as a view that returned no response."""
+    exchange: _Exchange | None = getattr(request, "_payonce", None)
+    if exchange and exchange.attempt:
+        drive(exchange.attempt.abort())
+
+
+def _get_session_key(request: Any) -> str | None:
+    return getattr(getattr(request, "session", None), "session_key", None)
+
+
+def _restore_session(request: Any, earlier_key: str | None) -> None:
+    """A rollback may have removed the row of a session that the view created, and SessionMiddleware would then respond 400."""
+    if (key := _get_session_key(request)) and key != earlier_key and not request.session.exists(key):
+        request.session.save(must_create=True)
 
 
 class Guard:
@@ -214,12 +244,17 @@ class Guard:
             _body_limits[kind] = max(_body_limits[kind], limit)
 
         def decorate(view: View) -> View:
+            if operation := _find_ninja_operation(view):  # decorate_view would put the guard before Ninja's authentication
+                if getattr(operation.view_func, "_payonce_options", None) is not options:
+                    operation.view_func = self._wrap(operation.view_func, scope, transaction, options)
+                return view
             return cast(View, self._wrap(view, scope, transaction, options))
 
         return decorate
 
     def _wrap(self, view: Handler, scope: list[Any], is_transactional: bool, options: Options) -> Handler:
         _check_view(view)
+        name = name_handler(view)
 
         @functools.wraps(view)
         def guarded(*args: Any, **kwargs: Any) -> Any:
@@ -227,19 +262,22 @@ class Guard:
             if request is not None and request.method in SAFE_METHODS:
                 return view(*args, **kwargs)
             exchange = _find_exchange(request)
-            transaction = AtomicTransaction(self._using, self._using in exchange.outer_transactions) if is_transactional else None
-            attempt, exchange.guard = Attempt(options, transaction), self
-            if switch.is_on:
-                _begin_stand_in(attempt, options, request, self._using)
-            elif refusal := self._begin(attempt, options, request, scope):
-                exchange.is_answered = True
-                return convert_response(refusal)
-            exchange.claim, exchange.attempt = attempt.claim, attempt if attempt.key or attempt.transaction else None
+            if exchange.started:
+                attempt = exchange.started
+                drive(attempt.resume(options))
+            else:
+                is_nested = self._using in exchange.outer_transactions
+                attempt = Attempt(options, AtomicTransaction(self._using, is_nested, request) if is_transactional else None, name)
+                exchange.guard, exchange.request, exchange.session_key = self, request, _get_session_key(request)
+                if switch.is_on:
+                    _begin_stand_in(attempt, options, request, scope, self._using)
+                elif answer := self._begin(attempt, options, request, scope):
+                    exchange.answer = answer
+                    return convert_response(answer, request)
+                exchange.claim, exchange.started, exchange.answer = attempt.claim, attempt, None
+                exchange.attempt = attempt if attempt.key or attempt.transaction else None
             try:
                 response = view(*args, **kwargs)
-                # REST framework would hide this error from process_exception.
-                if not (isinstance(response, HttpResponseBase) or exchange.is_direct):
-                    raise TypeError(f"the view returned {type(response).__name__}, not a response")
             except BaseException:
                 drive(attempt.abort())
                 raise
@@ -265,6 +303,11 @@ class Guard:
             return error.to_response()
 
 
+def _find_ninja_operation(view: Handler) -> Any:
+    owner = getattr(inspect.unwrap(view), "__self__", None)
+    return owner if hasattr(owner, "view_func") and hasattr(owner, "auth_callbacks") else None
+
+
 def _check_view(view: Handler) -> None:
     check_handler(view)
     if inspect.iscoroutinefunction(view):
@@ -287,8 +330,6 @@ def _find_request(args: Iterable[Any]) -> Any:
 def _find_exchange(request: Any) -> _Exchange:
     exchange: _Exchange | None = getattr(request, "_payonce", None)
     if exchange and not exchange.is_direct:
-        if exchange.claim:
-            raise RuntimeError("this request is guarded twice")
         return exchange
     if switch.is_on:
         return _open_exchange(request, is_direct=True)
@@ -297,10 +338,17 @@ def _find_exchange(request: Any) -> _Exchange:
     raise ImproperlyConfigured(f"this view is guarded, but was called directly, as with RequestFactory; {switch.HINT}")
 
 
-def _begin_stand_in(attempt: Attempt, options: Options, request: Any, using: str) -> None:
+def _begin_stand_in(attempt: Attempt, options: Options, request: Any, scope: list[Any], using: str) -> None:
     key = None
     with suppress(RefusedError):
         key = None if request is None else read_key(options, request)
+    if request is not None:
+        with report_option_errors("scope"):
+            if key is not None or not options.optional:
+                check_scope([part(request) if callable(part) else part for part in scope])
+        if callable(options.fingerprint):
+            with report_option_errors("fingerprint"):
+                options.fingerprint(request)
     if attempt.transaction:
         try:
             connections[using].cursor().close()

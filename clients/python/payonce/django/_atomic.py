@@ -4,17 +4,19 @@ from collections.abc import Callable
 from contextlib import ExitStack, nullcontext
 from typing import Any
 
+from django.core.signals import got_request_exception
 from django.db import connections, transaction
 
 from .._core.claim import Claim
-from .._core.errors import require_postgresql
+from .._core.errors import log, require_postgresql
 from .._core.key import Key
-from .._core.private import is_in_django_test_case
+from .._core.private import is_in_django_test_case, unwrap_rest_request
 from .._postgres.deadline import Deadline
 from .._postgres.drivers import Link, open_link
 from .._postgres.statements import Call, Row, fetch_sync, refuse_transaction_end, takes_snapshot
 from .._transactions.base import Ending, Transaction
 from .._transactions.schema import claim_beside, read_surroundings
+from ._waits import watch_own_waits
 
 
 def has_tenants(connection: object) -> bool:
@@ -41,13 +43,16 @@ class AtomicTransaction(Transaction):
     not in the blocks, so that block ends the inner level, and this one commits.
     """
 
+    advice = "; a view must not catch a database error outside an atomic block, or call set_rollback, and then succeed"
+
     closing_state = "committing"
 
-    def __init__(self, using: str, is_nested: bool) -> None:
+    def __init__(self, using: str, is_nested: bool, request: Any) -> None:
         """is_nested: the middleware itself runs in a transaction, as under TestCase, so the final commit is not the guard's."""
         self._using, self._is_nested, self._connection = using, is_nested, connections[using]
-        self._block = ExitStack()
-        self._has_left = self._is_used = self._is_key_inside = False
+        self._key: Key | None = None
+        self._request, self._block = request, ExitStack()
+        self._has_left = self._is_used = self._is_key_inside = self._is_committed = False
 
     def is_blocking(self) -> bool:
         return True
@@ -65,7 +70,7 @@ class AtomicTransaction(Transaction):
         return fetch_sync(self._connection, *call)
 
     async def claim(self, key: Key) -> Row:
-        connection = self._connection
+        connection, self._key = self._connection, key
         require_postgresql(connection.vendor)
         if connection.connection is None or has_tenants(connection):
             connection.cursor().close()  # django-tenants sets the search path only when a cursor opens
@@ -97,7 +102,11 @@ class AtomicTransaction(Transaction):
         self._block.enter_context(transaction.atomic(self._using, savepoint=self._is_nested))
         self._connection.execute_wrappers.insert(0, self._note_statement)  # Django removes its wrappers from the end
         self._block.callback(self._connection.execute_wrappers.remove, self._note_statement)
-        self._claim, claim.tx = claim, self._connection
+        self._claim, claim.tx, self._has_left = claim, self._connection, False
+        if not self._is_nested:  # a test may count the hooks
+            transaction.on_commit(lambda: setattr(self, "_is_committed", True), self._using)
+        if self._key and len(connections.settings) > 1:
+            self._block.callback(watch_own_waits(self._key.database, self._connection))
 
     def _note_statement(self, execute: Callable[..., Any], statement: str, *args: Any) -> Any:
         self._is_used |= not self._has_left
@@ -108,6 +117,16 @@ class AtomicTransaction(Transaction):
         self._has_left = True
 
     async def commit(self, close: Call | None) -> Ending:
+        try:
+            return await self._commit(close)
+        except Exception:
+            if not self._is_committed:
+                raise
+            log.exception("the view's transaction has committed, but an on_commit hook raised")
+            got_request_exception.send(sender=None, request=unwrap_rest_request(self._request))
+            return Ending.REPORTED
+
+    async def _commit(self, close: Call | None) -> Ending:
         link = self._find_link() if close and not self._is_nested else None
         with link.watch_standby() if link else nullcontext(["unknown"]) as warnings, self._block:
             is_failed = transaction.get_rollback(self._using)

@@ -2,6 +2,7 @@
 
 import asyncio
 import math
+import re
 from typing import Any
 
 from django.db import connections
@@ -28,6 +29,11 @@ class DjangoDatabase(Database):
         """Test runners forbid this where no test database exists, and the settings would still name the real one."""
         self.check_vendor()
         connections[self._using].cursor().close()
+
+    def is_runners(self, name: str) -> bool:
+        """Parallel runners add a suffix."""
+        chosen = connections.settings[self._using].get("TEST", {}).get("NAME")
+        return bool(chosen and re.fullmatch(re.escape(chosen) + r"(_\d+|_gw\d+)?", name))
 
     def _create_connection(self) -> Any:
         """Reads the settings each time: the backend may fetch a new password, and the test runner changes the database's name."""

@@ -8,6 +8,7 @@ from django.http import HttpRequest, UnreadablePostError
 
 from .._core import switch
 from .._core.attempt import Options
+from .._core.errors import log
 from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerprint
 from .._core.http import RefusedError, Request, parse_key_header, refuse_body_errors
 from .._core.private import unwrap_rest_request
@@ -54,6 +55,7 @@ def _read_body(request: HttpRequest, limit: int) -> bytes:
         if read_length(request) > limit or len(request.body) > limit:
             raise RefusedError("body_too_large")
     except RequestDataTooBig as error:
+        log.error("a body was refused because the guard reads it whole: raise DATA_UPLOAD_MAX_MEMORY_SIZE to the route's limit")
         raise RefusedError("body_too_large") from error
     except UnreadablePostError as error:
         raise RefusedError("body_malformed") from error

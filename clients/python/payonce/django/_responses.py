@@ -3,6 +3,7 @@
 import json
 from contextlib import suppress
 from http.cookies import CookieError, Morsel, SimpleCookie
+from importlib import import_module
 from typing import Any, cast
 
 from django.http import HttpResponse, HttpResponseBase, StreamingHttpResponse
@@ -44,8 +45,20 @@ def describe_response(response: Any) -> Response:
     return Response(response.status_code, {}, json.dumps(getattr(response, "data", None), default=str, skipkeys=True).encode())
 
 
-def convert_response(response: Response) -> HttpResponse:
-    converted = HttpResponse(response.body, status=response.status)
+def _build_like_view(response: Response, request: Any) -> HttpResponse:
+    """Under REST framework, the application's code and tests expect its kind of response, with data that can be rendered again."""
+    if hasattr(request, "accepted_renderer"):
+        with suppress(ValueError):
+            built: Any = import_module("rest_framework.response").Response(json.loads(response.body or "null"), response.status)
+            built.accepted_renderer, built.accepted_media_type = request.accepted_renderer, request.accepted_media_type
+            built.renderer_context = {**request.parser_context, "response": built}
+            built.content = response.body
+            return cast(HttpResponse, built)
+    return HttpResponse(response.body, status=response.status)
+
+
+def convert_response(response: Response, request: Any) -> HttpResponse:
+    converted = _build_like_view(response, request)
     del converted["Content-Type"]
     for number, (name, value) in enumerate(response.list_headers()):
         if name.lower() != "set-cookie":
@@ -57,8 +70,11 @@ def convert_response(response: Response) -> HttpResponse:
     return converted
 
 
-def add_data(response: HttpResponseBase) -> None:
-    """Gives one of the guard's responses the attribute that tests of REST framework read."""
-    if isinstance(response, HttpResponse) and not hasattr(response, "data"):
-        with suppress(ValueError):
-            vars(response)["data"] = json.loads(response.content) if response.content else None
+def restore_answer(answer: Response, request: Any, sent: HttpResponseBase) -> HttpResponseBase:
+    """Undoes what the code between the view and the middleware has made of a replay or a refusal, except for headers that it added."""
+    restored = convert_response(answer, request)
+    for name, value in sent.items():
+        if name not in restored and (sent.status_code, getattr(sent, "content", None)) == (answer.status, answer.body):
+            restored[name] = value
+    restored.cookies.update({name: cookie for name, cookie in sent.cookies.items() if name not in restored.cookies})
+    return restored
