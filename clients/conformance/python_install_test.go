@@ -75,7 +75,7 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	account := newRequest("/accounts").with("X-Basket-Token", "1").withBody(`{"name":"bob","password":"a"}`)
 	lock, err := pgx.Connect(t.Context(), p.db.AppURL)
 	require.NoError(t, err)
-	defer lock.Close(t.Context())
+	defer func() { _ = lock.Close(t.Context()) }()
 	_, err = lock.Exec(t.Context(), "SELECT pg_advisory_lock(hashtext('bob'))")
 	require.NoError(t, err)
 	s.expect(t, account, "409", "409")
