@@ -193,7 +193,7 @@ class Psycopg(Link):
         async with enter(self.raw.pipeline()):
             await self._send(*call, prepares=True)
             for statement in script.split("; "):
-                await self._send(statement)
+                await self._send(statement, prepares=True)
 
     def is_idle(self) -> bool:
         return bool(self.raw.pgconn.transaction_status == _IDLE)
@@ -275,9 +275,9 @@ class Asyncpg(Link):
 
     async def fetch(self, call: Call) -> Row:
         statement, args = call
-        if await self.is_direct():
+        if await self.is_direct() or not _can_reparse():
             return tuple(await self.raw.fetchrow(statement, *args))
-        if not (unnamed := _can_reparse() and self._unnamed.get(statement)):
+        if not (unnamed := self._unnamed.get(statement)):
             unnamed = self._unnamed[statement] = await self.raw.prepare(statement, name="")
         return tuple(await unnamed.fetchrow(*args))
 
