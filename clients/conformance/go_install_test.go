@@ -22,6 +22,7 @@ func TestInstallGo(t *testing.T) {
 	p.followReadme("go", "main.go", "go build; exec ./shop")
 	require.Equal(t, "2", p.run(`psql -XAtc 'SELECT count(*) FROM charges' "$DATABASE_URL"`), "one charge for each user")
 	checkGoExamples(t, p)
+	checkGoRouteRecipes(t, p)
 	require.NotRegexp(t, "gin-gonic|labstack|gorm", p.run("go list -deps"), "a net/http program compiles no framework")
 	require.Equal(t, strings.TrimSpace(readFile(t, "../../LICENSE")),
 		p.run(`cat "$(go list -m -f '{{.Dir}}' github.com/payonce/payonce/clients/go)/LICENSE"`))
@@ -100,6 +101,46 @@ func checkGoExamples(t *testing.T, p *project) {
 		require.Len(t, charges, 1, key)
 	}
 	require.Equal(t, "2", p.run(`psql -XAtqc 'SELECT count(*) FROM orders' -c 'DROP TABLE orders' "$DATABASE_URL"`))
+}
+
+// goRecipesApp serves the README's recipes. Each key loses a race once.
+const goRecipesApp = `package main
+
+import ("context"; "crypto/sha256"; "encoding/json"; "fmt"; "net/http"; "os"; "strings"; "sync")
+import "github.com/payonce/payonce/clients/go/guard"
+
+func main() {
+	var seen sync.Map
+	create := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, again := seen.LoadOrStore(r.Header.Get("Idempotency-Key"), true); !again && r.URL.Path == "/race" {
+			w.WriteHeader(409)
+		}
+	})
+	http.Handle("POST /", newMiddleware(os.Getenv("DATABASE_URL"), basketOwner, withoutPassword, retryLostRaces)(create))
+	http.Handle("POST /sqlite", newMiddleware("file:shop.db", basketOwner)(create))
+	http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), nil)
+}
+`
+
+func checkGoRouteRecipes(t *testing.T, p *project) {
+	source := goRecipesApp
+	for _, text := range []string{"func basketOwner", "var withoutPassword", "var retryLostRaces", "func newMiddleware"} {
+		source += p.readBlock("clients/go/README.md", text)
+	}
+	p.write("recipes/main.go", source)
+	p.run("cd recipes; go build")
+	app, err := clientapps.Start(t.Context(), p.shell("exec recipes/recipes"), createLog(t))
+	require.NoError(t, err)
+	defer app.Kill()
+	s, signup := &target{App: app}, newRequest("/users").withBody(`{"email":"a","password":"1"}`)
+	s.expect(t, signup, "400 scope_missing")
+	s.expect(t, signup.with("Cookie", "basket=2"), "200")
+	signup = signup.with("Cookie", "basket=1")
+	s.expect(t, signup, "200")
+	s.expect(t, signup.with("Cookie", "basket=1; session=alice").withBody(`{"email":"a","password":"2"}`), "200 replay")
+	s.expect(t, signup.withBody(`{"email":"b","password":"1"}`), "422 key_reused")
+	s.expect(t, newRequest("/race").with("Cookie", "basket=1"), "409", "200", "200 replay")
+	s.expect(t, newRequest("/sqlite"), "200", "200")
 }
 
 // TestGoRecipes runs the README's recipes with the real tools, as an owner who cannot create roles.

@@ -3,7 +3,7 @@
 # commit is on main: `go get` ignores replace directives, so its users get the pinned version.
 set -eu
 cd "$(dirname "$0")"
-version=$(TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format=v0.0.0-%cd-%h -- guard internal/testmode go.mod)
+version=$(TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format=v0.0.0-%cd-%h -- guard internal/goroutine internal/testmode go.mod)
 for module in ../../examples/middleware/nethttp ../conformance/apps/go ../conformance/released/go; do
     go mod edit -require "github.com/payonce/payonce/clients/go@$version" "$module/go.mod"
 done

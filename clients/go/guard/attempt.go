@@ -14,6 +14,9 @@ import (
 	"time"
 )
 
+var errOrphaned = errors.New("a handler was cancelled because its client has left and its lease is over; " +
+	"it may be waiting on another connection for its own transaction, or for a second connection of its pool")
+
 // Attempt takes one request from its claim to its stored response. It is the handler's
 // http.ResponseWriter, and holds the response back until End. Only framework adapters use it directly.
 type Attempt struct {
@@ -35,6 +38,8 @@ type Attempt struct {
 
 	// failed means that the handler returned an error or panicked; responded, that it had written by then.
 	failed, responded bool
+	// wasCancelled means that limitOrphan has interrupted the handler.
+	wasCancelled bool
 
 	extending sync.Mutex
 	timer     *time.Timer // nil unless the lease is being extended
@@ -48,6 +53,11 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 		var cancel context.CancelFunc
 		work, cancel = context.WithDeadline(work, deadline)
 		defer cancel()
+	}
+	if a.tx != nil {
+		var stop func()
+		work, stop = a.limitOrphan(work)
+		defer stop()
 	}
 	returned := false
 	defer func() {
@@ -77,6 +87,29 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 	return err
 }
 
+// limitOrphan cancels a handler whose client has left and whose lease is over. It may be waiting for its
+// own locks or for a second connection, and would then keep its connection for ever.
+func (a *Attempt) limitOrphan(work context.Context) (_ context.Context, stop func()) {
+	work, cancel := context.WithCancelCause(work)
+	returned := make(chan struct{})
+	var decided atomic.Bool
+	timer := time.AfterFunc(a.route.lease, func() {
+		select {
+		case <-returned:
+		case <-a.incoming.Context().Done():
+			if decided.CompareAndSwap(false, true) {
+				slog.ErrorContext(work, "payonce: "+errOrphaned.Error())
+				cancel(errOrphaned)
+			}
+		}
+	})
+	return work, func() {
+		a.wasCancelled = decided.Swap(true)
+		close(returned)
+		timer.Stop()
+	}
+}
+
 // End records the response and sends it, or sends a replay or a problem in its place.
 // If the handler failed and nothing was written, it leaves the response to the caller.
 func (a *Attempt) End() {
@@ -96,6 +129,9 @@ func (a *Attempt) End() {
 		if result == Success {
 			result = ByStatus
 		}
+	}
+	if a.wasCancelled && !isSuccess(result, response.Status) { // It may have been in a call to a provider.
+		result = Unknown
 	}
 	instead = cmp.Or(a.close(a.ctx, response, result), instead)
 	switch bypassed, isGin := a.w.(ginWriter); {

@@ -12,10 +12,15 @@ import (
 func (a *Attempt) close(ctx context.Context, response Response, result Result) *outcome {
 	a.stopExtending()
 	state := "none"
-	if a.tx != nil && a.tx.detach() || atomic.LoadUint32(&a.claim.lost) != 0 {
+	if a.tx != nil && a.tx.detach(ctx) || atomic.LoadUint32(&a.claim.lost) != 0 {
 		state = "ended"
 	} else if a.tx != nil && result == ByStatus && response.Status >= http.StatusInternalServerError && a.request.key != "" {
 		slog.WarnContext(ctx, "payonce: a handler failed without using the route's transaction; it may have written elsewhere, so its key is in doubt")
+	} else if a.tx != nil && isSuccess(result, response.Status) {
+		a.route.warnedUnused.Do(func() {
+			slog.WarnContext(ctx, "payonce: a handler succeeded without using the route's transaction; if it writes elsewhere, "+
+				"a retry after a crash repeats that; a store that holds a pgx pool needs guard.WrapPool", "path", a.incoming.URL.Path)
+		})
 	}
 	var got outcome
 	isClosed := a.tx != nil && a.closeTransaction(ctx, response, result, state, &got)

@@ -13,8 +13,9 @@ import (
 
 // source is where a route gets its transactions.
 type source struct {
-	connect connectFunc // nil without a transaction
-	db      *sql.DB     // only with JoinDB
+	connect connectFunc   // nil without a transaction
+	pool    *pgxpool.Pool // only with JoinPool
+	db      *sql.DB       // only with JoinDB
 	// inTest means that connect returns a connection inside a test's transaction.
 	inTest, ownsPool bool
 	// unusable is set if the database is not PostgreSQL.
@@ -42,12 +43,13 @@ func Join(db any) Option {
 // JoinPool runs the handler in a transaction of the application's pool, Claim.Tx, whose writes
 // commit together with the response. The key is claimed first, on the same connection. After a failure
 // the handler runs again, so other writes repeat, and calls to other services need Claim.DownstreamKey.
+// A store that holds the pool joins through WrapPool.
 func JoinPool(pool *pgxpool.Pool) Option {
 	if pool == nil {
 		return joinNothing()
 	}
 	return func(r *Route) {
-		r.source, r.strict = source{connect: connectPgx(pool)}, true
+		r.source, r.strict = source{connect: connectPgx(pool), pool: pool}, true
 		r.guard.followPool(pool)
 	}
 }

@@ -3,8 +3,12 @@ package guard
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"regexp"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // checkHealth fails whenever the release of a savepoint would.
@@ -28,15 +32,47 @@ type level struct {
 // use runs one call of the handler, unless the transaction is over. text is its statement, or "" if that is not known.
 func (l *level) use(ctx context.Context, text string, call func() error) error {
 	l.tx.mu.Lock()
+	if !l.nested && len(l.tx.openLevels) > 0 { // The statement must not land in another goroutine's savepoint.
+		l.tx.mu.Unlock()
+		defer l.tx.turns.take(ctx)()
+		l.tx.mu.Lock()
+	}
 	defer l.tx.mu.Unlock()
 	if l.isOver() {
-		return l.errDone
+		return l.refuse(ctx)
+	}
+	if err := l.awaitResults(ctx); err != nil {
+		return err
 	}
 	l.tx.used = true
 	if err := l.tx.prepareFor(ctx, text); err != nil {
 		return err
 	}
 	return call()
+}
+
+func (l *level) refuse(ctx context.Context) error {
+	if l.tx.detached {
+		slog.WarnContext(ctx, "payonce: a statement failed because its request has ended; give background work a context of its own")
+	}
+	return l.errDone
+}
+
+// awaitResults lets another goroutine finish reading its rows. On a busy connection,
+// database/sql would wait for the same, but for ever if the rows are the caller's own.
+func (l *level) awaitResults(ctx context.Context) error {
+	if !l.tx.mayBeBusy {
+		return nil
+	}
+	return retry(ctx, defaultClaimTimeout, func(context.Context) (err error) {
+		_ = l.tx.conn.withPgx(func(conn *pgx.Conn) error {
+			if l.tx.mayBeBusy = conn.PgConn().IsBusy(); l.tx.mayBeBusy {
+				err = errors.New("the route's transaction is one connection, so close the rows of a query before the next statement")
+			}
+			return nil
+		})
+		return err
+	})
 }
 
 func (l *level) isOver() bool {
@@ -52,27 +88,55 @@ func (l *level) interceptRollback(text string) string {
 	return l.tx.commands.undo
 }
 
-// nest begins a nested transaction. Before the handler's first statement, which is usual in GORM, it needs no savepoint.
-func (l *level) nest(ctx context.Context) (*level, error) {
+// nest begins a nested transaction. One that begins at the top level keeps other goroutines out until it ends.
+// PostgreSQL accepts another isolation level only before the request's first query.
+func (l *level) nest(ctx context.Context, isolation string) (*level, error) {
+	endTurn := func() {}
+	if !l.nested {
+		endTurn = l.tx.turns.take(ctx)
+	}
+	inner, err := l.addLevel(ctx, endTurn)
+	if err != nil {
+		endTurn()
+		return nil, err
+	}
+	if text := "SET TRANSACTION ISOLATION LEVEL " + isolation; isolation != "" {
+		if err = inner.use(ctx, text, func() error { return l.tx.conn.exec(ctx, text) }); err != nil {
+			slog.ErrorContext(ctx, "payonce: the route's transaction has one isolation level; set it first, or on the connection", "error", err)
+			return nil, errors.Join(err, inner.end(ctx, inner.undoWrites))
+		}
+	}
+	return inner, nil
+}
+
+// addLevel needs no savepoint before the handler's first statement, which is usual in GORM.
+func (l *level) addLevel(ctx context.Context, endTurn func()) (inner *level, err error) {
 	t := l.tx
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if l.isOver() {
-		return nil, l.errDone
+		return nil, l.refuse(ctx)
 	}
-	inner := &level{tx: t, errDone: l.errDone, nested: true, restarts: t.restarts, wasSealed: t.isSealed}
-	if t.used = true; !t.hasWork {
-		return inner, ctx.Err()
+	inner, t.used = &level{tx: t, errDone: l.errDone, nested: true, restarts: t.restarts, wasSealed: t.isSealed}, true
+	if err = cmp.Or(ctx.Err(), l.awaitResults(ctx)); err == nil && t.hasWork {
+		t.savepoints++
+		inner.savepoint = fmt.Sprint("payonce_", t.savepoints)
+		err = t.conn.exec(ctx, "SAVEPOINT "+inner.savepoint)
 	}
-	t.savepoints++
-	inner.savepoint = fmt.Sprint("payonce_", t.savepoints)
-	return inner, t.conn.exec(ctx, "SAVEPOINT "+inner.savepoint)
+	if err == nil && !l.nested {
+		t.openLevels[inner] = endTurn
+	}
+	return inner, err
 }
 
 // end runs the level's first commit or rollback.
 func (l *level) end(ctx context.Context, call func(context.Context) error) error {
 	l.tx.mu.Lock()
 	defer l.tx.mu.Unlock()
+	if endTurn := l.tx.openLevels[l]; endTurn != nil {
+		delete(l.tx.openLevels, l)
+		defer endTurn()
+	}
 	if l.isOver() || l.ended {
 		return l.errDone
 	}

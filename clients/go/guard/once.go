@@ -49,14 +49,14 @@ func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, 
 		return false, fmt.Errorf("begin a transaction: %w", err)
 	}
 	defer tx.release(ctx)
-	defer tx.detach() // in case work panics
+	defer tx.detach(ctx) // in case work panics
 	var lent Claim
 	tx.conn.lend(tx, &lent)
 	first, err := g.OnceIn(ctx, lent.Tx, scope, key, ttl)
 	if first {
 		err = work(lent.Tx)
 	}
-	tx.detach()
+	tx.detach(ctx)
 	if err == nil {
 		err = tx.commit(ctx) // a duplicate commits too, to wait for the standby
 	}

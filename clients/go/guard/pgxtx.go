@@ -35,8 +35,10 @@ func (t *pgxTx) Conn() *pgx.Conn {
 	return t.conn
 }
 
-func (t *pgxTx) Begin(ctx context.Context) (pgx.Tx, error) {
-	inner, err := t.level.nest(ctx)
+func (t *pgxTx) Begin(ctx context.Context) (pgx.Tx, error) { return t.nest(ctx, "") }
+
+func (t *pgxTx) nest(ctx context.Context, isolation string) (pgx.Tx, error) {
+	inner, err := t.level.nest(ctx, isolation)
 	if err != nil {
 		return nil, err
 	}

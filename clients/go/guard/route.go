@@ -23,11 +23,11 @@ type Route struct {
 
 	recovers, optional, allowEmpty, legacy bool
 	// strict withdraws the implicit 200 of net/http.
-	strict     bool
-	lease, ttl time.Duration
-	limit      int64
-	store      []string
-	warned     sync.Once
+	strict                            bool
+	lease, ttl                        time.Duration
+	limit                             int64
+	store                             []string
+	warned, warnedUnused, warnedScope sync.Once
 	// beginsLate is the last result of mustBeginLate. It only saves a BEGIN that would be rolled back.
 	beginsLate atomic.Bool
 }
@@ -78,6 +78,11 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 	if scope == "" && !standsIn && (!s.optional || read.key != "") {
 		slog.ErrorContext(ctx, "payonce: the scope or a part of it is empty; does the guard run after authentication?")
 		instead = &outcome{name: "scope_missing"}
+	}
+	if scope == "" && standsIn && read.key != "" {
+		s.warnedScope.Do(func() {
+			slog.WarnContext(ctx, "payonce: the scope or a part of it is empty, so the real guard would reject this request", "path", r.URL.Path)
+		})
 	}
 	if outer := FromContext(ctx); outer != nil && outer.attempt != nil && instead == nil && outer.scope == scope && outer.Key == read.key {
 		outer.Release()

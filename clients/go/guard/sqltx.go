@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-	"errors"
 )
 
 // SQLTransaction is a transaction of database/sql, such as *sql.Tx, *sqlx.Tx or *SQLTx. A pool is not one.
@@ -43,6 +42,7 @@ func (t *SQLTx) QueryContext(ctx context.Context, query string, args ...any) (ro
 	err = t.level.use(ctx, query, func() (err error) {
 		if rows, err = t.conn.QueryContext(ctx, query, args...); err == nil { //nolint:rowserrcheck,sqlclosecheck // the caller reads and closes them
 			t.level.tx.closers = append(t.level.tx.closers, rows.Close)
+			t.level.tx.mayBeBusy = true
 		}
 		return err
 	})
@@ -52,7 +52,7 @@ func (t *SQLTx) QueryContext(ctx context.Context, query string, args ...any) (ro
 // QueryRowContext runs a query that returns at most one row.
 func (t *SQLTx) QueryRowContext(ctx context.Context, query string, args ...any) (found *sql.Row) {
 	err := t.level.use(ctx, query, func() error {
-		found = t.conn.QueryRowContext(ctx, query, args...)
+		found, t.level.tx.mayBeBusy = t.conn.QueryRowContext(ctx, query, args...), true
 		t.level.tx.closers = append(t.level.tx.closers, func() error { return found.Scan() })
 		return nil
 	})
@@ -86,12 +86,13 @@ func (t *SQLTx) PrepareContext(ctx context.Context, query string) (statement *sq
 	return statement, err
 }
 
-// BeginTx starts a nested transaction, which is a savepoint and so cannot have options of its own.
+// BeginTx starts a nested transaction. Of the options, only the isolation level applies, and it can change only before the request's first query.
 func (t *SQLTx) BeginTx(ctx context.Context, options *sql.TxOptions) (*SQLTx, error) {
+	var isolation string
 	if options != nil && options.Isolation != sql.LevelDefault {
-		return nil, errors.New("the guard has begun this transaction; set the isolation level on the connection")
+		isolation = options.Isolation.String()
 	}
-	inner, err := t.level.nest(ctx)
+	inner, err := t.level.nest(ctx, isolation)
 	if err != nil {
 		return nil, err
 	}

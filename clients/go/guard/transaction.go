@@ -2,6 +2,7 @@ package guard
 
 import (
 	"context"
+	"log/slog"
 	"regexp"
 	"slices"
 	"strings"
@@ -39,24 +40,29 @@ type transaction struct {
 	commands boundaries
 	// searchPath is the tenant's, if the route has TenantSchema.
 	searchPath string
+	turns      turns
 
 	mu sync.Mutex // guards the rest, which the handler's goroutines reach through a level
 	// isOpen and isSealed describe the server's transaction, and hasWork means that the handler has a statement in it.
 	isOpen, isSealed, hasWork bool
 	// isExposed means that the handler can run statements that the guard does not see.
 	isExposed bool
+	// mayBeBusy means that the rows of a query of database/sql may still be open.
+	mayBeBusy bool
 	// isUndone means that the handler has run a ROLLBACK statement; rolledBack, that it has called Rollback.
 	used, isUndone, rolledBack, detached bool
 	savepoints, restarts                 int
+	// openLevels ends the turn of each transaction that the handler has begun at the top level, and not ended.
+	openLevels map[*level]func()
 	// closers end the handler's results and statements, which would keep the connection.
 	closers []func() error
 }
 
 func newTransaction(conn connection, inTest bool) *transaction {
 	if inTest { // The handler may write through the test's transaction.
-		return &transaction{conn: conn, commands: inTestTransaction, isExposed: true, hasWork: true, used: true}
+		return &transaction{conn: conn, commands: inTestTransaction, isExposed: true, hasWork: true, used: true, openLevels: map[*level]func(){}}
 	}
-	return &transaction{conn: conn, commands: ownTransaction}
+	return &transaction{conn: conn, commands: ownTransaction, openLevels: map[*level]func(){}}
 }
 
 // send runs a batch, after which the connection has a sealed transaction or none.
@@ -131,11 +137,17 @@ func (t *transaction) sealIfExposed(ctx context.Context) error {
 }
 
 // detach takes the transaction back from the handler, and reports whether the handler used it.
-func (t *transaction) detach() (used bool) {
+// It waits for another goroutine's nested transaction, half of which must not commit.
+func (t *transaction) detach(ctx context.Context) (used bool) {
+	defer t.turns.takeLast(ctx)()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.closeResults()
-	t.detached = true
+	for _, endTurn := range t.openLevels {
+		slog.WarnContext(ctx, "payonce: a nested transaction was neither committed nor rolled back; its writes share the request's result")
+		endTurn()
+	}
+	t.detached, t.openLevels = true, nil
 	return t.used
 }
 

@@ -47,8 +47,15 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 	route := g.Route(options...)
 	return func(c *gin.Context) {
 		attempt, proceed := route.Begin(c.Writer, c.Request, func() string { return scope(c) })
+		value, _ := c.Get(recordingKey)
+		pending, _ := value.(*recording)
+		recorded := pending != nil && pending.end == nil && pending.writer == c.Writer
 		if !proceed {
 			c.Abort()
+		}
+		if !proceed && recorded { // A stored response already has what the middleware up to Record writes.
+			c.Writer.WriteHeaderNow()
+			c.Writer, pending.end = finishedWriter{c.Writer}, func() { c.Writer = pending.writer }
 		}
 		if attempt == nil {
 			return
@@ -62,9 +69,6 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 			}
 			attempt.End()
 		}
-		value, _ := c.Get(recordingKey)
-		pending, _ := value.(*recording)
-		recorded := pending != nil && pending.end == nil && pending.writer == c.Writer
 		if recorded {
 			pending.end = end
 		} else {
@@ -95,6 +99,13 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 		}
 	}
 }
+
+// finishedWriter discards what is written after a replay or a refusal.
+type finishedWriter struct{ gin.ResponseWriter }
+
+func (finishedWriter) WriteHeader(int)                      {}
+func (finishedWriter) Write(part []byte) (int, error)       { return len(part), nil }
+func (finishedWriter) WriteString(part string) (int, error) { return len(part), nil }
 
 // writer is a gin.ResponseWriter for an attempt. As in Gin, the status can change until the first write.
 type writer struct {

@@ -1,7 +1,6 @@
 package guardgorm
 
 import (
-	"bytes"
 	"database/sql"
 	"fmt"
 	"log/slog"
@@ -12,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/payonce/payonce/clients/go/guard"
+	"github.com/payonce/payonce/clients/go/internal/goroutine"
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
@@ -34,7 +34,7 @@ var (
 )
 
 func watchHandler(running *handler, run func()) {
-	id := readGoroutineID()
+	id := goroutine.ReadID()
 	if outer, ok := handlers.Swap(id, running); ok {
 		running.outer = outer.(*handler)
 		defer handlers.Store(id, outer)
@@ -52,18 +52,12 @@ func findHandler(db *sql.DB) *handler {
 	if handlerCount.Load() == 0 || !isStackMarked() {
 		return nil
 	}
-	value, _ := handlers.Load(readGoroutineID())
+	value, _ := handlers.Load(goroutine.ReadID())
 	running, _ := value.(*handler)
 	for running != nil && (running.tx == nil || running.tx.DB() != db) {
 		running = running.outer
 	}
 	return running
-}
-
-// readGoroutineID reads the header of a stack trace, "goroutine 7 [running]:". IDs are never reused.
-func readGoroutineID() string {
-	trace := make([]byte, 64)
-	return string(bytes.Fields(trace[:runtime.Stack(trace, false)])[1])
 }
 
 //go:noinline

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"net/http"
+	"os"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -13,6 +14,7 @@ import (
 	"gorm.io/gorm"
 
 	"github.com/payonce/payonce/clients/conformance/frameworks/go/shop"
+	"github.com/payonce/payonce/clients/conformance/frameworks/go/twin"
 	"github.com/payonce/payonce/clients/go/guard"
 	"github.com/payonce/payonce/clients/go/guardgin"
 	"github.com/payonce/payonce/clients/go/guardgorm"
@@ -41,6 +43,9 @@ type server struct {
 }
 
 func main() {
+	if layer := os.Getenv("TWIN"); layer != "" {
+		shop.Serve(twin.NewHandler(layer))
+	}
 	db, err := gorm.Open(postgres.Open(shop.ReadDatabaseURL()), &gorm.Config{})
 	if err != nil {
 		log.Fatal(err)
