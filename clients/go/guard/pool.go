@@ -92,7 +92,7 @@ func (p *Pool) CopyFrom(ctx context.Context, table pgx.Identifier, columns []str
 // Query runs a query. In a joined request, read or close its rows before the next call.
 func (p *Pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	target, end := p.choose(ctx)
-	rows, err := target.Query(ctx, sql, args...) //nolint:sqlclosecheck // the caller closes them
+	rows, err := target.Query(ctx, sql, args...)
 	if err != nil {
 		end()
 	}

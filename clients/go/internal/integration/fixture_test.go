@@ -41,6 +41,9 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T) *fixture {
+	if os.Getenv("DATABASE_URL") == "" || os.Getenv("ADMIN_URL") == "" { // pgx would connect to the machine's default server.
+		t.Fatal("these tests need the DATABASE_URL and the ADMIN_URL of a disposable database")
+	}
 	g := must(guard.New(t.Context(), os.Getenv("DATABASE_URL")))
 	t.Cleanup(g.Close)
 	db, admin := must(sql.Open("pgx", os.Getenv("DATABASE_URL"))), must(sql.Open("pgx", os.Getenv("ADMIN_URL")))

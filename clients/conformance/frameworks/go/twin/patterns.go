@@ -143,7 +143,7 @@ var patterns = map[string]func(*call) error{
 			_ = late.run(late.tx(late.add("a"), func(store) error { close(begun); return nil }, pause, late.add("b")))
 		})
 		<-begun
-		return nil
+		return c.ctx.Err()
 	},
 	"audit-outside": func(c *call) error { return c.run(c.with(c.db.outside(c.ctx)).add("audit"), c.tx(c.add("a"), decline)) },
 	"after-the-response": func(c *call) error {

@@ -37,7 +37,7 @@ func (s pgxStore) exec(ctx context.Context, text string) error {
 }
 
 func (s pgxStore) each(ctx context.Context, text string, visit func(string) error) error {
-	rows, _ := s.db.Query(ctx, text, pgx.NamedArgs{"id": ctx.Value(orderKey{})}) //nolint:sqlclosecheck // ForEachRow does
+	rows, _ := s.db.Query(ctx, text, pgx.NamedArgs{"id": ctx.Value(orderKey{})})
 	var value string
 	_, err := pgx.ForEachRow(rows, []any{&value}, func() error { return visit(value) })
 	return err
