@@ -137,6 +137,7 @@ func listPlainScenarios(s *target, server *pgtest.Instance) []scenario {
 		{"locked table", true, checkLockedTable},
 		{"late claim", isPackage && !s.legacy, checkLateClaim},
 		{"permanent error", true, checkPermanentError},
+		{"old SQL", s.hasTransactions(), checkOldSQL},
 		{"cancelled standby wait", true, checkStandby},
 		{"lost commits", true, checkLostCommits},
 		{"database restart", true, func(t *testing.T, s *target) { checkRestart(t, s, server) }},

@@ -165,6 +165,17 @@ func checkPermanentError(t *testing.T, s *target) {
 	}
 }
 
+// With the SQL of 0.5.0, a handler must not run before the package finds that it cannot store the response.
+func checkOldSQL(t *testing.T, s *target) {
+	s.exec(t, "ALTER FUNCTION guard.require_version RENAME TO absent")
+	defer s.exec(t, "ALTER FUNCTION guard.absent RENAME TO require_version")
+	for _, path := range s.listClaimPaths() {
+		r := newRequest(path)
+		checkProblem(t, s, s.expect(t, r, "500 internal_error"))
+		require.Empty(t, s.psp.charges(r.id))
+	}
+}
+
 func checkStandby(t *testing.T, s *target) {
 	r := newRequest("/charges")
 	cancelStandbyWait(t, s, r.id, "INSERT", func() response { return s.sendOnce(t.Context(), r) }).expect(t, "503 database_unavailable")

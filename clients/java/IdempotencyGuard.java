@@ -879,9 +879,8 @@ public class IdempotencyGuard implements Filter {
         static final String EXTEND_REQUEST = "SELECT * FROM guard.extend_request(?, ?, ?, ?)";
         static final String HOLD_REQUEST = "SELECT * FROM guard.hold_request(?, ?, ?)";
         static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
-        static final String OPEN_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''))";
-        static final String OPEN_REQUEST = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
-        static final String PIN_CLAIM = "SELECT * FROM guard.pin_claim(?, ?, ?, ?, ?, ?, ?)";
+        static final String OPEN_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request(?, ?, ?, ?, ?, ?, ? AND guard.require_version(15), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''))";
+        static final String OPEN_REQUEST = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ? AND guard.require_version(15), ?, ?, ?, ?)";
         static final String RECORD_CLAIM = "SELECT * FROM guard.record_claim(?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
         static final String RESET = "DELETE FROM guard.idempotency_keys";

@@ -17,7 +17,7 @@ BEGIN
                'version', 'purge_job', 'purge_batch', 'table_pages', 'purge', 'begin_request', 'finish_request', 'once',
                'detect_loss', 'is_recovering', 'is_distributed', 'open_request', 'close_request', 'record_commit',
                'extend_request', 'hold_request', 'cancel_request', 'open_requests', 'close_requests',
-               'enter_request', 'store_request', 'record_claim', 'pin_claim')
+               'enter_request', 'store_request', 'record_claim', 'pin_claim', 'require_version')
     LOOP
         EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO payonce_app', v_function);
     END LOOP;

@@ -2385,6 +2385,27 @@ COMMENT ON FUNCTION guard.release(text, text, bigint) IS
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Raises IK001, IK002 and IK007 for invalid arguments.';
 
+-- The planner evaluates this, so a prepared statement pays for it only once.
+CREATE OR REPLACE FUNCTION guard.require_version(p_version int)
+RETURNS boolean
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF p_version > guard.version() THEN
+        RAISE EXCEPTION 'version % of the guard is installed, and the caller needs version %', guard.version(), p_version
+            USING ERRCODE = '42883';
+    END IF;
+    RETURN true;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.require_version(int) IS
+'Returns true, or raises 42883 (undefined_function) if the installed guard is older than p_version. The packages call it within
+their claim. Otherwise a handler could run, and only then find that its response cannot be stored.';
+
 -- An attempt usually ends long before its lease does, so a client should retry after a second at most.
 CREATE OR REPLACE FUNCTION guard.retry_after_ms(p_lease_left interval)
 RETURNS int
@@ -3796,7 +3817,7 @@ BEGIN
                'version', 'purge_job', 'purge_batch', 'table_pages', 'purge', 'begin_request', 'finish_request', 'once',
                'detect_loss', 'is_recovering', 'is_distributed', 'open_request', 'close_request', 'record_commit',
                'extend_request', 'hold_request', 'cancel_request', 'open_requests', 'close_requests',
-               'enter_request', 'store_request', 'record_claim', 'pin_claim')
+               'enter_request', 'store_request', 'record_claim', 'pin_claim', 'require_version')
     LOOP
         EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO payonce_app', v_function);
     END LOOP;

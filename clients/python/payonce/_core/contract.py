@@ -11,7 +11,7 @@ _OWN_STATEMENTS = {
     # Like open_here, with a suffix for the schema. It also returns the role, for later calls on other connections.
     "open_under": "SELECT opened.*, here.name, pg_catalog.current_setting('role')"
     " FROM (SELECT coalesce(pg_catalog.current_schema()::text, '') || $1::text AS name) AS here,"
-    " guard.open_request($2, $3, $4, $5, $6, $7, $8, $9, $10, $11, here.name) AS opened",
+    " guard.open_request($2, $3, $4, $5, $6, $7, $8 AND guard.require_version(15), $9, $10, $11, here.name) AS opened",
     "surroundings": "SELECT coalesce(pg_catalog.current_schema()::text, ''), pg_catalog.current_setting('role'),"
     " pg_catalog.current_setting('transaction_isolation')",
     "first_schema": "SELECT coalesce((SELECT name FROM pg_catalog.unnest($1::text[]) WITH ORDINALITY AS path (name, place)"
