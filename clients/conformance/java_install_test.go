@@ -27,6 +27,8 @@ const springProject = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <dependencies>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-web</artifactId></dependency>
     <dependency><groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><scope>runtime</scope></dependency>
+    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-liquibase</artifactId></dependency>
+    <dependency><groupId>com.h2database</groupId><artifactId>h2</artifactId></dependency>
     %s
   </dependencies>
 </project>`
@@ -70,17 +72,22 @@ func TestJavaReadme(t *testing.T) {
 	p.write("src/main/java/shop/Bank.java", timingOutProvider)
 	p.write("src/main/java/shop/Purchases.java", p.readBlock(page, "class Purchases"))
 	p.write("src/main/java/shop/Orders.java", p.readBlock(page, "class Orders"))
+	p.write("src/main/java/shop/Guests.java", p.readBlock(page, "class Guests"))
+	p.write("src/main/java/shop/Development.java", p.readBlock(page, "class Development"))
+	p.write("target/classes/db/changelog/db.changelog-master.yaml", p.readBlock(page, "databaseChangeLog"))
 	boot := p.run(`grep -o 'spring-boot/[^/]*' "` + cache + `/boot4-jpa.classpath" | cut -d / -f 2`)
 	p.write("pom.xml", fmt.Sprintf(springProject, boot, p.readBlock(page, "<dependency>")))
 	p.run(p.readBlock(page, "CREATE TABLE charges"))
-	p.run(`psql -c 'CREATE TABLE public.orders (id text); CREATE TABLE public.bank (id text)' "$DATABASE_URL"
+	p.run(`psql -c 'CREATE TABLE public.orders (id text); CREATE TABLE public.bank (id text)' -c 'CREATE TABLE public.baskets (token text, email text)' \
+			-c 'SET client_min_messages = warning; DROP SCHEMA guard CASCADE' "$DATABASE_URL"
 		mvn --quiet -Dmdep.outputFile=classpath org.apache.maven.plugins:maven-compiler-plugin:3.13.0:compile \
 			org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath`)
 	database, err := url.Parse(p.db.URL)
 	require.NoError(t, err)
 	password, _ := database.User.Password()
-	app, err := clientapps.Start(t.Context(), p.shell(`export SERVER_PORT=$PORT; exec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.io.tmpdir=. -cp "target/classes:$(cat classpath)" shop.Shop`),
-		createLog(t), "SERVER_ADDRESS=127.0.0.1", "SPRING_DATASOURCE_URL=jdbc:postgresql://"+database.Host+database.Path,
+	start := p.shell(`export SERVER_PORT=$PORT; exec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.io.tmpdir=. -cp "target/classes:$(cat classpath)" shop.Shop`)
+	app, err := clientapps.Start(t.Context(), start, // The Liquibase recipe installs the SQL again, from the jar.
+		createLog(t), "SERVER_ADDRESS=127.0.0.1", "LIQUIBASE_ANALYTICS_ENABLED=false", "SPRING_DATASOURCE_URL=jdbc:postgresql://"+database.Host+database.Path,
 		"SPRING_DATASOURCE_USERNAME="+database.User.Username(), "SPRING_DATASOURCE_PASSWORD="+password)
 	require.NoError(t, err)
 	defer app.Kill()
@@ -100,13 +107,31 @@ func TestJavaReadme(t *testing.T) {
 	charge := s.expect(t, r.withPath("/purchases").with("Idempotency-Key", "5"), "500", "200", "200 replay").body
 	require.Equal(t, charge+"|1\npasted|0", p.run(`psql -XAtc 'SELECT id, count(o) FROM public.bank LEFT JOIN public.orders AS o USING (id)
 		GROUP BY id, bank.ctid ORDER BY id' "$DATABASE_URL"`))
+
+	signup := newRequest("/signups").with("Cookie", "basket=b1").withBody(`{"email": "a@example.com", "password": "first"}`)
+	s.expect(t, signup, "409")
+	p.run(`psql -c "INSERT INTO public.baskets VALUES ('b1'), ('b2')" "$DATABASE_URL"`)
+	s.expect(t, signup, "201")
+	s.expect(t, signup.withBody(`{"email": "a@example.com", "password": "second"}`), "201 replay")
+	s.expect(t, signup.with("Cookie", "basket=b2"), "201")
+	app.Kill()
+
+	s.App, err = clientapps.Start(t.Context(), start, createLog(t), "SERVER_ADDRESS=127.0.0.1", "LIQUIBASE_ANALYTICS_ENABLED=false", "SPRING_PROFILES_ACTIVE=h2",
+		"SPRING_DATASOURCE_URL=jdbc:h2:mem:shop;INIT=CREATE TABLE IF NOT EXISTS charges (id uuid, amount int)")
+	require.NoError(t, err)
+	defer s.Kill()
+	s.expect(t, r, "201", "201")
 }
 
 func checkJar(t *testing.T, path string) {
 	jar, err := zip.OpenReader(path)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, jar.Close()) }()
-	for name, original := range map[string]string{"META-INF/LICENSE": "../../LICENSE", "META-INF/payonce/guard.sql": "../guard.sql"} {
+	files := map[string]string{"META-INF/LICENSE": "../../LICENSE"}
+	if strings.Contains(path, "/payonce-guard/") {
+		files["META-INF/payonce/guard.sql"] = "../guard.sql"
+	}
+	for name, original := range files {
 		content, err := fs.ReadFile(jar, name)
 		require.NoError(t, err)
 		require.True(t, readFile(t, original) == string(content), "%s in %s", name, path)

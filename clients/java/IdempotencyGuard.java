@@ -125,6 +125,7 @@ public class IdempotencyGuard implements Filter {
     private final DataSource pool;
     private final Function<HttpServletRequest, ?> scope;
     private final AtomicBoolean warned = new AtomicBoolean();
+    private final AtomicBoolean warnedOfUnused = new AtomicBoolean();
     private boolean legacy = true;
 
     /** Like scoped, but a null scope leaves a request unguarded and a 408 is stored. */
@@ -163,7 +164,7 @@ public class IdempotencyGuard implements Filter {
             chain.doFilter(in, out);
             return;
         }
-        Object owner = GuardTesting.isStandInActive() ? "" : scope.apply(request);
+        Object owner = GuardTesting.isStandInActive() ? GuardTesting.checkScope(() -> Values.formatScope(scope.apply(request))) : scope.apply(request);
         if (owner == null && legacy) {
             if (!warned.getAndSet(true)) {
                 Guard.LOG.warning("a request without a scope is not guarded; IdempotencyGuard.scoped rejects such requests");
@@ -190,7 +191,7 @@ public class IdempotencyGuard implements Filter {
             exchange.requireBody();
         }
         return exchange.open(guard, owner, key == null ? null : () -> key.apply(exchange.request()), fingerprint,
-            transaction == null ? null : new JdbcTransaction(transaction));
+            transaction == null ? null : new JdbcTransaction(transaction, warnedOfUnused));
     }
 
     private void runServlet(Exchange exchange, FilterChain chain) throws IOException, ServletException {
@@ -251,6 +252,16 @@ public class IdempotencyGuard implements Filter {
         /** Returns the connection as the handler sees it, or null. */
         Connection lendConnection() {
             return connection;
+        }
+
+        /** See {@link Exchange#raiseIsolation}. */
+        boolean raiseIsolation(String level) throws SQLException {
+            return true;
+        }
+
+        /** See {@link Exchange#watchForSelfWait}. */
+        Runnable watchForSelfWait(Connection separate) throws SQLException {
+            return () -> { };
         }
 
         /** Ends the attempt, and returns what to send. */
@@ -930,6 +941,11 @@ public class IdempotencyGuard implements Filter {
             + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
             + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
         private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
+        /** Cancels the first backend if it waits for the second, also behind others. */
+        private static final String END_SELF_WAIT = "WITH RECURSIVE waits (waiter, pid) AS (SELECT p, p FROM (SELECT ?::int) AS first (p)"
+            + " UNION SELECT waiter, pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) FROM waits)"
+            + " SELECT pg_catalog.pg_cancel_backend(waiter) AS ok FROM waits WHERE pid = ? AND pid <> waiter";
+        private static final List<String> LEVELS = List.of("read committed", "repeatable read", "serializable");
         private static final long CANCEL_TIMEOUT_MS = 60_000;
         /** Ten leases: a hung handler must not keep its key forever. */
         private static final int MAX_EXTENSIONS = 30;
@@ -953,6 +969,7 @@ public class IdempotencyGuard implements Filter {
         /** The transaction's settings, if they were read before or with the claim. */
         private Row settings;
         private boolean sealedEarly;
+        private String isolation;
         private HandlerConnection lent;
         /** Null unless a lock replaces the row. */
         private KeyLock lock;
@@ -987,6 +1004,26 @@ public class IdempotencyGuard implements Filter {
         @Override
         Connection lendConnection() {
             return connection == null ? null : lent.proxy;
+        }
+
+        @Override
+        boolean raiseIsolation(String level) throws SQLException {
+            if (connection == null || LEVELS.indexOf(level) <= LEVELS.indexOf(isolation)) {
+                return true;
+            }
+            boolean isSet = lent.trySetIsolation(level);
+            isolation = isSet ? level : isolation;
+            return isSet;
+        }
+
+        @Override
+        Runnable watchForSelfWait(Connection separate) throws SQLException {
+            if (connection == null) {
+                return () -> { };
+            }
+            Object[] backends = {PgDriver.readBackend(separate), PgDriver.readBackend(connection)};
+            Future<?> watch = TIMERS.scheduleWithFixedDelay(() -> Pools.WORKERS.execute(() -> endSelfWait(backends)), 2, 2, TimeUnit.SECONDS);
+            return () -> watch.cancel(false);
         }
 
         @Override
@@ -1092,6 +1129,7 @@ public class IdempotencyGuard implements Filter {
                 transaction.attach(claim);
             }
             try {
+                isolation = HandlerConnection.isReadCommitted(settings) ? LEVELS.get(0) : settings.text("transaction_isolation");
                 lent = new HandlerConnection(connection, this);
                 sealedLate = lent.placeSeal(settings, claimedHere || sealedEarly, sealedEarly);
             } catch (RuntimeException e) {
@@ -1150,6 +1188,16 @@ public class IdempotencyGuard implements Filter {
 
         private Object[] listRecordArguments() {
             return lock == null ? new Object[] {id.scope(), id.key(), claimed.text("fence")} : lock.listRecordArguments(true);
+        }
+
+        private void endSelfWait(Object... backends) {
+            try {
+                if (guard.call(guard.claimTimeoutMs, END_SELF_WAIT, backends).is("ok")) {
+                    Guard.LOG.severe("a separate transaction waits for a lock of its own request, so it was cancelled; run it after the commit");
+                }
+            } catch (SQLException e) {
+                Guard.LOG.warning("could not check whether a request waits for itself: " + e);
+            }
         }
 
         private void extendLease() {
@@ -1282,6 +1330,16 @@ public class IdempotencyGuard implements Filter {
             response.getHeaderNames().forEach(name -> outerHeaders.put(name, List.copyOf(response.getHeaders(name))));
             request.setAttribute(Claim.class.getName(), attempt.claim);
             return true;
+        }
+
+        /** Gives the transaction at least a level, "repeatable read" or "serializable". Returns false if it is too late for that. */
+        public boolean raiseIsolation(String level) throws SQLException {
+            return running == null || running.raiseIsolation(level);
+        }
+
+        /** Until the result is run, cancels a statement of the handler's separate connection that waits for the request's transaction. */
+        public Runnable watchForSelfWait(Connection separate) throws SQLException {
+            return running == null ? () -> { } : running.watchForSelfWait(separate);
         }
 
         /** Reports that the handler threw. The transaction rolls back, and no response counts as a success any more. */
@@ -1731,7 +1789,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** For an application's tests: a stand-in for the guard, and a reset of its keys. Production code must not call this class. */
+    /** For an application's tests and development profile: a stand-in for the guard, and a reset of its keys. Production code must not call this class. */
     public static final class GuardTesting {
         private static final Set<StandIn> ACTIVE = ConcurrentHashMap.newKeySet();
 
@@ -1750,6 +1808,16 @@ public class IdempotencyGuard implements Filter {
 
         public static boolean isStandInActive() {
             return !ACTIVE.isEmpty();
+        }
+
+        /** For adapters, under the stand-in: logs the error of a scope that would fail in production, and returns "". */
+        public static String checkScope(Supplier<String> scope) {
+            try {
+                scope.get();
+            } catch (RuntimeException e) {
+                Guard.LOG.warning("the route's scope failed, so this request would get 500 without the stand-in: " + e);
+            }
+            return "";
         }
 
         /** Returns a claim to pass to a handler that a test calls directly. The key may be null. */
@@ -1840,6 +1908,17 @@ public class IdempotencyGuard implements Filter {
             return awaitsSeal;
         }
 
+        /** Sets the isolation level, and returns true, unless the handler may have taken its snapshot. */
+        boolean trySetIsolation(String level) throws SQLException {
+            if (!awaitsSeal && !isFresh) {
+                return false;
+            }
+            try (Statement statement = proxy.createStatement()) {
+                statement.execute("SET TRANSACTION ISOLATION LEVEL " + level);
+            }
+            return true;
+        }
+
         /** Returns the statement that removes the seal, which fails if the handler has ended the transaction. No seal is set after this call. */
         String formatUnseal() {
             String sql = awaitsSeal ? "" : Contract.UNSEAL + "; ";
@@ -1910,11 +1989,14 @@ public class IdempotencyGuard implements Filter {
     /** A transaction on a connection of its own, which the handler reaches only through its claim. */
     private static final class JdbcTransaction implements Transaction {
         private final DataSource pool;
+        private final AtomicBoolean warned;
         private Connection connection;
         private Claim owner;
         private boolean hadAutoCommit;
 
-        JdbcTransaction(DataSource pool) {
+        /** warned belongs to the route. */
+        JdbcTransaction(DataSource pool, AtomicBoolean warned) {
+            this.warned = warned;
             this.pool = pool;
         }
 
@@ -1966,7 +2048,9 @@ public class IdempotencyGuard implements Filter {
 
         @Override
         public void flush() {
-            // JDBC has no pending writes.
+            if (!isUsed() && !warned.getAndSet(true)) {
+                Guard.LOG.warning("a servlet succeeded without using its transaction; a retry may repeat every write that is not on Claim.tx()");
+            }
         }
 
         @Override
@@ -2063,6 +2147,12 @@ public class IdempotencyGuard implements Filter {
             requirePostgres(db);
             requireDriver();
             return invoke(GET_STATE, db.unwrap(GET_STATE.getDeclaringClass())).toString();
+        }
+
+        /** Returns the process ID that the server announced, without a round trip. A pooler's matches no backend. */
+        static Object readBackend(Connection db) throws SQLException {
+            requireDriver();
+            return invoke(GET_PID, db.unwrap(GET_PID.getDeclaringClass()));
         }
 
         /** Returns a field of the server's error or warning, such as Routine, or "" if there is none. */

@@ -33,13 +33,6 @@
           <include>LICENSE</include>
         </includes>
       </resource>
-      <resource>
-        <directory>../..</directory>
-        <targetPath>META-INF/payonce</targetPath>
-        <includes>
-          <include>guard.sql</include>
-        </includes>
-      </resource>
     </resources>
     <plugins>
       <plugin>

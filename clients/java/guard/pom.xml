@@ -16,4 +16,23 @@
       <scope>provided</scope>
     </dependency>
   </dependencies>
+  <build>
+    <!-- Only this jar has the script, because Liquibase refuses a file that it finds twice. -->
+    <resources>
+      <resource>
+        <directory>../../..</directory>
+        <targetPath>META-INF</targetPath>
+        <includes>
+          <include>LICENSE</include>
+        </includes>
+      </resource>
+      <resource>
+        <directory>../..</directory>
+        <targetPath>META-INF/payonce</targetPath>
+        <includes>
+          <include>guard.sql</include>
+        </includes>
+      </resource>
+    </resources>
+  </build>
 </project>

@@ -15,13 +15,16 @@ func FindMavenCache(ctx context.Context, root string) (string, error) {
 }
 
 // buildJava builds "java", the servlet app on the single file, or a Spring Boot app: "java/boot4-jpa",
-// "java/boot3-mybatis" or "java/boot3.0-jdbc".
+// "java/boot3-mybatis", "java/boot3.0-jdbc" or "java/twin".
 func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error) {
 	_, stack, isSpring := strings.Cut(runtime, "/")
 	if !isSpring {
 		return BuildServletApp(ctx, root, dir, "examples/middleware/servlet/IdempotencyGuard.java", "clients/conformance/apps/App.java")
 	}
 	const app = "clients/conformance/frameworks/spring/"
+	if stack == "twin" {
+		return BuildSpringApp(ctx, root, dir, "boot4-junit", "twin.TwinApplication", app+"junit", app+"twin/*.java")
+	}
 	_, layer, _ := strings.Cut(stack, "-")
 	return BuildSpringApp(ctx, root, dir, stack, "shop.ShopApplication", app+"resources",
 		app+"shop/*.java", app+layer+"/*.java", "clients/conformance/released/java/format*/*.java")

@@ -181,6 +181,17 @@ abstract class ClaimTest {
         }
     }
 
+    @Test
+    void logsASuccessOutsideItsTransactionOncePerRoute() throws Exception {
+        use(Layer.FILTER, (sql, claim) -> 201);
+        for (String unused : List.of("unused", "filter/unused")) {
+            Logs.take();
+            route.choose(unused);
+            assertThat(List.of(route.send("1" + unused, "{}"), route.send("2" + unused, "{}"))).containsOnly("201");
+            assertThat(Logs.take()).containsOnlyOnce("succeeded without using its transaction");
+        }
+    }
+
     void use(Layer layer, Scripted.Script script) throws Exception {
         route.use(context, layer, DATABASE.source(), script);
     }

@@ -1,9 +1,11 @@
 package adoption;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import adoption.Scripted.Layer;
 import com.zaxxer.hikari.HikariDataSource;
+import io.github.payonce.spring.GuardTemplate;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
@@ -16,6 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.context.runner.WebApplicationContextRunner;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
+import org.springframework.test.util.ReflectionTestUtils;
 import org.springframework.web.context.WebApplicationContext;
 
 /** Connections that the driver or the application prepares in its own way. Each pool has one. */
@@ -105,6 +108,16 @@ class ConnectionsTest {
                 }
             });
         }
+    }
+
+    @Test
+    void keepsTheKeysOfAnotherDatabaseThanTheTests() {
+        Database real = Database.createWithGuard();
+        real.jdbc().execute("SELECT guard.once('events', '1')");
+        prepare(Database.createWithGuard().source()).withPropertyValues(real.listProperties("payonce")).run(context ->
+            assertThatThrownBy(() -> ReflectionTestUtils.invokeMethod(context.getBean(GuardTemplate.class), "resetKeys"))
+                .hasMessageContaining("payonce.url is not the database of the test's DataSource"));
+        assertThat(real.count("guard.idempotency_keys")).isOne();
     }
 
     /** Sends a success, a decline and an error, each twice. */

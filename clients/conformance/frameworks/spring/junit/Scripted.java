@@ -143,13 +143,24 @@ class Scripted {
         return run(Claim.of(request));
     }
 
+    @PostMapping("/unused")
+    @Idempotent(transaction = true)
+    public ResponseEntity<Void> ignoreTransaction() {
+        return ResponseEntity.status(201).build();
+    }
+
+    @PostMapping("/filter/unused")
+    public ResponseEntity<Void> ignoreTransactionBehindFilter() {
+        return ignoreTransaction();
+    }
+
     private static Client newClient(WebApplicationContext context, DataSource claims, int leaseSeconds) {
         IdempotencyGuard guard = IdempotencyGuard.scoped(claims, HttpServletRequest::getRemoteUser);
         guard.transaction = context.getBean(DataSource.class);
         guard.lease = Duration.ofSeconds(leaseSeconds);
         guard.claimTimeout = Duration.ofSeconds(30);
         Filter withoutInit = guard::doFilter;
-        return new Client(MockMvcBuilders.webAppContextSetup(context).addFilter(withoutInit, "/scripted/filter")
+        return new Client(MockMvcBuilders.webAppContextSetup(context).addFilter(withoutInit, "/scripted/filter/*")
             .defaultRequest(MockMvcRequestBuilders.post("/").header("Lease", leaseSeconds)).build(), null);
     }
 

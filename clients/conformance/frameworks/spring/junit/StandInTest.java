@@ -16,7 +16,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.test.context.ConfigDataApplicationContextInitializer;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.boot.test.context.runner.WebApplicationContextRunner;
 import org.springframework.context.annotation.Import;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.test.context.transaction.TestTransaction;
@@ -70,6 +73,19 @@ class StandInTest {
             assertThat(context.getBean(OrdersInMemory.class).items).hasSize(2);
         });
     }
+
+    @Test
+    @WithStandInClaim
+    void reportsABrokenScope() {
+        new WebApplicationContextRunner().withInitializer(new ConfigDataApplicationContextInitializer()).withPropertyValues(NO_DATA_SOURCE)
+            .withUserConfiguration(WithoutTenants.class, OrdersController.class, OrdersInMemory.class).run(context -> {
+                new Client(context).expect("/tenant/orders", "k", "tea", "201");
+                assertThat(Logs.take()).contains("the route's scope failed", "tenants");
+            });
+    }
+
+    @EnableAutoConfiguration
+    static class WithoutTenants { }
 
     @Test
     void namesAMissingDataSource() {

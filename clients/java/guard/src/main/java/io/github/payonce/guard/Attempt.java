@@ -54,6 +54,16 @@ abstract class Attempt {
         return connection;
     }
 
+    /** See {@link Exchange#raiseIsolation}. */
+    boolean raiseIsolation(String level) throws SQLException {
+        return true;
+    }
+
+    /** See {@link Exchange#watchForSelfWait}. */
+    Runnable watchForSelfWait(Connection separate) throws SQLException {
+        return () -> { };
+    }
+
     /** Ends the attempt, and returns what to send. */
     final Row close(Ending ending) {
         try {

@@ -23,6 +23,11 @@ final class DatabaseAttempt extends Attempt {
         + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
         + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
     private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
+    /** Cancels the first backend if it waits for the second, also behind others. */
+    private static final String END_SELF_WAIT = "WITH RECURSIVE waits (waiter, pid) AS (SELECT p, p FROM (SELECT ?::int) AS first (p)"
+        + " UNION SELECT waiter, pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) FROM waits)"
+        + " SELECT pg_catalog.pg_cancel_backend(waiter) AS ok FROM waits WHERE pid = ? AND pid <> waiter";
+    private static final List<String> LEVELS = List.of("read committed", "repeatable read", "serializable");
     private static final long CANCEL_TIMEOUT_MS = 60_000;
     /** Ten leases: a hung handler must not keep its key forever. */
     private static final int MAX_EXTENSIONS = 30;
@@ -46,6 +51,7 @@ final class DatabaseAttempt extends Attempt {
     /** The transaction's settings, if they were read before or with the claim. */
     private Row settings;
     private boolean sealedEarly;
+    private String isolation;
     private HandlerConnection lent;
     /** Null unless a lock replaces the row. */
     private KeyLock lock;
@@ -80,6 +86,26 @@ final class DatabaseAttempt extends Attempt {
     @Override
     Connection lendConnection() {
         return connection == null ? null : lent.proxy;
+    }
+
+    @Override
+    boolean raiseIsolation(String level) throws SQLException {
+        if (connection == null || LEVELS.indexOf(level) <= LEVELS.indexOf(isolation)) {
+            return true;
+        }
+        boolean isSet = lent.trySetIsolation(level);
+        isolation = isSet ? level : isolation;
+        return isSet;
+    }
+
+    @Override
+    Runnable watchForSelfWait(Connection separate) throws SQLException {
+        if (connection == null) {
+            return () -> { };
+        }
+        Object[] backends = {PgDriver.readBackend(separate), PgDriver.readBackend(connection)};
+        Future<?> watch = TIMERS.scheduleWithFixedDelay(() -> Pools.WORKERS.execute(() -> endSelfWait(backends)), 2, 2, TimeUnit.SECONDS);
+        return () -> watch.cancel(false);
     }
 
     @Override
@@ -185,6 +211,7 @@ final class DatabaseAttempt extends Attempt {
             transaction.attach(claim);
         }
         try {
+            isolation = HandlerConnection.isReadCommitted(settings) ? LEVELS.get(0) : settings.text("transaction_isolation");
             lent = new HandlerConnection(connection, this);
             sealedLate = lent.placeSeal(settings, claimedHere || sealedEarly, sealedEarly);
         } catch (RuntimeException e) {
@@ -243,6 +270,16 @@ final class DatabaseAttempt extends Attempt {
 
     private Object[] listRecordArguments() {
         return lock == null ? new Object[] {id.scope(), id.key(), claimed.text("fence")} : lock.listRecordArguments(true);
+    }
+
+    private void endSelfWait(Object... backends) {
+        try {
+            if (guard.call(guard.claimTimeoutMs, END_SELF_WAIT, backends).is("ok")) {
+                Guard.LOG.severe("a separate transaction waits for a lock of its own request, so it was cancelled; run it after the commit");
+            }
+        } catch (SQLException e) {
+            Guard.LOG.warning("could not check whether a request waits for itself: " + e);
+        }
     }
 
     private void extendLease() {

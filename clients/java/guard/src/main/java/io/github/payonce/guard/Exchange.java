@@ -5,6 +5,8 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -122,6 +124,16 @@ public final class Exchange {
         response.getHeaderNames().forEach(name -> outerHeaders.put(name, List.copyOf(response.getHeaders(name))));
         request.setAttribute(Claim.class.getName(), attempt.claim);
         return true;
+    }
+
+    /** Gives the transaction at least a level, "repeatable read" or "serializable". Returns false if it is too late for that. */
+    public boolean raiseIsolation(String level) throws SQLException {
+        return running == null || running.raiseIsolation(level);
+    }
+
+    /** Until the result is run, cancels a statement of the handler's separate connection that waits for the request's transaction. */
+    public Runnable watchForSelfWait(Connection separate) throws SQLException {
+        return running == null ? () -> { } : running.watchForSelfWait(separate);
     }
 
     /** Reports that the handler threw. The transaction rolls back, and no response counts as a success any more. */

@@ -4,9 +4,10 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import javax.sql.DataSource;
 
-/** For an application's tests: a stand-in for the guard, and a reset of its keys. Production code must not call this class. */
+/** For an application's tests and development profile: a stand-in for the guard, and a reset of its keys. Production code must not call this class. */
 public final class GuardTesting {
     private static final Set<StandIn> ACTIVE = ConcurrentHashMap.newKeySet();
 
@@ -25,6 +26,16 @@ public final class GuardTesting {
 
     public static boolean isStandInActive() {
         return !ACTIVE.isEmpty();
+    }
+
+    /** For adapters, under the stand-in: logs the error of a scope that would fail in production, and returns "". */
+    public static String checkScope(Supplier<String> scope) {
+        try {
+            scope.get();
+        } catch (RuntimeException e) {
+            Guard.LOG.warning("the route's scope failed, so this request would get 500 without the stand-in: " + e);
+        }
+        return "";
     }
 
     /** Returns a claim to pass to a handler that a test calls directly. The key may be null. */

@@ -64,6 +64,17 @@ final class HandlerConnection {
         return awaitsSeal;
     }
 
+    /** Sets the isolation level, and returns true, unless the handler may have taken its snapshot. */
+    boolean trySetIsolation(String level) throws SQLException {
+        if (!awaitsSeal && !isFresh) {
+            return false;
+        }
+        try (Statement statement = proxy.createStatement()) {
+            statement.execute("SET TRANSACTION ISOLATION LEVEL " + level);
+        }
+        return true;
+    }
+
     /** Returns the statement that removes the seal, which fails if the handler has ended the transaction. No seal is set after this call. */
     String formatUnseal() {
         String sql = awaitsSeal ? "" : Contract.UNSEAL + "; ";

@@ -57,6 +57,7 @@ public class IdempotencyGuard implements Filter {
     private final DataSource pool;
     private final Function<HttpServletRequest, ?> scope;
     private final AtomicBoolean warned = new AtomicBoolean();
+    private final AtomicBoolean warnedOfUnused = new AtomicBoolean();
     private boolean legacy = true;
 
     /** Like scoped, but a null scope leaves a request unguarded and a 408 is stored. */
@@ -95,7 +96,7 @@ public class IdempotencyGuard implements Filter {
             chain.doFilter(in, out);
             return;
         }
-        Object owner = GuardTesting.isStandInActive() ? "" : scope.apply(request);
+        Object owner = GuardTesting.isStandInActive() ? GuardTesting.checkScope(() -> Values.formatScope(scope.apply(request))) : scope.apply(request);
         if (owner == null && legacy) {
             if (!warned.getAndSet(true)) {
                 Guard.LOG.warning("a request without a scope is not guarded; IdempotencyGuard.scoped rejects such requests");
@@ -122,7 +123,7 @@ public class IdempotencyGuard implements Filter {
             exchange.requireBody();
         }
         return exchange.open(guard, owner, key == null ? null : () -> key.apply(exchange.request()), fingerprint,
-            transaction == null ? null : new JdbcTransaction(transaction));
+            transaction == null ? null : new JdbcTransaction(transaction, warnedOfUnused));
     }
 
     private void runServlet(Exchange exchange, FilterChain chain) throws IOException, ServletException {

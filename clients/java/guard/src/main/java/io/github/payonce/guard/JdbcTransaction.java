@@ -2,16 +2,20 @@ package io.github.payonce.guard;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
 
 /** A transaction on a connection of its own, which the handler reaches only through its claim. */
 final class JdbcTransaction implements Transaction {
     private final DataSource pool;
+    private final AtomicBoolean warned;
     private Connection connection;
     private Claim owner;
     private boolean hadAutoCommit;
 
-    JdbcTransaction(DataSource pool) {
+    /** warned belongs to the route. */
+    JdbcTransaction(DataSource pool, AtomicBoolean warned) {
+        this.warned = warned;
         this.pool = pool;
     }
 
@@ -63,7 +67,9 @@ final class JdbcTransaction implements Transaction {
 
     @Override
     public void flush() {
-        // JDBC has no pending writes.
+        if (!isUsed() && !warned.getAndSet(true)) {
+            Guard.LOG.warning("a servlet succeeded without using its transaction; a retry may repeat every write that is not on Claim.tx()");
+        }
     }
 
     @Override

@@ -45,6 +45,12 @@ final class PgDriver {
         return invoke(GET_STATE, db.unwrap(GET_STATE.getDeclaringClass())).toString();
     }
 
+    /** Returns the process ID that the server announced, without a round trip. A pooler's matches no backend. */
+    static Object readBackend(Connection db) throws SQLException {
+        requireDriver();
+        return invoke(GET_PID, db.unwrap(GET_PID.getDeclaringClass()));
+    }
+
     /** Returns a field of the server's error or warning, such as Routine, or "" if there is none. */
     static String readServerField(SQLException error, String field) {
         try {

@@ -1,6 +1,5 @@
 package io.github.payonce.spring;
 
-import io.github.payonce.guard.GuardTesting;
 import java.sql.SQLException;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
@@ -11,8 +10,7 @@ import org.springframework.test.context.junit.jupiter.SpringExtension;
 final class FreshKeysExtension implements BeforeEachCallback, AfterEachCallback {
     @Override
     public void beforeEach(ExtensionContext test) throws SQLException {
-        GuardTemplate template = findTemplate(test);
-        GuardTesting.resetKeys(template.pools().find(false), template.schema());
+        findTemplate(test).resetKeys();
     }
 
     @Override

@@ -4,6 +4,7 @@ import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.Guard;
 import io.github.payonce.guard.GuardSql;
 import io.github.payonce.guard.GuardTesting;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import javax.sql.DataSource;
@@ -59,6 +60,18 @@ public class GuardTemplate implements DisposableBean {
     @Override
     public void destroy() {
         pools.close();
+    }
+
+    /** A test may replace the DataSource and leave payonce.url at the real database, whose keys must stay. */
+    void resetKeys() throws SQLException {
+        DataSource keys = pools.find(false);
+        if (pools.hasOwnAddress() && dataSource != null) {
+            try (Connection own = keys.getConnection()) {
+                Assert.state(Tenants.identify(own).equals(new JdbcTemplate(dataSource).execute(Tenants::identify)),
+                    "payonce.url is not the database of the test's DataSource, so its keys were not deleted; set payonce.url for the test");
+            }
+        }
+        GuardTesting.resetKeys(keys, schema());
     }
 
     Guard newGuard(DataSource pool) {

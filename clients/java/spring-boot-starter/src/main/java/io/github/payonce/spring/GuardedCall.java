@@ -4,17 +4,23 @@ import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.Exchange;
 import io.github.payonce.guard.GuardTesting;
 import jakarta.servlet.http.HttpServletRequest;
+import java.sql.Connection;
+import java.util.Map;
 import javax.sql.DataSource;
 import org.aopalliance.intercept.MethodInvocation;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.web.context.request.RequestAttributes;
 import org.springframework.web.context.request.RequestContextHolder;
 
 /** The call of a guarded controller method in one request. It claims the key just before the method runs. */
 final class GuardedCall {
     static final String ATTRIBUTE = GuardedCall.class.getName();
+    private static final Map<Integer, String> LEVELS = Map.of(
+        TransactionDefinition.ISOLATION_REPEATABLE_READ, "repeatable read", TransactionDefinition.ISOLATION_SERIALIZABLE, "serializable");
 
     private final GuardedRoute route;
     private final Exchange exchange;
+    private SpringTransaction transaction;
     private boolean reached;
     private boolean claimed;
     private boolean inside;
@@ -50,9 +56,9 @@ final class GuardedCall {
         Object[] arguments = invocation.getArguments();
         boolean isStandIn = GuardTesting.isStandInActive();
         DataSource pool = isStandIn ? null : route.findPool();
-        SpringTransaction transaction = route.newTransaction(pool);
-        claimed = exchange.open(route.newGuard(pool), isStandIn ? null : route.findScope(request, arguments), route.findKey(request, arguments),
-            route.findFingerprint(arguments), transaction);
+        transaction = route.newTransaction(pool);
+        String scope = isStandIn ? GuardTesting.checkScope(() -> route.findScope(request, arguments)) : route.findScope(request, arguments);
+        claimed = exchange.open(route.newGuard(pool), scope, route.findKey(request, arguments), route.findFingerprint(arguments), transaction);
         reached = true;
         if (!claimed) {
             throw new SkippedException();
@@ -75,6 +81,28 @@ final class GuardedCall {
             throw e;
         } finally {
             inside = false;
+        }
+    }
+
+    /** Runs a Transactional method that Spring has given a separate transaction, or has joined to the route's. */
+    Object runService(MethodInvocation invocation, TransactionDefinition wanted) throws Throwable {
+        if (!inside || transaction == null) {
+            return invocation.proceed();
+        }
+        if (!transaction.isSuspended()) {
+            String level = LEVELS.get(wanted.getIsolationLevel());
+            if (level != null && !exchange.raiseIsolation(level)) {
+                route.warnOnce(invocation.getMethod() + " asks for the isolation level " + level
+                    + ", but joins a weaker transaction that has begun; set the route's option isolation");
+            }
+            return invocation.proceed();
+        }
+        Connection separate = transaction.findSeparateConnection();
+        Runnable stop = separate == null ? () -> { } : exchange.watchForSelfWait(separate);
+        try {
+            return invocation.proceed();
+        } finally {
+            stop.run();
         }
     }
 

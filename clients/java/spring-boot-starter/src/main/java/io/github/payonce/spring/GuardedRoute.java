@@ -13,6 +13,8 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -49,6 +51,8 @@ final class GuardedRoute {
     private final SpelExpression key;
     private final Function<Object[], Fingerprint> fingerprint;
     private final AtomicBoolean warned = new AtomicBoolean();
+    private final AtomicBoolean hasSucceeded = new AtomicBoolean();
+    private final Set<String> warnings = ConcurrentHashMap.newKeySet();
     private final PlatformTransactionManager manager;
     private final DefaultTransactionDefinition definition = new DefaultTransactionDefinition();
     /** Shared between requests, because it caches its look-ups. */
@@ -115,6 +119,15 @@ final class GuardedRoute {
                     tenants.requireSameDatabase(this, connection, pool);
                 }
             }
+
+            /** Only the first success is checked, because that costs a query. */
+            @Override
+            public void flush() throws SQLException {
+                super.flush();
+                if (pool != null && !hasSucceeded.getAndSet(true) && !isUsed()) {
+                    warnOnce("it succeeded without using its transaction; a retry may repeat every write on another thread or DataSource");
+                }
+            }
         };
     }
 
@@ -132,6 +145,12 @@ final class GuardedRoute {
 
     Fingerprint findFingerprint(Object[] arguments) {
         return fingerprint.apply(arguments);
+    }
+
+    void warnOnce(String message) {
+        if (warnings.add(message)) {
+            LogFactory.getLog(Idempotent.class).warn(definition.getName() + ": " + message);
+        }
     }
 
     private boolean isInTest() {

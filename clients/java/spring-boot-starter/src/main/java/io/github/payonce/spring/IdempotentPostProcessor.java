@@ -8,6 +8,7 @@ import java.util.function.Function;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.LogFactory;
+import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.autoproxy.AbstractBeanFactoryAwareAdvisingPostProcessor;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
@@ -19,6 +20,15 @@ final class IdempotentPostProcessor extends AbstractBeanFactoryAwareAdvisingPost
     IdempotentPostProcessor(Advice advice) {
         advisor = new DefaultPointcutAdvisor(new AnnotationMatchingPointcut(null, Idempotent.class, true), advice);
         setProxyTargetClass(true);
+    }
+
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+        Object result = super.postProcessAfterInitialization(bean, name);
+        if (result instanceof Advised proxy && !proxy.isFrozen()) {
+            ServiceAdvice.adapt(proxy);
+        }
+        return result;
     }
 
     /** routes returns null for a method without a route. isSlice marks a test of Spring MVC alone, which has no guard. */

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
+import java.util.stream.Stream;
 import org.springframework.aop.framework.Advised;
 import org.springframework.context.ApplicationContext;
 import org.springframework.core.MethodIntrospector;
@@ -17,6 +18,7 @@ import org.springframework.core.ReactiveAdapterRegistry;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
+import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.http.HttpEntity;
 import org.springframework.util.Assert;
@@ -39,11 +41,8 @@ final class RouteChecks {
     /** Spring writes these after the handler adapter has returned. */
     private static final List<Class<?>> LATE_RESULTS = List.of(Callable.class, Future.class, CompletionStage.class, DeferredResult.class,
         WebAsyncTask.class, ResponseBodyEmitter.class, StreamingResponseBody.class, ModelAndView.class, View.class);
-    private static final String OWN_TRANSACTION = "its @Transactional would commit before the response is stored; "
-        + "use @Idempotent(transaction = true), or move it to a service";
+    private static final List<String> TRANSACTIONAL = List.of("org.springframework.transaction.annotation.Transactional", "jakarta.transaction.Transactional");
     private static final Map<String, String> CONFLICTS = Map.of(
-        "org.springframework.transaction.annotation.Transactional", OWN_TRANSACTION,
-        "jakarta.transaction.Transactional", OWN_TRANSACTION,
         "org.springframework.scheduling.annotation.Async", "@Async would respond before the work is done",
         "org.springframework.security.access.prepost.PostAuthorize", "a replay would skip @PostAuthorize",
         "org.springframework.security.access.prepost.PostFilter", "a replay would skip @PostFilter");
@@ -59,6 +58,7 @@ final class RouteChecks {
                 require(!methods.isEmpty() && GUARDED_METHODS.containsAll(methods), handler, "map it only to POST, PUT, PATCH or DELETE");
                 checkResult(handler);
                 checkAdvice(handler);
+                checkTransactional(handler);
                 handlers.add(handler);
             }
         }));
@@ -95,6 +95,20 @@ final class RouteChecks {
                 require(!MergedAnnotations.from(element, MergedAnnotations.SearchStrategy.TYPE_HIERARCHY).isPresent(annotation), handler, reason);
             }
         });
+    }
+
+    /** The method's annotation replaces its controller's. More rules for a rollback change nothing, because every exception rolls back. */
+    private static void checkTransactional(HandlerMethod handler) {
+        Stream.of(handler.getMethod(), handler.getBeanType())
+            .flatMap(element -> TRANSACTIONAL.stream().map(MergedAnnotations.from(element, MergedAnnotations.SearchStrategy.TYPE_HIERARCHY)::get))
+            .filter(MergedAnnotation::isPresent).findFirst().ifPresent(own -> {
+                require(handler.getMethodAnnotation(Idempotent.class).transaction(), handler,
+                    "its @Transactional would commit before the response is stored; use @Idempotent(transaction = true), or move it to a service");
+                for (Method setting : own.getType().getDeclaredMethods()) {
+                    require(setting.getName().startsWith("rollback") || own.hasDefaultValue(setting.getName()), handler,
+                        "its @Transactional sets " + setting.getName() + ", which the guard would ignore; give the method a plain @Transactional");
+                }
+            });
     }
 
     private static void require(boolean condition, Object method, String reason) {

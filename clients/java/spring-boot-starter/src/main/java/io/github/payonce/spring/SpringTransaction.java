@@ -8,6 +8,7 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import javax.sql.DataSource;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.core.Ordered;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.ConnectionHolder;
@@ -38,6 +39,8 @@ class SpringTransaction implements Transaction {
     private boolean hadSession;
     private boolean ending;
     private boolean committing;
+    private boolean hasCommitted;
+    private boolean suspended;
     private boolean hasEffects;
     private SQLException unconfirmed;
 
@@ -133,6 +136,16 @@ class SpringTransaction implements Transaction {
         }
     }
 
+    boolean isSuspended() {
+        return suspended;
+    }
+
+    /** Returns the connection of the transaction that has suspended this one, or null if it belongs to another DataSource. */
+    Connection findSeparateConnection() {
+        return TransactionSynchronizationManager.getResource(dataSource) instanceof ConnectionHolder holder && holder != lent
+            && holder.getConnectionHandle() != null ? holder.getConnection() : null;
+    }
+
     boolean isRollbackOnly() {
         return status.isRollbackOnly() || lent != null && lent.isRollbackOnly();
     }
@@ -163,7 +176,10 @@ class SpringTransaction implements Transaction {
         try {
             manager.commit(status);
         } catch (RuntimeException e) {
-            throw toSqlException(e);
+            if (!hasCommitted || unconfirmed != null) {
+                throw toSqlException(e);
+            }
+            LogFactory.getLog(Idempotent.class).error("the request has committed, but a hook failed afterwards", e);
         }
         if (unconfirmed != null) {
             throw unconfirmed;
@@ -215,6 +231,12 @@ class SpringTransaction implements Transaction {
                 }
                 hasEffects = true;
             }
+            suspended = true;
+        }
+
+        @Override
+        public void resume() {
+            suspended = false;
         }
 
         /** A BEFORE_COMMIT listener may have caught an SQL error, which turns the commit into a silent rollback. */
@@ -232,6 +254,7 @@ class SpringTransaction implements Transaction {
         /** This is the last moment at which the connection, and so the commit's warnings, belong to this request. */
         @Override
         public void afterCommit() {
+            hasCommitted = true;
             try {
                 Guard.requireConfirmed(connection.getWarnings());
             } catch (SQLException e) {

@@ -59,7 +59,7 @@ final class Tenants {
         }
     }
 
-    private static String identify(Connection db) throws SQLException {
+    static String identify(Connection db) throws SQLException {
         try (Statement statement = db.createStatement(); ResultSet row = statement.executeQuery(IDENTIFY_DATABASE)) {
             row.next();
             return row.getString(1);

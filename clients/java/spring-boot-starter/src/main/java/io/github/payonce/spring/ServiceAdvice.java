@@ -1,0 +1,69 @@
+package io.github.payonce.spring;
+
+import java.lang.reflect.Method;
+import java.util.function.BiPredicate;
+import org.aopalliance.aop.Advice;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.aopalliance.intercept.MethodInvocation;
+import org.springframework.aop.Advisor;
+import org.springframework.aop.MethodMatcher;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.aop.support.StaticMethodMatcherPointcutAdvisor;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.interceptor.BeanFactoryTransactionAttributeSourceAdvisor;
+import org.springframework.transaction.interceptor.TransactionAttributeSource;
+import org.springframework.transaction.interceptor.TransactionInterceptor;
+
+/** Tells a route's transaction of each Transactional method that wants an isolation level or a transaction of its own. */
+record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInterceptor {
+    /** Adds this advice inside the proxy's own. A guarded method's Transactional moves inside the guard, where it joins the route's transaction. */
+    static void adapt(Advised proxy) {
+        Class<?> type = AopUtils.getTargetClass(proxy);
+        for (Advisor advisor : proxy.getAdvisors()) {
+            if (advisor instanceof BeanFactoryTransactionAttributeSourceAdvisor own && own.getAdvice() instanceof TransactionInterceptor interceptor
+                    && interceptor.getTransactionAttributeSource() != null) {
+                MethodMatcher isTransactional = own.getPointcut().getMethodMatcher();
+                Advisor inside = advise(interceptor, (method, target) -> isTransactional.matches(method, target) && isGuarded(method, target));
+                if (AopUtils.canApply(inside, type)) {
+                    proxy.replaceAdvisor(own, advise(interceptor, (method, target) -> isTransactional.matches(method, target) && !isGuarded(method, target)));
+                    proxy.addAdvisor(inside);
+                }
+                ServiceAdvice advice = new ServiceAdvice(interceptor.getTransactionAttributeSource());
+                Advisor watching = advise(advice, advice::isOfInterest);
+                if (AopUtils.canApply(watching, type)) {
+                    proxy.addAdvisor(watching);
+                }
+            }
+        }
+    }
+
+    @Override
+    public Object invoke(MethodInvocation invocation) throws Throwable {
+        GuardedCall call = GuardedCall.findCurrent();
+        return call == null ? invocation.proceed()
+            : call.runService(invocation, attributes.getTransactionAttribute(invocation.getMethod(), AopUtils.getTargetClass(invocation.getThis())));
+    }
+
+    private boolean isOfInterest(Method method, Class<?> type) {
+        TransactionDefinition wanted = attributes.getTransactionAttribute(method, type);
+        return wanted != null && (wanted.getIsolationLevel() != TransactionDefinition.ISOLATION_DEFAULT
+            || wanted.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW);
+    }
+
+    private static boolean isGuarded(Method method, Class<?> type) {
+        return AnnotatedElementUtils.hasAnnotation(AopUtils.getMostSpecificMethod(method, type), Idempotent.class);
+    }
+
+    private static Advisor advise(Advice advice, BiPredicate<Method, Class<?>> applies) {
+        return new StaticMethodMatcherPointcutAdvisor(advice) {
+            private static final long serialVersionUID = 1;
+
+            @Override
+            public boolean matches(Method method, Class<?> type) {
+                return applies.test(method, type);
+            }
+        };
+    }
+}
