@@ -12,11 +12,12 @@ import (
 
 const nodeReadme = "clients/node/README.md"
 
-// newLinkedProject has a copy of the package, and links to the npm packages that a folder of the repository declares.
+// newLinkedProject has the package's archive installed, and links to the npm packages that a folder of the repository declares.
 func newLinkedProject(t *testing.T, folder string) *project {
 	p := newNodeProject(t)
 	p.run(`modules=$("$ROOT/scripts/npm-packages.sh" "$ROOT/` + folder + `" path)
-		echo {} >package.json; mkdir -p node_modules/.bin; cp -R "$ROOT/clients/node" node_modules/payonce
+		echo {} >package.json; mkdir -p node_modules/.bin node_modules/payonce
+		tar -xzf "$(npm pack --silent "$ROOT/clients/node")" -C node_modules/payonce --strip-components 1
 		ln -s "$modules"/* node_modules; ln -s "$modules"/.bin/* ../payonce/lib/cli.js node_modules/.bin
 		mv node_modules/.bin/cli.js node_modules/.bin/payonce-guard; chmod +x node_modules/payonce/lib/cli.js`)
 	return p
@@ -108,6 +109,45 @@ func TestNodeJestRecipe(t *testing.T) {
 	const jest = "node_modules/.bin/jest --no-cache --watchman=false --testTimeout 120000 --runInBand "
 	require.Contains(t, p.run("! "+jest+"2>&1"), "useStandIn() of 'payonce/testing'")
 	p.run(jest + "--setupFiles ./setup.js")
+}
+
+func TestNodeRouteRecipes(t *testing.T) {
+	t.Parallel()
+	p := newLinkedProject(t, "clients/conformance")
+	source := `const { Guard } = require('payonce')
+		const { DATABASE_URL: connectionString, PORT } = process.env
+		const pool = new (require('pg').Pool)({ connectionString })
+		const [guard, scope, knex] = [new Guard({ settingsFrom: pool }), 'shop', require('knex')]
+		const sqlite = knex({ client: 'better-sqlite3', connection: { filename: ':memory:' }, useNullAsDefault: true })
+		const express = require('express')
+		let edits = 0
+		`
+	for _, name := range []string{"forGuests", "forSignUp", "forEdits", "guardOnPostgres"} {
+		source += p.readBlock(nodeReadme, "const "+name)
+	}
+	p.write("main.js", source+`
+		const create = (req, res) => res.sendStatus(201)
+		express().use(express.json(), (req, res, next) => { req.session = { basketToken: req.get('X-Basket') }; next() })
+			.post('/guests', forGuests, create)
+			.post('/users', forSignUp, create)
+			.post('/edits', forEdits, (req, res) => pool.query('SELECT').then(() => res.sendStatus(++edits === 1 ? 409 : 201)))
+			.post('/sqlite', guardOnPostgres(sqlite, { scope }), create)
+			.post('/postgres', guardOnPostgres(knex({ client: 'pg', connection: connectionString }), { scope }), create)
+			.listen(PORT, '127.0.0.1')`)
+	p.run(`npx --no payonce-guard install`)
+	app, err := clientapps.Start(t.Context(), p.shell("exec node main.js"), createLog(t))
+	require.NoError(t, err)
+	defer app.Kill()
+	s, guest, user := &target{App: app}, newRequest("/guests").with("X-Basket", "first"), newRequest("/users")
+	s.expect(t, guest, "201")
+	s.expect(t, guest.with("Authorization", "Bearer after-login"), "201 replay")
+	s.expect(t, guest.with("X-Basket", "second"), "201")
+	s.expect(t, user.withBody(`{"name":"a","password":"1"}`), "201")
+	s.expect(t, user.withBody(`{"name":"a","password":"2"}`), "201 replay")
+	s.expect(t, user.withBody(`{"name":"b","password":"1"}`), "422 key_reused")
+	s.expect(t, newRequest("/edits"), "409", "201", "201 replay")
+	s.expect(t, newRequest("/sqlite"), "201", "201")
+	s.expect(t, newRequest("/postgres"), "201", "201 replay")
 }
 
 func TestNodeBrowserRecipes(t *testing.T) {

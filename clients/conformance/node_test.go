@@ -59,7 +59,7 @@ func checkNodeTests(t *testing.T, s *target) {
 	require.NoError(t, err)
 	require.NotEmpty(t, tests)
 	if testing.Short() {
-		nightly := []string{"openapi.test.js", "setup.test.js", "datadog.test.js", "sentry.test.js"}
+		nightly := []string{"openapi.test.js", "setup.test.js", "patterns.test.js", "readme.test.js", "datadog.test.js", "sentry.test.js"}
 		tests = slices.DeleteFunc(tests, func(file string) bool { return slices.Contains(nightly, filepath.Base(file)) })
 	}
 	// This released program needs the generated Prisma client too.

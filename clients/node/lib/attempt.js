@@ -6,7 +6,7 @@
 /** @import { Layer, Session, Transaction } from './transaction' */
 /** @import { Claim, Classify, Result } from './types' */
 /**
- * @typedef {{ database: Database, layer?: Layer, durableClaim: boolean, legacy: boolean, recovers: boolean, classify?: Classify,
+ * @typedef {{ database: Database, layer?: Layer, durableClaim: boolean, ambient: boolean, legacy: boolean, recovers: boolean, classify?: Classify,
  *   lease: number, ttl: number, limit: number, store: string[] }} Settings
  * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, previousHash: Buffer }} Identity
  * @typedef {{ status: number, headers: Record<string, string>, body: Buffer, result: Result | 'by_status' }} Ending
@@ -40,6 +40,7 @@ const { explainFailure } = require('./version')
 
 const LEASES = 10 // how long a handler may run
 const RESULTS = ['success', 'failure', 'no_effect', 'unknown']
+const UNUSED = "a handler succeeded without using the route's transaction; if it wrote rows elsewhere, they did not commit with its response"
 const NO_TRANSACTION = { query () { throw new Error('claim.tx needs the route option transaction') } }
 
 class LeaseLostError extends Error {}
@@ -77,6 +78,7 @@ class Attempt {
   /** @type {Result | undefined} */
   #declared
   #lost = false
+  #waitedForItself = false
   /** @type {NodeJS.Timeout | undefined} */
   #timer
   /** @type {Promise<void> | undefined} */
@@ -125,6 +127,8 @@ class Attempt {
       if (left-- === 0) {
         clearInterval(this.#timer)
         onHung()
+      } else if (this.transaction) { // above READ COMMITTED, an extension would make its commit fail
+        if (left < 3 * (LEASES - 1)) this.#endSelfWait(this.transaction, onHung)
       } else {
         this.#extending ??= this.#claim?.extend?.().then(() => { this.#extending = undefined })
       }
@@ -142,6 +146,15 @@ class Attempt {
         if (this.#lost) throw new LeaseLostError('another attempt has taken over this idempotency key')
       }
     }
+  }
+
+  /** @param {Transaction} transaction @param {() => void} onHung The handler goes on afterwards, so a retry must not run it again. */
+  async #endSelfWait (transaction, onHung) {
+    if (!await transaction.isWaitingForItself() || transaction.ended) return
+    console.error("payonce: ending a request that waits for itself: its work in outsideTransaction needs a lock of the route's transaction")
+    this.#declared = 'unknown'
+    this.#waitedForItself = true
+    onHung()
   }
 
   /** Gives back a key whose handler never ran. */
@@ -168,7 +181,9 @@ class Attempt {
     if (transaction && !transaction.used && row.outcome === 'abandoned') {
       console.warn("payonce: a handler failed without using the guard's transaction. It may have written elsewhere, so its key is in doubt")
     }
+    if (transaction && !transaction.used && succeeded) transaction.warn(UNUSED)
     transaction?.settle(row.outcome === 'completed')
+    if (this.#waitedForItself) return 'unconfirmed'
     return ['completed', 'released', 'abandoned'].includes(row.outcome) ? null : row
   }
 

@@ -15,6 +15,8 @@ const { SetupError, refuse, refuseDatabase, testing } = require('./setup')
 const { once, sql } = require('./sql')
 const { checkVersion, explainFailure } = require('./version')
 
+const FIND_DATABASE = { name: '', text: 'SELECT pg_catalog.current_database() AS name', values: [] }
+
 /**
  * Returns a function that makes one of the guard's pools.
  * @type {(options: Omit<api.GuardOptions, 'schema' | 'claimTimeout'>, claimTimeout: number) => () => GuardPool}
@@ -65,18 +67,21 @@ class Guard {
    * @param {Guard} guard @param {api.RouteOptions} options
    */
   static createRoute (guard, options) {
-    return new Route({ database: guard.#database, ownLayer: createLayer(guard.#transactions, null), legacy: false }, options)
+    return new Route({ database: guard.#database, ownLayer: createLayer(guard.#transactions), legacy: false }, options)
   }
 
   /**
    * For the testing module; not public.
-   * @param {Guard} guard
+   * @param {Guard} guard @param {(name: string) => void} checkDatabase
    */
-  static async reset (guard) {
+  static async reset (guard, checkDatabase) {
     if (!testing.standIn) {
-      await guard.#useOnce((source) => commitCall(source, guard.#database.bind('reset', []), FINISH_TIMEOUT).catch(async (error) => {
-        throw await explainFailure(error, guard.#database, source)
-      }))
+      await guard.#useOnce(async (source) => {
+        checkDatabase((await commitCall(source, FIND_DATABASE, FINISH_TIMEOUT)).name)
+        await commitCall(source, guard.#database.bind('reset', []), FINISH_TIMEOUT).catch(async (error) => {
+          throw await explainFailure(error, guard.#database, source)
+        })
+      })
     }
     await guard.close()
   }
@@ -87,7 +92,7 @@ class Guard {
       await work(testing.standIn.createClaim().tx)
       return true
     }
-    const layer = createLayer(this.#transactions, null)
+    const layer = createLayer(this.#transactions)
     const transaction = await layer.join(await layer.open(this.#database.claimTimeout), Infinity)
     const tx = /** @type {api.Client} */ (transaction.tx)
     let first

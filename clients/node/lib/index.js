@@ -9,7 +9,7 @@ const { Guard } = require('./guard')
 const { adoptPool } = require('./pool')
 const { Route } = require('./route')
 const { once, sql } = require('./sql')
-const { outsideTransaction } = require('./transaction')
+const { leaveTransaction: outsideTransaction } = require('./transaction')
 
 /** @type {typeof api.idempotencyGuard} */
 function idempotencyGuard (options) {

@@ -17,7 +17,8 @@ function readScope (scope, legacy) {
 /** @param {Options} options @param {boolean} legacy */
 function readOptions (options, legacy) {
   const {
-    scope, transaction, key, optional, classify, durableClaim, recovers, fingerprint = 'raw', lease = 60, ttl = 86400, limit = 1 << 20, store = [], ...others
+    scope, transaction, key, optional, classify, durableClaim, recovers, ambient = true,
+    fingerprint = 'raw', lease = 60, ttl = 86400, limit = 1 << 20, store = [], ...others
   } = options ?? {}
   if (typeof scope !== 'function' && readScope(scope, legacy) === undefined) throw new TypeError("scope is required: it keeps one caller's responses from another")
   if (!(lease > 0 && lease <= 86400 && ttl - lease >= 0 && ttl <= 3650 * 86400 && limit >= 0)) {
@@ -33,6 +34,7 @@ function readOptions (options, legacy) {
     transaction,
     key,
     fingerprint,
+    ambient: Boolean(ambient),
     optional: Boolean(optional),
     durableClaim: Boolean(durableClaim),
     recovers: Boolean(recovers),

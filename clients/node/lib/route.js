@@ -40,6 +40,8 @@ class Route {
   #fixed
   /** @type {Set<string>} */
   #warnings = new Set()
+  /** @type {WeakMap<Request, (handler: Handler) => void>} An interceptor that retries enters the route again, and keeps its claim. */
+  #running = new WeakMap()
 
   /** @param {Base} base @param {Options} options */
   constructor (base, options) {
@@ -50,9 +52,9 @@ class Route {
     if (!this.#choose && !testing.standIn) this.#fixed = this.#join(transaction)
   }
 
-  /** @param {string} message */
-  #warnOnce (message) {
-    if (!this.#warnings.has(message)) console.warn(`payonce: ${message}`)
+  /** @param {string} message @param {Request} [req] Names the route. Its path may hold IDs, so only the pattern is logged. */
+  #warnOnce (message, req) {
+    if (!this.#warnings.has(message)) console.warn(`payonce: ${req?.route ? `${req.method} ${req.route.path}: ` : ''}${message}`)
     this.#warnings.add(message)
   }
 
@@ -76,6 +78,7 @@ class Route {
   /** @param {Request} req @param {Response} res @param {Handler} handler */
   async handle (req, res, handler) {
     if (SAFE_METHODS.includes(req.method)) return handler.run()
+    if (this.#running.has(req)) return this.#running.get(req)?.(handler)
     if (testing.standIn) return this.#handleInTest(testing.standIn, req, res, handler)
     if (!req.headers) throw new TypeError(`the guard was called without an HTTP request. ${STAND_IN_HINT}`)
     const { scope: findScope, optional, limit, fingerprint } = this.#options
@@ -102,10 +105,11 @@ class Route {
   }
 
   /**
-   * Runs the handler without a claim in the database. A test may have no login, so the scope is not read.
+   * Runs the handler without a claim in the database. A test may have no login, so a broken scope is only reported.
    * @param {StandIn} standIn @param {Request} req @param {Response} res @param {Handler} handler
    */
   async #handleInTest (standIn, req, res, handler) {
+    if (req.headers) await this.#checkScope(req)
     const client = this.#choose ? await this.#choose(req) : this.#options.transaction
     const { key } = req.headers ? await this.#findKey(req) : { key: undefined }
     const claim = standIn.createClaim(key ?? (this.#options.optional ? '' : undefined), client)
@@ -113,6 +117,16 @@ class Route {
     if (layer) return this.#run(new Attempt({ ...this.#options, ...this.#base, layer }, null, claim.key), req, res, handler)
     req.claim = claim
     handler.run()
+  }
+
+  /** @param {Request} req */
+  async #checkScope (req) {
+    const { scope } = this.#options
+    try {
+      if (readScope(typeof scope === 'function' ? await scope(req) : scope, this.#base.legacy) === undefined) throw new Error('it identifies nobody')
+    } catch (error) {
+      this.#warnOnce(`without the stand-in, this request would fail because of its scope: ${error}`)
+    }
   }
 
   /** @param {Attempt} attempt @param {Request} req @param {Response} res @param {Handler} handler */
@@ -124,25 +138,30 @@ class Route {
     if (isOver(req, res)) return attempt.cancel()
 
     const { transaction } = attempt
-    const hasFailed = this.#base.legacy ? () => false : handler.watchErrors()
+    if (transaction) transaction.warn = (message) => this.#warnOnce(message, req)
+    const joined = transaction?.client && this.#options.ambient ? transaction : undefined
     const capture = new Capture(res, () => transaction?.noteResponse())
     req.claim = attempt.start(() => transaction ? capture.abort() : capture.releaseSocket())
     const { emit } = req
-    if (!transaction?.client) {
-      handler.run()
-    } else {
-      transaction.enter(() => {
+    let hasFailed = () => false
+    /** @param {Handler} current */
+    const run = (current) => {
+      if (!this.#base.legacy) hasFailed = current.watchErrors()
+      if (!joined) return current.run()
+      joined.enter(() => {
         // A body parser after the guard continues from the socket's events, which would leave the transaction.
         if (!req.readableEnded) req.emit = AsyncResource.bind(emit, 'payonce', req)
-        handler.run()
+        current.run()
       })
     }
+    this.#running.set(req, run)
+    run(handler)
     const response = await capture.response
-    if (transaction?.client) req.emit = emit
+    this.#running.delete(req)
+    if (joined) req.emit = emit
     const replacement = await attempt.finish(response, hasFailed())
-    if (!response) capture.flush(null, () => res.destroy())
-    else if (replacement) capture.flush(null, () => sendOutcome(res, replacement))
-    else capture.flush(response, () => res.end(response.body))
+    if (replacement && (response || replacement === 'unconfirmed')) capture.flush(null, () => sendOutcome(res, replacement))
+    else capture.flush(response, () => response ? res.end(response.body) : res.destroy())
   }
 }
 

@@ -8,5 +8,8 @@ import type { Claim, Guard } from './types'
 export function useStandIn (options?: { tx?: unknown }): () => void
 /** Returns a claim for calling a handler directly. */
 export function createClaim<Tx = Claim['tx']> (values?: Partial<Claim<Tx>>): Claim<Tx>
-/** Deletes every key and closes the guard's connections. The guard must connect as the owner of its schema. */
-export function reset (guard: Guard): Promise<void>
+/**
+ * Deletes every key and closes the guard's connections. The guard must connect as the owner of its schema.
+ * It throws unless the guard's database is `database`. Without that option, the name must have the word `test`, as `shop_test` does.
+ */
+export function reset (guard: Guard, options?: { database?: string }): Promise<void>

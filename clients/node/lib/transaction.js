@@ -18,8 +18,15 @@
  * @property {(text: any) => Promise<unknown> | undefined} [seal] Precedes raw SQL that the session does not send itself.
  */
 /**
- * A transaction of the handler. It is mixed once a statement from outside it has run after its start.
- * @typedef {{ savepoint: string | null, parent: Nested | null, mixed: boolean }} Nested
+ * A transaction of the handler.
+ * @typedef {object} Nested
+ * @property {Nested | null} parent
+ * @property {string | null} savepoint
+ * @property {boolean} mixed A statement from outside it has run after its start.
+ * @property {boolean} isNew Its BEGIN has not returned, so a transaction that is requested now cannot be inside it.
+ * @property {Promise<unknown>} [turn] Set while it waits for a sibling.
+ * @property {(() => Nested)[]} siblings Each opens a transaction that waits for this one.
+ * @property {NodeJS.Timeout} [timer] Ends their wait.
  */
 /** @typedef {{ transaction: Transaction, nested: Nested | null }} Context */
 /**
@@ -32,10 +39,13 @@
  */
 
 const { AsyncLocalStorage } = require('node:async_hooks')
+const { setImmediate: nextTurn } = require('node:timers/promises')
 const { FINISH_TIMEOUT, withDeadline } = require('./connection')
 
 const ISOLATION = /^isolation\s+level\s+(?:serializable|\w+\s+\w+)(?:[\s,]+read\s+write)?$/i
+const FIND_BLOCKED = 'SELECT FROM pg_catalog.pg_locks WHERE NOT granted AND pg_catalog.pg_backend_pid() = ANY (pg_catalog.pg_blocking_pids(pid))'
 const SEARCH_PATH = /^\s*(?:set\s+(?:local\s+|session\s+)?(?:search_path|schema)\b|select\s+set_config\s*\(\s*'search_path')/i
+const OVERLAP = 'transactions of a handler overlapped on its one connection, where their locks do not exclude each other; run them one after another'
 
 /** @type {AsyncLocalStorage<Context | undefined>} */
 const storage = new AsyncLocalStorage()
@@ -49,6 +59,18 @@ class TransactionEndedError extends Error {
  * @type {<T>(work: () => T) => T}
  */
 const outsideTransaction = (work) => storage.getStore() ? storage.run(undefined, work) : work()
+
+/**
+ * The public form. It counts unfinished work, for which the handler may be waiting.
+ * @type {<T>(work: () => T) => T}
+ */
+function leaveTransaction (work) {
+  const transaction = storage.getStore()?.transaction
+  const result = outsideTransaction(work)
+  if (!transaction || !(result instanceof Promise)) return result
+  transaction.outside++
+  return /** @type {any} */ (result.finally(() => { transaction.outside-- }))
+}
 
 /** @type {(nested: Nested | null, ancestor: Nested) => boolean} */
 const isWithin = (nested, ancestor) => nested !== null && (nested === ancestor || isWithin(nested.parent, ancestor))
@@ -64,6 +86,10 @@ class Transaction {
   borrowed = 0
   /** @type {Promise<unknown> | undefined} Settles when they can be used. */
   connecting
+  /** Calls of outsideTransaction that have not finished. */
+  outside = 0
+  /** @type {(message: string) => void} */
+  warn = () => {}
   ended = false
   /** A rollback has undone every statement so far. */
   #undone = false
@@ -120,9 +146,11 @@ class Transaction {
    * Runs one of the handler's statements.
    * @template T
    * @param {Nested | null} nested @param {() => Promise<T>} send
+   * @returns {Promise<T>}
    */
   submit (nested, send) {
     if (this.ended) throw new TransactionEndedError()
+    if (nested?.turn) return nested.turn.then(() => this.submit(nested, send))
     this.used = true
     this.#undone = false
     for (const other of this.#open) other.mixed ||= !isWithin(nested, other)
@@ -135,28 +163,64 @@ class Transaction {
   }
 
   /**
-   * Begins a transaction of the handler as a savepoint. Before the first statement, none is needed.
-   * @param {Nested | null} parent @param {string} modes Only the first may raise the isolation level, for the whole request.
+   * Begins a transaction of the handler. Locks exclude nothing on one connection, so parallel ones take turns.
+   * @param {Nested | null} parent @param {string} modes
    * @returns {[Nested, Promise<unknown>]}
    */
   beginNested (parent, modes = '') {
     if (this.ended) throw new TransactionEndedError()
+    /** @type {Nested} */
+    const nested = { parent, savepoint: null, mixed: false, isNew: true, siblings: [] }
+    const current = this.#open.at(-1)
+    if (!current?.isNew || current.parent !== parent) return [nested, this.#openNested(nested, modes)]
+    /** @type {(begun: Promise<unknown>) => void} */
+    let start = () => {}
+    const begun = new Promise((resolve) => { start = resolve })
+    nested.turn = new Promise((resolve) => this.#queueSiblings(current, [() => {
+      nested.turn = undefined
+      start(this.ended ? Promise.reject(new TransactionEndedError()) : this.#openNested(nested, modes))
+      resolve(null)
+      return nested
+    }]))
+    return [nested, begun]
+  }
+
+  /** @param {Nested} current It may be waiting for one of them. @param {Nested['siblings']} siblings */
+  #queueSiblings (current, siblings) {
+    current.siblings.push(...siblings)
+    current.timer ??= setInterval(() => {
+      if (this.#running.size > 0) return
+      clearInterval(current.timer)
+      for (const open of current.siblings.splice(0)) open()
+    }, FINISH_TIMEOUT).unref()
+  }
+
+  /**
+   * The first needs no savepoint, and only it may raise the isolation level, for the whole request.
+   * @param {Nested} nested @param {string} modes
+   */
+  async #openNested (nested, modes) {
     const isFirst = (!this.used || this.#undone) && !this.#open.length && (!modes || (this.session.isDirect && ISOLATION.test(modes)))
-    const savepoint = isFirst ? null : `payonce_${++this.#savepoints}`
-    const nested = { savepoint, parent, mixed: this.#running.size > 0 }
+    nested.savepoint = isFirst ? null : `payonce_${++this.#savepoints}`
+    nested.mixed = this.#running.size > 0
+    if (this.#open.length > 0 && this.#open.at(-1) !== nested.parent) this.warn(OVERLAP)
     this.#open.push(nested)
-    const commands = [savepoint && `SAVEPOINT ${savepoint}`, modes && `SET TRANSACTION ${modes}`].filter(Boolean).join('; ')
-    if (!commands) return [nested, Promise.resolve()]
-    return [nested, this.session.execute(commands).catch(async (error) => {
+    const commands = [nested.savepoint && `SAVEPOINT ${nested.savepoint}`, modes && `SET TRANSACTION ${modes}`].filter(Boolean).join('; ')
+    try {
+      await (commands ? this.session.execute(commands) : nextTurn()) // siblings arrive meanwhile
+    } catch (error) {
       await this.rollBackNested(nested).catch(() => {})
       throw error
-    })]
+    } finally {
+      nested.isNew = false
+    }
   }
 
   /** @param {Nested} nested */
   async commitNested (nested) {
-    if (this.ended) throw new TransactionEndedError()
+    if (nested.turn) await nested.turn
     try {
+      if (this.ended) throw new TransactionEndedError()
       // Releasing a savepoint would also release the later ones of parallel transactions.
       if (nested.savepoint && this.#open.at(-1) === nested) await this.session.execute(`RELEASE SAVEPOINT ${nested.savepoint}`)
     } catch (error) {
@@ -168,7 +232,8 @@ class Transaction {
 
   /** @param {Nested} nested */
   async rollBackNested (nested) {
-    if (this.ended || !this.#open.includes(nested)) return
+    if (nested.turn) await nested.turn
+    if (this.ended || !this.#open.includes(nested)) return this.#forget(nested)
     if (nested.mixed) this.#spoiled ??= new Error('a rollback of the handler also undid statements that ran beside that transaction')
     if (this.#responded) this.#spoiled ??= new Error('the handler rolled back after it had responded')
     this.#undone = !nested.savepoint
@@ -185,11 +250,22 @@ class Transaction {
   /** @param {Nested} nested */
   #forget (nested) {
     this.#open = this.#open.filter((other) => other !== nested)
+    clearInterval(nested.timer)
+    const [first, ...others] = nested.siblings.splice(0)
+    const next = first?.()
+    if (this.ended) others.forEach((refuse) => refuse())
+    else if (others.length > 0) this.#queueSiblings(next, others)
     this.#checkIdle()
   }
 
   #checkIdle () {
     if (!this.#open.length && !this.#running.size) this.#onIdle()
+  }
+
+  /** Whether work that the handler has sent to another connection is unfinished, while its idle transaction blocks a connection. */
+  async isWaitingForItself () {
+    if (!this.outside || this.#running.size > 0 || !this.used || !this.session.isDirect) return false
+    return this.session.execute(FIND_BLOCKED).then((/** @type {any} */ { rowCount }) => rowCount > 0, () => false)
   }
 
   /** Throws unless the handler's rows may commit. It may have responded from inside its transaction, half of which must not commit. */
@@ -214,4 +290,4 @@ function findContext (client) {
   return context?.transaction.client === client ? context : undefined
 }
 
-module.exports = { Transaction, TransactionEndedError, findContext, outsideTransaction }
+module.exports = { Transaction, TransactionEndedError, findContext, leaveTransaction, outsideTransaction }

@@ -70,6 +70,8 @@ export interface RouteOptions {
    * Every call on the given client joins the transaction. With `true`, only calls on `claim.tx` do. A function picks the request's client.
    */
   transaction?: boolean | DataLayer | RequestFunction<DataLayer>
+  /** With false, only calls on `claim.tx` join the transaction. Use it if requests share a queue or a batch. Default true. */
+  ambient?: boolean
   /** Which bodies are the same request: equal bytes (the default), equal JSON, or equal results of a function. */
   fingerprint?: Fingerprint
   /** Finds the key in the request. Default: the Idempotency-Key header. */

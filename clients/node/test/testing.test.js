@@ -14,7 +14,7 @@ const { CurrentClaim, Idempotent } = require('../lib/nestjs')
 const { createClaim, reset, useStandIn } = require('../lib/testing')
 const { layers, openTypeOrm } = require('./layers')
 const { defineController, startNest } = require('./nest')
-const { captureLog, connectionString, countKeys, createKey, createName, serve, setEnvironment } = require('./support')
+const { admin, captureLog, connectionString, countKeys, createKey, createName, serve, setEnvironment } = require('./support')
 
 const scope = () => assert.fail('a test may have no login')
 const create = (req, res) => res.sendStatus(201)
@@ -146,11 +146,35 @@ test('a NestJS slice with a mocked repository needs only the stand-in', async (t
 test('reset lets a key run again', async (t) => {
   const guard = new Guard({ connectionString, schema: createName('reset') })
   t.after(() => guard.close())
-  await assert.rejects(reset(guard), /does not have the guard's SQL/)
+  const { database } = new Client({ connectionString })
+  await assert.rejects(reset(guard, { database }), /does not have the guard's SQL/)
   await guard.install()
   const send = await serve(t, guard.express({ scope: 'shop' }), create)
   for (let round = 0; round < 2; round++) {
     assert.deepEqual([await send('same'), await send('same')], ['201', '201 replay'])
-    await reset(guard)
+    await reset(guard, { database })
   }
+})
+
+test("reset deletes nothing in a database that may not be the test's", async (t) => {
+  for (const [database, options, after] of [[createName('latest'), undefined, '201 replay'], [createName('test'), { database: 'other' }, '201 replay'], [createName('shop_test'), undefined, '201']]) {
+    await admin.query(`CREATE DATABASE ${database}`)
+    const guard = new Guard({ connectionString: Object.assign(new URL(connectionString), { pathname: database }).href })
+    t.after(() => guard.close())
+    await guard.install()
+    const send = await serve(t, guard.express({ scope: 'shop' }), create)
+    await send('same')
+    await (after === '201' ? reset(guard, options) : assert.rejects(reset(guard, options), /would delete every key/))
+    assert.equal(await send('same'), after)
+  }
+})
+
+test('the stand-in reports a broken scope once, and runs the handler', async (t) => {
+  turnOn(t)
+  const count = captureLog(t)
+  for (const scope of [(req) => req.tenant.id, (req) => ['acme', req.user], () => 'shop']) {
+    const send = await serve(t, new Guard({ connectionString }).express({ scope }), create)
+    assert.deepEqual([await send(null), await send(null)], ['201', '201'])
+  }
+  assert.equal(count(/would fail because of its scope/), 2)
 })

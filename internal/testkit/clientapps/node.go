@@ -28,6 +28,8 @@ func buildNode(ctx context.Context, root, dir, runtime string) ([]string, error)
 		// clients/node/lint.sh checks the types.
 		_, err = Run(ctx, root, "clients/conformance/frameworks/nestjs/build.sh", dir, "--noCheck")
 		return []string{"env", "NODE_PATH=" + dir + "/app:" + modules, programs + "/node", dir + "/app/main.js"}, err
+	case "node/twin":
+		script = root + "/clients/conformance/frameworks/express/twin.js"
 	case "node/express-typeorm":
 		layer := "typeorm"
 		if _, err := os.Stat(root + "/clients/node/lib/layers/typeorm.js"); err != nil {

@@ -85,8 +85,7 @@ class RowClaim {
   }
 
   async extend () {
-    const { database, layer, lease } = this.#settings
-    if (layer) return // above READ COMMITTED, an extension would make the transaction's commit fail
+    const { database, lease } = this.#settings
     await database.call(database.bind('extend_request', [...this.#holder, lease]))
       .catch((error) => console.warn('payonce: extend_request failed for an idempotency key:', error.message))
   }

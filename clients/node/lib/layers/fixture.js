@@ -49,7 +49,7 @@ const isFixture = (value) => isUnderTest() && findConnection(value) !== undefine
 function joinFixture (value) {
   const acquire = /** @type {Source['acquire']} */ (findConnection(value))
   return {
-    ...createLayer({ acquire, release () {}, isFull: () => false, isClosed: () => true, isShared: () => true }, null),
+    ...createLayer({ acquire, release () {}, isFull: () => false, isClosed: () => true, isShared: () => true }),
     findSchema: () => value._engineConfig?.adapter?.options?.schema,
     join: async (session) => Object.assign(new Transaction(session, null), { tx: value, used: true })
   }

@@ -58,7 +58,7 @@ function describeValue (value) {
  */
 function joinClient (client) {
   const other = findOtherDatabase(client)
-  if (other) return createLayer(refuseDatabase(other), null)
+  if (other) return createLayer(refuseDatabase(other))
   const join = findLayer(client)
   if (!join) throw new TypeError(`transaction must be true, ${SUPPORTED}, but it is ${describeValue(client)}. With another data layer, leave it out. ${STAND_IN_HINT}`)
   return join(client)

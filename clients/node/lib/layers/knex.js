@@ -11,24 +11,50 @@ const { createLayer } = require('./pg')
 const sources = new WeakMap()
 /** @type {WeakSet<object>} */
 const lent = new WeakSet()
+/** @type {WeakSet<object>} */
+const pools = new WeakSet()
 
 /**
- * Makes Knex use the running handler's transaction instead of another connection.
- * @param {any} dialect Knex's client object.
+ * Knex's clones share its pool, and initialize replaces it.
+ * @type {(dialect: any) => object}
  */
-function interceptPool (dialect) {
+const identify = (dialect) => dialect.pool ?? dialect
+
+/**
+ * Returns the running handler's transaction instead of another connection, if it belongs to this owner.
+ * @type {(owner: object, acquire: () => Promise<any>) => Promise<any> | undefined}
+ */
+function lend (owner, acquire) {
+  const transaction = findContext(owner)?.transaction
+  if (!transaction?.isJoinable()) return transaction?.admitLateCall().then(() => outsideTransaction(acquire))
+  return borrowClient(transaction).then((client) => {
+    lent.add(client)
+    return client
+  })
+}
+
+/** @param {any} pool A clone that is older than the route reaches only this. */
+function interceptPool (pool) {
+  if (!pool || pools.has(pool)) return
+  pools.add(pool)
+  const [acquire, release] = [pool.acquire.bind(pool), pool.release.bind(pool)]
+  pool.acquire = () => {
+    const promise = lend(pool, () => acquire().promise)
+    return promise ? { promise, abort () {} } : acquire()
+  }
+  pool.release = (/** @type {any} */ client) => lent.has(client) ? client.release() ?? true : release(client)
+}
+
+/** @param {any} dialect Knex's client object, whose methods an application may have replaced to bypass the pool. */
+function interceptDialect (dialect) {
   const known = sources.get(dialect)
   if (known) return known
   const [acquireConnection, releaseConnection] = [dialect.acquireConnection.bind(dialect), dialect.releaseConnection.bind(dialect)]
-  const acquire = () => outsideTransaction(acquireConnection)
-  dialect.acquireConnection = async () => {
-    const transaction = findContext(dialect)?.transaction
-    if (!transaction) return acquireConnection()
-    if (!transaction.isJoinable()) return transaction.admitLateCall().then(acquire)
-    const client = await borrowClient(transaction)
-    lent.add(client)
-    return client
+  const acquire = () => {
+    interceptPool(dialect.pool)
+    return outsideTransaction(acquireConnection)
   }
+  dialect.acquireConnection = () => lend(identify(dialect), acquireConnection) ?? acquireConnection()
   dialect.releaseConnection = async (/** @type {any} */ client) => lent.has(client) ? client.release() : releaseConnection(client)
   /** @type {Source} */
   const source = {
@@ -45,6 +71,7 @@ function interceptPool (dialect) {
 }
 
 /** @type {(knex: any) => Layer} */
-const joinKnex = (knex) => createLayer(interceptPool(knex.client), knex.client, (transaction) => knex.transaction({ connection: lendClient(transaction, true) }))
+const joinKnex = (knex) => createLayer(interceptDialect(knex.client), () => identify(knex.client),
+  (transaction) => knex.transaction({ connection: lendClient(transaction, true) }))
 
 module.exports = { joinKnex }

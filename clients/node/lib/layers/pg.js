@@ -38,22 +38,22 @@ function interceptPool (pool) {
   return source
 }
 
-/** @type {(source: Source, client: object | null, createTx?: (transaction: Transaction) => unknown) => Layer} */
-const createLayer = (source, client, createTx = createClient) => ({
+/** @type {(source: Source, findClient?: () => object, createTx?: (transaction: Transaction) => unknown) => Layer} */
+const createLayer = (source, findClient, createTx = createClient) => ({
   source,
   open: (timeout) => PgSession.open(source, timeout),
   async join (session) {
-    const transaction = new Transaction(session, client)
+    const transaction = new Transaction(session, findClient?.() ?? null)
     transaction.tx = await createTx(transaction)
     return transaction
   }
 })
 
 /** @type {(pool: Pool) => Layer} */
-const joinPool = (pool) => createLayer(interceptPool(pool), pool)
+const joinPool = (pool) => createLayer(interceptPool(pool), () => pool)
 
 /** @type {(db: { $client: Pool, transaction: (work: (tx: unknown) => Promise<void>) => Promise<void> }) => Layer} */
-const joinDrizzle = (db) => createLayer(interceptPool(db.$client), db.$client, (transaction) => new Promise((resolve, reject) => {
+const joinDrizzle = (db) => createLayer(interceptPool(db.$client), () => db.$client, (transaction) => new Promise((resolve, reject) => {
   // The guard ends the transaction, so Drizzle's callback never returns.
   transaction.enter(() => db.transaction((tx) => new Promise(() => resolve(tx)))).catch(reject)
 }))

@@ -84,7 +84,7 @@ function joinTypeOrm (dataSource) {
   const { isolationLevel } = dataSource.options
   const begin = isolationLevel && nameStatement(`BEGIN ISOLATION LEVEL ${isolationLevel}`)
   return {
-    ...createLayer(source, null),
+    ...createLayer(source),
     findSchema: () => dataSource.options.schema,
     open: (timeout) => PgSession.open(source, timeout, begin),
     async join (session) {

@@ -117,7 +117,7 @@ function joinAdapter (prisma) {
   sources.set(base, source)
   const begin = nameStatement(`BEGIN ${describeIsolation(base._engineConfig.transactionOptions)}`)
   return {
-    ...createLayer(source, base),
+    ...createLayer(source),
     open: (timeout) => PgSession.open(source, timeout, begin),
     async join (/** @type {any} */ session, lifetime) {
       const transaction = new Transaction(session, base)
