@@ -223,6 +223,12 @@ class ViewTest(ViewCase):
             self.serve(work)
             self.expect("500", "500", writes=0)
 
+    def test_commit_on_the_driver_leaves_an_error_in_doubt(self) -> None:
+        for later in (lambda: None, lambda: self.run_sql("SELECT 1")):
+            self.key += "-next"
+            self.serve(lambda request, later=later: [connection.connection.commit(), later(), 1 / 0])
+            self.expect("500", "409 outcome_unknown", writes=1)
+
     def test_failure_outside_the_view_rolls_back(self) -> None:
         self.serve(lambda request: HttpResponse(), outer=lambda view: lambda request: view(request) and 1 / 0)
         self.expect("500", "500", writes=0)

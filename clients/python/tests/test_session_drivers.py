@@ -120,6 +120,17 @@ class Psycopg2Test(AppTest):
                 self.serve(self.write, lambda session: session.connection().connection.commit(), later, fail)
                 await self.expect("500", "409 outcome_unknown", writes=1)
 
+    async def test_commit_between_statements_on_the_driver_leaves_an_error_in_doubt(self) -> None:
+        def commit_and_go_on(session: Session) -> None:
+            raw = session.connection().connection
+            raw.cursor().execute(f"INSERT INTO writes (key) VALUES ('{self.key}')")
+            raw.commit()
+            raw.cursor().execute("SELECT 1")
+
+        for before in (lambda session: None, read):
+            self.serve(before, commit_and_go_on, read, lambda session: 1 / 0)
+            await self.expect("500", "409 outcome_unknown", writes=1)
+
     async def test_handler_starts_over_and_keeps_its_claim(self) -> None:
         def fail_commit(session: Session) -> None:
             session.execute(text("CREATE TEMPORARY TABLE twins (id int UNIQUE INITIALLY DEFERRED)"))

@@ -17,6 +17,7 @@ from .._postgres.engine import commit_on, find_link, find_sibling, run_sync, wai
 from .._postgres.statements import SEAL, Call, Row, fetch_sync, refuse_transaction_end, unwrap_session
 from .base import Ending, Transaction
 from .binds import borrow_connection, find_connection, has_plain_bind, is_nested, protect_outer_transaction
+from .commits import watch_commits
 from .events import Watcher, has_snapshot, watch
 from .schema import claim_beside, describe_translation, read_surroundings
 
@@ -34,6 +35,7 @@ class SessionTransaction(Transaction, Watcher):
         self._postponements = ExitStack()
         self._watched: list[Any] = []
         self._working: set[Any] = set()  # the connections whose current transaction has run a statement
+        self._has_committed: dict[Any, Callable[[], bool]] = {}  # by connection, for its current transaction
         self._pending_before: set[int] = set()
         self._final: Any = None  # the transaction that was open when the handler returned
         self._is_connected = self._may_commit = self._must_close = self._has_left = False
@@ -118,6 +120,8 @@ class SessionTransaction(Transaction, Watcher):
             raise TypeError("transaction= needs a session with transactions, but its isolation level is AUTOCOMMIT")
         if self._is_nested:
             protect_outer_transaction(self._session, connection)
+        link = find_link(connection)
+        self._has_committed[connection] = watch_commits(link and link.raw, connection.connection)
         watch(connection, self)
         self._watched.append(connection)
         if self._may_commit and not self._is_connected:  # a later before_commit listener has begun to work
@@ -140,9 +144,11 @@ class SessionTransaction(Transaction, Watcher):
         if is_commit and not self._may_commit and connection.dialect.name == "postgresql":
             connection.exec_driver_sql(SEAL)
         self._working.discard(connection)
+        self._has_committed.pop(connection, None)
 
     def _check_driver(self, connection: Any) -> None:
         """A driver that is idle in the middle of SQLAlchemy's transaction was committed or rolled back directly."""
+        self.was_bypassed |= self._has_committed.get(connection, bool)()
         if connection in self._working and not connection.invalidated and (link := find_link(connection)):
             self.was_bypassed |= link.is_idle()
 
@@ -229,7 +235,7 @@ class SessionTransaction(Transaction, Watcher):
         await self._run(self._end)
 
     def _end(self) -> None:
-        for connection in self._working:
+        for connection in self._has_committed:
             self._check_driver(connection)
         self._detach()
         if self._must_close:

@@ -15,6 +15,7 @@ from .._postgres.deadline import Deadline
 from .._postgres.drivers import Link, open_link
 from .._postgres.statements import Call, Row, fetch_sync, refuse_transaction_end, takes_snapshot
 from .._transactions.base import Ending, Transaction
+from .._transactions.commits import watch_commits
 from .._transactions.schema import claim_beside, read_surroundings
 from ._waits import watch_own_waits
 
@@ -52,7 +53,8 @@ class AtomicTransaction(Transaction):
         self._using, self._is_nested, self._connection = using, is_nested, connections[using]
         self._key: Key | None = None
         self._request, self._block = request, ExitStack()
-        self._has_left = self._is_used = self._is_key_inside = self._is_committed = False
+        self._has_left = self._is_used = self._is_key_inside = self._is_committed = self._has_statement = False
+        self._has_committed: Callable[[], bool] = bool
 
     def is_blocking(self) -> bool:
         return True
@@ -103,6 +105,7 @@ class AtomicTransaction(Transaction):
         self._connection.execute_wrappers.insert(0, self._note_statement)  # Django removes its wrappers from the end
         self._block.callback(self._connection.execute_wrappers.remove, self._note_statement)
         self._claim, claim.tx, self._has_left = claim, self._connection, False
+        self._has_committed, self._has_statement = watch_commits(self._connection.connection), False
         if not self._is_nested:  # a test may count the hooks
             transaction.on_commit(lambda: setattr(self, "_is_committed", True), self._using)
         if self._key and len(connections.settings) > 1:
@@ -110,13 +113,22 @@ class AtomicTransaction(Transaction):
 
     def _note_statement(self, execute: Callable[..., Any], statement: str, *args: Any) -> Any:
         self._is_used |= not self._has_left
+        self._check_driver()
         refuse_transaction_end(statement)
-        return execute(statement, *args)
+        result = execute(statement, *args)
+        self._has_statement = True
+        return result
+
+    def _check_driver(self) -> None:
+        """A driver that is idle after a statement of the atomic block was committed or rolled back directly."""
+        link = self._find_link() if self._has_statement else None
+        self.was_bypassed |= self._has_committed() or bool(link and link.is_idle())
 
     def leave(self, error: BaseException | bool) -> None:
         self._has_left = True
 
     async def commit(self, close: Call | None) -> Ending:
+        self._check_driver()
         try:
             return await self._commit(close)
         except Exception:
@@ -142,6 +154,7 @@ class AtomicTransaction(Transaction):
         return Ending.REPORTED if warnings and not self._is_nested else Ending.CONFIRMED
 
     async def rollback(self) -> None:
+        self._check_driver()
         with self._block:
             transaction.set_rollback(True, self._using)
         if not self._is_nested:
