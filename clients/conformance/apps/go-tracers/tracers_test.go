@@ -98,7 +98,9 @@ func TestNoSpanHoldsAResponse(t *testing.T) {
 	orm := must(gorm.Open(postgres.New(postgres.Config{Conn: db})))
 
 	secret := rand.Text()
-	withSQL := func(ctx context.Context, claim *guard.Claim) { must(claim.SQL.ExecContext(ctx, insertOrder, claim.Key)) }
+	withSQL := func(ctx context.Context, claim *guard.Claim) {
+		must(claim.SQL.ExecContext(ctx, insertOrder, claim.Key))
+	}
 	for name, app := range map[string]struct {
 		join  guard.Option
 		write func(context.Context, *guard.Claim)
