@@ -16,7 +16,7 @@ import (
 var repaymentRefusals = map[string]string{
 	"order_not_paid":     "the order is not paid",
 	"reference_used":     "that reference has another amount, or was reversed: use another reference",
-	"refund_in_progress": "a refund of the order has no result yet: wait for it first",
+	"refund_in_progress": "a refund of the order is being sent or is in doubt: wait for its result first",
 	"exceeds_payment":    "with the order's other refunds, this is more than the buyer paid",
 	"gone":               "the order has no repayment with that reference",
 }
@@ -59,6 +59,10 @@ func printRepayment(cmd *cobra.Command, order operator.Order, result operator.Re
 	if !result.IsRecorded() {
 		return printRefusal(cmd, printed, repaymentRefusals[result.Outcome])
 	}
+	if result.Pending > 0 {
+		cmd.PrintErrf("Warning: %s of this order is still being refunded. If that succeeds, the buyer is repaid twice, and a case opens.\n",
+			i18n.Locale{}.Money(result.Pending, order.Currency))
+	}
 	if result.Outcome == "exists" {
 		verb = "already " + verb
 	}
@@ -77,8 +81,13 @@ amount, or else the newest failed one, and closes its case. No money moves, and
 repeating the command with the same --reference changes nothing. Do not record a
 refund from the provider's dashboard. Connect as the owner of the schemas.
 
+A refund that the provider has accepted cannot be stopped, so send no money while
+one is pending. If you have, the command warns, and that refund's success opens
+the case refunded_twice.
+
 Exit code: 0 recorded now or before, 1 failed, 2 nothing was changed: not confirmed,
-no such paid order, a refund has no result yet, or the amount or reference is refused.`,
+no such paid order, a refund is being sent or is in doubt, or the amount or
+reference is refused.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.withOrder(cmd.Context(), args[0], func(desk *operator.Desk, order operator.Order, repayment operator.Repayment) error {
@@ -107,7 +116,7 @@ func newOrdersReverseRepayment() *cobra.Command {
 	var c repaymentCommand
 	cmd := &cobra.Command{
 		Use:   "reverse-repayment ORDER --reference REFERENCE --reason WHY",
-		Short: "Record that a recorded repayment did not reach the buyer",
+		Short: "Reverse a recorded repayment that came back or was a mistake",
 		Long: `Fails a repayment of record-repayment, because the transfer came back or the record
 was a mistake. Its amount can be refunded again, the shop gets refund_failed, and
 that case opens. Connect as the owner of the schemas.
@@ -117,7 +126,7 @@ or no such order or repayment.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.withOrder(cmd.Context(), args[0], func(desk *operator.Desk, order operator.Order, repayment operator.Repayment) error {
-				question := fmt.Sprintf("Record that repayment %s of order %s did not reach the buyer.", sanitize(repayment.Reference), sanitize(order.ID))
+				question := fmt.Sprintf("Reverse repayment %s of order %s.", sanitize(repayment.Reference), sanitize(order.ID))
 				if err := c.confirm(cmd, question); err != nil {
 					return err
 				}

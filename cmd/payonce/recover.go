@@ -22,7 +22,7 @@ type recoverCall struct {
 	manualAction
 
 	sinceText, ordersFile, merchant, automatic string
-	dryRun, end                                bool
+	dryRun, end, force                         bool
 	wait                                       time.Duration
 
 	since    time.Time
@@ -45,7 +45,8 @@ Only --dry-run calls the providers itself. It needs the provider settings and
 An ambiguous value in --orders is looked up in every reading, with a warning.
 Broken JSON and IDs that a spreadsheet has rounded are refused.
 
-Exit code: 0 done, 1 failed, 2 not confirmed, or --wait ran out.`,
+Exit code: 0 done, 1 failed, 2 not confirmed, --wait ran out, or --end left the
+window open because payonce has proof of a loss.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.readInput(); err != nil {
@@ -64,6 +65,7 @@ Exit code: 0 done, 1 failed, 2 not confirmed, or --wait ran out.`,
 	flags.BoolVar(&c.dryRun, "dry-run", false, "list what the providers' event lists and --orders would add, and record none of it")
 	flags.DurationVar(&c.wait, "wait", 0, "show progress until all queued orders are checked and all lists are read, for at most this long")
 	flags.BoolVar(&c.end, "end", false, "declare that nothing was lost, and end the window now")
+	flags.BoolVar(&c.force, "force", false, "with --end, end the window although payonce has proof of a loss")
 	flags.StringVar(&c.automatic, "automatic", "", "on or off: whether a crash, failover or restore opens a window by itself")
 	flags.BoolVar(&c.yes, "yes", false, "do not ask before --end")
 	addFormatFlags(cmd, formatJSON)
@@ -79,6 +81,9 @@ Exit code: 0 done, 1 failed, 2 not confirmed, or --wait ran out.`,
 func (c *recoverCall) readInput() (err error) {
 	if !slices.Contains([]string{"", "on", "off"}, c.automatic) {
 		return errors.New("--automatic must be on or off")
+	}
+	if c.force && !c.end {
+		return errors.New("--force needs --end")
 	}
 	if c.sinceText != "" {
 		now := time.Now()
@@ -185,11 +190,24 @@ func (c *recoverCall) endWindow(cmd *cobra.Command, desk *operator.Desk) error {
 	if err != nil || report.Window == nil {
 		return err
 	}
-	if err := c.confirm(cmd, askToEnd(report)); err != nil {
+	proof := describeProof(report.Window.Verdict, len(report.Recovered) > 0)
+	if proof != "" && !c.force {
+		return refuseToEnd(proof)
+	}
+	question := cmp.Or(proof, "This declares that nothing was lost. If commits were lost, a charge or refund can then be paid twice.")
+	if err := c.confirm(cmd, question); err != nil {
 		return err
 	}
-	_, err = desk.EndRecovery(cmd.Context()) // The final report states the verdict.
-	return err
+	verdict, err := desk.EndRecovery(cmd.Context()) // The final report states the verdict.
+	if proof = describeProof(verdict, false); err != nil || proof == "" || c.force {
+		return err
+	}
+	// The proof has arrived since the report, as it can while the question waits.
+	return cmp.Or(desk.OpenRecovery(cmd.Context(), report.Window.Since), refuseToEnd(proof))
+}
+
+func refuseToEnd(proof string) error {
+	return exitError{exitRefused, errors.New("the window stays open. " + proof + " To end it anyway, add --force")}
 }
 
 func (c *recoverCall) awaitLookups(cmd *cobra.Command, desk *operator.Desk) error {

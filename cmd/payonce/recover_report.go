@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/recovery"
@@ -51,12 +52,7 @@ const endedTooEarly = "Warning: the window was ended early, so a retry of a lost
 const manualSteps = `
 Open cases: %d (payonce cases list).
 
-Repeat what was done between %s and %s:
-  - API key revocations and creations (payonce apikey list)
-  - order cancellations
-  - refunds, with the same idempotency key or refund_id (at Stripe and 2C2P they can get 503 for 10 minutes)
-  - POST /v1/orders, which restores the items and metadata of a recovered order
-  - stock changes and case resolutions
+Repeat what was done between %s and %s, in this order:
 `
 
 func describeProgress(window *operator.RecoveryWindow) string {
@@ -79,16 +75,16 @@ func describeProgress(window *operator.RecoveryWindow) string {
 	return progress + "."
 }
 
-// askToEnd words the question before --end. It begins with any proof of a loss, because the window ends regardless of it.
-func askToEnd(report operator.RecoveryReport) string {
+// describeProof says why a window should not be ended. It is empty without proof of a loss.
+func describeProof(verdict operator.LossVerdict, hasRecovered bool) string {
 	const proven = " Ending the window now lets a retry pay a lost charge or refund twice. Left open, it ends by itself."
 	switch {
-	case report.Window.Verdict == operator.MissedCommit:
+	case verdict == operator.MissedCommit:
 		return "Commits were lost: a server found one of its commits missing." + proven
-	case len(report.Recovered) > 0:
+	case verdict == operator.Adopted || hasRecovered:
 		return "Commits were probably lost: a provider reported a payment or refund that the database did not have." + proven
 	}
-	return "This declares that nothing was lost. If commits were lost, a charge or refund can then be paid twice."
+	return ""
 }
 
 func printRecovery(out io.Writer, report operator.RecoveryReport) error {
@@ -125,7 +121,11 @@ func printRecovery(out io.Writer, report operator.RecoveryReport) error {
 		}
 	}
 	errTable := printRecovered(out, "\nRecovered from the providers", report.Recovered)
-	_, err := fmt.Fprintf(out, manualSteps, report.OpenCases, at(window.Since), at(window.DetectedAt))
+	steps := fmt.Sprintf(manualSteps, report.OpenCases, at(window.Since), at(window.DetectedAt))
+	for _, change := range casetext.UnreportedChanges {
+		steps += "  - " + change.What + "\n"
+	}
+	_, err := io.WriteString(out, steps)
 	return cmp.Or(errTable, err)
 }
 

@@ -69,9 +69,14 @@ func TestFailoverRunbook(t *testing.T) {
 		require.Equal(t, http.StatusCreated, got.Status, got)
 	}
 	require.Regexp(t, "Recovered from the providers"+lost, runRunbookLine(t, "payonce recover"))
+	// The next block is for a failover without a loss, so here it needs --force.
+	args, _ := payonceLine(t, blocks[0][1])
+	text, code := command(t, "yes\n", args...)
+	require.Equal(t, exitRefused, code, text)
+	blocks[0][1] = strings.TrimSpace(blocks[0][1]) + " --force\n"
 	require.Regexp(t, "(?s)Commits were probably lost.*No recovery window is open.*To open it again", runNextBlock())
 	require.Contains(t, runNextBlock(), "Automatic recovery is off")
-	text, code := command(t, "", "detach-copy", "--yes")
+	text, code = command(t, "", "detach-copy", "--yes")
 	require.Equal(t, exitRefused, code, text)
 
 	t.Setenv("PAYONCE_DATABASE_URL", staging.URL)

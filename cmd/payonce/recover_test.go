@@ -45,6 +45,9 @@ func TestRecoverOpensAndEndsAWindow(t *testing.T) {
 		{"--end", exitRefused, "not confirmed"},
 		{"--json", 0, `"ended_at": null`},
 		{"", 0, "API key revocations"},
+		{"", 0, "recorded repayments"},
+		{"", 0, "erasures"},
+		{"--force", exitFailed, "needs --end"},
 		{"--end --yes", 0, "declared harmless"},
 		{"--since 1h", 0, "has been open"},
 		{"--since 1h", 0, "has been open"},
@@ -81,7 +84,7 @@ func TestRecoverNamesWhatIsOutstandingAndWarnsOfStrangeIDs(t *testing.T) {
 	}
 }
 
-func TestRecoverEndNamesProofOfALossBeforeItAsks(t *testing.T) {
+func TestRecoverEndNeedsForceAgainstProofOfALoss(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
 	_, err := db.Conn(t).Exec(t.Context(), `SELECT payments.open_recovery(now())`)
@@ -92,12 +95,36 @@ func TestRecoverEndNamesProofOfALossBeforeItAsks(t *testing.T) {
 
 	_, err = db.Conn(t).Exec(t.Context(), `UPDATE payments.recoveries SET verdict = 'missed_commit' WHERE ended_at IS NULL`)
 	require.NoError(t, err)
-	text, code = command(t, "no\n", "recover", "--database-url", db.URL, "--end")
-	require.Equal(t, exitRefused, code, text)
-	require.Contains(t, text, "Commits were lost")
-	text, code = command(t, "yes\n", "recover", "--database-url", db.URL, "--end")
+	for _, flag := range []string{"--yes", "--force"} {
+		text, code = command(t, "no\n", "recover", "--database-url", db.URL, "--end", flag)
+		require.Equal(t, exitRefused, code, text)
+		require.Contains(t, text, "Commits were lost")
+		require.Equal(t, "1", one(t, db.Conn(t), countOpenWindows))
+	}
+	text, code = command(t, "yes\n", "recover", "--database-url", db.URL, "--end", "--force")
 	require.Zero(t, code, text)
 	require.Contains(t, text, "To open it again")
+	require.Equal(t, "0", one(t, db.Conn(t), countOpenWindows))
+}
+
+const countOpenWindows = `SELECT count(*)::text FROM payments.recoveries WHERE ended_at IS NULL`
+
+func TestRecoverEndLeavesTheWindowOpenAfterAnAdoption(t *testing.T) {
+	t.Parallel()
+	// The report lists only a charge that has succeeded, so the other one is proof that only the verdict has.
+	for _, status := range []string{"succeeded", "pending"} {
+		db := pgtest.New(t)
+		_, err := db.Conn(t).Exec(t.Context(), `
+			SELECT payments.start_charge('shop', 'k', 'p', sha256('a'), 'o', 'ch_1', 'stripe', 100, 'USD', 'o', 'o-', true);
+			UPDATE payments.movements SET status = '`+status+`', origin = 'adopted';
+			SELECT payments.open_recovery(now() - interval '1 hour');
+			SELECT payments.write_journal(m, 'charge_adopted') FROM payments.movements AS m`)
+		require.NoError(t, err)
+		text, code := command(t, "", "recover", "--database-url", db.URL, "--end", "--yes")
+		require.Equal(t, exitRefused, code, text)
+		require.Contains(t, text, "add --force")
+		require.Equal(t, "1", one(t, db.Conn(t), countOpenWindows))
+	}
 }
 
 func TestRecoveryProgressNamesEveryUnreadList(t *testing.T) {

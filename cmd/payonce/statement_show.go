@@ -27,8 +27,9 @@ func newStatementShow() *cobra.Command {
 		Short: "Show the sums, balances and differences of a day or a month",
 		Long: `Shows the sums of a day (2026-12-19) or a month (2026-12) for each provider account
 and currency, the balance check, the days without a statement, and each difference
-with what to do. Days are the provider's own. Outgoing money is negative. What has
-changed since a sign-off is listed as an adjustment, beside the signed figure.
+with what to do. Days are the provider's own. Outgoing money is negative. Fees, tax
+and coupons are positive, and are deducted. What has changed since a sign-off is
+listed as an adjustment, beside the signed figure.
 
 Connect as the owner of the schemas.`,
 		Args: cobra.ExactArgs(1),

@@ -44,20 +44,42 @@ def send(path, key="", body=None):
     return {}
 
 
+def read_order(row):
+    return send("/v1/orders/" + urllib.parse.quote(row["order_id"], safe=""))
+
+
+def open_order(row):
+    """Creates the period's order, or reads the one that an earlier run has created, perhaps at another price."""
+    order = {name: row[name] for name in ("order_id", "amount", "currency", "expires_at")}
+    created = send("/v1/orders", f"{row['order_id']}/order", order)
+    is_late = created.get("field") == "expires_at" and row["expires_at"] <= time.time()
+    if not is_late and created.get("code") not in ("order_taken", "key_reused"):
+        return created
+    found = read_order(row)
+    return {"code": "order_closed"} if is_late and found.get("code") == "not_found" else found
+
+
+def store_request(row, order):
+    """Returns the first request of the current attempt. Its key accepts no other, even if the card has changed since."""
+    request = {name: order[name] for name in ("order_id", "amount", "currency")}
+    request |= {"provider": "stripe", "customer": row["customer"], "payment_method": row["payment_method"], "off_session": True}
+    attempt = (row["order_id"], row["attempt"])
+    with closing(sqlite3.connect(DATABASE, timeout=60)) as db, db:
+        db.execute("INSERT OR IGNORE INTO attempts VALUES (?, ?, ?)", (*attempt, json.dumps(request)))
+        return json.loads(db.execute("SELECT request FROM attempts WHERE order_id = ? AND attempt = ?", attempt).fetchone()[0])
+
+
 def charge(row):
     """Returns the charge of the renewal's current attempt, or the problem that prevents it."""
     if row["charge_id"]:
         return send(f"/v1/charges/{row['charge_id']}")
-    order = {name: row[name] for name in ("order_id", "amount", "currency")}
-    created = send("/v1/orders", f"{row['order_id']}/order", order | {"expires_at": row["expires_at"]})
-    if created.get("field") == "expires_at" and row["expires_at"] <= time.time():  # An earlier run may have charged it in time.
-        created = send("/v1/orders/" + urllib.parse.quote(row["order_id"], safe=""))
-        if created.get("code") == "not_found":
-            return {"code": "order_closed"}
-    if "status" not in created or created.get("code") not in (None, "order_taken"):
-        return created
-    card = {"provider": "stripe", "customer": row["customer"], "payment_method": row["payment_method"], "off_session": True}
-    return send("/v1/charges", f"{row['order_id']}/{row['attempt']}", order | card)
+    order = open_order(row)
+    if "amount" not in order:
+        return order
+    result = send("/v1/charges", f"{row['order_id']}/{row['attempt']}", store_request(row, order))
+    if result.get("code") in ("key_reused", "order_mismatch") and "paid_charge_id" in read_order(row):
+        return {"code": "order_paid"}
+    return result
 
 
 def renew(row):

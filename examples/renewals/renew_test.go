@@ -293,6 +293,33 @@ func TestRenewalPaidInTimeIsNotExpiredByALateRun(t *testing.T) {
 	require.Equal(t, map[string]int{orderID(0): 1}, s.countPayments())
 }
 
+// The job loses each outcome, and the subscription changes before its next run.
+func TestChangedSubscriptionIsChargedOnce(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, goodCard, goodCard, emptyCard, emptyCard, goodCard)
+	s.finish()
+	customer, card, err := s.simulator.SaveStripeCard(goodCard)
+	require.NoError(t, err)
+	require.NoError(t, s.simulator.SetStripeCard(s.methods[3], goodCard))
+	s.sql(fmt.Sprintf(`UPDATE renewals SET status = 'due', attempt = 1, due_at = 0; DELETE FROM declines;
+		UPDATE renewals SET customer = '%s', payment_method = '%s' WHERE amount IN (1000, 1002, 1004);
+		UPDATE renewals SET amount = amount + 200 WHERE amount IN (1001, 1003);
+		DELETE FROM attempts WHERE order_id = '%s'`, customer, card, orderID(4)))
+
+	s.finish()
+	s.sql("UPDATE renewals SET due_at = 0")
+	s.finish()
+
+	statuses, declines := s.sql("")
+	payments := s.countPayments() // It knows an order by its first price.
+	require.Len(t, payments, 5)
+	for i := range 5 {
+		require.Equal(t, "paid", statuses[orderID(i)], orderID(i))
+		require.Equal(t, 1, payments[orderID(i)], orderID(i))
+	}
+	require.Equal(t, map[string][]string{orderID(2): {"insufficient_funds"}, orderID(3): {"insufficient_funds"}}, declines)
+}
+
 func TestWrongExpiryIsReportedAndStaysDue(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, goodCard)

@@ -138,7 +138,7 @@ func TestConfirmationTokenOfEachStripeJS(t *testing.T) {
 	}{
 		{"Endive", "allowed_payment_method_types", http.StatusCreated, 2, []string{"charge 1000"}},
 		{"Dahlia", "payment_method_types", http.StatusCreated, 1, []string{"charge 1000"}},
-		{"Elements that are not limited to cards", "", http.StatusPaymentRequired, 2, nil},
+		{"Elements that are not limited to cards", "", http.StatusBadRequest, 2, nil},
 	} {
 		for _, fault := range []string{"", "drop_after", "error_before"} {
 			t.Run(test.name+" "+fault, func(t *testing.T) {

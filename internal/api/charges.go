@@ -92,9 +92,9 @@ func (api *API) readCharge(fields *fields, guarded guard.Request) (payments.Char
 		Metadata: fields.metadata(),
 		Replaces: fields.id("replaces_charge_id", optional),
 	}
-	offSession := fields.flag("off_session")
+	request.OffSession = fields.flag("off_session")
 	request.Fields = fields.rest()
-	if offSession {
+	if request.OffSession {
 		request.Fields["off_session"] = "true"
 	}
 	if refused := fields.refused(); refused != nil {
@@ -193,6 +193,9 @@ func writeResult(w http.ResponseWriter, result payments.Result) {
 	if m.Kind == payments.Refund {
 		p.ChargeID, p.RefundID = m.ChargeID, m.ID
 	}
+	if result.Outcome == payments.OrderPaid {
+		p.Amount, p.Currency = m.Money.Amount, m.Money.Currency
+	}
 	if kind.Retry() == httpserver.RetrySameKey {
 		httpserver.RetryAfter(w, result.RetryAfter)
 	}
@@ -208,7 +211,7 @@ func refusedField(result payments.Result) problem {
 	}
 	p.OrderID, p.ProviderCode, p.ProviderMessage = m.OrderID, m.FailureCode, m.FailureMessage
 	if field == "amount" || field == "currency" {
-		p.Detail += " An order keeps its amount and currency, so use another provider or a new order_id."
+		p.Detail += " An order keeps its amount and currency, so use another provider. " + replaceOrder
 	}
 	return p
 }

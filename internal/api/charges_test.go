@@ -405,7 +405,7 @@ func TestOrderDecidesWhatAnotherKeyMayDo(t *testing.T) {
 		code   string
 	}{
 		"paid already":        {key("k2"), chargeBody("order-1", 1000), "order_paid"},
-		"another amount":      {key("k3"), chargeBody("order-1", 1001), "order_mismatch"},
+		"another amount":      {key("k3"), chargeBody("order-1", 1001), "order_paid"},
 		"another merchant's":  {http.Header{"Idempotency-Key": {"k4"}, "Authorization": {"Bearer " + otherAPIKey}}, chargeBody("order-1", 1000), "order_taken"},
 		"the same key, their": {http.Header{"Idempotency-Key": {"k1"}, "Authorization": {"Bearer " + otherAPIKey}}, chargeBody("order-1", 1000), "order_taken"},
 	}

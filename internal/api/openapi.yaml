@@ -1412,7 +1412,7 @@ components:
           additionalProperties: { type: string }
         failure_code: { type: string, description: The provider's reason. }
         advice_code: { type: string, description: 'Stripe''s advice after a decline: try_again_later, do_not_try_again or confirm_card_data.' }
-        saved_payment_method: { type: string, description: 'What a successful charge with setup_future_usage has saved. Send it as payment_method.' }
+        saved_payment_method: { type: string, description: 'The card that a successful charge with setup_future_usage has saved. Send it as payment_method. It is absent if the buyer paid in another way.' }
         created_at: { type: string, format: date-time }
     RefundRequest:
       type: object
@@ -1436,7 +1436,7 @@ components:
         charge_id: { type: string, pattern: '^ch_' }
         provider: { $ref: '#/components/schemas/Provider' }
         status:
-          description: "`in_doubt`: the result is unknown; payonce is querying the provider."
+          description: "`in_doubt`: the result is unknown, or lost commits may hide a retry of a failed refund; payonce is querying the provider."
           enum: [processing, pending, succeeded, failed, in_doubt]
         amount: { $ref: '#/components/schemas/Amount' }
         currency: { $ref: '#/components/schemas/Currency' }
@@ -1795,6 +1795,8 @@ components:
             status: { const: 409 }
             code: { const: order_paid }
             retry: { const: never }
+            amount: { type: integer, description: 'What was paid, in minor units. It can differ from the amount of the refused charge.' }
+            currency: { $ref: '#/components/schemas/Currency' }
     order_taken:
       externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_taken' }
       unevaluatedProperties: false

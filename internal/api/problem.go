@@ -18,14 +18,17 @@ var (
 	notPermitted   = httpserver.NewKind("not_permitted", http.StatusForbidden, "The api key may not do this", httpserver.RetryChanged)
 	fieldInvalid   = httpserver.NewKind("field_invalid", http.StatusBadRequest, "A field of the request is missing or not valid", httpserver.RetryChanged)
 	refundDeclined = httpserver.NewKind("refund_declined", http.StatusPaymentRequired, "The provider refused the refund for good", httpserver.RetryNewKey).
-			Says("provider_code says why. The money stays with you. To try again, use a new key.")
+			Says("provider_code says why. The money stays with you. To try again, send the same refund_id with a new key.")
 	refundNotPossible = httpserver.NewKind("refund_not_possible", http.StatusPaymentRequired, "The provider can never make this refund", httpserver.RetryNever).
 				Says("provider_code says why. The money stays with you. If you still owe it, repay the buyer in another way and record that in the console.")
 	declined = httpserver.NewKind("charge_declined", http.StatusPaymentRequired, "The provider refused the charge for good", httpserver.RetryNewKey).
-			Says("The buyer did not pay; provider_code says why. For another attempt, such as with another card, use a new key.")
+			Says("The buyer did not pay; provider_code says why. For another attempt, such as with another card, charge the same order with a new key.")
 	buyerRequired = httpserver.NewKind("buyer_required", http.StatusPaymentRequired, "The saved card cannot be charged without the buyer", httpserver.RetryNever).
 			Says("No money moved; provider_code and advice_code say why. Ask the buyer to pay this order, with a new key.")
 )
+
+// replaceOrder is the only safe way to another order for the same purchase, because nothing links the payments of two orders.
+const replaceOrder = "To charge another amount, cancel this order, and create a new one only when its status is closed."
 
 // problemByOutcome maps each outcome to its problem. Completed and Replay have no entry, because they have a stored
 // response.
@@ -34,26 +37,28 @@ var problemByOutcome = map[guard.Outcome]httpserver.Kind{
 	guard.Gone:     httpserver.KeyInProgress,
 	guard.Mismatch: httpserver.KeyReused,
 	payments.OrderTaken: httpserver.NewKind("order_taken", http.StatusConflict, "The order id is not available", httpserver.RetryNever).
-		Says("Use another order_id, or read the order if it is yours: GET /v1/orders/{id}."),
+		Says("If you created this order before, it may be paid: read it with GET /v1/orders/{id}, and continue with it. " +
+			"Use another order_id only if that returns 404, or for another purchase."),
 	payments.OrderMismatch: httpserver.NewKind("order_mismatch", http.StatusConflict, "The order has another amount or currency", httpserver.RetryNever).
-		Says("An order keeps its first amount and currency. Send those, or create a new order."),
+		Says("An order keeps its first amount and currency, so send those. " + replaceOrder),
 	payments.OrderPaid: httpserver.NewKind("order_paid", http.StatusConflict, "The order is paid already", httpserver.RetryNever).
-		Says("Do not charge it again. charge_id names the payment."),
+		Says("Do not charge it again, and do not replace it with a new order. It was paid with its own amount, which may differ from this request's."),
 	payments.OrderClosed: httpserver.NewKind("order_closed", http.StatusConflict, "The order takes no more charges", httpserver.RetryNever).
-		Says("It was cancelled or has expired. Create a new order."),
+		Says("It was cancelled or has expired, and none of its charges can pay it any more. Create a new order."),
 	payments.OutOfStock: httpserver.NewKind("out_of_stock", http.StatusConflict, "The goods of the order are not there in full", httpserver.RetrySameKey).
 		Says("Nothing was reserved and nobody was charged. Try again when there is more stock."),
 	payments.SKUUnknown: httpserver.NewKind("sku_unknown", http.StatusNotFound, "There is no such SKU", httpserver.RetryChanged),
 	payments.StockOutOfRange: httpserver.NewKind("stock_out_of_range", http.StatusConflict, "The stock would be out of range", httpserver.RetryChanged).
 		Says("Nothing was changed. on_hand must be at least the reserved units, at least 0, and at most 9007199254740991."),
 	payments.ChargeInProgress: httpserver.NewKind("charge_in_progress", http.StatusConflict, "Another charge on this order is not resolved yet", httpserver.RetrySameKey).
-		Says("Retry with the same key in a moment. The buyer is not charged twice."),
+		Says("Another charge may still pay this order, so do not create a new one. Retry with the same key. A bank can take days."),
 	payments.OrderUnknown: httpserver.NewKind("order_unknown", http.StatusNotFound, "There is no such order", httpserver.RetryNever).
-		Says("Check order_id. Orders of another merchant are not found either."),
+		Says("Check order_id. Orders of another merchant are not found either. " +
+			"A charge that is still on its way can create this order and pay it, so create an order before any charge that you may cancel."),
 	payments.OrderNotPaid: httpserver.NewKind("order_not_paid", http.StatusConflict, "Nothing was captured on this order yet", httpserver.RetryNever).
-		Says("There is nothing to refund."),
+		Says("There is nothing to refund yet, but a charge may still pay the order. Cancel it, and refund it if it becomes paid instead of closed."),
 	payments.RefundExceedsCapture: httpserver.NewKind("refund_exceeds_capture", http.StatusConflict, "The refunds would exceed what was captured", httpserver.RetryNever).
-		Says("Refund less: GET /v1/orders/{id} shows the paid and refunded amounts. Pending refunds count."),
+		Says("Read GET /v1/refunds?order_id={id} first: this money may have gone back already, or be on its way. Refund less only if the buyer is owed more."),
 	payments.RefundMismatch: httpserver.NewKind("refund_mismatch", http.StatusConflict, "The refund number belongs to another order or amount", httpserver.RetryNever).
 		Says("Check GET /v1/refunds/{id} first: another refund_id makes an additional refund."),
 	payments.RefundExists: httpserver.NewKind("refund_exists", http.StatusConflict, "The refund was made under another key", httpserver.RetryNever).
@@ -67,7 +72,7 @@ var problemByOutcome = map[guard.Outcome]httpserver.Kind{
 	payments.Recovering: httpserver.NewKind("recovery_in_progress", http.StatusServiceUnavailable, "The order is being checked at the provider after a database failover", httpserver.RetrySameKey).
 		Says("Retry with the same key. An earlier request may have moved the money."),
 	payments.Released: httpserver.NewKind("provider_unavailable", http.StatusServiceUnavailable, "The provider could not be used; no money moved", httpserver.RetrySameKey).
-		Says("Retry with the same key in a moment, or offer another payment method."),
+		Says("Retry with the same key in a moment, or offer another payment method for the same order."),
 	payments.Rejected: httpserver.NewKind("provider_rejected", http.StatusBadGateway, "The provider would not take the request; no money moved", httpserver.RetrySameKey).
 		Says("The provider's rate limit was reached, or its settings are wrong: the server's log has its code. Retry with the same key."),
 	payments.LeftInDoubt: httpserver.NewKind("outcome_unknown", http.StatusGatewayTimeout, "Whether the money moved is not known yet; the retry will ask the provider", httpserver.RetrySameKey).
@@ -81,6 +86,8 @@ type problem struct {
 	OrderID         string `json:"order_id,omitempty"`
 	ChargeID        string `json:"charge_id,omitempty"`
 	RefundID        string `json:"refund_id,omitempty"`
+	Amount          int64  `json:"amount,omitempty"`
+	Currency        string `json:"currency,omitempty"`
 	SKU             string `json:"sku,omitempty"`
 	Reserved        *int64 `json:"reserved,omitempty"`
 	ProviderCode    string `json:"provider_code,omitempty"`

@@ -99,11 +99,11 @@ func explainRefundFailure(refund payments.Movement) httpserver.Problem {
 	if !final {
 		return refundDeclined.Problem()
 	}
-	switch reason {
-	case psp.RefundAlreadyMade, psp.RefundTooLarge, psp.RefundDisputed:
+	switch {
+	case reason.MayBeRepaid():
 		return refundNotPossible.Detail("The money may have gone back already, by another refund or a dispute. " +
 			"Check the provider's dashboard, and do not repay the buyer in another way.")
-	case psp.RefundFullOnly:
+	case reason == psp.RefundFullOnly:
 		return refundNotPossible.Detail("The provider refunds this payment only in full.")
 	default:
 		return refundNotPossible.Problem()

@@ -11,7 +11,7 @@ import (
 
 func TestAdviceAfterARefundFailure(t *testing.T) {
 	t.Parallel()
-	const retry, repay, check = "use a new key", "If you still owe it, repay", "do not repay"
+	const retry, repay, check = "with a new key", "If you still owe it, repay", "do not repay"
 	for _, test := range []struct{ provider, code, advice string }{
 		{"alipay", "ACQ.TRADE_HAS_FINISHED", repay}, {"alipay", "ACQ.TRADE_NOT_ALLOW_REFUND", repay},
 		{"alipay", "ACQ.TRADE_HAS_CLOSE", check}, {"alipay", "ACQ.NOT_ALLOW_PARTIAL_REFUND", "only in full"},

@@ -39,7 +39,7 @@ func TestAmountThatStripeRefusesIsNoDecline(t *testing.T) {
 		body := strings.Replace(way(p.provider, p.method, "small", p.fields), `1000,"currency":"CNY"`, `30,"currency":"USD"`, 1)
 		for range 2 {
 			got := p.expect(p.charge("start", body), http.StatusBadRequest, "field", "amount", "provider_code", "amount_too_small", "retry", "changed_request")
-			require.Contains(t, got.field(t, "detail"), "new order_id")
+			require.Contains(t, got.field(t, "detail"), "only when its status is closed")
 		}
 		p.start() // under the same key
 	})

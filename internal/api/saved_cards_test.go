@@ -141,6 +141,8 @@ func TestOffSessionDeclineCarriesItsAdvice(t *testing.T) {
 		{"pm_card_chargeDeclinedStolenCard", "stolen_card", "do_not_try_again", "buyer_required", "never"},
 		{"pm_card_chargeDeclinedExpiredCard", "expired_card", "confirm_card_data", "buyer_required", "never"},
 		{"pm_card_authenticationRequired", "authentication_required", nil, "buyer_required", "never"},
+		{"pm_card_revokedAuthorization", "revocation_of_authorization", nil, "buyer_required", "never"},
+		{"pm_card_mandateCanceled", "india_recurring_payment_mandate_canceled", nil, "buyer_required", "never"},
 	} {
 		for source, lose := range map[string]func(*purchase){
 			"response": func(*purchase) {},
@@ -172,6 +174,60 @@ func TestOffSessionDeclineCarriesItsAdvice(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestRemovedCardNeedsTheBuyer(t *testing.T) {
+	t.Parallel()
+	for _, fault := range []string{"no fault", "drop_after"} {
+		p := newPurchase(t, stripeVisa)
+		customer, method, err := p.simulator.SaveStripeCard("pm_card_visa")
+		require.NoError(t, err)
+		require.NoError(t, p.simulator.DetachStripeCard(method))
+		if p.fields = offSessionFields(customer, method); fault == "drop_after" {
+			p.fail("charge", fault, 1)
+		}
+		p.expect(p.tapUntilFinal("k1"), http.StatusPaymentRequired, "code", "buyer_required", "retry", "never")
+		p.expectLedger()
+	}
+}
+
+func TestOnlyACardIsReportedAsSaved(t *testing.T) {
+	t.Parallel()
+	for source, report := range map[string]func(*purchase){
+		"webhook": func(p *purchase) { p.deliver(p.takeWebhooks()) },
+		"query":   func(p *purchase) { p.advance(2 * time.Minute) },
+	} {
+		for steps, isCard := range map[[2]string]bool{{"offer_bank", "pay"}: true, {"debit", "debit_succeeds"}: false} {
+			t.Run(source+"/"+steps[1], func(t *testing.T) {
+				t.Parallel()
+				forEachMethod(t, bankDebitMethods, func(t *testing.T, p *purchase) {
+					p.saveCard()
+					charge := p.start().header.Get("Location")
+					p.actAndReport(steps[0])
+					p.act(steps[1])
+					report(p)
+					saved := p.expect(p.get(charge), http.StatusOK, "status", "succeeded").field(t, "saved_payment_method")
+					require.Equal(t, isCard, saved != nil)
+					require.Equal(t, saved, p.eventPayload("order_confirmation")["saved_payment_method"])
+				})
+			})
+		}
+	}
+}
+
+func TestTokenThatWasNotMadeForSavingBlamesTheField(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeVisa)
+	p.simulator.SetBuyer(pspsim.BuyerAtOnce)
+	pay := func(usage string) answer {
+		var token struct{ ID string }
+		p.tellSim("/stripe.js/confirmation_tokens?payment_method=pm_card_visa&types=payment_method_types&setup_future_usage="+usage, nil, &token)
+		p.fields = `,"confirmation_token":"` + token.ID + `"`
+		p.saveCard()
+		return p.tap("k1")
+	}
+	p.expect(pay(""), http.StatusBadRequest, "field", "setup_future_usage")
+	require.NotNil(t, p.expect(pay("off_session"), http.StatusCreated, "status", "succeeded").field(t, "saved_payment_method"))
 }
 
 // Released clients expect new_key, after which the buyer enters another card.

@@ -1,6 +1,8 @@
 package api_test
 
 import (
+	"errors"
+	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -10,6 +12,46 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
 )
+
+// fetchWalletStatements imports the statements of the purchase's wallet since a time of today.
+func (p *purchase) fetchWalletStatements(began time.Time) {
+	p.t.Helper()
+	p.simulator.Pass(72 * time.Hour)
+	books := p.served.Books()[0]
+	wallet := slices.DeleteFunc(slices.Clone(books.Providers), func(provider psp.Provider) bool { return provider.Name() != p.provider })
+	for _, at := range []time.Time{began, began.Add(24 * time.Hour)} { // The test may cross midnight.
+		year, month, day := at.In(time.FixedZone("Beijing", 8*60*60)).Date()
+		fetched, err := books.Fetch(p.t.Context(), wallet, time.Date(year, month, day, 0, 0, 0, 0, time.UTC))
+		require.NoError(p.t, err)
+		for _, f := range fetched {
+			if !errors.Is(f.Err, psp.ErrStatementLater) { // Alipay has no statement for a day without payments.
+				require.NoError(p.t, f.Err)
+			}
+		}
+	}
+}
+
+func TestPortalRefundOfAnExtraPaymentWaitsForItsLookUp(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, walletMethods, func(t *testing.T, p *purchase) {
+		began := time.Now()
+		p.start()
+		p.fail("close", "error_before", 1)
+		p.expect(p.chargeBy("page", stripeElement), http.StatusCreated)
+		for _, trade := range slices.Backward(p.simulator.Trades()) {
+			require.NoError(t, p.simulator.Act(trade.Provider, trade.TradeNo, "pay"))
+			p.deliver(p.takeWebhooks())
+		}
+		require.NoError(t, p.simulator.RefundInWalletDashboard(p.provider, "order1", 1000))
+		p.fetchWalletStatements(began)
+		p.expectCases("second_payment")
+		require.Equal(t, 1, p.sum("SELECT count(*) FROM payments.statement_lines WHERE kind = 'refund' AND difference = 'awaited'"))
+
+		p.exec("UPDATE payments.statement_lines SET queried_at = queried_at - interval '1 hour'")
+		require.NoError(t, p.served.Books()[0].Review(t.Context()))
+		p.expectCases("second_payment", "unknown_refund") // No look-up ran here.
+	})
+}
 
 func TestStatementsAgreeWithPaymentCodes(t *testing.T) {
 	t.Parallel()
@@ -30,17 +72,7 @@ func TestStatementsAgreeWithPaymentCodes(t *testing.T) {
 			p.chargeBy("k2", codeWithoutPassword)
 			p.expectOrder("status", "paid")
 
-			p.simulator.Pass(72 * time.Hour)
-			books := p.served.Books()[0]
-			wechat := slices.DeleteFunc(slices.Clone(books.Providers), func(provider psp.Provider) bool { return provider.Name() != "wechat" })
-			for _, at := range []time.Time{began, began.Add(24 * time.Hour)} { // The test may cross midnight.
-				year, month, day := at.In(time.FixedZone("Beijing", 8*60*60)).Date()
-				fetched, err := books.Fetch(t.Context(), wechat, time.Date(year, month, day, 0, 0, 0, 0, time.UTC))
-				require.NoError(t, err)
-				for _, f := range fetched {
-					require.NoError(t, f.Err)
-				}
-			}
+			p.fetchWalletStatements(began)
 			var kinds string
 			require.NoError(t, p.owner.QueryRow(t.Context(), `SELECT string_agg(kind::text, ' ' ORDER BY kind::text) FROM payments.statement_lines
 				WHERE kind IN ('payment', 'refund') AND NOT mirrored`).Scan(&kinds))

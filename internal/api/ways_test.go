@@ -252,8 +252,9 @@ func TestCancelOrder(t *testing.T) {
 	require.Equal(t, http.StatusAccepted, got.status, got.body)
 	require.Equal(t, "processing", got.field(t, "status"))
 	require.NotNil(t, got.field(t, "cancelled_at"))
-	require.Equal(t, "order_closed", h.charge("k2", way("alipay", "precreate", "order-1")).field(t, "code"))
+	require.Equal(t, "charge_in_progress", h.charge("k2", way("alipay", "precreate", "order-1")).field(t, "code"))
 	require.Eventually(t, func() bool { h.reconcile(); return h.orderStatus("order-1") == "closed" }, time.Minute, 10*time.Millisecond)
+	require.Equal(t, "order_closed", h.charge("k2", way("alipay", "precreate", "order-1")).field(t, "code"))
 	require.Equal(t, http.StatusOK, cancel("order-1").status)
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'order_closed'"))
 

@@ -5,10 +5,11 @@ import (
 	"slices"
 
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/providers"
 )
 
-// Action is what an operator should do about a case now. The SQL function payments.decide_case_action decides it, and it
-// selects the text of the advice.
+// Action is what an operator should do about a case now. The SQL function payments.decide_case_action decides it, except for
+// what only a provider's descriptor knows (revise). It selects the text of the advice.
 type Action string
 
 // The actions. docs/support.md explains them.
@@ -20,6 +21,8 @@ const (
 	CompareRefunds   Action = "compare_refunds"
 	ComparePayments  Action = "compare_payments"
 	CheckRepayment   Action = "check_repayment"
+	CheckTransfers   Action = "check_transfers"
+	RespondToInquiry Action = "respond_to_inquiry"
 	RepayOutside     Action = "repay_outside"
 	ContestOrAccept  Action = "contest_or_accept"
 	Contest          Action = "contest"
@@ -35,13 +38,21 @@ const (
 
 // IsIrreversible reports whether the action gives money or stock away.
 func (a Action) IsIrreversible() bool {
-	return slices.Contains([]Action{RefundAgain, RefundExtra, RefundAtProvider, DeliverOrRefund, ContestOrAccept, EndCharge}, a)
+	return slices.Contains([]Action{
+		RefundAgain, RefundExtra, RefundAtProvider, DeliverOrRefund, ContestOrAccept, EndCharge, RepayOutside, CheckTransfers, RespondToInquiry,
+	}, a)
+}
+
+// mayRepay reports whether the text of the action can end with money for the buyer.
+func (a Action) mayRepay() bool {
+	return a.IsIrreversible() && a != EndCharge || a == CompareRefunds || a == ComparePayments || a == CheckRepayment
 }
 
 // usualActions are those of the texts in cases. Every other kind needs an investigation.
 var usualActions = map[string]Action{
 	"second_payment": RefundAtProvider, "paid_twice": RefundAtProvider, "refund_failed": RefundAgain, "dispute": ContestOrAccept,
 	"paid_after_close": DeliverOrRefund, "oversold": DeliverOrRefund, "fraud_warning": DeliverOrRefund, "charge_stuck": EndCharge,
+	"bank_inquiry": RespondToInquiry,
 }
 
 func actionOf(c Case) Action {
@@ -57,6 +68,45 @@ func actionOf(c Case) Action {
 	}
 	return cmp.Or(usualActions[c.Kind], Investigate)
 }
+
+// revise fits the usual steps of a kind to what has happened since the case was opened.
+func revise(c Case, action Action, todo i18n.Text) (Action, i18n.Text) {
+	reason, isFinal := providers.Describe(c.provider()).FinalRefundFailure(c.failureCode())
+	revised, isRevised := revisedSteps[action]
+	switch {
+	case action == RefundAgain && isFinal && reason.MayBeRepaid():
+		action, todo = Investigate, findEarlierRefund
+	case action == RefundAgain && isFinal:
+		action, todo = RepayOutside, repayInsteadOfRefund
+	case action == RepayOutside && c.State.Extra != "":
+		todo = repayExtraOutside
+	case isRevised:
+		todo = revised
+	}
+	if c.State == nil || !c.State.AfterLoss || !action.mayRepay() {
+		return action, todo
+	}
+	if action == RefundAgain || action == RepayOutside {
+		action = CheckTransfers
+	}
+	return action, addLossChecks(todo)
+}
+
+var (
+	// repayInsteadOfRefund and findEarlierRefund replace a retry that the provider would refuse again.
+	repayInsteadOfRefund = i18n.Text{
+		"Do not retry this refund: {provider} can never make it. Check in {portal} that the buyer has not got this money since, by a refund or a dispute.\n" +
+			"Pay the buyer in another way, such as by bank transfer.\nRecord that repayment on the order, which closes this case.",
+		"请勿重试：{provider}已无法完成这笔退款。请先在{portal}确认买家此后未通过退款或拒付收回这笔款项。\n" +
+			"通过其他方式退款给买家，例如银行转账。\n在订单中登记这笔线下退款，本事项随后会自动关闭。",
+	}
+	findEarlierRefund = i18n.Text{
+		"Do not refund or repay yet: this money may have gone back already, by another refund or a dispute. Compare the payment's refunds and disputes in {portal} with what the buyer is owed.\n" +
+			"If nothing is missing, close this case.",
+		"请暂勿退款或通过其他方式付款：这笔款项可能已通过另一笔退款或拒付退回。请在{portal}核对该笔付款的退款、拒付与应退金额。\n" +
+			"如果没有少退，请关闭本事项。",
+	}
+)
 
 // revisedSteps replace the next step of a case whose order has changed since it was opened.
 var revisedSteps = map[Action]i18n.Text{
@@ -101,13 +151,13 @@ var revisedSteps = map[Action]i18n.Text{
 	},
 	RepayOutside: {
 		"This payment can no longer be refunded, because you lost a dispute over part of it. {gone} of it has gone back to the buyer or is on its way. " +
-			"If the buyer is owed more, such as for goods that you do not deliver, pay that by bank transfer, at most {left}, and record that repayment on the order. Then close this case.",
+			"If the buyer is owed more, such as for goods that you do not deliver, pay that by bank transfer, at most {left}, and record that repayment on the order.\nClose this case.",
 		"该笔付款的部分金额被拒付且申诉失败，已无法再退款。其中{gone}已退回或正在退回。" +
-			"如果还应退给买家（例如不再发货），请通过银行转账支付，最多{left}，并在订单上登记这笔线下退款。完成后关闭本事项。",
+			"如果还应退给买家（例如不再发货），请通过银行转账支付，最多{left}，并在订单上登记这笔线下退款。\n关闭本事项。",
 	},
 	StopDelivery: {
-		"The whole payment has gone back to the buyer, or is on its way. Refund nothing. Stop the delivery, or ask the buyer to pay again if the goods have left. Then close this case.",
-		"该笔款项已全部退回或正在退回，请勿再退款。请停止发货；若已发货，请联系买家重新付款。完成后关闭本事项。",
+		"The whole payment has gone back to the buyer, or is on its way. Refund nothing. Stop the delivery, or ask the buyer to pay again if the goods have left.\nClose this case.",
+		"该笔款项已全部退回或正在退回，请勿再退款。请停止发货；若已发货，请联系买家重新付款。\n关闭本事项。",
 	},
 	Close: {
 		"The whole payment has gone back to the buyer. Do not deliver or refund anything more for it, and close this case.",
@@ -118,7 +168,7 @@ var revisedSteps = map[Action]i18n.Text{
 // repayExtraOutside is RepayOutside for a payment that the order did not take. A record would count against the order's own payment.
 var repayExtraOutside = i18n.Text{
 	"The extra payment[ {trade_no}] can no longer be refunded, because you lost a dispute over part of it. {gone} of it has gone back to the buyer. " +
-		"Unless a refund or dispute of the order's own payment has made up for the rest, pay {left} by bank transfer. Do not record that transfer on the order. Then close this case.",
+		"Unless a refund or dispute of the order's own payment has made up for the rest, pay {left} by bank transfer. Do not record that transfer on the order.\nClose this case.",
 	"多付的款项[（交易号{trade_no}）]有部分金额被拒付且申诉失败，已无法再退款。其中{gone}已退回。" +
-		"除非订单本身付款的退款或拒付已抵消其余部分，否则请通过银行转账支付{left}。请勿在订单上登记这笔转账。完成后关闭本事项。",
+		"除非订单本身付款的退款或拒付已抵消其余部分，否则请通过银行转账支付{left}。请勿在订单上登记这笔转账。\n关闭本事项。",
 }

@@ -33,6 +33,8 @@ type Advice struct {
 	Title    string `json:"title"`
 	Happened string `json:"happened"`
 	ToDo     string `json:"to_do"`
+	// Steps are the steps that ToDo numbers. It is nil if there is only one.
+	Steps []string `json:"-"`
 	// Portal and PortalName are the URL and name of the provider's portal, if the next step is taken there.
 	Portal     string `json:"portal,omitempty"`
 	PortalName string `json:"-"`
@@ -40,6 +42,7 @@ type Advice struct {
 	Due time.Time `json:"due,omitzero"`
 }
 
+// advice is the text of one kind of case. Each line of todo is a step.
 type advice struct{ title, happened, todo i18n.Text }
 
 // cases has the texts by kind. A name with a slash is a variant, which textOf selects by the case's detail.
@@ -62,8 +65,8 @@ var cases = map[string]advice{
 			"买家对该订单付了两次款。第二笔（{provider}）[{amount}]仍在您的账户中。",
 		},
 		i18n.Text{
-			"Refund the second payment[, transaction {trade_no},] in full in {portal}. The order stays paid by the first one. Then close this case: {provider} does not report such refunds.",
-			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。{provider}不会通知此类退款，退款后请手动关闭本事项。",
+			"Refund the second payment[, transaction {trade_no},] in full in {portal}. The order stays paid by the first one.\nClose this case: {provider} does not report such refunds.",
+			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。\n{provider}不会通知此类退款，退款后请手动关闭本事项。",
 		},
 	},
 	"paid_after_close": {
@@ -100,8 +103,8 @@ var cases = map[string]advice{
 			"{provider}已有一天既未返回这笔支付[（{amount}）]的结果，也未将其关闭。它可能属于另一个账户，例如沙箱。",
 		},
 		i18n.Text{
-			"Check the credentials with “payonce doctor --ask-providers”, and look the payment[ {trade_no}] up in {portal}. If it is unpaid and no voucher or bank transfer is awaited, end it with “payonce orders end-charge”. This case closes by itself when {provider} responds again.",
-			"请先用“payonce doctor --ask-providers”检查凭据，再到{portal}查询这笔支付[（交易号{trade_no}）]。确认未付款且没有待支付的凭单或银行转账后，用“payonce orders end-charge”结束它。{provider}恢复响应后，本事项会自动关闭。",
+			"Check the credentials with “payonce doctor --ask-providers”, and look the payment[ {trade_no}] up in {portal}.\nIf it is unpaid and no voucher or bank transfer is awaited, end it with “payonce orders end-charge”. This case closes by itself when {provider} responds again.",
+			"请先用“payonce doctor --ask-providers”检查凭据，再到{portal}查询这笔支付[（交易号{trade_no}）]。\n确认未付款且没有待支付的凭单或银行转账后，用“payonce orders end-charge”结束它。{provider}恢复响应后，本事项会自动关闭。",
 		},
 	},
 	"refund_stuck": {
@@ -122,8 +125,8 @@ var cases = map[string]advice{
 			"已承诺给买家的退款[{amount}]未能到账。[{why}]",
 		},
 		i18n.Text{
-			"Check in {portal} that the buyer has not got this money since, by a refund or a dispute. Then refund the same amount again in the console, or through the API with the same refund_id. If the buyer's card or account no longer exists, pay by bank transfer instead, and record that repayment on the order. Either closes this case.",
-			"请先在{portal}确认买家此后未通过退款或拒付收回这笔款项，再在控制台按原金额重新退款，或通过 API 使用同一个 refund_id 重试。若买家的银行卡或账户已失效，请改用银行转账，并在订单中登记这笔线下退款。本事项随后会自动关闭。",
+			"Check in {portal} that the buyer has not got this money since, by a refund or a dispute.\nRefund the same amount again in the console, or through the API with the same refund_id. If the buyer's card or account no longer exists, pay by bank transfer instead, and record that repayment on the order. Either closes this case.",
+			"请先在{portal}确认买家此后未通过退款或拒付收回这笔款项。\n在控制台按原金额重新退款，或通过 API 使用同一个 refund_id 重试。若买家的银行卡或账户已失效，请改用银行转账，并在订单中登记这笔线下退款。本事项随后会自动关闭。",
 		},
 	},
 	"refunded_twice": {
@@ -133,8 +136,19 @@ var cases = map[string]advice{
 			"一笔退款[{amount}]被执行了两次，或在已另行退款或线下退款之后又成功了。",
 		},
 		i18n.Text{
-			"Do not refund again. Compare the order's refunds, here and in {portal}, with what the buyer is owed, and ask the buyer to repay any excess. Then close this case.",
-			"请勿再次退款。请在本系统和{portal}核对该订单的退款与应退金额，如有多退，请联系买家退还。完成后关闭本事项。",
+			"Do not refund again. Compare the order's refunds, here and in {portal}, with what the buyer is owed, and ask the buyer to repay any excess.\nClose this case.",
+			"请勿再次退款。请在本系统和{portal}核对该订单的退款与应退金额，如有多退，请联系买家退还。\n关闭本事项。",
+		},
+	},
+	"refunded_twice/repayment": {
+		i18n.Text{"Possibly refunded twice", "可能重复退款"},
+		i18n.Text{
+			"A repayment[ of {amount}] was recorded, although {provider} has made a refund to the buyer too.",
+			"已登记一笔线下退款[{amount}]，但{provider}也向买家退过款。",
+		},
+		i18n.Text{
+			"Do not refund again. Compare the order's refunds and repayments with what the buyer is owed, and ask the buyer to repay any excess. If the record was a mistake, reverse it.\nClose this case.",
+			"请勿再次退款。请核对该订单的退款、线下退款与应退金额，如有多退，请联系买家退还。如果是登记有误，请撤销登记。\n关闭本事项。",
 		},
 	},
 	"refunded_twice/dispute": {
@@ -144,8 +158,8 @@ var cases = map[string]advice{
 			"该笔付款已退款或已线下退款，同时又被拒付且申诉失败。买家收回的款项比实付金额多{excess}。",
 		},
 		i18n.Text{
-			"Do not refund again. Check the payment[ {trade_no}] in {portal}. Send {provider} proof of the refund if it still accepts that, or ask the buyer to repay the excess. Then close this case.",
-			"请勿再次退款。请在{portal}核对该笔付款[（交易号{trade_no}）]。如果{provider}仍接受材料，请提交退款凭证；否则请联系买家退还多收的款项。完成后关闭本事项。",
+			"Do not refund again. Check the payment[ {trade_no}] in {portal}.\nSend {provider} proof of the refund if it still accepts that, or ask the buyer to repay the excess.\nClose this case.",
+			"请勿再次退款。请在{portal}核对该笔付款[（交易号{trade_no}）]。\n如果{provider}仍接受材料，请提交退款凭证；否则请联系买家退还多收的款项。\n关闭本事项。",
 		},
 	},
 	"refunded_at_provider": {
@@ -155,8 +169,8 @@ var cases = map[string]advice{
 			"买家已付款[{amount}]，但{provider}显示该笔款项已被部分或全部退回。",
 		},
 		i18n.Text{
-			"Do not deliver yet. Look up the payment[ {trade_no}] in {portal}, and deliver only what is still paid for. Then close this case.",
-			"请暂缓发货。请在{portal}查询该笔付款[（交易号{trade_no}）]，仅对未退款的部分发货。完成后关闭本事项。",
+			"Do not deliver yet. Look up the payment[ {trade_no}] in {portal}, and deliver only what is still paid for.\nClose this case.",
+			"请暂缓发货。请在{portal}查询该笔付款[（交易号{trade_no}）]，仅对未退款的部分发货。\n关闭本事项。",
 		},
 	},
 	"unverified_payment": {
@@ -166,8 +180,8 @@ var cases = map[string]advice{
 			"使用该订单号的一笔付款可能属于同一支付账户下的其他系统，或其退款记录已随数据库最近的提交丢失，因此不会自动退款。",
 		},
 		i18n.Text{
-			"Check the buyer, the goods and the refunds of each payment of this order, starting in {portal}[ with {trade_no}]. Leave another system's payment alone. Money should go back only if your own buyer paid twice, or after the order closed. Then close this case.",
-			"请核对该订单每笔付款的买家、商品和退款记录，先在{portal}查询[交易号{trade_no}]。属于其他系统的付款请勿处理；仅当确为您的买家重复付款或在订单关闭后付款时才应退回。完成后关闭本事项。",
+			"Check the buyer, the goods and the refunds of each payment of this order, starting in {portal}[ with {trade_no}].\nLeave another system's payment alone. Money should go back only if your own buyer paid twice, or after the order closed.\nClose this case.",
+			"请核对该订单每笔付款的买家、商品和退款记录，先在{portal}查询[交易号{trade_no}]。\n属于其他系统的付款请勿处理；仅当确为您的买家重复付款或在订单关闭后付款时才应退回。\n关闭本事项。",
 		},
 	},
 	"refund_undelivered": {
@@ -214,6 +228,17 @@ var cases = map[string]advice{
 			"发货前请核实订单。如有可疑，请立即退款，可避免拒付及其手续费。",
 		},
 	},
+	"bank_inquiry": {
+		i18n.Text{"The buyer's bank asks about the payment", "发卡行查询该笔付款"},
+		i18n.Text{
+			"The buyer has questioned the payment, and the bank has opened an inquiry. The money is still with you, but without a response this can become a dispute.[ Reason given: {reason}.]",
+			"买家对该笔付款提出疑问，发卡行已发起查询。款项目前仍在您的账户中，但如不答复，可能转为拒付。[查询原因：{reason}。]",
+		},
+		i18n.Text{
+			"Respond in {portal}[ by {respond_by}]: send proof of the delivery and of any refund or repayment. A refund of the whole payment ends the inquiry too, but make none if you have repaid the buyer in another way.\nLeave this case open: it closes by itself when the inquiry ends.",
+			"请[在{respond_by}前]登录{portal}答复：提交发货凭证，以及退款或线下退款的凭证。全额退款也能结束查询，但如果已通过其他方式退款给买家，请勿再退。\n请勿手动关闭本事项：查询结束后它会自动关闭。",
+		},
+	},
 	"amount_mismatch": {
 		i18n.Text{"Wrong amount paid", "付款金额不符"},
 		i18n.Text{
@@ -221,8 +246,8 @@ var cases = map[string]advice{
 			"{provider}报告的付款[{amount}]与订单金额不符，订单未记为已支付。",
 		},
 		i18n.Text{
-			"Look the payment[ {trade_no}] up in {portal}. If the buyer paid it for this order, refund it there and have the buyer order again. If it belongs to another shop or a test system, just close this case.",
-			"请在{portal}查询该笔付款[（交易号{trade_no}）]。若确为本订单付款，请在该平台退款并请买家重新下单；若属于其他店铺或测试系统，直接关闭本事项即可。",
+			"Look the payment[ {trade_no}] up in {portal}.\nIf the buyer paid it for this order, refund it there and have the buyer order again. If it belongs to another shop or a test system, just close this case.",
+			"请在{portal}查询该笔付款[（交易号{trade_no}）]。\n若确为本订单付款，请在该平台退款并请买家重新下单；若属于其他店铺或测试系统，直接关闭本事项即可。",
 		},
 	},
 	"earlier_payment": {
@@ -297,8 +322,8 @@ var cases = map[string]advice{
 			"{provider}[ {day}]的账单中有一笔退款[{amount}]，并非在本系统发起。",
 		},
 		i18n.Text{
-			"Somebody probably refunded it in {portal}. Stop the delivery, or ask who did it and why.",
-			"可能有人在{portal}操作了退款。请暂停发货，并向经办人确认原因。",
+			"Somebody probably refunded it in {portal}. If it returns an extra payment, the order is still paid. Otherwise stop the delivery, or ask who did it and why.",
+			"可能有人在{portal}操作了退款。如果退回的是多付的款项，订单仍为已支付；否则请暂停发货，并向经办人确认原因。",
 		},
 	},
 	"missing_refund": {
@@ -351,8 +376,8 @@ var cases = map[string]advice{
 			"{provider}[ {day}]的账单显示，该笔付款[（{amount}）]的手续费高于约定费率[：实收{fee}][，约定{agreed_fee}]。",
 		},
 		i18n.Text{
-			"Ask {provider} for the reason. If your contract has another rate for this card or currency, have it added to the fee schedule (--fees), and close this case.",
-			"请向{provider}询问原因。若合同对该卡种或币种另有费率，请让技术人员将其加入费率表（--fees），再关闭本事项。",
+			"Ask {provider} for the reason.\nIf your contract has another rate for this card or currency, have it added to the fee schedule (--fees), and close this case.",
+			"请向{provider}询问原因。\n若合同对该卡种或币种另有费率，请让技术人员将其加入费率表（--fees），再关闭本事项。",
 		},
 	},
 	"unexpected_fee/lines": {
@@ -389,6 +414,9 @@ func Kinds() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(cases)), func(kind string) bool { return strings.Contains(kind, "/") })
 }
 
+// Title names a kind of case. It is empty for an unknown kind.
+func Title(kind string) i18n.Text { return cases[kind].title }
+
 func (c Case) fact(name string) string {
 	switch value := c.Detail[name].(type) {
 	case nil:
@@ -398,6 +426,14 @@ func (c Case) fact(name string) string {
 	default:
 		return fmt.Sprint(value)
 	}
+}
+
+// failureCode says why the case's refund failed last, which a retry may have changed.
+func (c Case) failureCode() string {
+	if c.State != nil && c.State.FailureCode != "" {
+		return c.State.FailureCode
+	}
+	return c.fact("failure_code")
 }
 
 func (c Case) provider() string {
@@ -427,6 +463,8 @@ func textOf(c Case, action Action) advice {
 		return cases["paid_after_close/apart"]
 	case c.Kind == "refunded_twice" && c.fact("excess") != "":
 		return cases["refunded_twice/dispute"]
+	case c.Kind == "refunded_twice" && c.fact("manual") != "":
+		return cases["refunded_twice/repayment"]
 	case c.Kind == "disputed" && c.fact("amount") != "" && !strings.HasPrefix(c.fact("amount"), "-"):
 		return cases["disputed/won"]
 	case c.Kind == "second_payment" && providers.Describe(c.provider()).SilentPortalRefunds:
@@ -443,7 +481,7 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	facts := i18n.Facts{
 		"order": c.OrderID, "provider": ProviderName(locale, c.provider()), "portal": PortalName(locale, c.provider()), "lines": c.fact("lines"),
 		"trade_no": c.fact("trade_no"), "amount": formatAmount(locale, c, "amount"), "known": formatAmount(locale, c, "known"), "refunded": formatAmount(locale, c, "refunded"),
-		"reason": explainDispute(locale, c.fact("reason")), "why": ExplainRefundFailure(locale, c.fact("provider"), c.fact("failure_code"), ""),
+		"reason": explainDispute(locale, c.fact("reason")), "why": ExplainRefundFailure(locale, c.fact("provider"), c.failureCode(), ""),
 	}
 	facts["excess"] = formatAmount(locale, c, "excess")
 	facts["fee"], facts["agreed_fee"] = formatFee(c, "fee"), formatFee(c, "agreed_fee")
@@ -457,24 +495,33 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	}
 	action := actionOf(c)
 	text := textOf(c, action)
-	if revised, ok := revisedSteps[action]; ok {
-		text.todo = revised
-	}
-	if action == RepayOutside && c.State.Extra != "" {
-		text.todo = repayExtraOutside
-	}
+	action, text.todo = revise(c, action, text.todo)
 	if c.Resolved {
 		action, text.todo = "", i18n.Text{"Nothing. This case is closed already.", "无需处理，本事项已关闭。"}
 	}
 	c.State.addFacts(locale, c, facts)
 	result := Advice{
 		Action: action, Title: locale.Format(text.title, facts), Happened: locale.Sentence(text.happened, facts),
-		ToDo: locale.Sentence(text.todo, facts), Due: due,
+		Due: due,
 	}
+	result.ToDo, result.Steps = formatSteps(locale, text.todo, facts)
 	if strings.Contains(text.todo[i18n.English], "{portal}") {
 		result.Portal, result.PortalName = providers.Describe(c.provider()).PortalURL, PortalName(locale, c.provider())
 	}
 	return result
+}
+
+// formatSteps numbers the steps of a text, if it has several.
+func formatSteps(locale i18n.Locale, todo i18n.Text, facts i18n.Facts) (text string, steps []string) {
+	var numbered []string
+	for line := range strings.SplitSeq(todo[locale.Language], "\n") {
+		step := locale.Sentence(i18n.Text{line, line}, facts)
+		steps, numbered = append(steps, step), append(numbered, fmt.Sprintf("%d. %s", len(steps)+1, step))
+	}
+	if len(steps) == 1 {
+		return steps[0], nil
+	}
+	return strings.Join(numbered, " "), steps
 }
 
 func either(text, otherwise string) string {

@@ -52,6 +52,18 @@ func TestCases(t *testing.T) {
 	require.Contains(t, result.ToDo, "WeChat Pay's merchant platform")
 }
 
+func TestSeveralStepsAreNumberedInBothLanguages(t *testing.T) {
+	t.Parallel()
+	for _, kind := range casetext.Kinds() {
+		english := casetext.Describe(i18n.Locale{}, casetext.Case{Kind: kind})
+		chinese := casetext.Describe(i18n.Locale{Language: i18n.Chinese}, casetext.Case{Kind: kind})
+		require.Len(t, chinese.Steps, len(english.Steps), kind)
+		require.Equal(t, english.Steps != nil, strings.HasPrefix(english.ToDo, "1. "), kind)
+	}
+	failed := casetext.Describe(i18n.Locale{}, casetext.Case{Kind: "refund_failed"})
+	require.Equal(t, "1. "+failed.Steps[0]+" 2. "+failed.Steps[1], failed.ToDo)
+}
+
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
 func requireExplained[Reason comparable](

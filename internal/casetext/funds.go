@@ -17,8 +17,8 @@ var fundsCases = map[string]advice{
 			"{provider}[ {day}]的资金账单中有一笔收款或退款[{amount}]，交易账单中没有。",
 		},
 		todo: i18n.Text{
-			"Look the transaction[ {trade_no}] up in {portal}. If the trade bill is incomplete, import it again. Otherwise book the amount and resolve this case.",
-			"请在{portal}查询该笔交易[（交易号{trade_no}）]。若交易账单不完整，请重新导入；否则请入账后关闭本事项。",
+			"Look the transaction[ {trade_no}] up in {portal}.\nIf the trade bill is incomplete, import it again. Otherwise book the amount and resolve this case.",
+			"请在{portal}查询该笔交易[（交易号{trade_no}）]。\n若交易账单不完整，请重新导入；否则请入账后关闭本事项。",
 		},
 	},
 	"missing_funds": {

@@ -23,6 +23,10 @@ type State struct {
 	// Later is the amount of the refunds that may have replaced the case's failed one. LaterRefunds has the IDs that are known.
 	Later        int64    `json:"later,omitempty"`
 	LaterRefunds []string `json:"later_refunds,omitempty"`
+	// FailureCode is that of the latest attempt of the case's refund.
+	FailureCode string `json:"failure_code,omitempty"`
+	// AfterLoss means that lost commits may have included a repayment for this case, or its resolution.
+	AfterLoss bool `json:"after_loss,omitempty"`
 }
 
 // Extra says how a payment that its order did not take can be refunded.

@@ -3,10 +3,21 @@ package console
 import (
 	"maps"
 
+	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
 )
 
-func init() { maps.Copy(texts, caseTexts) }
+// The name of each kind of case comes from casetext, so that a new kind needs no text here.
+func init() {
+	maps.Copy(texts, caseTexts)
+	for _, kind := range casetext.Kinds() {
+		title := casetext.Title(kind)
+		texts["event.case_"+kind] = i18n.Text{"Case: " + title[i18n.English], "事项：" + title[i18n.Chinese]}
+		if _, isNamed := texts["state."+kind]; !isNamed { // A search shows a case's kind as its state.
+			texts["state."+kind] = title
+		}
+	}
+}
 
 // caseTexts are the texts of a case's own action, and the names of merchant webhooks.
 var caseTexts = map[string]i18n.Text{

@@ -28,8 +28,10 @@ type caseCard struct {
 	Token        string
 }
 
-// resolvedByRefund lists the case kinds that a refund from the order's page can resolve.
-var resolvedByRefund = []string{"paid_after_close", "oversold", "refund_failed", "fraud_warning", "unknown_payment"}
+// advisesRefund reports whether a case's advice offers a refund of the order's own payment, which is all that the order's form makes.
+func advisesRefund(one operator.Case, action casetext.Action) bool {
+	return action == casetext.RefundAgain || action == casetext.DeliverOrRefund || one.Kind == "unknown_payment"
+}
 
 func (v *visit) card(one operator.Case) caseCard {
 	card := caseCard{
@@ -41,9 +43,7 @@ func (v *visit) card(one operator.Case) caseCard {
 		extra = one.State.Extra
 	}
 	card.RefundsExtra = card.Acts && v.Refund != nil && extra == casetext.ExtraRefundable
-	// The order's form refunds only its own payment.
-	advised := card.Action == casetext.RefundAgain || card.Action == casetext.DeliverOrRefund || one.Kind == "unknown_payment"
-	card.Refunds = card.Acts && advised && v.Refund != nil && one.Known
+	card.Refunds = card.Acts && advisesRefund(one, card.Action) && v.Refund != nil && one.Known
 	card.Urgent = card.Acts && !card.Due.IsZero() && time.Until(card.Due) < urgentWithin
 	return card
 }

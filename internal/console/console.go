@@ -128,6 +128,8 @@ func (c *Console) routes() http.Handler {
 	router.HandleFunc(Root+"/ask", c.requireWrite(c.queryStatus)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/resend", c.requireWrite(c.resend)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/repayment", c.requireWrite(c.recordRepayment)).Methods(http.MethodPost)
+	router.HandleFunc(Root+"/reverse-repayment", c.requireWrite(c.confirmReversal)).Methods(get...)
+	router.HandleFunc(Root+"/reverse-repayment", c.requireWrite(c.reverseRepayment)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/case", c.requireWrite(c.resolveCase)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/upkeep", c.requireLogin(c.upkeep)).Methods(get...)
 	router.HandleFunc(statementsPath, c.requireWrite(c.uploadStatement)).Methods(http.MethodPost)

@@ -27,7 +27,7 @@ const height = 844
 // fillShop makes a day with five currencies, a refund, a dispute and 15 cases.
 func (r *running) fillShop() {
 	r.t.Helper()
-	for i, currency := range []string{"USD", "USD", "USD", "USD", "EUR", "EUR", "JPY", "GBP", "SGD"} {
+	for i, currency := range []string{"USD", "USD", "USD", "USD", "EUR", "EUR", "JPY", "GBP", "SGD", "USD"} {
 		card, want := "pm_card_visa", http.StatusCreated
 		if i == 2 {
 			card, want = "pm_card_chargeDeclinedInsufficientFunds", http.StatusPaymentRequired
@@ -111,6 +111,9 @@ func layout(t *testing.T, program string) {
 	b.open(r.URL() + "/console?lang=en")
 	b.looksWell("the overview with figures and many cases")
 	b.open(r.URL() + "/console/payments")
+	b.do(chromedp.EmulateViewport(1280, 800))
+	assert.LessOrEqual(t, b.measure("tbody tr:nth-child(10)", "bottom"), 800.0, "a laptop shows ten payments")
+	assert.Regexp(t, `tea-1001 .* mei@example.com .* US\$25.00 refunded`, b.text("tbody tr:nth-child(9)"))
 	const showsFilters = `document.querySelector("select[name=state]").checkVisibility()`
 	require.True(t, eval[bool](b, showsFilters), "a desktop has room for the filters")
 	b.do(chromedp.EmulateViewport(390, height))

@@ -192,6 +192,12 @@ func (b *listBody) add(locale i18n.Locale, lines []operator.PaymentLine, why fun
 			Merchant: m.Merchant, OrderID: m.OrderID, State: m.Status, Provider: m.Provider, TradeNo: orEmpty(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
 			Purchase: m.Purchase, Reason: m.Reason, Submitted: m.Submitted, Manual: m.Manual,
 		}
+		if m.ChargeID == nil {
+			row.Refunded = m.ChargeRefunded
+		}
+		if row.Refunded >= row.Amount {
+			row.State = "refunded"
+		}
 		if m.Status == "failed" {
 			row.Why = why(locale, m.Provider, orEmpty(m.FailureCode), orEmpty(m.FailureMessage))
 		}

@@ -40,7 +40,7 @@ func TestLists(t *testing.T) {
 	require.Len(t, seen, 61)
 
 	for path, want := range map[string]string{
-		"/payments?state=succeeded&provider=alipay": "order-1 shop Tea ¥10.50 succeeded Alipay", "/payments?provider=wechat": "Nothing matches.",
+		"/payments?state=succeeded&provider=alipay": "order-1 shop Tea ¥10.50 ¥2.50 refunded succeeded Alipay", "/payments?provider=wechat": "Nothing matches.",
 		"/refunds": "order-1 shop Tea ¥2.50 succeeded Alipay", "/orders?day=2026-01-01&state=closed": "old-60", "/orders?day=2026-01-02": "Nothing matches.",
 		"/cases": "Nothing is waiting for you.", "/cases?state=resolved": "Nothing matches.",
 	} {

@@ -64,6 +64,7 @@ var overviewTexts = map[string]i18n.Text{
 	"search_pending":     {"The metadata is still being indexed, so only IDs are certain to be found.", "附加数据的索引尚未建立完成，目前请按编号搜索。"},
 	"search_as_of":       {"Metadata can be found up to %s. For a newer order, try again in a moment.", "附加数据的索引截至 %s。此后的订单请稍后再搜索。"},
 	"search_amount":      {"Show the payments of %s", "查看金额为 %s 的收款"},
+	"buyer":              {"Buyer", "买家"},
 	"bought":             {"What was bought", "购买内容"},
 	"event.order_erased": {"Personal data erased", "清除个人数据"},
 }

@@ -38,7 +38,8 @@ func TestListsSayWhatWasBoughtAndWhyItWasRefundedUntilErasure(t *testing.T) {
 	h.summarize()
 
 	for path, want := range map[string]string{
-		"/orders": "tea-2 shop Cup US$7.00", "/payments": "tea-1 shop =Green <b>tea</b> US$10.00", "/refunds": "tea-1 shop =Green <b>tea</b> Reason: @Broken cup US$2.50",
+		"/orders": "tea-2 shop Cup mei@example.com US$7.00", "/payments": "tea-1 shop =Green <b>tea</b> mei@example.com US$10.00 US$2.50 refunded",
+		"/refunds":        "tea-1 shop =Green <b>tea</b> Reason: @Broken cup mei@example.com US$2.50",
 		"/order?id=tea-1": "A refund of US$2.50 began: @Broken cup.", "/search?q=mei@example.com": "tea-1 shop =Green <b>tea</b> US$10.00",
 	} {
 		require.Contains(t, ann.get("/console"+path).text(), want, path)
@@ -122,7 +123,8 @@ func TestListsMarkAwaitedMoneyAndRepaymentsOutsideTheProvider(t *testing.T) {
 	h := setup(t)
 	ann := h.ann()
 	h.paidOrder(ann, "order-1")
-	ann.submit(ann.get("/console/order?id=order-1"), "/console/repayment", url.Values{"amount": {"2.50"}, "reference": {"BANK-7"}, "reason": {"by transfer"}})
+	question := ann.submit(ann.get("/console/order?id=order-1"), "/console/repayment", url.Values{"amount": {"2.50"}, "reference": {"BANK-7"}, "reason": {"by transfer"}})
+	ann.submit(question, "/console/repayment", nil)
 	require.Contains(t, ann.get("/console/refunds").text(), "¥2.50 succeeded outside the provider BANK-7")
 	refunds := ann.readCSV("refunds?")
 	require.Equal(t, []string{"outside the provider", "yes"}, []string{refunds[0][16], refunds[1][16]})

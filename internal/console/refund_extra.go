@@ -75,9 +75,6 @@ func (c *Console) refundExtra(v *visit) error {
 	return nil
 }
 
-// aboutOwnPayment lists the case kinds whose advice agrees with a refund of the order's own payment, or does not concern it.
-var aboutOwnPayment = append([]string{"unexpected_fee"}, resolvedByRefund...)
-
 // warnOfCases returns a warning for each open case whose advice a refund of the order's own payment could contradict.
 func (v *visit) warnOfCases(order operator.Order) []string {
 	var warnings []string
@@ -86,12 +83,14 @@ func (v *visit) warnOfCases(order operator.Order) []string {
 			continue
 		}
 		var warning string
+		advice := one.Describe(v.locale())
 		switch {
 		case one.Kind == "second_payment", one.Kind == "paid_twice", one.State != nil && one.State.Extra != "":
 			paid := chargeOf(order, orEmpty(order.PaidChargeID))
 			warning = v.text("refund_warn_extra", casetext.ProviderName(v.locale(), paid.Provider))
-		case !slices.Contains(aboutOwnPayment, one.Kind), one.State != nil && one.State.Action == casetext.CompareRefunds:
-			warning = v.text("refund_warn_case", one.Describe(v.locale()).Title)
+		case one.Kind == "unexpected_fee": // It does not concern the buyer's money.
+		case !advisesRefund(one, advice.Action), one.State != nil && one.State.AfterLoss:
+			warning = v.text("refund_warn_case", advice.Title)
 		}
 		if warning != "" && !slices.Contains(warnings, warning) {
 			warnings = append(warnings, warning)

@@ -3,17 +3,28 @@ package console
 import (
 	"maps"
 	"net/http"
+	"net/url"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
 )
 
 // repaymentForm records money that went back to the buyer outside the provider.
 type repaymentForm struct{ Amount, Reference, Reason, Problem string }
 
-// recordRepayment stores the repayment as a refund of the order. Its reference makes a repeated submission harmless.
+// repaymentBody is the page that asks before a repayment is recorded or reversed.
+type repaymentBody struct {
+	Order  operator.Order
+	Form   repaymentForm
+	Amount money.Money
+	// Pending is the amount of the order's refunds that may still succeed.
+	Pending int64
+}
+
+// recordRepayment asks first, and then stores the repayment as a refund of the order. Its reference makes a repeated submission harmless.
 func (c *Console) recordRepayment(v *visit) error {
 	ctx, orderID := v.r.Context(), v.form.Get("order")
 	form := repaymentForm{
@@ -40,6 +51,15 @@ func (c *Console) recordRepayment(v *visit) error {
 	case form.Reason == "" || utf8.RuneCountInString(form.Reason) > 1000:
 		return refuse(http.StatusUnprocessableEntity, v.text("end_need_reason"))
 	}
+	if v.form.Get("confirmed") == "" {
+		body := repaymentBody{Order: order, Form: form, Amount: amount}
+		for _, refund := range order.Refunds {
+			if refund.Status == "pending" && refund.ChargeID == orEmpty(order.PaidChargeID) {
+				body.Pending += refund.Amount
+			}
+		}
+		return v.render(http.StatusOK, "repayment", v.text("repayment_confirm_title", amount.String()), body)
+	}
 	result, err := c.desk.RecordRepayment(ctx, order, operator.Repayment{Reference: form.Reference, Amount: amount.Amount, Actor: v.person, Reason: form.Reason})
 	if err != nil {
 		return err
@@ -54,6 +74,53 @@ func (c *Console) recordRepayment(v *visit) error {
 	return nil
 }
 
+// findRepayment calls do with the recorded repayment that a link or form names.
+func (c *Console) findRepayment(v *visit, fields url.Values, do func(repaymentBody) error) error {
+	orderID, reference := fields.Get("order"), fields.Get("reference")
+	if orderID == "" || !storable(orderID+reference+fields.Get("reason")) {
+		return refusal{http.StatusBadRequest, "error.bad_form"}
+	}
+	order, err := c.desk.Order(v.r.Context(), v.merchant(), orderID)
+	if err != nil {
+		return v.failOrderLookup(orderID, err)
+	}
+	for _, refund := range order.Refunds {
+		if refund.Origin == operator.OriginManual && orEmpty(refund.TradeNo) == reference {
+			form := repaymentForm{Reference: reference, Reason: strings.TrimSpace(fields.Get("reason"))}
+			return do(repaymentBody{Order: order, Form: form, Amount: money.Money{Amount: refund.Amount, Currency: refund.Currency}})
+		}
+	}
+	return refusal{http.StatusNotFound, "error.not_found"}
+}
+
+func (v *visit) renderReversal(status int, body repaymentBody) error {
+	return v.render(status, "repayment_reverse", v.text("repayment_reverse_title", body.Amount.String()), body)
+}
+
+// confirmReversal asks why a recorded repayment is to be reversed.
+func (c *Console) confirmReversal(v *visit) error {
+	return c.findRepayment(v, v.r.URL.Query(), func(body repaymentBody) error { return v.renderReversal(http.StatusOK, body) })
+}
+
+// reverseRepayment withdraws the record of a repayment. Repeating it changes nothing.
+func (c *Console) reverseRepayment(v *visit) error {
+	return c.findRepayment(v, v.form, func(body repaymentBody) error {
+		ctx, form := v.r.Context(), body.Form
+		if form.Reason == "" || utf8.RuneCountInString(form.Reason) > 1000 {
+			body.Form.Problem = v.text("end_need_reason")
+			return v.renderReversal(http.StatusUnprocessableEntity, body)
+		}
+		result, err := c.desk.ReverseRepayment(ctx, body.Order, operator.Repayment{Reference: form.Reference, Actor: v.person, Reason: form.Reason})
+		if err != nil {
+			return err
+		}
+		c.Log.InfoContext(ctx, "repayment reversed by an operator", "operator", v.person, "order_id", body.Order.ID, "refund_id", result.RefundID,
+			"outcome", result.Outcome)
+		c.invalidateSnapshot()
+		return v.redirectWithNotice("repayment_reversed", orderURL(body.Order.Merchant, body.Order.ID))
+	})
+}
+
 func init() { maps.Copy(texts, repaymentTexts) }
 
 var repaymentTexts = map[string]i18n.Text{
@@ -66,10 +133,29 @@ var repaymentTexts = map[string]i18n.Text{
 	"repayment_amount":         {"Amount repaid, in %s", "已退金额（%s）"},
 	"repayment_reference":      {"Reference, such as the bank's number of the transfer", "凭证号，例如银行转账流水号"},
 	"repayment_reason":         {"Why? It stays on record, so enter no personal data.", "原因（将永久保存，请勿填写个人信息）"},
+	"repayment_check":          {"Check the repayment…", "核对线下退款…"},
 	"repayment_record":         {"Record the repayment", "登记退款"},
 	"repayment_recorded":       {"The repayment of %s is recorded.", "已登记线下退款 %s。"},
 	"repayment_outside":        {"outside the provider", "线下"},
 	"repayment_need_reference": {"Enter a reference of at most %d characters.", "请输入凭证号，最多 %d 个字。"},
+
+	"repayment_confirm_title": {"Record a repayment of %s?", "确认登记线下退款 %s？"},
+	"repayment_confirm": {
+		"The order counts this amount as refunded at once, and your shop is notified. No money moves.", "登记后，该金额立即计为订单的退款，并通知商家。不会发生资金变动。",
+	},
+	"repayment_warn_pending": {
+		"%s of this order is still being refunded. Send no money while that lasts: if the refund succeeds, the buyer is repaid twice. If you have sent it already, record it.",
+		"该订单还有 %s 正在退款。在此期间请勿转账：若退款成功，买家会重复收到款项。如果已经转账，请登记。",
+	},
+	"repayment_number":        {"Reference", "凭证号"},
+	"repayment_reverse_open":  {"Reverse…", "撤销…"},
+	"repayment_reverse_title": {"Reverse the repayment of %s?", "确认撤销线下退款 %s？"},
+	"repayment_reverse_hint": {
+		"Do this if the record was a mistake, or if the transfer came back. The amount can then be refunded again, your shop is notified, and a case opens. No money moves.",
+		"适用于登记有误或转账被退回的情况。撤销后，该金额可以重新退款，系统会通知商家并生成待处理事项。不会发生资金变动。",
+	},
+	"repayment_reverse":       {"Reverse the repayment", "撤销线下退款"},
+	"done.repayment_reversed": {"The repayment is reversed.", "已撤销线下退款。"},
 
 	"repayment_refused.order_not_paid":     {"Nothing was recorded: the order is not paid.", "未登记：订单尚未支付。"},
 	"repayment_refused.reference_used":     {"Nothing was recorded: this order has another repayment with that reference.", "未登记：该订单已有另一笔线下退款使用此凭证号。"},

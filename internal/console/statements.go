@@ -58,15 +58,11 @@ type shownFigure struct {
 	Text string
 }
 
-// displayFigures makes what the merchant paid negative, so that a column adds up. Reports have such costs as positive numbers.
+// displayFigures keeps the signs of the reports, in which a cost is positive. Its name says that it is deducted.
 func displayFigures(figures []reconciliation.Figure, currency string) []shownFigure {
 	shown := make([]shownFigure, len(figures))
 	for i, f := range figures {
-		amount := f.Amount
-		if slices.Contains([]string{"coupons", "fees", "tax"}, f.Name) && !f.IsZero() {
-			amount = strings.TrimPrefix("-"+amount, "--")
-		}
-		shown[i] = shownFigure{f, money.Display(amount, currency)}
+		shown[i] = shownFigure{f, money.Display(f.Amount, currency)}
 	}
 	return shown
 }

@@ -48,7 +48,7 @@ txn_1,2025-11-18 09:20:11,usd,100.00,3.20,charge,pi_1,<b>tea,ch_01a293889b817702
 
 	page = ann.upload(token, file)
 	for _, want := range []string{
-		"2025-11 is not reconciled.", "No complete statement: 2025-11-18..2025-11-30.", "Payments (1) US$100.00 Fees -US$3.20 Net change US$96.80",
+		"2025-11 is not reconciled.", "No complete statement: 2025-11-18..2025-11-30.", "Payments (1) US$100.00 Less fees US$3.20 Net change US$96.80",
 		"Paid, but not recorded here", "refund the payment in Stripe's dashboard.", "<i>report.csv",
 	} {
 		require.Contains(t, page.text(), want)
@@ -100,7 +100,7 @@ func TestAFeeCaseShowsBothFees(t *testing.T) {
 	for path, want := range map[string]string{
 		"": happened, "/cases": happened, "/order?id=order-" + charges["US"]: happened, "/cases?format=csv": "USD,1990.00,87.86,58.01",
 		"/statements?month=2025-11":            "US$87.86 fee on US$1,990.00 US$58.01",
-		"/statements?day=2025-11-18":           "Payments (2) US$3,980.00 Fees -US$175.72 Net change US$3,804.28",
+		"/statements?day=2025-11-18":           "Payments (2) US$3,980.00 Less fees US$175.72 Net change US$3,804.28",
 		"/statements?month=2025-11&format=csv": "1,1990.00,1990.00,,87.86,58.01",
 	} {
 		require.Contains(t, ann.get("/console"+path).text(), want, path)
@@ -130,8 +130,8 @@ func TestStatementsPageShowsAdjustments(t *testing.T) {
 
 	importBills(statements.OneDay(november.Last.AddDate(0, 0, 1)), []statementtest.Line{late}, nil)
 	for language, want := range map[string]string{
-		"en": "2025-11 has changed since it was signed off.* Signed Adjustment Now Fees -¥0.60 -¥12.00 -¥12.60 Net change ¥99.40 -¥12.00 ¥87.40",
-		"zh": "2025-11 的数据在结账后发生了变化.* 结账时 调整 当前 手续费 -¥0.60 -¥12.00 -¥12.60 净变动 ¥99.40 -¥12.00 ¥87.40",
+		"en": "2025-11 has changed since it was signed off.* Signed Adjustment Now Less fees ¥0.60 ¥12.00 ¥12.60 Net change ¥99.40 -¥12.00 ¥87.40",
+		"zh": "2025-11 的数据在结账后发生了变化.* 结账时 调整 当前 减：手续费 ¥0.60 ¥12.00 ¥12.60 净变动 ¥99.40 -¥12.00 ¥87.40",
 	} {
 		require.Regexp(t, want, ann.get("/console/statements?month=2025-11&lang="+language).text())
 	}

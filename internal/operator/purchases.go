@@ -16,6 +16,23 @@ type Purchase struct {
 	Dispute string `json:"dispute,omitempty"`
 	// Metadata is that of the order, overlaid with that of the charge and then of the refund.
 	Metadata map[string]string `json:"metadata,omitempty"`
+	// ChargeRefunded is how much of the row's charge has been refunded.
+	ChargeRefunded int64 `json:"-"`
+}
+
+// buyerKeys are the keys of metadata that name a buyer, the most telling first.
+var buyerKeys = []string{"buyer", "email", "customer", "name", "phone"}
+
+// Buyer names the buyer, if the shop's metadata does. payonce stores nothing else about a buyer.
+func (p Purchase) Buyer() string {
+	for _, wanted := range buyerKeys {
+		for _, key := range []string{wanted, "buyer_" + wanted, "customer_" + wanted} {
+			if value := p.Metadata[key]; value != "" {
+				return value
+			}
+		}
+	}
+	return ""
 }
 
 // PurchaseKey names a charge, or without a ChargeID its whole order.
@@ -38,11 +55,14 @@ func (d *Desk) readPurchases(ctx context.Context, keys []PurchaseKey) (map[Purch
 	var charges []struct {
 		PurchaseKey
 		Purchase
+
+		Refunded int64 `json:"refunded"`
 	}
 	err := d.queryJSON(ctx, &charges, `SELECT payments.operator_purchases(p_merchants => $1::text[], p_order_ids => $2::text[])`, merchants, orders)
 	for _, charge := range charges {
 		key := PurchaseKey{Merchant: charge.Merchant, OrderID: charge.OrderID}
 		earlier := found[key]
+		charge.ChargeRefunded = charge.Refunded
 		found[charge.PurchaseKey] = charge.Purchase
 		found[key] = earlier.overlay(charge.Purchase)
 	}
@@ -54,7 +74,10 @@ func (p Purchase) overlay(other Purchase) Purchase {
 	metadata := map[string]string{}
 	maps.Copy(metadata, p.Metadata)
 	maps.Copy(metadata, other.Metadata)
-	return Purchase{Subject: cmp.Or(other.Subject, p.Subject), Dispute: cmp.Or(other.Dispute, p.Dispute), Metadata: metadata}
+	return Purchase{
+		Subject: cmp.Or(other.Subject, p.Subject), Dispute: cmp.Or(other.Dispute, p.Dispute), Metadata: metadata,
+		ChargeRefunded: cmp.Or(other.ChargeRefunded, p.ChargeRefunded),
+	}
 }
 
 // addPurchases completes the rows of a page. locate returns a row's key and its own Purchase.

@@ -21,6 +21,8 @@ type Repayment struct {
 type RepaymentResult struct {
 	Outcome  string `json:"outcome"`
 	RefundID string `json:"refund_id,omitempty"`
+	// Pending is the amount of the order's refunds that may still succeed, and would then repay the buyer again.
+	Pending int64 `json:"pending,omitempty"`
 }
 
 // IsRecorded reports whether this call or an earlier one has made the record.

@@ -105,6 +105,7 @@ func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
 	found := a.queryStatus(ctx, a.movement)
 	if !found.decisive() { // Keep the request's own error, which says more than "not found".
 		found.Code, found.Message, found.RequestID = cmp.Or(sent.Code, found.errorCode()), sent.Message, sent.RequestID
+		found.Rejected = sent.Rejected
 		found.Spent, found.RetryAfter = found.Spent || sent.Spent, max(found.RetryAfter, sent.RetryAfter)
 	}
 	return found
@@ -160,6 +161,10 @@ func (a *attempt) evidenceOf(r report) *evidence {
 		// Two margins keep a "not found" from ending the doubt too early. A request leaves up to one deadline after its time was recorded.
 		// This report may be as old as the claim, which is at most another deadline unless the server was paused.
 		e.InFlightWindow = interval(window + a.config.Deadline + max(a.config.Deadline, a.age()))
+		if r.Rejected && !m.sentBefore {
+			// A query may be a deadline old when it is recorded. The reference counts as used up, so that nothing else is sent under it.
+			e.RejectionLag, e.Spent = interval(policy.QueryLag+a.config.Deadline), true
+		}
 	}
 	return e
 }

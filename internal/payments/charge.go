@@ -31,6 +31,8 @@ type ChargeRequest struct {
 	Metadata map[string]string
 	// Replaces is the ID of a charge whose code or link must not be handed out again.
 	Replaces string
+	// OffSession means that no buyer is present, as in a renewal.
+	OffSession bool
 }
 
 // hashParameters hashes the provider's own fields. A request with the same hash continues the buyer's open charge.
@@ -82,7 +84,7 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, fallbac
 		Provider: request.Provider, Account: accountName, Method: request.Method, ParameterHash: request.hashParameters(), Direct: provider.DebitsDirectly(toSend),
 		Amount: request.Money.Amount, Currency: request.Money.Currency, Metadata: encodeStrings(request.Metadata),
 		Lease: s.config.Lease, TTL: s.config.TTL, Checkout: s.config.Checkout, Subject: request.Subject, BankDebits: s.accounts.Load().bankDebits,
-		Replaces: request.Replaces,
+		Replaces: request.Replaces, OffSession: request.OffSession,
 	}
 	numbers := provider.Numbers(request.Method)
 	params.Number, params.Stem = numbers.For(account.NumberPrefix, request.OrderID, params.ChargeID)

@@ -18,6 +18,7 @@ type evidence struct {
 	Conclusive     bool            `json:"conclusive,omitempty"`
 	InFlight       bool            `json:"in_flight,omitempty"`
 	InFlightWindow interval        `json:"in_flight_window,omitempty"`
+	RejectionLag   interval        `json:"rejection_lag,omitempty"`
 	FirstRequest   bool            `json:"first_request,omitempty"`
 	Unattended     bool            `json:"unattended,omitempty"`
 	Inquiry        int             `json:"inquiry,omitempty"`

@@ -81,6 +81,7 @@ type startChargeParams struct {
 	Subject       string        `sql:"p_subject,text,null"`
 	BankDebits    string        `sql:"p_bank_debits,text"`
 	Replaces      string        `sql:"p_replaces,text,null"`
+	OffSession    bool          `sql:"p_off_session,boolean"`
 }
 
 var startCharge = postgres.Named[startChargeParams](`SELECT ` + resultColumns + ` FROM payments.start_charge(...) AS r`)

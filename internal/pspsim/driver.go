@@ -61,6 +61,8 @@ type Trade struct {
 	RefundDeclined bool
 	// OpenRefunds are the references that EndWeChatRefund takes.
 	OpenRefunds []string
+	// Processing means that a Stripe payment waits for a bank.
+	Processing bool
 	// PendingRefunds are the amounts of the accepted refunds that are not in the ledger yet.
 	PendingRefunds []int64
 	// Entries are its part of the ledger.
@@ -77,6 +79,9 @@ func (s *Simulator) Trades() []Trade {
 		all[i] = Trade{
 			Provider: t.provider, OutTradeNo: t.outTradeNo, TradeNo: t.tradeNo, Subject: t.subject, Page: t.page,
 			Payable: t.payable(), RefundDeclined: t.refundDeclined, Entries: slices.Clone(t.entries),
+		}
+		if intent := s.providers[stripeName].(*stripeAPI).intents[t.number]; intent != nil {
+			all[i].Processing = intent.intentStatus() == stripeProcessing
 		}
 		for _, r := range s.wechat().unpaid {
 			if r.trade == t && r.status == wechatProcessing {

@@ -170,6 +170,7 @@ func (a *stripeAPI) routes(mux *http.ServeMux) {
 		"POST /v1/checkout/sessions/{id}/expire": {stripeOp(opClose), []string{"expand"}, none, a.expireSession},
 		"POST /v1/customers":                     {stripeOp("customer"), []string{"email", "name", "metadata"}, none, a.createCustomer},
 		"POST /v1/payment_methods/{id}/attach":   {stripeOp("customer"), []string{"customer"}, none, a.attachMethod},
+		"POST /v1/payment_methods/{id}/detach":   {stripeOp("customer"), nil, none, a.detachMethod},
 		"POST /v1/test_helpers/confirmation_tokens": {stripeOp("confirmation_token"), []string{
 			"payment_method", "return_url",
 		}, none, a.createToken},

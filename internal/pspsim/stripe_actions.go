@@ -25,6 +25,9 @@ func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
 		return eventFailed, a.declineBuyer(i)
 	case "issuer_declines":
 		return eventFailed, a.declineAuthenticated(i)
+	case "offer_bank":
+		i.offersBank = i.awaitsBuyer()
+		return name, i.offersBank
 	case "debit":
 		return name, a.submitDelayed(i, stripeProcessing)
 	case actTransfer, "voucher":
@@ -39,7 +42,9 @@ func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
 	case actRefundSucceeds:
 		return name, a.endNewestRefund(i, stripeRefundEnd{last: stripeSucceeded})
 	case actRefundFails:
-		return name, a.endNewestRefund(i, stripeRefundEnd{last: stripeFailed, reason: "expired_or_canceled_card"})
+		return name, a.endNewestRefund(i, stripeRefundEnd{last: stripeFailed, reason: "unknown"})
+	case "refund_finds_no_card":
+		return actRefundFails, a.endNewestRefund(i, stripeRefundEnd{last: stripeFailed, reason: "expired_or_canceled_card"})
 	default:
 		return name, a.actDispute(i, name)
 	}

@@ -56,8 +56,13 @@ var stripeAdvice = map[string]string{
 
 // stripeSpecialCards are those whose names say no more than what they are for.
 var stripeSpecialCards = map[string]stripeCard{
-	"authenticationRequired":                       {authenticates: true},
-	"authenticationRequiredOnSetup":                {authenticates: true, exempt: true},
+	"authenticationRequired":        {authenticates: true},
+	"authenticationRequiredOnSetup": {authenticates: true, exempt: true},
+
+	// Stripe has no test cards for these two declines, which the simulator sends without advice.
+	"revokedAuthorization": {code: "card_declined", declineCode: "revocation_of_authorization"},
+	"mandateCanceled":      {code: "india_recurring_payment_mandate_canceled"},
+
 	"chargeCustomerFail":                           {code: "card_declined", declineCode: "generic_decline"},
 	"indiaRecurringMandateSetupAndRenewalsSuccess": {slow: true},
 	"threeDSecureRequired":                         {authenticates: true},

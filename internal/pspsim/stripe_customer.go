@@ -27,6 +27,8 @@ type stripeToken struct {
 	method string
 	// types is the intent's parameter that matches the options of the token's Elements. It is empty if they named no types.
 	types string
+	// usage is the option setupFutureUsage of those Elements.
+	usage string
 	// anyIntent is set if the token comes from Stripe's test helper, and so from no Elements.
 	anyIntent bool
 }
@@ -42,7 +44,7 @@ func (a *stripeAPI) createToken(r stripeRequest, _ bool) answer {
 		return stripeMissing("payment_method", "PaymentMethod", method)
 	}
 	id := "ctoken_" + randomHex(12)
-	a.tokens[id] = stripeToken{method: method, types: r.Get("types"), anyIntent: !r.Has("types")}
+	a.tokens[id] = stripeToken{method: method, types: r.Get("types"), usage: r.Get("setup_future_usage"), anyIntent: !r.Has("types")}
 	now := clock.Now()
 	return stripeJSON(http.StatusOK, map[string]any{
 		"id": id, "object": "confirmation_token", "created": now.Unix(), "expires_at": now.Add(stripeTokenLife).Unix(), "livemode": false,

@@ -28,6 +28,8 @@ type stripeIntent struct {
 	submittedAt   time.Time // when a bank debit or transfer began; zero: none is in progress
 	// hasVoucher tells a submitted voucher from a bank transfer.
 	hasVoucher bool
+	// offersBank means that the buyer could have chosen a bank account too.
+	offersBank bool
 }
 
 // The statuses of an intent (docs.stripe.com/payments/paymentintents/lifecycle)
@@ -172,6 +174,10 @@ func (a *stripeAPI) confirm(r stripeRequest, declined bool) answer {
 		const automatic = "automatic payment methods"
 		return stripeFailure(http.StatusBadRequest, *stripeInvalid("", "",
 			"Payment details collected with "+cmp.Or(token.types, automatic)+" cannot be confirmed with "+cmp.Or(types, automatic)+"."))
+	}
+	if usage := cmp.Or(r.Get("setup_future_usage"), i.Get("setup_future_usage")); byToken && !token.anyIntent && token.usage != usage {
+		return stripeFailure(http.StatusBadRequest, *stripeInvalid("", "",
+			"The provided setup_future_usage ("+cmp.Or(usage, "null")+") does not match that of the Elements ("+cmp.Or(token.usage, "null")+")."))
 	}
 	if method := cmp.Or(r.Get("payment_method"), token.method); method != "" && i.status == waiting {
 		i.paymentMethod = method

@@ -51,8 +51,8 @@ func (i *stripeIntent) object(status string) map[string]any {
 			"enabled": true, "allow_redirects": cmp.Or(i.Get("automatic_payment_methods[allow_redirects]"), "always"),
 		}
 	}
-	if !i.submittedAt.IsZero() && (i.session != nil || len(types) == 0) { // the buyer can only have chosen a method that the intent allows
-		object["payment_method_types"] = []string{"card", "us_bank_account"}
+	if i.methodType() == stripeBankType || i.offersBank { // the buyer can only have chosen a method that the intent allows
+		object["payment_method_types"] = []string{stripeCardType, stripeBankType}
 	}
 	if i.attempts > 0 {
 		object["latest_charge"] = i.chargeID(i.attempts - 1)
@@ -129,6 +129,7 @@ func (i *stripeIntent) chargeObject(refunded int64) map[string]any {
 		"captured": true, "created": cmp.Or(i.submittedAt, i.paidAt, i.createdAt).Unix(), "currency": strings.ToLower(i.currency),
 		"description": stripeNullable(i.Get("description")), "disputed": i.dispute != nil, "livemode": false, "metadata": i.metadata(),
 		"paid": true, "payment_intent": i.number, "payment_method": cmp.Or(i.paymentMethod, stripeDefaultCard),
-		"receipt_number": stripeNullable(i.receiptNumber), "refunded": refunded == i.amount, "status": stripeSucceeded,
+		"payment_method_details": map[string]any{"type": i.methodType()},
+		"receipt_number":         stripeNullable(i.receiptNumber), "refunded": refunded == i.amount, "status": stripeSucceeded,
 	}
 }

@@ -156,7 +156,7 @@ func TestAgreementNeedsEverything(t *testing.T) {
 		next := noon.AddDate(0, 0, 1)
 		s.Pay(provider, "tea3", 1000, next, true)
 		s.Commit()
-		awaited := "Payments in no statement yet: 1, 400.00 " + currencies[provider] + "."
+		awaited := "Payments in no statement yet: 1, worth 400.00 " + currencies[provider] + "."
 		if s.Import(partial, noDay); provider == "stripe" { // its file has no totals
 			require.Equal(t, []string{"No complete statement: 2025-11-18.", awaited}, findingsOf(s))
 			s.Import(partial, noon)

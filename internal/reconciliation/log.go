@@ -31,6 +31,9 @@ const (
 	rowTotal      = "total"
 	rowSigned     = "signed"
 	rowAdjustment = "adjustment"
+	// A repayment did not pass through the provider's account, so no other type of row includes it.
+	rowRepayment      = "repayment"
+	rowRepaymentTotal = "repayment_total"
 )
 
 // logRow is a movement or a sum of movements. Among the sums, only an adjustment has a day.
@@ -43,6 +46,8 @@ type logRow struct {
 	logAmounts
 }
 
+func (m logRow) isSingle() bool { return m.Type == rowMovement || m.Type == rowRepayment }
+
 var readLog = postgres.Named[scope](`
 SELECT 'movement' AS type, day, at, provider, account, coalesce(merchant, '') AS merchant, kind, order_id, coalesce(movement_id, '') AS movement_id,
        number, trade_no, refund_no, currency, fee_in, coalesce(difference, '') AS difference, booked, 1 AS lines,
@@ -50,12 +55,27 @@ SELECT 'movement' AS type, day, at, provider, account, coalesce(merchant, '') AS
        coupon, settled, fee, tax, withheld
   FROM payments.statement_log(...)`)
 
+var readRepayments = postgres.Named[scope](`
+SELECT 'repayment' AS type, day, at, provider, account, merchant, kind, order_id, movement_id, '' AS number, reference AS trade_no, '' AS refund_no,
+       currency, currency AS fee_in, '' AS difference, false AS booked, 1 AS lines, amount, 0 AS unconfirmed, 0 AS coupon, 0 AS settled,
+       0::bigint AS fee, 0::bigint AS tax, 0::bigint AS withheld
+  FROM payments.statement_list_repayments(...)`)
+
 // forEachLogRow delivers the movements of a period, their totals, and what has changed in months that are signed off.
+// The recorded repayments and their totals follow.
 func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, each func(logRow) error) error {
-	totals := logTotals{}
-	var adjustments []logRow
+	totals, repaid := logTotals{}, logTotals{}
+	var adjustments, repayments []logRow
 	err := b.readSnapshot(ctx, func(b *Books) (err error) {
 		if adjustments, err = b.listLogAdjustments(ctx, period); err != nil {
+			return err
+		}
+		err = forEach(ctx, b, func(m logRow) error {
+			repaid.add(rowRepaymentTotal, time.Time{}, m, 1)
+			repayments = append(repayments, m)
+			return nil
+		}, readRepayments.SQL, readRepayments.Args(b.scope(period))...)
+		if err != nil {
 			return err
 		}
 		return forEach(ctx, b, func(m logRow) error {
@@ -63,7 +83,7 @@ func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, eac
 			return each(m)
 		}, readLog.SQL, readLog.Args(b.scope(period))...)
 	})
-	for _, sum := range append(totals.list(), adjustments...) {
+	for _, sum := range slices.Concat(totals.list(), adjustments, repayments, repaid.list()) {
 		if err == nil {
 			err = each(sum)
 		}
@@ -100,7 +120,7 @@ func (b *Books) WriteLogCSV(ctx context.Context, out io.Writer, period statement
 		if !m.Day.IsZero() {
 			day = m.Day.Format(time.DateOnly)
 		}
-		if m.Type == rowMovement {
+		if m.isSingle() {
 			at = m.At.In(providers.Describe(m.Provider).Zone).Format(time.DateTime)
 			booked = map[bool]string{true: "yes", false: "no"}[m.Booked]
 		}
@@ -127,7 +147,7 @@ func (b *Books) WriteLogJSON(ctx context.Context, out io.Writer, period statemen
 		if !m.Day.IsZero() {
 			o["day"] = m.Day.Format(time.DateOnly)
 		}
-		if m.Type == rowMovement {
+		if m.isSingle() {
 			o["at"], o["booked"] = m.At.UTC().Format(time.RFC3339), m.Booked
 		}
 		for i, name := range logAmountNames {

@@ -29,9 +29,9 @@ func (r Report) Verdict(language i18n.Language) string {
 }
 
 var awaitedTexts = map[string]i18n.Text{
-	"payment": {"Payments in no statement yet: %d, %s.", "尚未出现在账单中的收款：%d笔，%s。"},
-	"refund":  {"Refunds in no statement yet: %d, %s.", "尚未出现在账单中的退款：%d笔，%s。"},
-	"awaited": {"Lines that await a final result from the provider: %d, %s.", "等待渠道最终结果的记录：%d笔，%s。"},
+	"payment": {"Payments in no statement yet: %d, worth %s.", "尚未出现在账单中的收款：%d笔，共%s。"},
+	"refund":  {"Refunds in no statement yet: %d, worth %s.", "尚未出现在账单中的退款：%d笔，共%s。"},
+	"awaited": {"Lines that await a final result from the provider: %d, worth %s.", "等待渠道最终结果的记录：%d笔，共%s。"},
 }
 
 // Findings says what keeps the account from being reconciled.

@@ -125,7 +125,7 @@ func (s *Shop) believe(ctx context.Context, n psp.Notification) error {
 		}
 	case psp.EventWaiting, psp.EventRefundPartial, psp.EventRefundFull, psp.EventRefundFailed, psp.EventRefundUndelivered, psp.EventRefundPending,
 		psp.EventDisputeOpened, psp.EventDisputeWon, psp.EventDisputeLost, psp.EventFraudWarning, psp.EventWarningClosed,
-		psp.EventIdentified, psp.EventOther:
+		psp.EventBankInquiry, psp.EventIdentified, psp.EventOther:
 	}
 	return nil
 }

@@ -93,6 +93,10 @@ var (
 		"The provider cannot make the last refund. If the buyer is still owed it, repay in another way, such as by bank transfer, and record that on this order.",
 		"支付渠道无法完成最近一笔退款。如仍应退给买家，请改用银行转账等方式，并在本订单中登记线下退款。",
 	}
+	doWaitForClose = i18n.Text{
+		"Wait until the order has closed before you make a new one: a payment from before the cancel can still pay it.",
+		"请等订单关闭后再重新下单：取消之前的付款仍可能使其变为已支付。",
+	}
 	doOrder = i18n.Text{"If the buyer still wants it, a new order is needed.", "如买家仍需购买，请重新下单。"}
 )
 
@@ -185,7 +189,7 @@ func (t describer) unpaid() (Line, i18n.Text) {
 			return Line{last.UpdatedAt, t.Format(isAtWork, t.facts(last)), Waiting}, doWaitForDebit
 		}
 		if t.order.CancelledAt != nil {
-			return Line{*t.order.CancelledAt, t.Format(isCancelled, t.facts(last)), Calm}, doOrder
+			return Line{*t.order.CancelledAt, t.Format(isCancelled, t.facts(last)), Calm}, doWaitForClose
 		}
 		if last.Submitted {
 			return Line{last.UpdatedAt, t.Format(isSubmitted, t.facts(last)), Waiting}, doWaitForFunds

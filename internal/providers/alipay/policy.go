@@ -22,8 +22,8 @@ const (
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
 		ChargeWindow: inFlightWindow, RefundWindow: inFlightWindow, ResendCharge: true, ResendRefund: true,
-		LostRefundWait: inFlightWindow,
-		CancelAfter:    passwordTime, QueryLag: queryLag, RefundGap: 3 * time.Second, Currencies: []string{"CNY"},
+		LostRefundWait: inFlightWindow, CancelRefunds: true, ReportsCancelRefunds: true,
+		CancelAfter: passwordTime, QueryLag: queryLag, RefundGap: 3 * time.Second, Currencies: []string{"CNY"},
 	}
 }
 

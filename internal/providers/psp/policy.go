@@ -31,6 +31,9 @@ type Policy struct {
 	// BankDebits says that a buyer can start a debit on a payment page that stays unpaid for days. No direct debit
 	// is sent beside such a page until the provider has confirmed its close.
 	BankDebits bool
+	// CancelRefunds says that a cancel returns whatever is paid under its reference when it arrives, and ReportsCancelRefunds
+	// that a webhook reports this as a full refund. `make generate` copies both into the SQL function list_providers.
+	CancelRefunds, ReportsCancelRefunds bool
 	// RefundGap is the least time between two refunds of one payment.
 	RefundGap time.Duration
 	// FailedRefundsPerSecond limits refund calls while they fail. Zero: no limit.

@@ -152,6 +152,9 @@ type Result struct {
 	// RefundedTotal is how much, or zero if the provider does not say.
 	Refunded      bool
 	RefundedTotal money.Money
+	// Rejected goes with a charge's InDoubt: the provider has answered with a client error whose code is unknown. The request is
+	// no longer in flight, so "not found" after Policy.QueryLag proves a decline.
+	Rejected bool
 	// SavedMethod goes with a charge's Succeeded: the provider's ID of the payment method that was saved for later charges.
 	SavedMethod string
 	// Advice goes with a charge's Terminal: the provider's own code for whether to try again.
@@ -224,7 +227,9 @@ const (
 	// EventFraudWarning: a dispute is likely, and no money has moved. A refund now can
 	// spare the merchant the dispute and its fee.
 	EventFraudWarning Event = "fraud_warning"
-	// EventWarningClosed: the inquiry that EventFraudWarning announced ended without a dispute.
+	// EventBankInquiry: the buyer's bank asks about the payment, and expects a response by RespondBy. No money has moved.
+	EventBankInquiry Event = "bank_inquiry"
+	// EventWarningClosed: the inquiry ended without a dispute.
 	EventWarningClosed Event = "warning_closed"
 	// EventIdentified reports only OtherIDs of a payment.
 	EventIdentified Event = "identified"

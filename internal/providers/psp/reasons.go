@@ -53,3 +53,8 @@ const (
 var finalRefundFailures = []RefundFailure{
 	RefundExpiredCard, RefundLostCard, RefundTooLate, RefundAlreadyMade, RefundTooLarge, RefundFullOnly, RefundDisputed,
 }
+
+// MayBeRepaid reports whether a refund failed because the buyer may have this money already.
+func (f RefundFailure) MayBeRepaid() bool {
+	return f == RefundAlreadyMade || f == RefundTooLarge || f == RefundDisputed
+}

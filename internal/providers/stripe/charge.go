@@ -113,8 +113,7 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 		}
 		return result
 	}
-	result := classifyError(charging, err)
-	result = addAdvice(result, result.Advice, isOffSession(request.Fields))
+	result := explainRefusal(classifyError(charging, err), err, request.Fields)
 	result.TradeNo = intent.ID
 	if request.Fields[fieldToken] != "" && isTokenMismatch(err) {
 		next := limitOf(intent.PaymentIntent).other()

@@ -18,8 +18,8 @@ import (
 // disputeEvents map the statuses of docs.stripe.com/api/disputes/object. An inquiry
 // withdraws no money.
 var disputeEvents = map[sdk.DisputeStatus]psp.Event{
-	sdk.DisputeStatusWarningNeedsResponse: psp.EventFraudWarning,
-	sdk.DisputeStatusWarningUnderReview:   psp.EventFraudWarning,
+	sdk.DisputeStatusWarningNeedsResponse: psp.EventBankInquiry,
+	sdk.DisputeStatusWarningUnderReview:   psp.EventBankInquiry,
 	sdk.DisputeStatusWarningClosed:        psp.EventWarningClosed,
 	sdk.DisputeStatusNeedsResponse:        psp.EventDisputeOpened,
 	sdk.DisputeStatusUnderReview:          psp.EventDisputeOpened,
@@ -55,7 +55,7 @@ func (p *Provider) parseDispute(ctx context.Context, ignored psp.Notification, e
 	if evidence := dispute.EvidenceDetails; evidence != nil && evidence.DueBy > 0 {
 		n.RespondBy = time.Unix(evidence.DueBy, 0).UTC()
 	}
-	if n.Event == psp.EventFraudWarning || n.Event == psp.EventWarningClosed {
+	if n.Event == psp.EventBankInquiry || n.Event == psp.EventWarningClosed {
 		return n, nil
 	}
 	n.Disputed, err = minor(dispute.Amount, string(dispute.Currency))

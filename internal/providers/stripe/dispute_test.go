@@ -35,7 +35,7 @@ func TestDisputes(t *testing.T) {
 		"answered":            {"charge.dispute.funds_withdrawn", "under_review", psp.EventDisputeOpened, taken},
 		"won":                 {"charge.dispute.closed", "won", psp.EventDisputeWon, taken},
 		"lost":                {"charge.dispute.closed", "lost", psp.EventDisputeLost, taken},
-		"only asked":          {"charge.dispute.created", "warning_needs_response", psp.EventFraudWarning, feared},
+		"only asked":          {"charge.dispute.created", "warning_needs_response", psp.EventBankInquiry, feared},
 		"only asked, and let": {"charge.dispute.closed", "warning_closed", psp.EventWarningClosed, feared},
 		"prevented":           {"charge.dispute.closed", "prevented", psp.EventWarningClosed, feared},
 		"reinstated":          {"charge.dispute.funds_reinstated", "won", psp.EventDisputeWon, taken},

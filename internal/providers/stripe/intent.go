@@ -196,7 +196,7 @@ func unpaid(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
 		result.Verdict, result.Next = psp.Pending, nextAction(intent)
 	case attempted(intent):
 		result.Verdict, result.Ended = psp.Terminal, true
-		return addAdvice(result, readAdvice(intent.LastResponse), wasOffSession(intent))
+		return addAdvice(result, readAdvice(intent.LastResponse), wasOffSession(intent), isPassingError(problem))
 	default:
 		result.Verdict = psp.NotFound
 	}

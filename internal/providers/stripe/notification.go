@@ -137,15 +137,19 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	n.Event, n.Number, n.Mark, n.TradeNo, n.Money = psp.EventPaid, number, mark, intent.ID, received
 	n.PaidAt, n.SavedMethod = eventTime(event), savedMethod(&intent)
 	// A bank debit succeeds days after the buyer submitted it, and only its charge has that
-	// time. If the look-up fails, the payment still counts, at an unknown time.
-	if slices.ContainsFunc(intent.PaymentMethodTypes, func(method string) bool { return method != methodCard }) {
+	// time. If the look-up fails, the payment still counts, at an unknown time. But a payment that has saved
+	// its method is delivered again, because only the charge shows whether order_confirmation can name it.
+	if !allowsOnlyCards(&intent) {
 		n.PaidAt = time.Time{}
 		if !psp.IsRecorded(ctx, number) {
-			_ = psp.RetryListCall(ctx, func() error {
+			err := psp.RetryListCall(ctx, func() error {
 				current, err := p.identifyIntent(ctx, intent.ID)
-				n.PaidAt = current.paidAt
+				n.PaidAt, n.SavedMethod = current.paidAt, current.savedMethod
 				return err
 			})
+			if err != nil && hasSaved(&intent) && !hasStatus(err, http.StatusForbidden, http.StatusNotFound) {
+				return n, lookupError("payment intent "+intent.ID, err)
+			}
 		}
 	}
 	return n, nil

@@ -79,7 +79,7 @@ func TestRefundKeyIsSpentOnlyWhenStored(t *testing.T) {
 	require.False(t, limited.Spent)
 	require.True(t, send("r1", "decline").Spent)
 	require.Equal(t, psp.Pending, send("r2", "pending").Verdict)
-	require.NoError(t, simulator.Act("stripe", "order-1", "refund_fails"))
+	require.NoError(t, simulator.Act("stripe", "order-1", "refund_finds_no_card"))
 	for reference, code := range map[string]string{"r1": "balance_insufficient", "r2": "expired_or_canceled_card"} {
 		replay := provider.Refund(t.Context(), refundOf(reference, 300))
 		require.Equal(t, psp.Terminal, replay.Verdict)

@@ -38,7 +38,7 @@ func TestEventsAreListedOldestFirstAcrossPages(t *testing.T) {
 	require.NoError(t, simulator.Act("stripe", "order-2", "inquiry"))
 	found, err := listEvents(t, provider)
 	require.NoError(t, err)
-	require.Equal(t, append(want, "refund_partial order-1", "fraud_warning order-2"), found)
+	require.Equal(t, append(want, "refund_partial order-1", "bank_inquiry order-2"), found)
 
 	require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "stripe", Op: "query", Fault: "rate_limit"}))
 	_, err = listEvents(t, provider)
@@ -77,7 +77,7 @@ func TestListLooksUpConcurrentlyAndReadsEachObjectOnce(t *testing.T) {
 	for n := range orders {
 		provider.Charge(t.Context(), order(fmt.Sprint("order-", n), 1000))
 		require.NoError(t, simulator.Act("stripe", fmt.Sprint("order-", n), "inquiry"))
-		want = append(want, fmt.Sprint("paid order-", n), fmt.Sprint("fraud_warning order-", n))
+		want = append(want, fmt.Sprint("paid order-", n), fmt.Sprint("bank_inquiry order-", n))
 	}
 	for _, id := range []string{"r1", "r2"} {
 		provider.Refund(t.Context(), refundOf(id, 300))

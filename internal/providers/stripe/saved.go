@@ -3,6 +3,9 @@ package stripe
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
 
 	sdk "github.com/stripe/stripe-go/v85"
 
@@ -29,23 +32,74 @@ func isOffSession(fields map[string]string) bool { return fields[fieldOffSession
 // wasOffSession reads the metadata that describe sets, because Stripe does not return the parameter off_session.
 func wasOffSession(intent *sdk.PaymentIntent) bool { return intent.Metadata[metaOffSession] == "true" }
 
-// savedMethod returns the ID of the payment method that a successful intent has attached to its customer, or "".
+// hasSaved reports whether a successful intent has attached its payment method to its customer.
+func hasSaved(intent *sdk.PaymentIntent) bool {
+	return intent.Status == sdk.PaymentIntentStatusSucceeded && intent.SetupFutureUsage != "" && intent.Customer != nil && intent.PaymentMethod != nil
+}
+
+// allowsOnlyCards reports whether the buyer could choose no other type of payment method.
+func allowsOnlyCards(intent *sdk.PaymentIntent) bool {
+	return !slices.ContainsFunc(intent.PaymentMethodTypes, func(method string) bool { return method != methodCard })
+}
+
+// savedMethod returns the ID of the card that an intent has saved, or "". A renewal can charge no other type. If the buyer had a
+// choice, only the expanded charge shows the type.
 func savedMethod(intent *sdk.PaymentIntent) string {
-	if intent.Status != sdk.PaymentIntentStatusSucceeded || intent.SetupFutureUsage == "" || intent.Customer == nil || intent.PaymentMethod == nil {
+	charge := intent.LatestCharge
+	isCard := allowsOnlyCards(intent) || charge != nil && charge.PaymentMethodDetails != nil && charge.PaymentMethodDetails.Type == methodCard
+	if !hasSaved(intent) || !isCard {
 		return ""
 	}
 	return intent.PaymentMethod.ID
 }
 
+// passingDeclines are the error and decline codes after which the same card may work later (docs.stripe.com/declines/codes).
+// Any other code needs the buyer: a needless email costs less than debiting a card whose holder has revoked consent.
+var passingDeclines = []string{
+	"approve_with_id", "call_issuer", "card_decline_rate_limit_exceeded", "card_declined", "card_velocity_exceeded", "do_not_honor",
+	"duplicate_transaction", "generic_decline", "insufficient_funds", "issuer_not_available", "no_action_taken", "processing_error",
+	"reenter_transaction", "try_again_later", "withdrawal_count_limit_exceeded",
+}
+
+// mayPass reports whether a decline has a code, and none that rules out a retry.
+func mayPass(code, declineCode string) bool {
+	return slices.Contains(passingDeclines, cmp.Or(code, declineCode)) && slices.Contains(passingDeclines, cmp.Or(declineCode, code))
+}
+
+// isPassingError is mayPass for an error. Stripe's own refusal, such as of a removed card, never passes.
+func isPassingError(problem *sdk.Error) bool {
+	return problem != nil && problem.Type == sdk.ErrorTypeCard && mayPass(string(problem.Code), string(problem.DeclineCode))
+}
+
+// explainRefusal completes the result of a confirmation that failed. If Stripe refused a present buyer's request without naming a
+// code or a parameter, no bank was asked, so the result blames a field. Only the message tells that a token's Elements had
+// another setupFutureUsage.
+func explainRefusal(result psp.Result, err error, fields map[string]string) psp.Result {
+	var problem *sdk.Error
+	if !errors.As(err, &problem) {
+		return result
+	}
+	isUnexplained := problem.Type == sdk.ErrorTypeInvalidRequest && problem.Code == "" && result.Invalid == nil
+	switch {
+	case !isUnexplained || isOffSession(fields):
+		return addAdvice(result, result.Advice, isOffSession(fields), isPassingError(problem))
+	case strings.Contains(problem.Msg, fieldSave):
+		return result.Blame(fieldSave)
+	case fields[fieldToken] != "":
+		return result.Blame(fieldToken)
+	}
+	return result.Blame(fieldMethod)
+}
+
 // addAdvice adds Stripe's advice to a decline (docs.stripe.com/declines/card#retrying-issuer-declines). Only an off-session
-// charge can end with NeedsBuyer, because a buyer who is present can simply enter another card.
-func addAdvice(result psp.Result, advice string, offSession bool) psp.Result {
+// charge can end with NeedsBuyer, because a buyer who is present can simply enter another card. A retry needs both a
+// passing code and no advice against it, because the advice is optional.
+func addAdvice(result psp.Result, advice string, offSession, isPassing bool) psp.Result {
 	if result.Verdict != psp.Terminal {
 		return result
 	}
 	result.Advice = advice
-	result.NeedsBuyer = offSession && (result.Code == string(sdk.ErrorCodeAuthenticationRequired) ||
-		advice == string(sdk.ChargeOutcomeAdviceCodeDoNotTryAgain) || advice == string(sdk.ChargeOutcomeAdviceCodeConfirmCardData))
+	result.NeedsBuyer = offSession && (!isPassing || advice != "" && advice != string(sdk.ChargeOutcomeAdviceCodeTryAgainLater))
 	return result
 }
 
@@ -72,5 +126,5 @@ func restoreDecline(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
 		return result
 	}
 	result.Code, result.Message = cmp.Or(charge.Outcome.Reason, charge.FailureCode), charge.FailureMessage
-	return addAdvice(result, string(charge.Outcome.AdviceCode), true)
+	return addAdvice(result, string(charge.Outcome.AdviceCode), true, mayPass(charge.FailureCode, charge.Outcome.Reason))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/wechatpay-apiv3/wechatpay-go/core"
 
@@ -218,7 +219,11 @@ func (p *Provider) failure(ctx context.Context, op operation, response *core.API
 	}
 	if err := p.answers.Validate(ctx, response.Response); err != nil {
 		result.Verdict, result.Again, result.Err = psp.InDoubt, false, errors.New("wechat: the response's signature does not verify")
+		return result
 	}
+	_, isListed := codes[reported.Code]
+	isClientError := slices.Contains([]int{http.StatusBadRequest, http.StatusForbidden, http.StatusNotFound}, response.Response.StatusCode)
+	result.Rejected = op == charging && !isListed && isClientError
 	return result
 }
 

@@ -23,7 +23,7 @@ func (p *Provider) Policy() psp.Policy {
 		ChargeWindow: inFlightWindow, RefundWindow: inFlightWindow, ResendCharge: true, ResendRefund: true,
 		LostRefundWait: inFlightWindow,
 		RefundGap:      time.Minute, FailedRefundsPerSecond: 6, QueriesPerSecond: 50, Currencies: []string{currency},
-		CancelAfter: passwordTime, QueryLag: queryLag,
+		CancelAfter: passwordTime, QueryLag: queryLag, CancelRefunds: true,
 	}
 }
 

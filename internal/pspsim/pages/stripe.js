@@ -81,6 +81,7 @@
         const told = await ask('/stripe.js/confirmation_tokens', {
           payment_method: elements.element.choice.value,
           types: elements.options.allowedPaymentMethodTypes ? 'allowed_payment_method_types' : elements.options.paymentMethodTypes ? 'payment_method_types' : '',
+          setup_future_usage: elements.options.setupFutureUsage ?? '',
         })
         return told.error ? { error: told.error } : { confirmationToken: told }
       },

@@ -27,6 +27,10 @@ func (w *world) checkOpenAdvice() {
 // checkAdvice returns the harm that obeying a case would do, if any. That is a violation if payonce has been told everything.
 func (w *world) checkAdvice(k task) string {
 	t, harm := k.trade, w.findHarm(k)
+	// No portal shows a transfer, so the advice must ask for it.
+	if k.action == casetext.RefundAgain && slices.ContainsFunc(w.listLostTransfers(t), func(made *bankTransfer) bool { return made.Amount == k.amount }) {
+		w.violateOrderf(t.order, "harmful_advice/lost_transfer", "case %s says %s, but %d was repaid in lost commits", k.Kind, k.action, k.amount)
+	}
 	if harm != "" && w.isReported(t) {
 		w.violateOrderf(t.order, "harmful_advice/"+harm, "case %s says %s, but of %s %d is refunded, %v pending, %d disputed and %d transferred",
 			k.Kind, k.action, t.name, t.Refunded, t.PendingRefunds, t.Disputed, t.transferred)

@@ -97,7 +97,7 @@ func (w *world) act(actor string, t *trade, action string) bool {
 	case "debit":
 		t.debiting, t.submittedAt, t.order.mayBlock = true, clock.Now(), true
 	case "voucher", "transfer":
-		t.hasVoucher = true
+		t.hasVoucher, t.order.hadVoucher = true, true
 		if t.Provider == stripe { // Only Stripe reports when the buyer submitted it, and only its pages block a direct debit.
 			t.submittedAt, t.order.mayBlock = clock.Now(), true
 		}

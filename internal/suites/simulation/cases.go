@@ -54,13 +54,13 @@ func (w *world) checkCases(in *installation) {
 			c.Kind == "unverified_payment" && w.walletRules.OmitPassback && !w.lostAt.IsZero()) {
 			continue
 		}
-		if o := w.orderOfCase(in, c); o == nil || o.shop != in.shopOfCase(c) || !w.isTrue(c, o) {
+		if o := w.orderOfCase(in, c); o == nil || o.shop != in.shopOfCase(c) || !w.isTrue(c, o, cases) {
 			w.violateOrderf(o, "false_case/"+c.Kind+"/"+c.Detail.Provider, "%s has a case %s for %v, amount %d", in.shopOfCase(c).name, c.Kind, o, c.Detail.Amount)
 		}
 	}
 }
 
-func (w *world) isTrue(c ledger.Case, o *order) bool {
+func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 	paid := o.payments()
 	some := func(is func(*trade) bool) bool { return slices.ContainsFunc(paid, is) }
 	switch c.Kind {
@@ -71,8 +71,9 @@ func (w *world) isTrue(c ledger.Case, o *order) bool {
 	case "earlier_payment":
 		return len(paid) > 0 && w.walletRules.OmitPassback && !w.lostAt.IsZero()
 	case "unverified_payment":
-		// Until a failover is declared harmless, one of two payments may have been refunded already.
-		return len(paid) > 0 && w.walletRules.OmitPassback || len(paid) > 1 && w.hasRecovered()
+		// While a loss is possible, one of two payments may have been refunded already. A reopened case goes by the first.
+		first := cases[slices.IndexFunc(cases, func(other ledger.Case) bool { return other.Kind == c.Kind && other.Detail.TradeNo == c.Detail.TradeNo })]
+		return len(paid) > 0 && w.walletRules.OmitPassback || len(paid) > 1 && w.wasLossPossible(first.OpenedAt)
 	case "refunded_at_provider":
 		// WeChat Pay reports a payment as refunded once it has accepted a refund, which may still fail.
 		return some(func(t *trade) bool {
@@ -84,10 +85,10 @@ func (w *world) isTrue(c ledger.Case, o *order) bool {
 		}
 		// A transfer and a dashboard refund seem to exceed the payment while the failure of another refund is unreported.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
-			some(func(t *trade) bool { return t.transferred > 0 && t.staffRefunded && t.Bounced })
+			some(func(t *trade) bool { return t.repaidEarly || t.transferred > 0 && t.staffRefunded && t.Bounced })
 	case "oversold":
 		return len(paid) > 0 && w.stock < int64(len(w.plans))
-	case "dispute", "disputed", "fraud_warning":
+	case "dispute", "disputed", "fraud_warning", "bank_inquiry":
 		return some(func(t *trade) bool { return t.EverDisputed })
 	case "refund_failed":
 		i := w.findRefund(o, c.Detail.Amount)

@@ -38,6 +38,8 @@ type response struct {
 	Refunded     int64             `json:"refunded"`
 	Disputed     int64             `json:"disputed"`
 	Available    int64             `json:"available"`
+	ExpiresAt    time.Time         `json:"expires_at"`
+	CancelledAt  time.Time         `json:"cancelled_at"`
 	NextAction   map[string]string `json:"next_action"`
 
 	retryAfter time.Duration
@@ -124,6 +126,8 @@ type intent struct {
 	bounced bool
 	// handedOver means that finance has replaced this refund in the dashboard, and transferred that the operator has repaid it.
 	handedOver, transferred bool
+	// repaidEarly means that the transfer was made while it was pending, so that only a case can report a second payout.
+	repaidEarly bool
 	// startedOver means that it has a new refund_id, or a new key and no refund_id, under which no request was accepted yet.
 	startedOver bool
 }
@@ -244,6 +248,7 @@ func (w *world) send(i *intent) {
 		}
 		w.offers = append(w.offers, &offer{name: w.newName("page"), intent: i, next: i.last.NextAction})
 	}
+	w.obeyRefusal(i)
 }
 
 // keyTTL is how long a client may rely on its key, less a margin.
@@ -264,8 +269,7 @@ func (i *intent) canRetry() bool {
 // retry follows the advice of the last response. After "no money moved" or a failed
 // refund, a client may also start over with a new key and a new refund_id.
 func (w *world) retry(i *intent, startOver bool) {
-	// A refund that was accepted in a lost period keeps its ID, because it can read failed until recovery has found its last attempt.
-	startOver = startOver && i.op == opRefund && !i.transferred && (i.last.code != http.StatusCreated || !w.wasLost(i.sentAt))
+	startOver = startOver && i.op == opRefund && !i.transferred
 	switch {
 	case i.last.wantsSameKey() && (!startOver || !i.last.deniesMovement()):
 		w.advance(min(i.last.retryAfter, time.Minute))

@@ -39,7 +39,7 @@ func (s setup) withFailovers(seed uint64) setup {
 
 // failover is the promotion of a synchronous standby, which loses nothing. No exemption applies to it.
 type failover struct {
-	at time.Time
+	at, endedAt time.Time
 	// ended means that the operator has run `recover --end`, and harmless that payonce has accepted that nothing was lost.
 	ended, harmless bool
 }
@@ -78,13 +78,16 @@ func (w *world) endRecovery() {
 	in := w.installations[0]
 	w.logf("the operator of %s runs recover --end", in.name)
 	in.db.syncClock()
+	since := queryAll[time.Time](in.db, "SELECT since FROM payments.recovery_status()")[0] // as `recover` prints it
 	verdict, err := in.db.desk.EndRecovery(w.t.Context())
 	require.NoError(w.t, err)
 	w.notef("verdict: %s", verdict)
 	w.count("verdict after a harmless failover:", string(verdict))
-	w.failover.ended, w.failover.harmless = true, verdict == operator.Harmless
-	// payonce cannot tell a refund in a provider's dashboard from a lost one.
-	looksLost := slices.ContainsFunc(w.trades, func(t *trade) bool { return t.staffRefunded })
+	w.failover.ended, w.failover.endedAt, w.failover.harmless = true, clock.Now(), verdict == operator.Harmless
+	// payonce cannot tell a refund in a provider's dashboard from a lost one, unless a webhook reported it before the period in question.
+	looksLost := verdict == operator.Adopted && slices.ContainsFunc(w.trades, func(t *trade) bool {
+		return t.staffRefunded && t.order.shop.installation == in && (!w.isReported(t) || !t.reportedAt.Before(since))
+	})
 	if !w.failover.harmless && w.lostAt.IsZero() && !looksLost {
 		w.violatef("needless_block/verdict", "nothing was lost, but the verdict is %q", verdict)
 	}
@@ -92,6 +95,12 @@ func (w *world) endRecovery() {
 
 // hasRecovered reports whether a recovery window was ever opened, with or without a loss.
 func (w *world) hasRecovered() bool { return !w.lostAt.IsZero() || !w.failover.at.IsZero() }
+
+// wasLossPossible reports whether a moment came after a loss, or between a failover and its verdict.
+func (w *world) wasLossPossible(at time.Time) bool {
+	f := w.failover
+	return len(w.lost) > 0 && !at.Before(w.lost[0].to) || !f.at.IsZero() && !at.Before(f.at) && (!f.ended || !at.After(f.endedAt))
+}
 
 // suspectsLoss reports whether payonce has to assume that commits were lost, which lets it make clients wait.
 func (w *world) suspectsLoss() bool {

@@ -59,13 +59,19 @@ const (
 	backOfficeTheme theme = "back-office"
 	failoverTheme   theme = "failovers"
 	debitTheme      theme = "direct-debits"
+	renewalTheme    theme = "renewals"
+	transferTheme   theme = "transfers"
 )
 
-// newHistory gives four seeds in ten a back office, and a quarter of the others each of the remaining themes.
+// newHistory gives four seeds in ten a back office, and a quarter of the others each direct debits and failovers. Half
+// of the rest have renewals or transfers.
 func newHistory(seed uint64) history {
 	h := newPlainHistory(seed)
 	if h.theme = pick(newRandom(seed, "theme"), "", "", debitTheme, failoverTheme); chance(newRandom(seed, "back office"), 0.4) {
 		h.theme = backOfficeTheme
+	}
+	if h.theme == "" {
+		h.theme = pick(newRandom(seed, "advice theme"), "", "", renewalTheme, transferTheme)
 	}
 	return h
 }
@@ -85,6 +91,10 @@ func (h history) setup() setup {
 		return s.withFailovers(h.seed)
 	case debitTheme:
 		return s.withDirectDebits(h.seed)
+	case renewalTheme:
+		return s.withRenewals(h.seed)
+	case transferTheme:
+		return s.withTransfers(h.seed)
 	}
 	return s
 }
@@ -152,6 +162,7 @@ func (w *world) settle() {
 		w.finishAtBanks()
 	}
 	w.wait(2 * day)
+	w.recordLostTransfers(nil)
 	if w.ending != clientsGiveUp {
 		w.finishRefunds()
 	}

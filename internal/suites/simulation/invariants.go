@@ -45,7 +45,7 @@ func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
 		i.overdue++
 		return
 	}
-	if i.op == opRefund && i.moved-i.overdue > 1 {
+	if i.op == opRefund && i.moved-i.overdue > 1 && (!i.repaidEarly || i.moved-i.overdue > 2) {
 		w.violateOrderf(i.order, "double_refund/"+t.Provider, "%s was paid out %d times", i.name, i.moved)
 	}
 	if by != nil && by.denied {
@@ -65,8 +65,11 @@ func (w *world) checkResponse(i *intent) {
 			w.violateOrderf(i.order, "false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
 		}
 	}
-	if i.last.Problem == "charge_in_progress" && !i.order.mayBlock && !w.mayMeetBankDebit(i) && !w.wouldDebitAgain(i) {
+	if i.last.Problem == "charge_in_progress" && !i.order.mayBlock && !w.mayMeetBankDebit(i) && !w.wouldDebitAgain(i) && !w.mustWait(i) {
 		w.violateOrderf(i.order, "needless_block/"+i.provider(), "%s is blocked, although nothing can debit its buyer", i.order)
+	}
+	if (i.last.Problem == "order_mismatch" || i.last.Problem == "order_closed") && i.order.view.confirmed {
+		w.violateOrderf(i.order, "harmful_advice/payment_unreported", "%s got %s, although its order is paid", i.name, i.last)
 	}
 	// Even after a harmless failover, a refund needs its provider's response to a query first.
 	if i.last.Problem == "recovery_in_progress" && !w.suspectsLoss() && (i.op != opRefund || !w.metFault(i)) {
@@ -185,6 +188,8 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		case i.order != o || i.op != opRefund:
 		case i.moved > 1 && i.overdue > 0 && lacksCase("refunded_twice", "unknown_refund"):
 			add("late_double_refund/"+t.Provider, "%s was paid out %d times", i.name, i.moved)
+		case i.moved > 1 && i.repaidEarly && lacksCase("refunded_twice") && !t.hasRefusedRecord:
+			add("double_refund/transfer", "%s was paid out and repaid by transfer", i.name)
 		case i.moved == 0 && i.wasAccepted() && t.left() >= i.amount &&
 			lacksCase("missing_refund") && (lacksCase("refund_failed") && !wonUnreported || !o.view.failed[i.amount]):
 			add("refund_lost/"+t.Provider, "%s was accepted, but the buyer has no money", i.name)
@@ -216,6 +221,7 @@ func (w *world) checkFinalState(in *installation) {
 	for _, o := range w.orders {
 		if o.shop.installation == in && o.created {
 			w.checkShop(o, w.get(o.shop, "orders", o.id))
+			w.checkReplacement(o, listCases(in))
 		}
 	}
 	w.checkAdoptions(in)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/ledger"
 )
@@ -26,6 +27,10 @@ type order struct {
 	// debitUnwritten means that only its server's memory may hold that result.
 	debitUnwritten bool
 	touchedAt      []time.Time
+	hadVoucher     bool
+	// replacement is the order that the shop made for the same purchase, and isReplacement marks that one.
+	replacement   *order
+	isReplacement bool
 	// view is what the shop has concluded from its webhooks.
 	view view
 }
@@ -55,6 +60,11 @@ type trade struct {
 	hasVoucher bool
 	// transferred is what the operator has repaid outside the provider.
 	transferred int64
+	// repaidEarly means that a transfer was recorded while payonce could not link it to a refund: that was pending, or
+	// commits were lost. hasRefusedRecord means that staff could not record a lost transfer again.
+	repaidEarly, hasRefusedRecord bool
+	// reportedAt is when payonce last got a new webhook about it.
+	reportedAt time.Time
 	// repayments has the amount of every transfer and successful refund, also of those that failed later.
 	repayments []int64
 	// disputeLost holds until the bank reverses its decision, and everLost after that too.
@@ -86,6 +96,10 @@ func (w *world) readLedger() {
 		}
 		t := w.trades[n]
 		entries, ended := current.Entries[len(t.Entries):], t.Payable && !current.Payable
+		if current.Processing && !t.Processing && t.debit != nil { // a slow card
+			t.debiting, t.submittedAt = true, clock.Now()
+			w.noteDebit(t)
+		}
 		t.Trade = current
 		if ended || len(entries) > 0 {
 			t.order.touch()

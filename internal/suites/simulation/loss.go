@@ -31,12 +31,7 @@ func (w *world) addLossActions(a actions) {
 	in := w.installations[0]
 	mayLose := len(w.lost) < w.losses
 	reusesBackup := len(w.lost) > 0 && chance(newRandom(w.seed, "same backup"), 0.5)
-	a.addIf(mayLose && !reusesBackup && !w.backedUpAt.After(w.lostAt), "back up", "", func(*rand.Rand) {
-		w.logf("the database of %s is backed up", in.name)
-		w.checkIn(in)
-		in.db.exec(in.db.backupSQL)
-		w.backedUpAt = clock.Now()
-	})
+	a.addIf(mayLose && !reusesBackup && !w.backedUpAt.After(w.lostAt), "back up", "", func(*rand.Rand) { w.backUp() })
 	a.addIf(mayLose && !w.backedUpAt.IsZero() && len(w.trades) > 0, "lose commits", "", func(r *rand.Rand) {
 		w.logf("the database of %s loses everything since the backup", in.name)
 		in.db.exec(in.db.restoreSQL)
@@ -47,12 +42,26 @@ func (w *world) addLossActions(a actions) {
 		if chance(r, 0.5) {
 			w.startServer(in)
 		}
+		if w.transfersFreely { // Staff wait for the window, as the runbook says, and then see the cases that are open again.
+			in.shops[0].inbox = slices.Clone(in.shops[0].announced)
+			w.checkIn(in)
+			w.advance(11 * time.Second)
+			w.checkIn(in)
+		}
 	})
 	// The shop is told to repeat its requests of that time with the same keys, except a refund that finance has replaced.
 	for _, i := range w.intents {
 		lost := i.order.shop.installation == in && w.wasLost(i.sentAt) && !i.handedOver
 		a.addIf(lost && clock.Now().Sub(i.keySince) < keyTTL, "retry", i.name, func(*rand.Rand) { w.send(i) })
 	}
+}
+
+func (w *world) backUp() {
+	in := w.installations[0]
+	w.logf("the database of %s is backed up", in.name)
+	w.checkIn(in)
+	in.db.exec(in.db.backupSQL)
+	w.backedUpAt = clock.Now()
 }
 
 // checkIn stands for the check-in that a real server makes every second.

@@ -67,7 +67,7 @@ func TestBrokenRulesAreFound(t *testing.T) {
 func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 	l := newLab(t)
 	for _, m := range []mutation{
-		{"a dispute repays a failed refund", "describe_case_state", "'disputed', v_sums.disputed", "'disputed', 0", "harmful_advice/more_than_paid", 12},
+		{"a dispute repays a failed refund", "describe_case_state", "'disputed', v_sums.disputed", "'disputed', 0", "harmful_advice/more_than_paid", 48},
 		{"a later refund may replace a failed one", "describe_case_state", "'later', v_later +", "'later', 0 *", "harmful_advice/repaid_already", 11},
 		{
 			"a dispute's advice counts a later refund", "describe_case_state", "'refunded', v_sums.refunded",
@@ -97,6 +97,26 @@ func TestBrokenRulesOfFailoversAreFound(t *testing.T) {
 	}, func(s setup) bool {
 		return s.losses > 1 && s.listLag == longestListLag && s.methods[0].provider == stripe && s.methods[0].direct
 	})
+}
+
+// Each mutation brings back a message that made a shop or its staff move money twice.
+func TestBrokenRulesOfMessagesAreFound(t *testing.T) {
+	l := newLab(t)
+	for _, m := range []mutation{
+		{"an order is closed only when its charges have ended", "decide_charge", "v_is_over AND p_current", "false AND p_current", "harmful_advice/new_order", 908},
+		{"a payment is reported before the amount", "decide_charge", "p_order.paid_charge_id IS NOT NULL", "p_order.paid_charge_id IS NOT NULL AND p_order.amount = p_request.amount", "harmful_advice/payment_unreported", 55},
+	} {
+		l.requireFound(t, m, func(s setup) bool { return s.obeys })
+	}
+	l.requireFound(t, mutation{
+		"a refund beside a transfer opens a case", "may_repeat_repayment", "RETURN FOUND", "RETURN false", "double_refund/transfer", 153,
+	}, func(s setup) bool { return s.weights["transfer beside a refund"] > 0 })
+	l.requireFound(t, mutation{
+		"advice after a loss asks for transfers", "describe_open_case", "'after_loss', FOUND", "'after_loss', false", "harmful_advice/lost_transfer", 203,
+	}, func(s setup) bool { return s.transfersFreely && s.losses > 0 })
+	l.requireFound(t, mutation{
+		"a failure is final only if no retry is lost", "may_have_lost_retry", "BEGIN", "BEGIN RETURN false;", "double_refund/stripe", 68287342,
+	}, func(s setup) bool { return s.losses > 0 })
 }
 
 // mutation replaces a part of an installed SQL function. The search for its violation starts at the seed that last found it.

@@ -46,6 +46,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 		in.halt()
 	}
 	w.recordCall(call{provider: "provider", name: "list", isAboutOrder: true}) // Observe names the calls that can meet a fault of pspsim.
+	w.calling = r.URL.Path
+	defer func() { w.calling = "" }()
 	if w.strikes(unreachable) {
 		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	}
@@ -152,6 +154,9 @@ func (w *world) deliverWebhook(h *webhook) {
 			status, acknowledged = h.Deliver(w.t.Context(), newClient(func(r *http.Request) (*http.Response, error) { return servertest.Serve(in.handler, r) }))
 		})
 		w.findTrade(h.TradeNo).order.touch()
+		if acknowledged && !h.acknowledged {
+			w.findTrade(h.TradeNo).reportedAt = clock.Now()
+		}
 		h.acknowledged = h.acknowledged || acknowledged
 		w.notef("webhook %s (%s of %s) to %s: %d", h.name, h.Event, w.findTrade(h.TradeNo).name, strings.Replace(h.URL[len("http://"):], ".invalid/webhooks", "", 1), status)
 		w.count("webhook", h.Provider, h.Event)

@@ -23,6 +23,8 @@ type task struct {
 	action casetext.Action
 	trade  *trade
 	amount int64
+	// isFinal means that the case asks for a transfer, because the provider would refuse the refund again.
+	isFinal bool
 }
 
 func (k task) desk() *operator.Desk { return k.shop.installation.db.desk }
@@ -48,6 +50,11 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 		if k.trade == nil && (tradeNo == "" || k.Kind == "refund_failed") {
 			k.trade = o.view.payment
 		}
+	}
+	// Both of these go on like refund_again, and can do the same harm.
+	k.isFinal = k.action == casetext.RepayOutside && k.Kind == "refund_failed" && k.State.Disputed == 0
+	if k.isFinal || k.action == casetext.CheckTransfers && (k.trade == nil || len(w.listLostTransfers(k.trade)) == 0) {
+		k.action = casetext.RefundAgain
 	}
 	return k, true
 }
@@ -78,6 +85,8 @@ func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 		w.refundAgain(k, r)
 	case casetext.RefundExtra, casetext.RefundAtProvider, casetext.ComparePayments:
 		w.refundExtra(k)
+	case casetext.CheckTransfers:
+		w.recordLostTransfers(k.trade)
 	case casetext.DeliverOrRefund:
 		w.refundOrder(k, r)
 	case casetext.ContestOrAccept:
@@ -87,7 +96,7 @@ func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 	case casetext.Close:
 		w.closeCase(k)
 	case casetext.AwaitRetry, casetext.AwaitRefund, casetext.AwaitDispute, casetext.AwaitFunds, casetext.EndCharge,
-		casetext.Contest, casetext.CheckRepayment, casetext.StopDelivery, casetext.Investigate: // These move no money.
+		casetext.Contest, casetext.RespondToInquiry, casetext.CheckRepayment, casetext.StopDelivery, casetext.Investigate: // These move no money.
 	case casetext.RepayOutside:
 		w.violateOrderf(k.trade.order, "harmful_advice/no_partial_dispute", "case %s says %s, but banks here dispute only whole payments", k.Kind, k.action)
 	}
@@ -118,37 +127,12 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 		}
 		return
 	}
-	// No provider knows of a transfer, so lost commits would lose its record for good.
-	if startOver := chance(r, 0.3); w.backOffice && w.losses == 0 && chance(r, 0.5) {
-		w.transfer(k, i)
-	} else if i != nil && !i.handedOver && w.readsFailed(i) {
+	if startOver := chance(r, 0.3); w.backOffice && (w.losses == 0 || w.transfersFreely) && (chance(r, 0.5) || k.isFinal) {
+		w.transfer(t, k.amount, i)
+	} else if !k.isFinal && i != nil && !i.handedOver && w.readsFailed(i) {
 		w.closeCase(k)
 		w.retry(i, startOver)
 	}
-}
-
-// transfer repays the buyer by bank transfer, and records that twice, as after a lost response. i may be nil.
-func (w *world) transfer(k task, i *intent) {
-	repayment := operator.Repayment{Reference: w.newName("transfer"), Amount: k.amount, Actor: "operator", Reason: "card closed"}
-	var replacedID string
-	for range 2 {
-		result, err := k.desk().RecordRepayment(w.t.Context(), w.readOrder(k), repayment)
-		require.NoError(w.t, err)
-		w.count("repayment", result.Outcome)
-		if !result.IsRecorded() {
-			w.notef("no transfer: %s", result.Outcome)
-			return
-		}
-		replacedID = result.RefundID
-	}
-	w.notef("LEDGER: bank transfer %d for %s", k.amount, k.trade.name)
-	k.trade.transferred += k.amount
-	k.trade.repayments = append(k.trade.repayments, k.amount)
-	k.trade.order.touch()
-	if i != nil {
-		i.moved, i.transferred, i.handedOver = i.moved+1, true, i.handedOver || w.isSeparateRefund(i, replacedID)
-	}
-	w.recordTransitions(k.shop.installation)
 }
 
 // isSeparateRefund reports whether payonce cannot know that a repayment was meant for i, so that the shop has to stop its retries.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/payonce/payonce/internal/clock"
@@ -66,8 +67,10 @@ func (w *world) noteFault(fault string) {
 		sent.intent.order.debitUnknown = true
 	}
 	// Only the reconciler's confirmed reversal ends an unpaid WeChat Pay payment code, and it backs off after a fault.
+	// That must have struck the database, or a call about this very payment. WeChat Pay's rate limit pauses all calls.
+	isGeneral := inDatabase || fault == "failover" || fault == "rate_limit" && strings.Contains(w.calling, "/v3/")
 	for _, t := range w.trades {
-		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 {
+		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 && (isGeneral || strings.Contains(w.calling, t.OutTradeNo)) {
 			t.order.debitUnknown = true
 		}
 	}
@@ -155,7 +158,7 @@ func (w *world) checkBuyerCanPay(o *order, passed time.Duration) {
 	isBeingDebited := slices.ContainsFunc(o.trades, func(t *trade) bool {
 		return t.debiting || t.Payable && t.debit != nil || t.hasVoucher && t.Provider == stripe && i.method.direct
 	})
-	if i.last.wantsSameKey() && i.last.Problem != "out_of_stock" && (i.last.Problem != "charge_in_progress" || !isBeingDebited) {
+	if i.last.wantsSameKey() && i.last.Problem != "out_of_stock" && (i.last.Problem != "charge_in_progress" || !isBeingDebited && !w.mustWait(i)) {
 		cause := i.provider()
 		if i.last.Problem == "charge_in_progress" && slices.ContainsFunc(listCases(o.shop.installation), func(c ledger.Case) bool {
 			return c.Kind == "earlier_payment" && c.ResolvedAt == nil && c.Merchant == o.shop.name && c.OrderID == o.id

@@ -86,6 +86,8 @@ type setup struct {
 	listLag time.Duration
 	// backOffice is set by withBackOffice.
 	backOffice bool
+	// obeys is set by withRenewals, and transfersFreely by withTransfers.
+	obeys, transfersFreely bool
 	// singleRefund lets a shop refund an order only once, so that no other refund explains the advice.
 	singleRefund bool
 	// neighbor adds a second installation with the same accounts and order ids.

@@ -31,7 +31,8 @@ type shop struct {
 	stored  []event
 	// sequences has the newest applied event of each refund and dispute.
 	sequences map[string]int64
-	inbox     []*reportedCase
+	// announced has every case, and inbox those that may still be open.
+	announced, inbox []*reportedCase
 }
 
 func (s *shop) apiKey() string { return "sk_test_simulation_" + s.name }
@@ -58,9 +59,7 @@ func (w *world) openShop(in *installation, name, account string) {
 	require.NoError(w.t, apikeys.Store(w.t.Context(), in.db.owner, s.apiKey(), name, "simulation"))
 	in.shops = append(in.shops, s)
 	for n, plan := range w.plans {
-		w.orders = append(w.orders, &order{
-			orderPlan: plan, shop: s, id: fmt.Sprint("order", n+1), view: view{refunds: map[string]int64{}, disputes: map[string]int64{}, failed: map[int64]bool{}},
-		})
+		w.orders = append(w.orders, &order{orderPlan: plan, shop: s, id: fmt.Sprint("order", n+1), view: newView()})
 	}
 }
 
@@ -89,7 +88,7 @@ func (e event) String() string {
 // view is an order as its shop knows it from webhooks alone.
 type view struct {
 	confirmed, closed bool
-	// repeated has the amount of each refunded_twice case. The shop cannot tell which of them its books lack.
+	// repeated has the amount of each refunded_twice case that says that the shop's books lack it.
 	repeated []int64
 	// status is that of the event with the highest sequence.
 	status            string
@@ -98,6 +97,10 @@ type view struct {
 	refunds, disputes map[string]int64
 	// failed has the amounts of the refunds that were reported as failed.
 	failed map[int64]bool
+}
+
+func newView() view {
+	return view{refunds: map[string]int64{}, disputes: map[string]int64{}, failed: map[int64]bool{}}
 }
 
 // deliverOutboxes runs the outboxes. Each shop stores its webhooks and applies them afterwards.
@@ -182,11 +185,11 @@ func (w *world) applyEvent(s *shop, e event) {
 	case "dispute_won":
 		o.view.disputes[p.DisputeID] = 0
 	case "case_opened":
-		if p.Kind == "refunded_twice" {
+		if p.Kind == "refunded_twice" && p.Detail.Announced != nil && !*p.Detail.Announced {
 			o.view.repeated = append(o.view.repeated, p.Detail.Amount)
 		}
 		p.name = w.newName("case")
-		s.inbox = append(s.inbox, &p.reportedCase)
+		s.announced, s.inbox = append(s.announced, &p.reportedCase), append(s.inbox, &p.reportedCase)
 	}
 }
 
@@ -219,11 +222,16 @@ func (w *world) checkShop(o *order, recorded response) {
 	if !o.view.confirmed || len(o.payments()) != 1 {
 		return // the order's totals leave out extra payments
 	}
-	booked := sum(o.view.refunds)
-	if t := o.view.payment; t != nil && booked-t.transferred <= price {
+	booked, t := sum(o.view.refunds), o.view.payment
+	for _, amount := range o.view.repeated {
+		booked += amount
+	}
+	// If the provider has failed one of two successful attempts since, their case counts one too many.
+	isOutdated := t != nil && t.Bounced && isSumOfSome(booked-recorded.Refunded, o.view.repeated)
+	if t != nil && booked-t.transferred <= price {
 		booked = min(booked, price) // The provider knows of no transfer and may refund that money too, but the order's total is capped.
 	}
-	if !isSumOfSome(recorded.Refunded-booked, o.view.repeated) {
+	if recorded.Refunded != booked && !isOutdated {
 		w.violateOrderf(o, "shop_state/refund", "%s has refunded %d; the shop has booked %d", o, recorded.Refunded, booked)
 	}
 	if booked := sum(o.view.disputes); booked != recorded.Disputed {

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,7 +23,7 @@ var (
 	shrinks   = flag.Uint("shrinks", 3, "number of different violations to shrink")
 	timelines = flag.Bool("timelines", false, "print the timeline of every history")
 	losses    = flag.Bool("losses", false, "skip the seeds whose database never loses commits")
-	themes    = flag.String("theme", "", "skip the seeds with another theme than this: back-office, direct-debits or failovers")
+	themes    = flag.String("theme", "", "skip the seeds with another theme than this: back-office, direct-debits, failovers, renewals or transfers")
 	only      = flag.String("only", "", "print only the timelines of violations that match this expression")
 )
 
@@ -41,7 +42,7 @@ func TestHistories(t *testing.T) {
 		if *losses && h.setup().losses == 0 || *themes != "" && h.theme != theme(*themes) {
 			continue
 		}
-		got := l.run(h)
+		got := l.runIsolated(h)
 		if *timelines {
 			t.Logf("seed %d\n%s", seed, strings.Join(got.timeline, "\n"))
 		}
@@ -52,6 +53,27 @@ func TestHistories(t *testing.T) {
 		}
 	}
 	found.report(t, fmt.Sprintf("seeds %d to %d", *firstSeed, *firstSeed+*histories-1))
+}
+
+// runIsolated turns a failed assertion inside a history into a violation, so that the other seeds still run.
+func (l *lab) runIsolated(h history) result {
+	got := result{violations: map[string]string{"aborted": "an assertion of the simulation failed"}}
+	var history sync.WaitGroup
+	history.Go(func() { got = l.run(h) })
+	history.Wait()
+	return got
+}
+
+// Each of these seeds once moved money twice, although its shop and staff did as they were told.
+func TestRegressionSeedsOfAdvice(t *testing.T) {
+	l := newLab(t)
+	for _, seed := range []uint64{68245421, 68268994, 68287342} {
+		h := newHistory(seed)
+		got := l.run(h)
+		for signature := range got.violations {
+			report(t, l, h, got, signature)
+		}
+	}
 }
 
 // These seeds once found a fault. A change to the generator gives them other histories.
@@ -75,7 +97,7 @@ func TestRegressionSeeds(t *testing.T) {
 
 func report(t *testing.T, l *lab, h history, got result, signature string) {
 	t.Helper()
-	if *shrinks > 0 {
+	if *shrinks > 0 && signature != "aborted" {
 		*shrinks--
 		h = l.shrink(h, signature)
 		got = l.run(h)

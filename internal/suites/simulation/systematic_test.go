@@ -60,9 +60,14 @@ func newFindings() findings {
 	return findings{map[string]int{}, map[string][]string{}, map[string][]string{}}
 }
 
+const failedHistories = "histories that fail"
+
 // add returns the signatures that no earlier history had.
 func (f findings) add(history string, got result) (first []string) {
 	f.coverage["histories"]++
+	if len(got.violations) > 0 {
+		f.coverage[failedHistories]++
+	}
 	for name, n := range got.coverage {
 		f.coverage[name] += n
 	}
@@ -88,6 +93,7 @@ func (f findings) report(t *testing.T, title string) {
 	for _, name := range slices.Sorted(maps.Keys(f.exempted)) {
 		fmt.Fprintf(&summary, "%8d  exempt after %s, such as in %s\n", len(f.exempted[name]), name, f.exempted[name][0])
 	}
+	fmt.Fprintf(&summary, "%d of %d histories fail\n", f.coverage[failedHistories], f.coverage["histories"])
 	t.Logf("%s:\n%s", title, &summary)
 	require.Positive(t, f.coverage["histories"], "no history ran")
 	for _, signature := range slices.Sorted(maps.Keys(f.violations)) {

@@ -59,6 +59,7 @@ type world struct {
 	offers        []*offer
 	webhooks      []*webhook
 	timers        []timer
+	transfers     []*bankTransfer
 
 	// returned reports whether a handler responded or crashed; over releases the crashed ones.
 	returned chan bool
@@ -73,6 +74,8 @@ type world struct {
 	failover           failover
 	trouble            trouble
 	cause              cause
+	// calling is the path of the provider call in progress.
+	calling string
 	// aborted ends a history at stopAt, or if payonce does not stop calling a provider.
 	aborted bool
 	stopAt  string

@@ -108,7 +108,8 @@ func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 			UNION SELECT provider || ' statement' FROM payments.statement_lines
 			UNION SELECT 'case ' || kind FROM payments.cases`
 		want = append(want, "charge failed closed", "stripe dispute pending", "stripe dispute succeeded", "stripe dispute failed")
-		want = append(want, queryStrings(t, conn, "SELECT 'case ' || k FROM unnest(payments.case_kinds()) AS k WHERE k <> 'refund_failed'")...)
+		// No release up to schema 26 has bank_inquiry.
+		want = append(want, queryStrings(t, conn, "SELECT 'case ' || k FROM unnest(payments.case_kinds()) AS k WHERE k NOT IN ('refund_failed', 'bank_inquiry')")...)
 		for provider := range currencies {
 			for _, state := range []string{
 				"charge processing", "charge pending", "charge in_doubt", "refund processing", "refund in_doubt", "refund failed", "statement",

@@ -130,13 +130,18 @@ func TestRefundFailedWebhookNeedsAFailedRefund(t *testing.T) {
 	require.True(t, e.excuseRefundFailed(paidOnce+" refund_failed failed", 1))
 }
 
-func TestReopenedRefundIsKnownByItsCase(t *testing.T) {
+func TestReopenedRefundNeedsItsCaseAndAnInterruptedRequest(t *testing.T) {
 	t.Parallel()
 	e := inventEvidence(t, pgtest.New(t).Conn(t), `
 		INSERT INTO payments.movements (merchant, order_id, kind, movement_id, of_id, idempotency_key, fence, provider, amount, currency,
 		                                status, created_at, updated_at)
 		VALUES ('shop', 'c00order00002', 'refund', 'made', 'ch_C', 'k2', 0, 'alipay', 10, 'CNY', 'succeeded', now(), now());
 		SELECT payments.open_refund_case(p_refund => m, p_kind => 'refund_failed') FROM payments.movements AS m WHERE movement_id = 'made'`, "")
+	call := &apiclient.Call{OrderID: paidOnce}
+	e.Calls = append(e.Calls, call)
+	call.Record(apiclient.Response{Status: 201, Body: `{"refund_id":"made"}`})
+	require.False(t, e.excuseRefundFailed(paidOnce+" refund_failed made", 1), "only payonce says that it failed")
+	call.Record(apiclient.Response{Status: 504, Body: `{"retry":"same_key"}`})
 	require.True(t, e.excuseRefundFailed(paidOnce+" refund_failed made", 1))
 	require.False(t, e.excuseRefundFailed(paidOnce+" refund_failed made", 2))
 }

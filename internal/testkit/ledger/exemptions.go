@@ -29,7 +29,8 @@ const (
 	// it. A refund of it could have been lost.
 	ruleOutage = "charge across a database outage"
 	// ruleRefundFailed accepts a refund_failed webhook for each attempt of a refund of the order, if the provider
-	// declined one, or the refund is recorded as failed. A retry can reopen a failed attempt, which then leaves only its case.
+	// declined one, or the refund is recorded as failed. A retry can reopen a failed attempt. That leaves its case, and
+	// needs a request that the client saw end without a final response.
 	ruleRefundFailed = "webhook about a failed refund"
 	// rulePendingFailed accepts that a refund whose 201 said pending was not paid, if the merchant got its refund_failed
 	// webhook. The provider must have declined a refund of the order, or the database must have crashed or failed over
@@ -157,7 +158,23 @@ func (e *Evidence) wasRefundDeclined(orderID string) bool {
 func (e *Evidence) excuseRefundFailed(webhook string, sent int) bool {
 	refund := e.Refunds[webhook]
 	failed := sent <= refund.Attempts && (refund.Failed || e.wasRefundDeclined(refund.OrderID))
-	return (failed || sent <= refund.Cases) && e.exempt(ruleRefundFailed, refund.OrderID, "refund %s", refund.ID)
+	return (failed || sent <= min(refund.Cases, e.countInterruptions(refund.OrderID, refund.ID))) && e.exempt(ruleRefundFailed, refund.OrderID, "refund %s", refund.ID)
+}
+
+// countInterruptions counts the requests for a refund that left their client without its result, by the clients' own records.
+func (e *Evidence) countInterruptions(orderID, refundID string) (count int) {
+	names := func(got apiclient.Response) bool { return strings.Contains(got.Body, `"refund_id":"`+refundID+`"`) }
+	for _, call := range e.Calls {
+		if call.OrderID != orderID || !strings.Contains(call.Body, `"`+refundID+`"`) && !slices.ContainsFunc(call.Responses(), names) {
+			continue
+		}
+		for _, got := range call.Responses() {
+			if !got.IsFinal() {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 // excusePendingRefund reports whether a call's refund was only accepted, and the merchant was then told of its failure.

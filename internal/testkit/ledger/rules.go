@@ -21,6 +21,8 @@ type Case struct {
 		TradeNo  string `json:"trade_no"`
 		Amount   int64  `json:"amount"`
 		Excess   int64  `json:"excess"`
+		// Announced is false if a shop's books, which have one amount for each refund_id, lack this one.
+		Announced *bool `json:"announced"`
 	} `json:"detail"`
 	// Charge is the attempt that the case refers to, if any.
 	Charge struct {

@@ -27,7 +27,7 @@ BEGIN
             -- An operator reversed a recorded repayment. If the record was a mistake, the buyer is owed nothing.
             WHEN (p_state ->> 'manual')::boolean THEN 'check_repayment'
             ELSE 'refund_again' END;
-    ELSIF v_extra IS NOT NULL OR p_kind IN ('second_payment', 'paid_twice') THEN
+    ELSIF v_extra IS NOT NULL OR p_kind = ANY (payments.list_case_kinds(p_trait => 'second')) THEN
         RETURN CASE
             WHEN v_extra IS NOT NULL AND v_is_disputed THEN 'await_dispute'
             WHEN v_extra = 'underway' THEN 'await_refund'
@@ -39,9 +39,10 @@ BEGIN
     END IF;
     RETURN CASE
         WHEN p_kind = 'dispute' THEN CASE WHEN v_refunded > 0 THEN 'contest' ELSE 'contest_or_accept' END
-        WHEN p_kind IN ('oversold', 'paid_after_close', 'fraud_warning') AND (v_is_returned OR v_disputed > 0)
+        WHEN p_kind = ANY (payments.list_case_kinds(p_trait => 'offers_refund')) AND (v_is_returned OR v_disputed > 0)
             THEN CASE WHEN v_is_disputed THEN 'await_dispute' WHEN NOT v_is_returned THEN 'repay_outside'
                       WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
+        WHEN p_kind = 'bank_inquiry' AND v_is_returned AND v_is_underway THEN 'await_refund'
         WHEN p_kind = 'refunded_at_provider' AND v_refunded >= v_amount THEN 'stop_delivery'
         WHEN p_kind = 'charge_stuck' AND (p_state ->> 'submitted')::boolean THEN 'await_funds' END;
 END;

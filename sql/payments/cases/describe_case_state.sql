@@ -24,6 +24,7 @@ DECLARE
     v_barred    boolean;
     v_retrying  boolean;
     v_manual    boolean;
+    v_code      text;
     v_later     bigint;
     v_later_ids text[];
     v_extra     text;
@@ -65,15 +66,16 @@ BEGIN
            -- cannot be sent again.
            bool_or(m.status <> 'failed' OR m.movement_id = v_id AND (m.spent OR m.failure_kind = 'returned' OR m.origin <> 'automatic')),
            bool_or(r.id = v_refund_id AND m.status IN ('processing', 'in_doubt')), bool_and(m.origin = 'manual') FILTER (WHERE r.id = v_refund_id),
-           coalesce(sum(m.amount) FILTER (WHERE r.is_later), 0)::bigint, array_agg(r.id ORDER BY m.created_at) FILTER (WHERE r.is_later)
-      INTO v_underway, v_barred, v_retrying, v_manual, v_later, v_later_ids
+           coalesce(sum(m.amount) FILTER (WHERE r.is_later), 0)::bigint, array_agg(r.id ORDER BY m.created_at) FILTER (WHERE r.is_later),
+           min(m.failure_code) FILTER (WHERE r.id = v_refund_id AND NOT m.superseded)
+      INTO v_underway, v_barred, v_retrying, v_manual, v_later, v_later_ids, v_code
       FROM payments.movements AS m,
            LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed'
                            AND (m.created_at >= v_since OR coalesce(m.retry_of, m.movement_id) = ANY (v_resent))
                            AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
      WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id;
 
-    IF v_case.kind IN ('second_payment', 'paid_after_close') AND v_charge.status = 'succeeded'
+    IF v_case.kind = ANY (payments.list_case_kinds(p_trait => 'refundable_extra')) AND v_charge.status = 'succeeded'
         AND v_charge.movement_id IS DISTINCT FROM v_order.paid_charge_id
     THEN
         v_extra := CASE
@@ -89,7 +91,7 @@ BEGIN
         'retrying', v_retrying IS TRUE, 'underway', v_underway IS TRUE, 'submitted', v_charge.submitted IS TRUE, 'manual', v_manual IS TRUE,
         -- A refund that only a statement shows as failed still has the status succeeded, so its amount is subtracted here.
         'refunded', v_sums.refunded - CASE WHEN v_failed.status = 'succeeded' THEN v_failed.amount::bigint ELSE 0 END,
-        'disputed', v_sums.disputed, 'lost', v_sums.lost, 'later', v_later + v_sums.unrecorded, 'later_refunds', v_later_ids);
+        'disputed', v_sums.disputed, 'lost', v_sums.lost, 'later', v_later + v_sums.unrecorded, 'later_refunds', v_later_ids, 'failure_code', v_code);
     RETURN v_state || jsonb_build_object('action', payments.decide_case_action(p_kind => v_case.kind, p_state => v_state));
 END;
 $function$;
@@ -100,4 +102,4 @@ COMMENT ON FUNCTION payments.describe_case_state(text, bigint) IS
 "submitted": it awaits its money. "extra" is null unless the order did not take that payment. Then it is refundable, underway (its refund),
 or at_provider if payonce cannot refund it safely. "retrying" is true while a retry of the case''s failed refund has no result. "later" is
 the amount of the "later_refunds", which may have replaced that refund. "manual": only an operator''s record, now reversed,
-says that it was owed. "action" is the result of decide_case_action.';
+says that it was owed. "failure_code" is that of its latest attempt. "action" is the result of decide_case_action.';

@@ -10,6 +10,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
+    c_kinds    CONSTANT text[] := payments.list_case_kinds(p_trait => 'ends_with_refund');
     c_recovery CONSTANT interval := interval '35 days'; -- A statement can reveal a lost payment for this long.
     v_now      timestamptz := clock_timestamp();
     v_charge   payments.movements;
@@ -23,7 +24,7 @@ BEGIN
         SELECT * FROM payments.cases AS c
          WHERE c.merchant = p_merchant AND c.order_id = v_charge.order_id AND c.charge_id = p_charge_id AND NOT c.detail ? 'day'
            AND (c.resolved_at IS NULL OR c.detail ? 'repaid_by')
-           AND c.kind IN ('refund_failed', 'second_payment', 'paid_after_close', 'unverified_payment', 'oversold', 'fraud_warning', 'refunded_at_provider')
+           AND c.kind = ANY (c_kinds)
          ORDER BY c.resolved_at IS NULL DESC, c.case_id DESC
     LOOP
         v_sums := payments.sum_repayments(p_charge => v_charge);
@@ -34,6 +35,12 @@ BEGIN
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND NOT m.superseded AND m.status = 'failed'
                 AND coalesce(m.retry_of, m.movement_id) = v_case.detail ->> 'refund_id';
             CONTINUE WHEN NOT FOUND;
+        ELSIF v_case.kind = 'bank_inquiry' THEN
+            -- The bank knows of no repayment outside the provider, and still expects a response.
+            SELECT sum(m.amount) >= v_charge.amount INTO v_is_gone
+              FROM payments.movements AS m
+             WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
+               AND (m.status = 'succeeded' AND m.origin <> 'manual') IS TRUE;
         ELSIF v_case.kind = 'unverified_payment' THEN
             PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id = p_charge_id;
             CONTINUE WHEN FOUND;
@@ -56,7 +63,7 @@ BEGIN
             -- repaid_by marks a case that must open again if the repayment is reversed. The other cases do not need it, because
             -- settle_refund opens a case when their refund fails.
             v_repaid := jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
-                WHEN v_case.kind IN ('fraud_warning', 'refunded_at_provider') THEN NULL
+                WHEN v_case.kind = ANY (payments.list_case_kinds(p_trait => 'ends_for_good')) THEN NULL
                 WHEN v_sums.lost > 0 THEN 'dispute' WHEN v_case.kind = 'refund_failed' THEN 'refunds' END));
             UPDATE payments.cases AS c
                SET resolved_at = v_now, detail = c.detail || v_repaid

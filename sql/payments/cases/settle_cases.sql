@@ -16,8 +16,8 @@ DECLARE
     v_case    payments.cases;
 BEGIN
     FOR v_case IN EXECUTE format(
-        $query$SELECT * FROM %s AS c WHERE c.kind IN ('unknown_order', 'unknown_charge') AND c.resolved_at IS NULL ORDER BY c.opened_at$query$,
-        payments.build_node_source(p_table => 'payments.cases', p_node => p_node))
+        $query$SELECT * FROM %s AS c WHERE c.kind = ANY (%L::text[]) AND c.resolved_at IS NULL ORDER BY c.opened_at$query$,
+        payments.build_node_source(p_table => 'payments.cases', p_node => p_node), payments.list_case_kinds(p_trait => 'awaits_charge'))
     LOOP
         PERFORM 1 FROM payments.movements AS m
          WHERE (m.merchant = v_case.merchant OR v_case.merchant = '' AND m.account = '')

@@ -9,12 +9,14 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_now timestamptz := clock_timestamp();
+    c_stuck   CONSTANT text[] := payments.list_case_kinds(p_trait => 'stuck');
+    c_holding CONSTANT text[] := payments.list_case_kinds(p_trait => 'holds_charge');
+    v_now     timestamptz := clock_timestamp();
 BEGIN
     IF p_attempt.stalled_since IS NULL THEN
         UPDATE payments.cases AS c
            SET resolved_at = v_now
-         WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.kind IN ('charge_stuck', 'refund_stuck')
+         WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.kind = ANY (c_stuck)
            AND c.event_key = p_attempt.movement_id AND c.resolved_at IS NULL;
     ELSIF p_attempt.stalled_since >= v_now - interval '1 day' OR p_attempt.status NOT IN ('pending', 'in_doubt') THEN
         RETURN;
@@ -23,7 +25,7 @@ BEGIN
         -- screen_evidence.
         PERFORM 1 FROM payments.cases AS c
           WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.charge_id = p_attempt.movement_id
-            AND c.kind IN ('earlier_payment', 'amount_mismatch') AND c.resolved_at IS NULL;
+            AND c.kind = ANY (c_holding) AND c.resolved_at IS NULL;
         IF NOT FOUND THEN
             PERFORM payments.open_payment_case(p_charge => p_attempt, p_kind => 'charge_stuck');
         END IF;

@@ -1,8 +1,8 @@
 -- Decides what a claimed key may do with an existing order, and so what prevents a second charge. Before this, start_charge
 -- has handled a key that is in use or has a response, and has asked for a look-up if commits may be lost.
 -- The first rule that applies decides:
---   1. The order is another merchant's, or has another amount or currency: order_taken or order_mismatch.
---   2. The key has an attempt to continue: resume_request continues it. An unresolved attempt is queried first, and is sent
+--   1. The order is another merchant's: order_taken.
+--   2. The key has an attempt of this amount to continue: resume_request continues it. An unresolved attempt is queried first, and is sent
 --      again, under the same reference, only after "not found" and if may_send allows it. A direct debit that may be in flight
 --      also needs a provider that has barred it or has the policy ResendCharge (mayResend in internal/payments/attempt.go).
 --   3. Otherwise decide_charge decides, and its header has the rules. If it allows a charge, add_charge starts it.
@@ -16,7 +16,8 @@ CREATE OR REPLACE FUNCTION payments.charge_known_order(
     p_lease       interval,
     p_checked     text[],
     p_bank_debits text[],
-    p_replaces    text
+    p_replaces    text,
+    p_off_session boolean DEFAULT false
 )
 RETURNS payments.movement_result
 LANGUAGE plpgsql
@@ -31,15 +32,15 @@ DECLARE
     v_row        payments.movements;
     v_page       payments.movements;
     v_may_repeat boolean := false;
+    v_is_over    boolean;
     v_decision   record;
 BEGIN
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_request.merchant AND o.order_id = p_request.order_id FOR NO KEY UPDATE;
     IF NOT FOUND THEN
         RETURN payments.reject_request(p_request => p_request, p_outcome => 'order_taken', p_attempt => NULL);
-    ELSIF v_order.amount <> p_request.amount OR v_order.currency <> p_request.currency THEN
-        RETURN payments.reject_request(p_request => p_request, p_outcome => 'order_mismatch', p_attempt => NULL);
     END IF;
     v_now := clock_timestamp();
+    v_is_over := v_order.cancelled_at IS NOT NULL OR (v_order.expires_at <= v_now) IS TRUE;
 
     -- Look for this key's own attempt first: one without a stored response, or the order's payment if its
     -- response has expired. The request continues that attempt instead of starting another.
@@ -54,17 +55,19 @@ BEGIN
                     OR m.status IN ('processing', 'in_doubt') AND m.provider = p_request.provider AND m.method = p_request.method))
      ORDER BY m.status IN ('processing', 'in_doubt') DESC, m.created_at DESC
      LIMIT 1;
-    IF FOUND THEN
+    IF FOUND AND v_order.amount = p_request.amount AND v_order.currency = p_request.currency THEN
         PERFORM payments.mark_claim(p_request => p_request);
         RETURN payments.resume_request(p_order => v_order, p_attempt => v_row, p_fence => p_request.fence, p_lease => p_lease);
     END IF;
 
     -- Choose the charge that paid the order, or else one that blocks it, or else the one that the buyer is asked to pay.
+    -- An order that is over has yet to close every charge, also those that the buyer has left.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id
-       AND (m.movement_id IN (v_order.paid_charge_id, v_order.open_charge_id) OR payments.blocks_order(p_charge => ROW(m.*)))
-     ORDER BY m.status = 'succeeded' DESC, payments.blocks_order(p_charge => ROW(m.*)) DESC
+       AND (m.movement_id IN (v_order.paid_charge_id, v_order.open_charge_id) OR payments.blocks_order(p_charge => ROW(m.*))
+            OR (v_is_over AND m.kind = 'charge' AND m.status IN ('processing', 'pending', 'in_doubt')) IS TRUE)
+     ORDER BY m.status = 'succeeded' DESC, payments.blocks_order(p_charge => ROW(m.*)) DESC, m.status = 'failed'
      LIMIT 1;
     IF p_request.direct THEN
         v_may_repeat := payments.may_repeat_lost_debit(p_request => p_request);
@@ -76,9 +79,15 @@ BEGIN
          LIMIT 1;
     END IF;
     v_decision := payments.decide_charge(p_order => v_order, p_request => p_request, p_current => v_row, p_page => v_page,
-                                         p_may_repeat => v_may_repeat, p_checked => p_checked, p_replaces => p_replaces, p_now => v_now);
+                                         p_may_repeat => v_may_repeat, p_checked => p_checked, p_replaces => p_replaces, p_now => v_now,
+                                         p_off_session => p_off_session);
     v_row := v_decision.charge;
-    IF v_decision.outcome = 'claimed' THEN
+    IF v_decision.outcome = 'order_closed' THEN
+        -- Lost commits may hide a payment at any provider, not only at the one that this request names.
+        IF payments.needs_lookup(p_merchant => v_order.merchant, p_order_id => v_order.order_id, p_provider => '*') THEN
+            v_decision.outcome := 'look_first';
+        END IF;
+    ELSIF v_decision.outcome = 'claimed' THEN
         -- The reconciler closes the pending charge that the new one replaces.
         IF v_row.status = 'pending' THEN
             PERFORM payments.request_status_query(p_attempt => v_row);
@@ -94,5 +103,5 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.charge_known_order(payments.movements, boolean, text, interval, text[], text[], text) IS
+COMMENT ON FUNCTION payments.charge_known_order(payments.movements, boolean, text, interval, text[], text[], text, boolean) IS
 'Internal: the part of start_charge for an order that exists. p_request is the attempt that is asked for.';

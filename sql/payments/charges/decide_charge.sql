@@ -1,28 +1,32 @@
 -- Decides whether an existing order takes a new charge. It reads and writes no table, so it is tested as a table of
 -- examples. charge_known_order reads its inputs and carries out the result. The first rule that applies decides:
---   1. The order is paid: order_paid. It is closed, cancelled or expired: order_closed.
+--   1. A refusal first reports money that has moved or may still move, because a new order would be charged again.
+--      The order is paid: order_paid. It is cancelled or expired: charge_in_progress until each charge has ended, and then
+--      order_closed. It has another amount or currency: charge_in_progress while money is on its way, otherwise order_mismatch.
 --   2. The request matches the pending open charge, or a debit is in progress: query_first, unless the caller has just
 --      checked or the charge was queried in the last three seconds. A matching request then gets charge_open. It does not match
 --      a charge that it asks to replace, or whose link is about to expire (leaves_time_to_pay).
 --   3. Another charge may be moving money (blocks_order), the open charge's first request is still running (at another
 --      provider: for five seconds at most), or the open charge is pending after the caller's check and is either
---      direct or not among those that were checked: charge_in_progress.
+--      direct or not among those that were checked: charge_in_progress. So is an off-session request beside a charge that a
+--      buyer has submitted, or has opened within the last hour: a job must not end the buyer's own payment.
 --   4. The open charge is pending and the caller has checked nothing: close_first.
 --   5. The request is a direct debit, and any charge is pending at a provider whose pages can start a bank debit:
 --      close_first, or charge_in_progress if the caller could not close it.
 --   6. The request is a direct debit that could repeat a lost one (may_repeat_lost_debit): charge_in_progress.
 --   7. Otherwise the outcome is claimed, even if an earlier payment page could not be closed.
 CREATE OR REPLACE FUNCTION payments.decide_charge(
-    p_order      payments.orders,
-    p_request    payments.movements,
-    p_current    payments.movements,
-    p_page       payments.movements,
-    p_may_repeat boolean,
-    p_checked    text[],
-    p_replaces   text,
-    p_now        timestamptz,
-    OUT outcome  text,
-    OUT charge   payments.movements
+    p_order       payments.orders,
+    p_request     payments.movements,
+    p_current     payments.movements,
+    p_page        payments.movements,
+    p_may_repeat  boolean,
+    p_checked     text[],
+    p_replaces    text,
+    p_now         timestamptz,
+    p_off_session boolean DEFAULT false,
+    OUT outcome   text,
+    OUT charge    payments.movements
 )
 LANGUAGE plpgsql
 STABLE
@@ -33,6 +37,9 @@ AS $function$
 DECLARE
     c_query_gap CONSTANT interval := interval '3 seconds';
     c_patience  CONSTANT interval := interval '5 seconds';
+    c_visit     CONSTANT interval := interval '1 hour';
+    v_is_over   boolean := p_order.status = 'closed' OR p_order.cancelled_at IS NOT NULL OR p_order.expires_at <= p_now;
+    v_differs   boolean := p_order.amount <> p_request.amount OR p_order.currency <> p_request.currency;
     v_same      boolean := p_current.status = 'pending' AND p_current.movement_id = p_order.open_charge_id
         AND p_current.movement_id IS DISTINCT FROM p_replaces
         AND payments.leaves_time_to_pay(p_charge => p_current, p_order => p_order, p_request => p_request, p_now => p_now)
@@ -41,8 +48,15 @@ BEGIN
     charge := p_current;
     IF p_order.paid_charge_id IS NOT NULL THEN
         outcome := 'order_paid';
-    ELSIF p_order.status = 'closed' OR p_order.cancelled_at IS NOT NULL OR p_order.expires_at <= p_now THEN
+    ELSIF v_is_over AND p_current.status IN ('processing', 'pending', 'in_doubt')
+        OR v_differs AND (payments.blocks_order(p_charge => p_current) OR p_current.submitted)
+    THEN
+        outcome := 'charge_in_progress';
+    ELSIF v_is_over THEN
         outcome := 'order_closed';
+        charge := NULL;
+    ELSIF v_differs THEN
+        outcome := 'order_mismatch';
         charge := NULL;
     ELSIF (v_same OR p_current.debiting) AND p_checked IS NULL AND coalesce(p_current.queried_at < p_now - c_query_gap, true) THEN
         outcome := 'query_first';
@@ -55,6 +69,8 @@ BEGIN
            AND (p_current.provider = p_request.provider OR p_current.sent_at > p_now - c_patience)
         -- A card that awaited authentication may have been debited, unless its close is confirmed.
         OR p_current.status = 'pending' AND p_checked IS NOT NULL AND (p_current.direct OR p_current.movement_id <> ALL (p_checked))
+        OR p_off_session AND p_current.status = 'pending'
+           AND (p_current.submitted OR least(p_current.created_at + c_visit, p_current.payable_until) > p_now)
     THEN
         outcome := 'charge_in_progress';
     ELSIF p_current.status = 'pending' AND p_checked IS NULL THEN
@@ -69,7 +85,8 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.decide_charge(payments.orders, payments.movements, payments.movements, payments.movements, boolean, text[], text, timestamptz) IS
+COMMENT ON FUNCTION payments.decide_charge(payments.orders, payments.movements, payments.movements, payments.movements, boolean, text[], text, timestamptz,
+                                           boolean) IS
 'Internal: the outcome of start_charge for p_request, and the charge that it concerns. p_current: the charge that paid the order, blocks it
-or is open. For a direct debit only, p_page is the oldest pending page that can start a bank debit, and p_may_repeat is the result of
-may_repeat_lost_debit. p_checked and p_replaces are as in start_charge.';
+or is open; for a cancelled or expired order, any that has not ended. For a direct debit only, p_page is the oldest pending page that can
+start a bank debit, and p_may_repeat is the result of may_repeat_lost_debit. p_checked, p_replaces and p_off_session are as in start_charge.';

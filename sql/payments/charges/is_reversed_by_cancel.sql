@@ -1,4 +1,4 @@
--- Only Alipay's cancel and WeChat Pay's reversal return money. Each refunds whatever is paid under its reference when it
+-- Reports whether a cancel of a charge can return money. Such a cancel refunds whatever is paid under its reference when it
 -- arrives, even a later charge that was given the same reference.
 CREATE OR REPLACE FUNCTION payments.is_reversed_by_cancel(p_charge payments.movements)
 RETURNS boolean
@@ -8,7 +8,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN p_charge.kind = 'charge' AND p_charge.provider IN ('alipay', 'wechat');
+    RETURN p_charge.kind = 'charge' AND p_charge.provider = ANY (payments.list_providers(p_trait => 'cancel_refunds'));
 END;
 $function$;
 

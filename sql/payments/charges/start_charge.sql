@@ -28,7 +28,8 @@ CREATE OR REPLACE FUNCTION payments.start_charge(
     p_checked      text DEFAULT NULL,
     p_subject      text DEFAULT NULL,
     p_bank_debits  text DEFAULT NULL,
-    p_replaces     text DEFAULT NULL
+    p_replaces     text DEFAULT NULL,
+    p_off_session  boolean DEFAULT false
 )
 RETURNS payments.movement_result
 LANGUAGE plpgsql
@@ -105,11 +106,12 @@ BEGIN
            v_request.amount, v_request.currency, v_request.metadata, v_request.subject, v_request.payable_until;
     RETURN payments.charge_known_order(p_request => v_request, p_recovered => v_claim.recovered IS TRUE, p_stem => p_stem,
                                        p_lease => p_lease, p_checked => string_to_array(p_checked, ','),
-                                       p_bank_debits => string_to_array(p_bank_debits, ','), p_replaces => p_replaces);
+                                       p_bank_debits => string_to_array(p_bank_debits, ','), p_replaces => p_replaces,
+                                       p_off_session => p_off_session);
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.start_charge(text, text, text, bytea, text, text, text, bigint, text, text, text, boolean, text, text, text, jsonb, interval, interval, interval, boolean, text, text, text, text) IS
+COMMENT ON FUNCTION payments.start_charge(text, text, text, bytea, text, text, text, bigint, text, text, text, boolean, text, text, text, jsonb, interval, interval, interval, boolean, text, text, text, text, boolean) IS
 'Claims the key and starts a charge on the order, which is created if it does not exist. Outcomes beside those of guard.claim:
   claimed             call the provider, then finish_attempt. If movement is set, continue with that attempt: when recovered, query
                       the provider first; when its status is not processing, it only needs its response.
@@ -119,13 +121,13 @@ COMMENT ON FUNCTION payments.start_charge(text, text, text, bytea, text, text, t
   charge_open         movement is the pending charge that the request asks for: call store_response.
   look_first          commits may be lost: look the order up at the providers, call record_lookup, and call again.
   order_taken         the order ID belongs to another merchant.
-  order_mismatch      the order has another amount or currency.
+  order_mismatch      the unpaid order has another amount or currency.
   order_paid          movement has paid the order.
-  order_closed        the order takes no more charges.
+  order_closed        the order can no longer be paid.
   out_of_stock        an item is short; nothing is reserved.
   charge_in_progress  another charge of the order may be moving money; retry after retry_after_ms.
 After all but claimed, the key is free again. Raises 55P03 if the order stays locked, and 23505 on movements_number if another order
 uses p_number: call again without it. p_number: the preferred reference; p_stem: the start of derived ones. p_direct: the request alone
 can move money. p_terms: a hash of the provider''s own fields. p_checkout: the order''s lifetime unless its merchant set one; null: no
 limit. p_again: the response to this same call was lost. p_bank_debits: the providers, separated by commas, on whose pages a buyer can
-start a bank debit. p_replaces: a charge whose code or link must not be handed out again.';
+start a bank debit. p_replaces: a charge whose code or link must not be handed out again. p_off_session: no buyer is present.';

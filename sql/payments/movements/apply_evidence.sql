@@ -65,7 +65,7 @@ BEGIN
        SET status = v_row.status, failure_kind = v_row.failure_kind, failure_code = v_row.failure_code, failure_message = v_row.failure_message,
            trade_no = v_row.trade_no, next_action = v_row.next_action, payable_until = v_row.payable_until,
            saved_method = v_row.saved_method, failure_advice = v_row.failure_advice, needs_buyer = v_row.needs_buyer,
-           request_state = v_row.request_state, sent_at = v_row.sent_at,
+           request_state = v_row.request_state, sent_at = v_row.sent_at, rejection_holds_at = v_row.rejection_holds_at,
            rechecks = v_row.rechecks, unmarked = v_row.unmarked, debiting = v_row.debiting, spent = v_row.spent, due_at = v_row.due_at,
            submitted = v_row.submitted, stalled_since = v_row.stalled_since, updated_at = v_row.updated_at
      WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;

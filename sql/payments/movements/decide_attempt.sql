@@ -32,6 +32,9 @@ BEGIN
         attempt.sent_at := p_attempt.earlier_sent_at;
         attempt.request_state := CASE WHEN attempt.sent_at IS NULL THEN 'settled'::payments.request_state ELSE 'in_flight' END;
     END IF;
+    IF v_is_holder THEN
+        attempt.rejection_holds_at := coalesce(attempt.rejection_holds_at, p_now + p_evidence.rejection_lag);
+    END IF;
     evidence := payments.weigh_evidence(p_attempt => attempt, p_evidence => p_evidence, p_now => p_now);
     ignored := CASE
         -- Only the holder knows whether it is about to send the request, so anybody else's "not found" proves nothing.

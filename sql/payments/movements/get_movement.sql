@@ -27,6 +27,9 @@ BEGIN
          WHERE m.merchant = p_merchant AND m.order_id = v_row.order_id AND NOT m.superseded
            AND coalesce(m.retry_of, m.movement_id) = coalesce(v_row.retry_of, v_row.movement_id);
     END IF;
+    IF payments.may_have_lost_retry(p_refund => v_row) THEN
+        v_row.status := 'in_doubt';
+    END IF;
     IF current_setting('synchronous_standby_names') <> '' AND v_row.status IN ('succeeded', 'failed') THEN -- See guard.claim on standbys.
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
@@ -35,4 +38,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.get_movement(text, text, text) IS
-'The charge, or the attempt that represents the refund; movement is null if it does not exist or belongs to another merchant.';
+'The charge, or the attempt that represents the refund; movement is null if it does not exist or belongs to another merchant.
+A failed refund reads in_doubt while may_have_lost_retry holds.';

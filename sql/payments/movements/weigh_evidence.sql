@@ -11,7 +11,10 @@ DECLARE
     c_reversal_time CONSTANT interval := interval '15 minutes'; -- This is a reversal's in-flight window with a margin for the deadlines.
     v_evidence payments.evidence := p_evidence;
 BEGIN
-    IF p_evidence.result IN ('declined', 'not_applied') AND p_evidence.conclusive IS NOT TRUE
+    IF p_evidence.result = 'not_applied' AND p_evidence.source = 'query' AND p_attempt.rejection_holds_at <= p_now THEN
+        -- The request has had its response, so it is not in flight, and the query would show its payment by now.
+        v_evidence.result := 'declined';
+    ELSIF p_evidence.result IN ('declined', 'not_applied') AND p_evidence.conclusive IS NOT TRUE
         AND p_attempt.request_state = 'in_flight' AND p_attempt.sent_at + p_evidence.in_flight_window > p_now
     THEN
         v_evidence.result := 'unknown';

@@ -80,7 +80,7 @@ BEGIN
       FROM found AS f;
     -- A separate statement: on Citus, a query on a shard cannot call a function that reads tables.
     SELECT jsonb_agg(CASE WHEN r.value ->> 'resolved_at' IS NULL AND (r.value -> 'order_known')::boolean
-                          THEN r.value || jsonb_build_object('state', payments.describe_case_state(
+                          THEN r.value || jsonb_build_object('state', payments.describe_open_case(
                                    p_merchant => r.value ->> 'merchant', p_case_id => (r.value -> 'case_id')::bigint))
                           ELSE r.value END ORDER BY r.ordinality)
       INTO v_rows
@@ -95,6 +95,6 @@ COMMENT ON FUNCTION payments.operator_case_list(bigint, text, text, text, interv
 'For operators: p_limit cases (1 to 100000) as "rows": the open ones, first those that are due first, then the oldest; then the
 resolved ones, the newest first. p_state is open or resolved, p_older_than the time since a case was opened, p_from and p_until bound
 when it was; null means no filter. order_known tells whether the order is one of ours; an open case of such an order has the state
-of describe_case_state. "next" is p_after for the page that follows,
+of describe_open_case. "next" is p_after for the page that follows,
 null on the last one: a page of one provider may have few rows or none, and others follow. Raises IK014 for
 arguments out of range.';

@@ -2,7 +2,7 @@
 CREATE OR REPLACE FUNCTION payments.operator_events(p_merchant text, p_order_id text, p_limit int)
 RETURNS jsonb
 LANGUAGE plpgsql
-STABLE
+VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET plan_cache_mode = force_custom_plan

@@ -22,6 +22,9 @@ BEGIN
       FROM (SELECT o.merchant, o.order_id, m.movement_id AS charge_id, m.subject, m.created_at,
                    coalesce(o.metadata, '{}') || coalesce(m.metadata, '{}') AS metadata,
                    v_disputes ->> (o.merchant || chr(1) || m.movement_id) AS dispute,
+                   (SELECT sum(b.amount) FROM payments.movements AS b
+                     WHERE b.merchant = o.merchant AND b.order_id = o.order_id AND b.of_id = m.movement_id
+                       AND (b.kind = 'refund' AND b.status = 'succeeded') IS TRUE) AS refunded,
                    m.movement_id = coalesce(o.paid_charge_id, o.open_charge_id) IS TRUE AS chosen
               FROM payments.orders AS o
               LEFT JOIN payments.movements AS m ON m.merchant = o.merchant AND m.order_id = o.order_id AND m.kind = 'charge'
@@ -31,6 +34,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.operator_purchases(text[], text[]) IS
-'For operators: the subject, metadata and dispute of each charge of some orders, as a JSON array. The two arrays name the orders pair
+'For operators: the subject, metadata, refunded sum and dispute of each charge of some orders, as a JSON array. The two arrays name the orders pair
 by pair. A charge''s metadata includes its order''s, and an order without a charge has one element. The charge that pays an order
 comes last, or else its newest.';

@@ -27,6 +27,7 @@ DECLARE
     v_replaced payments.movements;
     v_row      payments.movements;
     v_sums     record;
+    v_pending  bigint;
     v_evidence payments.evidence;
     v_outcome  text;
 BEGIN
@@ -53,13 +54,18 @@ BEGIN
             AND (m.status = 'failed' OR m.status = 'pending' AND m.request_state = 'unsent')) IS TRUE
      ORDER BY m.status = 'failed', m.created_at DESC
      LIMIT 1;
+    SELECT coalesce(sum(m.amount), 0)::bigint INTO v_pending
+      FROM payments.movements AS m
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id
+       AND (m.kind = 'refund' AND m.status = 'pending') IS TRUE;
     v_outcome := CASE
         WHEN v_charge.movement_id IS NULL THEN 'order_not_paid'
         WHEN v_row.origin <> 'manual' OR v_row.amount <> p_amount OR v_row.status = 'failed' THEN 'reference_used'
         WHEN v_row.movement_id IS NOT NULL THEN 'exists'
         WHEN v_sums.running THEN 'refund_in_progress'
-        -- A dispute does not block the record, because the money has already been paid out. The record changes the dispute's advice.
-        WHEN (CASE WHEN v_replaced.status = 'pending' THEN 0::bigint ELSE p_amount END) > v_charge.amount - v_sums.refunded THEN 'exceeds_payment'
+        -- Neither a dispute nor a pending refund blocks the record, because the money has already been paid out. The record
+        -- changes the dispute's advice, and opens a case if the refund succeeds.
+        WHEN p_amount > v_charge.amount - v_sums.refunded + v_pending THEN 'exceeds_payment'
         ELSE 'recorded' END;
     IF v_outcome <> 'recorded' THEN
         PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> ''; -- see guard.claim
@@ -68,6 +74,7 @@ BEGIN
 
     IF v_replaced.status = 'pending' THEN
         PERFORM payments.withdraw_queued_refund(p_refund => v_replaced);
+        v_pending := v_pending - p_amount;
     END IF;
     v_now := clock_timestamp();
     INSERT INTO payments.movements AS m (
@@ -83,17 +90,17 @@ BEGIN
     PERFORM payments.write_journal(p_attempt => v_row, p_event => 'operator_record_repayment',
                                    p_detail => jsonb_build_object('actor', btrim(p_actor), 'reason', btrim(p_reason), 'trade_no', v_row.trade_no));
     PERFORM payments.settle_refund(p_refund => v_row, p_before => 'processing');
-    RETURN jsonb_build_object('outcome', v_outcome, 'refund_id', coalesce(v_row.retry_of, v_id));
+    RETURN jsonb_build_object('outcome', v_outcome, 'refund_id', coalesce(v_row.retry_of, v_id), 'pending', v_pending);
 END;
 $function$;
 
 COMMENT ON FUNCTION payments.operator_record_repayment(text, text, text, bigint, text, text) IS
 'For operators: records a repayment that was made outside the provider, once per order and p_reference, such as the bank''s number of the
 transfer. It moves no money, and is journalled as operator_record_repayment. Only the first "outcome" changes anything:
-  recorded            "refund_id" is a successful refund of the order.
+  recorded            "refund_id" is a successful refund of the order. "pending" is the amount of the refunds that may still succeed.
   exists              it was recorded before.
   reference_used      the reference has another amount, or its repayment was reversed.
-  refund_in_progress  a refund of the order has no result yet.
-  exceeds_payment     the refunds would exceed the payment.
+  refund_in_progress  a refund of the order is being sent, or is in doubt.
+  exceeds_payment     with the successful refunds, it would exceed the payment.
   order_not_paid      the order is unpaid, or does not exist.
 Raises IK014 for arguments out of range.';

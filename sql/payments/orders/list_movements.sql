@@ -29,6 +29,8 @@ DECLARE
     v_orders    text[] := ARRAY[p_order_id];
     v_found     text[];
     v_ids       text[];
+    v_refund    payments.movements;
+    v_doubted   jsonb := '{}'::jsonb;
 BEGIN
     IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 1000 THEN
         RAISE EXCEPTION 'p_limit must be 1 to 1000' USING ERRCODE = 'IK101';
@@ -63,10 +65,17 @@ BEGIN
              ORDER BY m.created_at DESC, m.movement_id DESC
              LIMIT p_limit);
     END IF;
+    IF p_kind = 'refund' THEN
+        FOR v_refund IN SELECT * FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = ANY (v_ids) LOOP
+            IF payments.may_have_lost_retry(p_refund => v_refund) THEN
+                v_doubted := v_doubted || jsonb_build_object(v_refund.movement_id, jsonb_build_object('status', 'in_doubt'));
+            END IF;
+        END LOOP;
+    END IF;
     IF current_setting('synchronous_standby_names') <> '' THEN -- Waits for the standby, as guard.claim does.
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
-    RETURN (SELECT coalesce(jsonb_agg(jsonb_build_object('movement', m.*, 'dispute', (
+    RETURN (SELECT coalesce(jsonb_agg(jsonb_build_object('movement', to_jsonb(m.*) || coalesce(v_doubted -> m.movement_id, '{}'), 'dispute', (
                        SELECT c.detail FROM payments.cases AS c
                         WHERE p_kind = 'dispute' AND c.merchant = p_merchant AND c.kind = 'dispute' AND c.order_id = m.order_id
                           AND c.event_key = m.trade_no)) ORDER BY array_position(v_ids, m.movement_id)), '[]')
@@ -78,4 +87,4 @@ $function$;
 COMMENT ON FUNCTION payments.list_movements(text, text, text, timestamptz, text, int, text, text) IS
 'Returns up to p_limit movements of one kind as a JSON array, of one order unless p_order_id is null. For the next page, pass the
 created_at and movement_id of the last one as p_before and p_before_id. p_number: only those with this merchant reference.
-p_trade_no: only those with this ID at their provider.';
+p_trade_no: only those with this ID at their provider. A refund has the status that get_movement gives it.';

@@ -3,7 +3,7 @@
 CREATE OR REPLACE FUNCTION payments.describe_event(p_event payments.outbox)
 RETURNS jsonb
 LANGUAGE plpgsql
-STABLE
+VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
@@ -25,7 +25,7 @@ BEGIN
             SELECT c.resolved_at FROM payments.cases AS c WHERE c.merchant = p_event.merchant AND c.case_id = (v_payload ->> 'case_id')::bigint));
         IF v_payload ->> 'resolved_at' IS NULL AND v_order.order_id IS NOT NULL THEN
             v_payload := v_payload || jsonb_build_object(
-                'state', payments.describe_case_state(p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint));
+                'state', payments.describe_open_case(p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint));
         END IF;
         IF v_payload ->> 'kind' = 'refunded_at_provider' AND v_status = 'paid' THEN
             -- The status "paid" ignores a refund that is not recorded here. The shop may already have that refund's event from

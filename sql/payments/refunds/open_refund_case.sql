@@ -8,14 +8,29 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
+DECLARE
+    v_id        text := coalesce(p_refund.retry_of, p_refund.movement_id);
+    v_key       text := p_refund.movement_id;
+    v_announced boolean;
 BEGIN
+    IF p_kind = 'refund_failed' THEN
+        v_key := payments.derive_case_key(p_attempt => p_refund, p_kind => p_kind);
+    ELSIF p_kind = 'refunded_twice' THEN
+        -- A shop books one amount for each refund_id, so its books lack a second success. That gets a case of its own, even if
+        -- the attempt had one while it was pending.
+        SELECT count(*) < 2 OR p_refund.status <> 'succeeded' INTO v_announced
+          FROM payments.movements AS m
+         WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND coalesce(m.retry_of, m.movement_id) = v_id
+           AND (m.status = 'succeeded') IS TRUE;
+        v_key := v_key || CASE WHEN v_announced THEN '' ELSE '#repeated' END;
+    END IF;
     PERFORM payments.open_case(
         p_merchant => p_refund.merchant, p_kind => p_kind, p_order_id => p_refund.order_id, p_charge_id => p_refund.of_id,
-        p_event_key => CASE WHEN p_kind = 'refund_failed' THEN payments.derive_case_key(p_attempt => p_refund, p_kind => p_kind)
-                            ELSE p_refund.movement_id END,
+        p_event_key => v_key,
         p_detail => jsonb_strip_nulls(jsonb_build_object(
-            'refund_id', coalesce(p_refund.retry_of, p_refund.movement_id), 'trade_no', p_refund.trade_no, 'amount', p_refund.amount,
-            'failure_code', p_code)));
+            'refund_id', v_id, 'trade_no', p_refund.trade_no, 'amount', p_refund.amount,
+            'failure_code', p_code,
+            'announced', v_announced, 'manual', nullif(p_kind = 'refunded_twice' AND p_refund.origin = 'manual', false))));
 END;
 $function$;
 

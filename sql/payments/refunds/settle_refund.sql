@@ -9,6 +9,8 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
+    c_extra    CONSTANT text[] := payments.list_case_kinds(p_trait => 'extra');
+    c_warnings CONSTANT text[] := payments.list_case_kinds(p_trait => 'warning');
     v_now      timestamptz := clock_timestamp();
     v_id       text := coalesce(p_refund.retry_of, p_refund.movement_id);
     v_order    payments.orders;
@@ -57,8 +59,7 @@ BEGIN
        SET detail = c.detail || jsonb_build_object('refunded', v_total)
      WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
        AND (v_total > 0 OR c.detail ? 'refunded')
-       AND (c.kind = 'fraud_warning'
-            OR c.kind IN ('second_payment', 'paid_after_close', 'unverified_payment') AND p_refund.of_id IS DISTINCT FROM v_order.paid_charge_id);
+       AND (c.kind = ANY (c_warnings) OR c.kind = ANY (c_extra) AND p_refund.of_id IS DISTINCT FROM v_order.paid_charge_id);
 
     IF p_refund.status <> 'failed' THEN
         -- Resolve the cases about this refund's failure: an operator who acted on them now could refund twice.
@@ -71,7 +72,7 @@ BEGIN
             PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id, p_kind => 'refund_notice',
                                         p_reference => p_refund.movement_id);
         END IF;
-        IF v_repeated THEN
+        IF v_repeated OR payments.may_repeat_repayment(p_refund => p_refund) THEN
             PERFORM payments.open_refund_case(p_refund => p_refund, p_kind => 'refunded_twice');
         END IF;
     ELSIF p_before <> 'failed' AND p_refund.of_id IS DISTINCT FROM v_order.paid_charge_id THEN
@@ -80,7 +81,7 @@ BEGIN
         SELECT * INTO STRICT v_charge FROM payments.movements AS m WHERE m.merchant = p_refund.merchant AND m.movement_id = p_refund.of_id;
         PERFORM 1 FROM payments.cases AS c
           WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
-            AND c.kind IN ('second_payment', 'paid_after_close', 'unverified_payment');
+            AND c.kind = ANY (c_extra);
         IF NOT FOUND AND v_total < v_charge.amount THEN
             v_kind := CASE WHEN v_charge.unmarked THEN 'unverified_payment' WHEN v_order.paid_charge_id IS NULL THEN 'paid_after_close'
                            ELSE 'second_payment' END;

@@ -52,6 +52,16 @@ BEGIN
         v_line.difference := CASE WHEN NOT FOUND OR p_line.kind = 'dispute_won' AND v_attempt.status <> 'failed' THEN 'disputed' END;
     ELSIF v_match.outcome = 'unknown_refund' AND v_charge.failure_kind = 'returned' THEN
         v_line.difference := NULL; -- our cancel returned the payment
+    ELSIF v_match.outcome = 'unknown_refund' AND p_line.difference IN ('unsettled', 'awaited')
+        AND p_now < coalesce(p_line.queried_at, p_now) + c_query_time
+    THEN
+        -- Its case advises refunding an extra payment in the portal, and a look-up usually records that refund.
+        PERFORM 1 FROM payments.orders AS o
+          WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id <> v_charge.movement_id;
+        IF FOUND THEN
+            v_line.difference := 'awaited';
+            v_line.queried_at := coalesce(p_line.queried_at, p_now);
+        END IF;
     ELSIF v_match.outcome IN ('matched', 'amount_mismatch') THEN
         v_attempt := CASE WHEN p_line.kind = 'refund' THEN v_match.refund ELSE v_charge END;
         v_line.difference := payments.statement_compare(p_line => p_line, p_attempt => v_attempt, p_zone => p_zone);

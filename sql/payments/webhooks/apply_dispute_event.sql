@@ -13,6 +13,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
+    c_warnings CONSTANT text[] := payments.list_case_kinds(p_trait => 'warning');
     v_now      timestamptz := clock_timestamp();
     v_id       text := 'dp_' || replace(gen_random_uuid()::text, '-', '');
     v_amount   bigint := coalesce(CASE WHEN (p_evidence.currency <> p_charge.currency) IS NOT TRUE THEN p_evidence.dispute_amount END, p_charge.amount);
@@ -56,7 +57,7 @@ BEGIN
         PERFORM payments.write_journal(p_attempt => v_row, p_event => p_event, p_detail => v_detail);
     END IF;
 
-    IF p_event IN ('fraud_warning', 'dispute_opened') THEN
+    IF p_event = 'dispute_opened' OR p_event = ANY (c_warnings) THEN
         PERFORM payments.open_case(
             p_merchant => p_charge.merchant, p_kind => CASE WHEN p_event = 'dispute_opened' THEN 'dispute' ELSE p_event END,
             p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id, p_event_key => p_evidence.dispute_id, p_detail => v_detail);
@@ -65,11 +66,11 @@ BEGIN
         -- The case was opened first, because the merchant webhook takes its reason and deadline from it.
         PERFORM payments.emit_event(p_merchant => v_row.merchant, p_order_id => v_row.order_id, p_kind => p_event, p_reference => v_row.movement_id);
     END IF;
-    -- A dispute resolves every fraud_warning case of its payment. A closed warning or a decided dispute resolves its own case.
+    -- A dispute resolves every warning of its payment. A closed warning or a decided dispute resolves its own case.
     UPDATE payments.cases AS c
        SET resolved_at = v_now, detail = c.detail || jsonb_build_object('ended', p_event)
      WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.charge_id = p_charge.movement_id AND c.resolved_at IS NULL
-       AND (c.kind = 'fraud_warning' AND (starts_with(p_event, 'dispute_') OR p_event = 'warning_closed' AND c.event_key = p_evidence.dispute_id)
+       AND (c.kind = ANY (c_warnings) AND (starts_with(p_event, 'dispute_') OR p_event = 'warning_closed' AND c.event_key = p_evidence.dispute_id)
             OR c.kind = 'dispute' AND p_event IN ('dispute_won', 'dispute_lost') AND c.event_key = p_evidence.dispute_id);
     PERFORM payments.review_cases(p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id);
 END;

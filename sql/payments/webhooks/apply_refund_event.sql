@@ -38,7 +38,7 @@ BEGIN
     v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result IN ('pending', 'succeeded')
                   AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge);
     IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0
-        AND payments.is_reversed_by_cancel(p_charge => p_charge) AND p_charge.provider <> 'wechat' -- WeChat Pay sends no webhook for a reversal.
+        AND p_charge.provider = ANY (payments.list_providers(p_trait => 'reports_cancel_refunds'))
     THEN
         -- The rechecks look for a late cancel at the provider. This event reports one before they do, unless a known refund explains it.
         PERFORM 1 FROM payments.movements AS m

@@ -36,7 +36,7 @@ BEGIN
         WHEN p_event = 'failed' THEN 'declined'
         WHEN p_event = 'closed' THEN 'closed'
         WHEN p_event IN ('paid', 'finished', 'refund_partial', 'refund_full', 'refund_failed', 'refund_undelivered', 'refund_pending',
-                         'dispute_opened', 'dispute_won', 'dispute_lost', 'fraud_warning', 'warning_closed') THEN 'succeeded' END;
+                         'dispute_opened', 'dispute_won', 'dispute_lost', 'bank_inquiry', 'fraud_warning', 'warning_closed') THEN 'succeeded' END;
     IF v_evidence.result IS NULL THEN
         RAISE EXCEPTION 'p_event is not a known webhook event' USING ERRCODE = 'IK101';
     END IF;
@@ -93,6 +93,7 @@ COMMENT ON FUNCTION payments.apply_webhook(text, text, jsonb, text, interval, bo
 'Applies one verified webhook, once per provider account and p_event_key within p_ttl. Acknowledge it after applied, duplicate, recorded
 (not applied; a case is open if money moved) and foreign (another system''s). After conflict, mismatch or an error, have it delivered again.
 p_event: waiting (query the provider), paid, finished, failed, closed, refund_partial, refund_full, refund_failed, refund_undelivered,
-refund_pending (adds a lost refund), dispute_opened, dispute_won, dispute_lost, fraud_warning or warning_closed. p_evidence: fields of
+refund_pending (adds a lost refund), dispute_opened, dispute_won, dispute_lost, bank_inquiry, fraud_warning or warning_closed.
+p_evidence: fields of
 payments.evidence. p_prefix: the start of this account''s references. p_auto_refund as in finish_attempt.
 p_scope: on Citus the merchant, so that key and order are on one worker.';

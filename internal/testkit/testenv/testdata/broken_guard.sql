@@ -17,7 +17,8 @@ GRANT EXECUTE ON FUNCTION guard.claim(text, text, text, bytea, interval, interva
 
 -- Each charge is a new one, whatever else the order has.
 CREATE OR REPLACE FUNCTION payments.charge_known_order(
-    p_request payments.movements, p_recovered boolean, p_stem text, p_lease interval, p_checked text[], p_bank_debits text[], p_replaces text)
+    p_request payments.movements, p_recovered boolean, p_stem text, p_lease interval, p_checked text[], p_bank_debits text[], p_replaces text,
+    p_off_session boolean DEFAULT false)
 RETURNS payments.movement_result
 LANGUAGE plpgsql
 SECURITY DEFINER

@@ -8,12 +8,14 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
+DECLARE
+    c_kinds CONSTANT text[] := payments.list_case_kinds(p_trait => 'unproven');
 BEGIN
     IF (payments.get_recovery()).detected_at IS NULL THEN
         RETURN false;
     END IF;
     PERFORM 1 FROM payments.cases AS c
-      WHERE c.kind IN ('unverified_payment', 'earlier_payment') AND c.order_id = p_request.order_id
+      WHERE c.kind = ANY (c_kinds) AND c.order_id = p_request.order_id
         AND c.merchant IN (p_request.merchant, p_request.account) AND c.resolved_at IS NULL AND c.detail ->> 'provider' = p_request.provider;
     RETURN FOUND AND EXISTS (
         SELECT 1 FROM payments.movements AS m

@@ -1,0 +1,24 @@
+package api
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Only another order or another refund ID escapes the protection against moving money twice. A problem that begins to speak of
+// one needs a row in TestObeyingARefusalNeverChargesTwice, or in TestAdviceOfEveryKindInEveryState.
+func TestOnlyTestedProblemsSpeakOfAnotherOrderOrRefund(t *testing.T) {
+	t.Parallel()
+	escapes := regexp.MustCompile(`(?i)(new|another) (order|one|refund_id)|in another way`)
+	var codes []string
+	for _, kind := range apiProblems() {
+		if escapes.MatchString(kind.Problem().Detail) {
+			codes = append(codes, kind.Code())
+		}
+	}
+	require.ElementsMatch(t, []string{
+		"order_taken", "order_mismatch", "order_closed", "order_paid", "charge_in_progress", "refund_mismatch", "refund_not_possible",
+	}, codes)
+}

@@ -1,0 +1,121 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/testkit/ledger"
+)
+
+// renewalKinds are the actions that only histories with renewals have.
+var renewalKinds = []string{"change the price", "change the card"}
+
+// renewalCards are saved cards that are debited at once, after days, or not at all.
+var renewalCards = []method{
+	directDebits[0],
+	{stripe, "slow renewal", true, map[string]any{"payment_method": "pm_card_indiaRecurringMandateSetupAndRenewalsSuccess", "off_session": true}},
+	{stripe, "renewal without funds", true, map[string]any{"payment_method": "pm_card_chargeDeclinedInsufficientFunds", "off_session": true}},
+	{stripe, "revoked renewal", true, map[string]any{"payment_method": "pm_card_revokedAuthorization", "off_session": true}},
+}
+
+// withRenewals turns a setup into that of a subscription whose price or card changes, and whose shop follows the text of
+// every refusal. Its buyer also has one way to pay in person.
+func (s setup) withRenewals(seed uint64) setup {
+	r := newRandom(seed, "renewal setup")
+	own := pick(r, methods...)
+	s.obeys, s.providers = true, slices.Compact([]string{stripe, own.provider})
+	s.methods = []method{pick(r, renewalCards...), pick(r, renewalCards[1:]...), own}
+	s.neighbor, s.listed, s.losses, s.stock = false, nil, 0, 5
+	s.plans = []orderPlan{{items: true, lifetime: pick(r, 0, 40*time.Minute, 40*time.Minute, 3*day)}}
+	maps.Copy(s.weights, map[string]int{
+		"charge": 6, "charge a finished order": 2, "wait": 8, "pay": pick(r, 1, 6), "end bank debit": 1, "refund": 0,
+		"change the price": pick(r, 0, 3), "change the card": pick(r, 0, 3),
+	})
+	return s
+}
+
+// addRenewalActions lets a job run again after its subscription has changed, with the key of its last attempt.
+func (w *world) addRenewalActions(a actions) {
+	for _, o := range w.orders {
+		last := w.lastCharge(o)
+		if !w.obeys || last == nil || last.body["off_session"] == nil {
+			continue
+		}
+		change := func(edit func(body map[string]any)) {
+			i := &intent{name: w.newName(opCharge), op: opCharge, order: o, method: last.method, amount: price, body: maps.Clone(last.body)}
+			edit(i.body)
+			i.key, i.keySince, w.intents = last.key, last.keySince, append(w.intents, i)
+			w.logf("the subscription of %s has changed", o)
+			w.send(i)
+		}
+		a.addIf(true, "change the price", o.String(), func(*rand.Rand) { change(func(body map[string]any) { body["amount"] = price + 100 }) })
+		a.addIf(true, "change the card", o.String(), func(*rand.Rand) {
+			change(func(body map[string]any) {
+				body["customer"], body["payment_method"] = w.saveCard(last.method.fields["payment_method"])
+			})
+		})
+	}
+}
+
+// obeyRefusal does what the text of a charge's refusal says. It reads no code, and knows only what the API returns.
+func (w *world) obeyRefusal(i *intent) {
+	o := i.order
+	switch says := func(words string) bool { return strings.Contains(strings.ToLower(i.last.Detail), words) }; {
+	case !w.obeys || i.op != opCharge:
+	case says("before you use a new key"):
+		if w.get(o.shop, "orders", o.id).PaidChargeID == "" {
+			w.sendWithNewKey(i)
+		}
+	case says("only when its status is closed"):
+		if w.cancel(o); w.get(o.shop, "orders", o.id).Status == "closed" {
+			w.replaceOrder(o)
+		}
+	case says("create a new order"):
+		w.replaceOrder(o)
+	}
+}
+
+// replaceOrder charges the same purchase under another order ID, which payonce cannot link to the first.
+func (w *world) replaceOrder(o *order) {
+	if o.replacement != nil || o.isReplacement {
+		return
+	}
+	o.replacement = &order{orderPlan: orderPlan{items: true}, shop: o.shop, id: "again1", view: newView(), isReplacement: true}
+	w.orders = append(w.orders, o.replacement)
+	w.logf("the shop replaces %s", o)
+	w.count("order replaced as advised")
+	w.chargeBy(o.replacement, renewalCards[0])
+}
+
+// checkReplacement requires that obeying a refusal has not charged one purchase twice without a case (invariant 8).
+func (w *world) checkReplacement(o *order, cases []ledger.Case) {
+	if o.replacement != nil && o.view.confirmed && o.replacement.view.confirmed && !slices.ContainsFunc(cases, func(c ledger.Case) bool {
+		return c.OrderID == o.id && c.Kind == "paid_after_close"
+	}) {
+		w.violateOrderf(o, "harmful_advice/new_order", "%s was replaced as advised, and both orders are paid", o)
+	}
+}
+
+// buyerVisit restates docs/orders.md: for so long, an off-session charge leaves a buyer's own charge open.
+const buyerVisit = time.Hour
+
+// mustWait reports whether a charge rightly waits for another that cannot debit by itself: an order that is over has yet to
+// close, a voucher is awaited, or a job meets the buyer's own payment.
+func (w *world) mustWait(i *intent) bool {
+	o, now := i.order, clock.Now()
+	others := slices.DeleteFunc(slices.Clone(w.intents), func(other *intent) bool { return other.order != o || other.op != opCharge })
+	if i.body["off_session"] != nil && (o.hadVoucher || slices.ContainsFunc(others, func(other *intent) bool {
+		return other.body["off_session"] == nil && now.Sub(other.sentAt) < buyerVisit
+	})) {
+		return true
+	}
+	recorded := w.get(o.shop, "orders", o.id)
+	isOver := !recorded.CancelledAt.IsZero() || !recorded.ExpiresAt.IsZero() && !recorded.ExpiresAt.After(now)
+	return isOver && recorded.Status != "closed" && (len(others) > 1 || len(i.requests) > 1)
+}

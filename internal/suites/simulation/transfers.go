@@ -1,0 +1,109 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/operator"
+)
+
+// transferKinds are the actions that only histories with free transfers have.
+var transferKinds = []string{"transfer beside a refund"}
+
+// withTransfers is a back office whose staff also repay by bank transfer while a refund hangs, and although commits may be lost.
+func (s setup) withTransfers(seed uint64) setup {
+	r := newRandom(seed, "transfer setup")
+	s = s.withBackOffice(seed)
+	s.transfersFreely, s.losses = true, pick(r, 0, 1)
+	s.weights["transfer beside a refund"], s.weights["dispute"] = pick(r, 0, 10, 10), 0
+	s.weights["back up"], s.weights["lose commits"], s.weights["follow advice"] = 0, 8, 16
+	return s
+}
+
+// bankTransfer is a line of the merchant's own bank statement, which no loss of commits removes.
+type bankTransfer struct {
+	operator.Repayment
+
+	trade      *trade
+	recordedAt time.Time
+}
+
+// addTransferActions lets staff give in to a buyer who complains of a refund that the API shows as pending.
+func (w *world) addTransferActions(a actions) {
+	for _, i := range w.intents {
+		t := i.order.view.payment
+		hangs := w.transfersFreely && i.op == opRefund && i.last.code == http.StatusCreated && i.last.Status == "pending"
+		a.addIf(hangs && t != nil && !i.transferred && !i.handedOver, "transfer beside a refund", i.name, func(*rand.Rand) {
+			if w.get(i.order.shop, "refunds", i.last.RefundID).Status == "pending" {
+				w.logf("staff repay %s, which is pending", i.name)
+				w.transfer(t, i.amount, i)
+				i.repaidEarly, i.handedOver, t.repaidEarly = i.transferred, i.transferred, t.repaidEarly || i.transferred
+			}
+		})
+	}
+}
+
+// transfer repays the buyer by bank transfer, and records that twice, as after a lost response. i may be nil.
+func (w *world) transfer(t *trade, amount int64, i *intent) {
+	if w.losses > 0 && w.backedUpAt.IsZero() { // A backup at a random time would seldom lack only the transfer.
+		w.backUp()
+	}
+	made := &bankTransfer{trade: t, Repayment: operator.Repayment{Reference: w.newName("transfer"), Amount: amount, Actor: "operator", Reason: "card closed"}}
+	result := w.recordTransfer(made)
+	if !result.IsRecorded() || !w.recordTransfer(made).IsRecorded() {
+		w.notef("no transfer: %s", result.Outcome)
+		return
+	}
+	w.notef("LEDGER: bank transfer %d for %s", amount, t.name)
+	w.transfers = append(w.transfers, made)
+	t.transferred += amount
+	t.repayments = append(t.repayments, amount)
+	if i != nil {
+		// Where the record can be lost, only the shop's stopping its retries is safe.
+		i.moved, i.transferred, i.handedOver = i.moved+1, true, i.handedOver || w.losses > 0 || w.isSeparateRefund(i, result.RefundID)
+	}
+	w.recordTransitions(t.order.shop.installation)
+}
+
+func (w *world) recordTransfer(made *bankTransfer) operator.RepaymentResult {
+	o := made.trade.order
+	db := o.shop.installation.db
+	db.syncClock()
+	result, err := db.desk.RecordRepayment(w.t.Context(), operator.Order{Merchant: o.shop.name, ID: o.id}, made.Repayment)
+	require.NoError(w.t, err)
+	w.count("repayment", result.Outcome)
+	if result.IsRecorded() {
+		made.recordedAt = clock.Now()
+		o.touch()
+	}
+	return result
+}
+
+// listLostTransfers returns the transfers for a payment whose record is lost. A nil payment means all.
+func (w *world) listLostTransfers(t *trade) []*bankTransfer {
+	return slices.DeleteFunc(slices.Clone(w.transfers), func(made *bankTransfer) bool {
+		return t != nil && made.trade != t || !w.wasLost(made.recordedAt)
+	})
+}
+
+// recordLostTransfers is the step of the runbook, and of a case's advice, that records the bank's transfers again.
+// A nil payment means the last call, for all payments.
+func (w *world) recordLostTransfers(t *trade) {
+	for _, made := range w.listLostTransfers(t) {
+		result := w.recordTransfer(made)
+		w.logf("staff record %s again: %s", made.Reference, result.Outcome)
+		made.trade.repaidEarly = true
+		if t == nil && result.Outcome == "exceeds_payment" {
+			// The money has gone back in another way since. The refusal tells staff so, and the order's total cannot include it.
+			w.exempted["lost transfer: its record exceeds the payment"] = true
+			made.trade.transferred, made.trade.hasRefusedRecord = made.trade.transferred-made.Amount, true
+		}
+	}
+}
