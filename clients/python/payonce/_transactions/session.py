@@ -26,7 +26,6 @@ class SessionTransaction(Transaction, Watcher):
     """A commit by the handler is real: it is fenced, and marks the key as having effects. The guard commits the rest."""
 
     _claim: Claim
-    advice = "; with recovers or durable_claim above READ COMMITTED, the session must not have read anything before the guard"
 
     def __init__(self, session: Any, is_dependency: bool) -> None:
         self._given, self._is_dependency = unwrap_session(session), is_dependency
@@ -56,6 +55,8 @@ class SessionTransaction(Transaction, Watcher):
 
     async def claim(self, key: Key) -> Row:
         self._require_session()
+        if not key.may_lock:
+            self.advice = "; with recovers or durable_claim above READ COMMITTED, the session must not have read anything before the guard"
         return await self._run(lambda: self._claim_key(key))
 
     def _claim_key(self, key: Key) -> Row:
