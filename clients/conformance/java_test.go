@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -293,6 +294,7 @@ func checkSpringPassword(t *testing.T, s *target) {
 		s.exec(t, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = $1", database.User.Username())
 		s.expect(t, newRequest("/password").with("Content-Type", "text/plain").withBody(password), "200")
 		s.expect(t, newRequest("/capture"), "204")
+		time.Sleep(time.Second) // HikariCP hands out a dead connection unchecked if it was used in the last 500 ms.
 	}
 	s.expect(t, newRequest("/capture"), "204")
 	original, _ := database.User.Password()

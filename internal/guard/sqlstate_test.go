@@ -38,7 +38,8 @@ func TestSQLStateRegistry(t *testing.T) {
 				raised[code] = true
 			default:
 				// 57P03 tells a server of an older version to say "try again".
-				require.Contains(t, []string{"insufficient_privilege", "duplicate_schema", "lock_not_available", "57P03"}, code, "raised by %s", text)
+				// 42883 is what a caller gets from an older guard that lacks a function.
+				require.Contains(t, []string{"insufficient_privilege", "duplicate_schema", "lock_not_available", "57P03", "42883"}, code, "raised by %s", text)
 			}
 		}
 	}
