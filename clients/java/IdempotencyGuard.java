@@ -883,6 +883,7 @@ public class IdempotencyGuard implements Filter {
     /** Generated from clients/contract.json by "make generate". Do not edit. Adapters read its problems. */
     public static final class Contract {
         static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
+        static final String CLOSE_HERE = "SELECT * FROM (SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) OFFSET 0) AS closed";
         static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String CURRENT_SCHEMA = "SELECT coalesce(pg_catalog.current_schema()::text, '') AS name";
         static final String ENTER = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?)";
@@ -1173,7 +1174,10 @@ public class IdempotencyGuard implements Filter {
         }
 
         private String chooseStoreStatement() {
-            return lock == null ? Contract.CLOSE_REQUEST : Contract.STORE;
+            if (transaction == null) {
+                return Contract.CLOSE_REQUEST;
+            }
+            return lock == null ? Contract.CLOSE_HERE : Contract.STORE;
         }
 
         private Object[] listStoreArguments(Ending ending, String state) {

@@ -74,7 +74,11 @@ func (a *Attempt) describe(response Response, result Result, state string, got *
 	} else if int64(len(response.Body)) <= s.limit {
 		body = response.Body
 	}
-	return statement{text: s.guard.statements["close_request"], into: got.targets(), args: []any{
+	name := "close_request"
+	if s.connect != nil {
+		name = "close_here"
+	}
+	return statement{text: s.guard.statements[name], into: got.targets(), args: []any{
 		a.claim.scope, r.key, a.fence, a.tookOver, r.target, r.hash[:], response.Status, a.encodeHeaders(s.store), body,
 		string(result), state, s.recovers, s.legacy, s.ttl.Seconds(), a.schema,
 	}}

@@ -198,7 +198,8 @@ class Key:
             settings = (options.store_408, self._previous_hash, options.lease, options.ttl)
             return self._statements["store"], (*self._name, self._ticket, *self._request, *result, *settings)
         claim = (*self._name, self._fence, self._took_over, *self._request)
-        return self._statements["close_request"], (*claim, *result, options.recovers, options.store_408, options.ttl, self._schema)
+        statement = self._statements["close_here" if self._is_transactional else "close_request"]
+        return statement, (*claim, *result, options.recovers, options.store_408, options.ttl, self._schema)
 
     async def close(self, call: Call, commit_here: Commit | None) -> Row:
         """Commits a call of build_close outside the handler's transaction. After a failure, the guard's pool repeats it."""

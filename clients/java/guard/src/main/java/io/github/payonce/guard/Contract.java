@@ -7,6 +7,7 @@ import java.util.regex.Pattern;
 /** Generated from clients/contract.json by "make generate". Do not edit. Adapters read its problems. */
 public final class Contract {
     static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
+    static final String CLOSE_HERE = "SELECT * FROM (SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) OFFSET 0) AS closed";
     static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
     static final String CURRENT_SCHEMA = "SELECT coalesce(pg_catalog.current_schema()::text, '') AS name";
     static final String ENTER = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?)";

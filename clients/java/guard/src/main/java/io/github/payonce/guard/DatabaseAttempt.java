@@ -255,7 +255,10 @@ final class DatabaseAttempt extends Attempt {
     }
 
     private String chooseStoreStatement() {
-        return lock == null ? Contract.CLOSE_REQUEST : Contract.STORE;
+        if (transaction == null) {
+            return Contract.CLOSE_REQUEST;
+        }
+        return lock == null ? Contract.CLOSE_HERE : Contract.STORE;
     }
 
     private Object[] listStoreArguments(Ending ending, String state) {
