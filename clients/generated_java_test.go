@@ -28,6 +28,8 @@ func TestGeneratedJavaFiles(t *testing.T) {
 func formatJavaContract(t *testing.T) string {
 	var contract struct {
 		Schema     string   `json:"schema_pattern"`
+		Parameters string   `json:"key_parameters_pattern"`
+		RunTarget  string   `json:"run_target"`
 		Transient  string   `json:"transient_sqlstates"`
 		Warnings   []string `json:"standby_warnings"`
 		Headers    []string `json:"stored_headers"`
@@ -54,6 +56,8 @@ func formatJavaContract(t *testing.T) string {
 		declare("String %s_MESSAGE = %q", strings.ToUpper(name), contract.Messages[name])
 	}
 	declare("Pattern SCHEMA_PATTERN = Pattern.compile(%q)", contract.Schema)
+	declare("Pattern KEY_PARAMETERS = Pattern.compile(%q)", contract.Parameters)
+	declare("String RUN_TARGET = %q", contract.RunTarget)
 	declare("Pattern TRANSIENT = Pattern.compile(%q)", contract.Transient)
 	declare(`List<String> STANDBY_WARNINGS = List.of("%s")`, strings.Join(contract.Warnings, `", "`))
 	declare(`List<String> STORED_HEADERS = List.of("%s")`, strings.Join(contract.Headers, `", "`))

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/guard/guardsql"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/testkit/generated"
 )
 
@@ -21,10 +22,12 @@ func TestGeneratedPackageFiles(t *testing.T) {
 	contract, err := os.ReadFile("contract.json")
 	require.NoError(t, err)
 	var needs struct {
-		Version int `json:"guard_version"`
+		Version    int    `json:"guard_version"`
+		Parameters string `json:"key_parameters_pattern"`
 	}
 	require.NoError(t, json.Unmarshal(contract, &needs))
 	require.Equal(t, guardsql.Version, needs.Version, "guard_version in contract.json")
+	require.Equal(t, httpserver.KeyParameters, needs.Parameters, "key_parameters_pattern in contract.json")
 	for _, folder := range []string{"clients/python/payonce/", "clients/go/guard/"} {
 		generated.File(t, folder+"guard.sql", script.String())
 		generated.File(t, folder+"contract.json", string(contract))

@@ -76,6 +76,7 @@ func checkProblem(t *testing.T, s *target, got response) {
 		known = append(known, kind.Detail(got.problem.Detail))
 	}
 	require.Contains(t, known, got.problem)
+	require.NotEqual(t, httpserver.RetryNewKey, got.problem.Retry, "obeying retry must never repeat work")
 	if !s.isProxy() {
 		require.NotEmpty(t, got.problem.Detail)
 		require.Equal(t, "*", got.header.Get("Access-Control-Allow-Origin"))
@@ -86,9 +87,17 @@ func checkKeys(t *testing.T, s *target) {
 	r := newRequest("/capture")
 	checkProblem(t, s, s.expect(t, r.with("Idempotency-Key"), "400 idempotency_key_missing"))
 	checkProblem(t, s, s.expect(t, r.with("Idempotency-Key", "a", "a"), "400 idempotency_key_repeated"))
-	for _, key := range []string{"", `""`, strings.Repeat("k", 256), `"` + strings.Repeat("k", 6000) + `"`, "schlüssel", `"abc`, `"a", "b"`, `"a\n"`} {
+	for _, key := range []string{
+		"", `""`, strings.Repeat("k", 256), `"` + strings.Repeat("k", 6000) + `"`, "schlüssel", `"abc`, `"a", "b"`, `"a\n"`,
+		`"a";`, `"a";V=1`, `"a";v=`, `"a" ;v=1`, `"a";v=1, "b"`, `"a"` + strings.Repeat(";v", 3000),
+	} {
 		checkProblem(t, s, s.expect(t, r.with("Idempotency-Key", key), "400 idempotency_key_invalid"))
 	}
+	// Only a quoted key has parameters, and they are not part of the key.
+	s.expect(t, r.with("Idempotency-Key", `"`+r.id+`";v=1`), "204")
+	s.expect(t, r, "204 replay")
+	s.expect(t, r.with("Idempotency-Key", `"`+r.id+`";a; b=?0;c="x;\"";d=t/1;e=:YQ==:;f=-1.5;g=@1;h=%"%c3%a9"`), "204 replay")
+	s.expect(t, r.with("Idempotency-Key", r.id+";v=1"), "204")
 	// Any printable key equals its quoted form.
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, length := range []int{0, 1, 7, 40, 100, 253} {

@@ -906,6 +906,8 @@ public class IdempotencyGuard implements Filter {
         static final String OLD_SQL_MESSAGE = "the schema {schema} has version {installed} of the guard's SQL, and this package needs version {needed}; run the package's install command, or add a new migration that runs its SQL";
         static final String OTHER_SCHEMA_MESSAGE = "a key was refused because it was first used under another database schema (current_schema()); if each tenant has its own schema, add the tenant to the route's scope";
         static final Pattern SCHEMA_PATTERN = Pattern.compile("\\bguard\\.[a-z_*%]|'guard'|\\b(?:[Ss]chema|SCHEMA) guard\\b");
+        static final Pattern KEY_PARAMETERS = Pattern.compile("(?:; *[a-z*][a-z0-9_.*-]*(?:=(?:-?[0-9]{1,12}\\.[0-9]{1,3}|@?-?[0-9]{1,15}|\"(?:[ !#-\\[\\]-~]|\\\\[\"\\\\])*\"|[A-Za-z*][!#$%&'*+.^_\\x60|~0-9A-Za-z:/-]*|:[A-Za-z0-9+/=]*:|\\?[01]|%\"(?:[ !#$&-~]|%[0-9a-f]{2})*\"))?)*");
+        static final String RUN_TARGET = "RUN";
         static final Pattern TRANSIENT = Pattern.compile("^(08|25006|40|53|55|57|IK010)");
         static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");
         static final List<String> STORED_HEADERS = List.of("Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range", "Last-Modified", "Location", "ETag", "Link", "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials", "Access-Control-Expose-Headers");
@@ -920,8 +922,8 @@ public class IdempotencyGuard implements Filter {
             Map.entry("key_invalid", new Problem(400, 0, "idempotency_key_invalid", "changed_request", "The Idempotency-Key is not 1 to 255 printable ASCII characters", "Use a UUID, for example.")),
             Map.entry("key_missing", new Problem(400, 0, "idempotency_key_missing", "changed_request", "The Idempotency-Key header is missing", "Send a random key, such as a UUID, and reuse it for retries.")),
             Map.entry("key_repeated", new Problem(400, 0, "idempotency_key_repeated", "changed_request", "There is more than one Idempotency-Key header", "Send exactly one.")),
-            Map.entry("mismatch", new Problem(422, 0, "key_reused", "new_key", "This key was used with another request", "The first request with this key may have succeeded. To get its response, repeat it unchanged. Use a new key only for a new operation.")),
-            Map.entry("other_schema", new Problem(422, 0, "key_reused", "new_key", "This key was used with another request", "The first request with this key may have succeeded. Use a new key only for a new operation.")),
+            Map.entry("mismatch", new Problem(422, 0, "key_reused", "never", "This key was used with another request", "The first request with this key may have succeeded. To get its response, repeat it unchanged. Use a new key only for a new operation.")),
+            Map.entry("other_schema", new Problem(422, 0, "key_reused", "never", "This key was used with another request", "The first request with this key may have succeeded. Use a new key only for a new operation.")),
             Map.entry("scope_missing", new Problem(400, 0, "scope_missing", "changed_request", "The request does not tell whose key it has", "The caller was not identified. Authenticate and retry.")),
             Map.entry("unavailable", new Problem(503, 1, "database_unavailable", "same_key", "The database does not answer", "Retry the same request with the same key.")),
             Map.entry("unconfirmed", new Problem(500, 1, "outcome_unknown", "same_key", "Whether the work was done is not known", "Retry the same request with the same key.")));

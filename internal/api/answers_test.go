@@ -88,6 +88,10 @@ func TestEveryProblemIsExplained(t *testing.T) {
 	for _, kind := range problems() {
 		code, problem := kind.Code(), kind.Problem()
 		require.Equal(t, "https://github.com/payonce/payonce/blob/main/docs/problems.md#"+code, problem.Type)
+		if code == httpserver.KeyReused.Code() && problem.Retry == httpserver.RetryNever {
+			require.Contains(t, string(page), "The packages and the proxy send retry `never`")
+			continue
+		}
 		require.Contains(t, []httpserver.Retry{"", problem.Retry}, retry[code], "%s has two answers to retry", code)
 		retry[code] = problem.Retry
 		if !slices.Contains(statuses[code], problem.Status) {

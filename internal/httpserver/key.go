@@ -2,13 +2,20 @@ package httpserver
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 )
 
 const maxKeyLength = 255
 
+// KeyParameters is the grammar of a structured item's parameters (RFC 9651, section 3.1.2).
+const KeyParameters = `(?:; *[a-z*][a-z0-9_.*-]*(?:=(?:-?[0-9]{1,12}\.[0-9]{1,3}|@?-?[0-9]{1,15}|` +
+	`"(?:[ !#-\[\]-~]|\\["\\])*"|[A-Za-z*][!#$%&'*+.^_\x60|~0-9A-Za-z:/-]*|:[A-Za-z0-9+/=]*:|\?[01]|%"(?:[ !#$&-~]|%[0-9a-f]{2})*"))?)*`
+
+var keyParameters = regexp.MustCompile(`^` + KeyParameters + `$`)
+
 // Key reads the Idempotency-Key header: a bare value, or the quoted
-// string of draft-ietf-httpapi-idempotency-key-header (RFC 8941, section
+// string of draft-ietf-httpapi-idempotency-key-header (RFC 9651, section
 // 3.3.3). "abc" and abc are the same key.
 func Key(header http.Header) (string, *Problem) {
 	values := header.Values("Idempotency-Key")
@@ -31,13 +38,14 @@ func Key(header http.Header) (string, *Problem) {
 }
 
 // unquote reads a structured-field string: only \" and \\ are escapes, and
-// nothing may follow the closing quote.
+// only parameters may follow the closing quote. They are ignored.
 func unquote(quoted string) (string, bool) {
 	var key strings.Builder
 	for i := 1; i < len(quoted); i++ {
 		switch c := quoted[i]; c {
 		case '"':
-			return key.String(), i == len(quoted)-1
+			rest := quoted[i+1:]
+			return key.String(), len(rest) <= maxKeyLength && keyParameters.MatchString(rest)
 		case '\\':
 			i++
 			if i == len(quoted) || (quoted[i] != '"' && quoted[i] != '\\') {

@@ -48,6 +48,12 @@ func (k Kind) Says(detail string) Kind {
 	return k
 }
 
+// WithRetry returns the same problem with other advice.
+func (k Kind) WithRetry(retry Retry) Kind {
+	k.retry = retry
+	return k
+}
+
 // Code is the stable name of the problem.
 func (k Kind) Code() string { return k.code }
 

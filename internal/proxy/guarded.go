@@ -73,7 +73,7 @@ func respondWithoutClaim(w http.ResponseWriter, r *http.Request, claim guard.Res
 	case guard.Replay:
 		replay(w, r, claim.Response)
 	case guard.Mismatch:
-		httpserver.WriteProblem(w, httpserver.KeyReused.Problem())
+		httpserver.WriteProblem(w, keyReused.Problem())
 	default:
 		httpserver.RetryAfter(w, claim.RetryAfter)
 		httpserver.WriteProblem(w, httpserver.KeyInProgress.Problem())

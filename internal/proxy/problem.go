@@ -18,6 +18,8 @@ var (
 	outcomeUnknownTimeout = httpserver.NewKind(codeOutcomeUnknown, http.StatusGatewayTimeout, titleOutcomeUnknown, httpserver.RetrySameKey)
 	outcomeUnknown        = httpserver.NewKind(codeOutcomeUnknown, http.StatusConflict, titleOutcomeUnknown, httpserver.RetrySameKey)
 	answerNotStored       = httpserver.NewKind("answer_not_stored", http.StatusConflict, "The work was done; its answer was too large to be stored", httpserver.RetryNever)
+	// A client that took a new key by itself would repeat the work of the first request.
+	keyReused = httpserver.KeyReused.WithRetry(httpserver.RetryNever)
 )
 
 const (
@@ -29,6 +31,6 @@ const (
 func Kinds() []httpserver.Kind {
 	return []httpserver.Kind{
 		scopeMissing, streamRefused, upstreamUnavailable, upstreamBroke, outcomeUnknownBroke, outcomeUnknownTimeout,
-		outcomeUnknown, answerNotStored,
+		outcomeUnknown, answerNotStored, keyReused,
 	}
 }
