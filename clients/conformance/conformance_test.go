@@ -93,6 +93,7 @@ func runWithPeer(t *testing.T, s *target) {
 		peer = s.start(t, "POOL_SIZE=1")
 		t.Run("connections", func(t *testing.T) { checkConnections(t, peer) })
 		runTransactionalScenarios(t, s, peer)
+		t.Run("waiters", func(t *testing.T) { checkWaiters(t, s) })
 		t.Run("read-only database", func(t *testing.T) { checkReadOnlyDatabase(t, s) })
 		t.Run("absent standby", func(t *testing.T) { checkAbsentStandby(t, s) })
 		if s.environments && !testing.Short() {
@@ -133,6 +134,8 @@ func listPlainScenarios(s *target, server *pgtest.Instance) []scenario {
 		{"durable_claim is accepted", s.hasTransactions(), func(t *testing.T, s *target) { checkTransactionAt(t, s, "/orders/durable") }},
 		{"no savepoint", s.hasTransactions(), checkTopLevel},
 		{"once", isPackage, checkOnce},
+		{"jobs", s.hasTransactions(), checkJobs},
+		{"wait", s.hasTransactions(), checkWait},
 		{"claim in an open transaction", isPackage, checkOpenClaim},
 		{"locked table", true, checkLockedTable},
 		{"late claim", isPackage && !s.legacy, checkLateClaim},

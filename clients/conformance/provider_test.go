@@ -52,10 +52,14 @@ func (p *provider) respondWith(order string, status int) {
 
 // pause delays the response to an order's next charge.
 func (p *provider) pause(t *testing.T, order string) (resume func()) {
+	return p.pauseWith(t, order, http.StatusCreated)
+}
+
+func (p *provider) pauseWith(t *testing.T, order string, status int) (resume func()) {
 	paused, resume := context.WithCancel(t.Context())
 	p.next.Store(order, func() int {
 		<-paused.Done()
-		return http.StatusCreated
+		return status
 	})
 	return resume
 }

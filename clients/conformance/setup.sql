@@ -2,7 +2,6 @@
 CREATE TABLE orders (order_id text, isolation text DEFAULT current_setting('transaction_isolation'));
 -- A row makes the commit of a key's claim (INSERT) or response (UPDATE) wait for the absent standby.
 CREATE TABLE standby_waits (key text, operation text);
-CREATE TABLE floor_keys (key text PRIMARY KEY, body bytea);
 
 -- The tables of the tutorial apps.
 CREATE TABLE users (id bigint PRIMARY KEY, token text UNIQUE, active boolean, balance bigint, last_seen timestamptz);
@@ -11,7 +10,7 @@ CREATE TABLE deliveries (id bigserial PRIMARY KEY, event_id text);
 -- A row makes the commit of that order fail.
 CREATE TABLE failing_commits (order_id text);
 
-GRANT SELECT, INSERT, UPDATE ON orders, floor_keys, users, purchases, deliveries TO payonce_test_app;
+GRANT SELECT, INSERT, UPDATE ON orders, users, purchases, deliveries TO payonce_test_app;
 GRANT SELECT ON failing_commits TO payonce_test_app;
 GRANT USAGE, SELECT ON purchases_id_seq, deliveries_id_seq TO payonce_test_app;
 

@@ -1,0 +1,270 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/stretchr/testify/require"
+)
+
+// job is one call of a package's run, which an app makes for a POST to path. id is its key and its order.
+// The function inserts the order if it has a transaction, and calls the provider. It throws on 500, and releases the key and throws on 503.
+// The field "then" selects another ending than returning the order and claim.recovered.
+type job struct {
+	id, path string
+	fields   map[string]any
+}
+
+// jobResult names the outcome of run: ran, replayed, one of its errors, invalid for bad input, or error for the function's exception.
+type jobResult struct {
+	Outcome      string          `json:"outcome"`
+	Value        json.RawMessage `json:"value"`
+	RetryAfterMS float64         `json:"retry_after_ms"`
+}
+
+// The arguments are not in canonical form, which canonicalArguments is.
+const (
+	jobArguments       = `{"to": "Zo\u00eb 😀", "amount": 500, "tags": [true, null, 1.5, "<a&b>"]}`
+	canonicalArguments = `{"amount":500,"tags":[true,null,1.5,"<a&b>"],"to":"Zoë 😀"}`
+)
+
+func newJob(path string) job {
+	id := uuid.NewString()
+	return job{id, path, map[string]any{"scope": "payouts", "key": id, "order_id": id, "arguments": json.RawMessage(jobArguments)}}
+}
+
+func (j job) with(name string, value any) job {
+	j.fields = maps.Clone(j.fields)
+	j.fields[name] = value
+	return j
+}
+
+func (j job) formatValue(recovered bool) string {
+	value, _ := json.Marshal(map[string]any{"order": j.id, "recovered": recovered})
+	return string(value)
+}
+
+// runJob delivers a job. Like a queue, it delivers it again while the database is too busy.
+func (s *target) runJob(ctx context.Context, j job) (result jobResult) {
+	body, err := json.Marshal(j.fields)
+	if err != nil {
+		return jobResult{Outcome: err.Error()}
+	}
+	for deadline := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
+		got := s.sendOnce(ctx, newRequest(j.path).withBody(string(body)))
+		if result = (jobResult{}); got.status != http.StatusOK || json.Unmarshal([]byte(got.body), &result) != nil {
+			return jobResult{Outcome: got.summary() + " " + got.body}
+		}
+		if result.Outcome != "unavailable" || time.Now().After(deadline) {
+			return result
+		}
+	}
+}
+
+// expectJob delivers a job once for each outcome and returns the last result.
+func (s *target) expectJob(t *testing.T, j job, outcomes ...string) (got jobResult) {
+	t.Helper()
+	for _, outcome := range outcomes {
+		got = s.runJob(t.Context(), j)
+		require.Equal(t, outcome, got.Outcome)
+	}
+	return got
+}
+
+// pauseJob returns when the function waits for the provider. finish lets it continue.
+func (s *target) pauseJob(t *testing.T, j job) (finish func() jobResult) {
+	t.Helper()
+	resume, result := s.psp.pause(t, j.id), make(chan jobResult, 1)
+	go func() { result <- s.runJob(t.Context(), j) }()
+	await(t, "the provider is called", func() bool {
+		if len(result) > 0 {
+			require.Fail(t, "the function did not run", "%v", <-result)
+		}
+		return len(s.psp.charges(j.id)) > 0
+	})
+	return func() jobResult {
+		resume()
+		return <-result
+	}
+}
+
+// expectCalls checks the number of a job's calls to the provider, and that all had the same downstream key.
+func (s *target) expectCalls(t *testing.T, j job, calls int) {
+	t.Helper()
+	keys := s.psp.charges(j.id)
+	require.Len(t, keys, calls)
+	for _, key := range keys {
+		require.NoError(t, uuid.Validate(key))
+		require.Equal(t, keys[0], key)
+	}
+}
+
+func checkJobs(t *testing.T, s *target) {
+	paths := []string{"/jobs"}
+	if strings.Contains(s.runtime, "python") {
+		paths = append(paths, "/jobs/sync")
+	}
+	victim := s.start(t)
+	for _, path := range paths {
+		for name, check := range map[string]func(*testing.T, *target, string){
+			"replay": checkJobReplay, "50 duplicates": checkJobDuplicates, "exceptions": checkJobExceptions, "results": checkJobResults,
+			"bad input": checkJobInput, "lease extension": checkJobExtension,
+		} {
+			t.Run(path[1:]+"/"+name, func(t *testing.T) { check(t, s, path) })
+		}
+	}
+	t.Run("kill -9", func(t *testing.T) { checkKilledJobs(t, s, victim, paths) })
+}
+
+func checkJobReplay(t *testing.T, s *target, path string) {
+	j := newJob(path)
+	require.JSONEq(t, j.formatValue(false), string(s.expectJob(t, j, "ran").Value))
+	require.JSONEq(t, j.formatValue(false), string(s.expectJob(t, j.with("arguments", json.RawMessage(canonicalArguments)), "replayed").Value))
+	s.expectJob(t, j.with("arguments", json.RawMessage(strings.Replace(jobArguments, "500", "501", 1))), "mismatch")
+	s.expectJob(t, j.with("arguments", nil), "mismatch")
+	s.expectCalls(t, j, 1)
+	s.expectJob(t, j.with("scope", "refunds"), "ran")
+
+	// Every language stores the same row, so one can replay what another ran.
+	hash := sha256.Sum256([]byte(canonicalArguments))
+	require.Equal(t, 1, s.count(t, `guard.idempotency_keys WHERE scope = 'payouts' AND key = $1 AND request_path = 'RUN' AND request_hash = $2
+		AND response_status = 200 AND convert_from(response_body, 'UTF8')::jsonb = $3::text::jsonb
+		AND expires_at - completed_at BETWEEN interval '29 days 23 hours' AND interval '30 days 1 hour'`, j.id, hash[:], j.formatValue(false)))
+
+	s.expectJob(t, newJob(path).with("key", "提现 "+j.id), "ran", "replayed")
+	long := newJob(path).with("arguments", json.RawMessage(`{"a": 0.30000000000000004, "b": 1}`))
+	s.expectJob(t, long, "ran")
+	s.expectJob(t, long.with("arguments", json.RawMessage(`{"b": 1, "a": 0.30000000000000004}`)), "replayed")
+	s.expectJob(t, long.with("arguments", json.RawMessage(`{"a": 0.3, "b": 1}`)), "mismatch")
+}
+
+func checkJobDuplicates(t *testing.T, s *target, path string) {
+	for _, transaction := range []bool{false, true} {
+		j := newJob(path).with("transaction", transaction)
+		resume, results := s.psp.pause(t, j.id), make(chan jobResult, 50)
+		for range cap(results) {
+			go func() { results <- s.runJob(t.Context(), j) }()
+		}
+		for range cap(results) - 1 {
+			got := <-results
+			require.Equal(t, "in_progress", got.Outcome)
+			require.Positive(t, got.RetryAfterMS)
+		}
+		s.expectJob(t, j.with("wait_ms", 200), "in_progress")
+		go func() { results <- s.runJob(t.Context(), j.with("wait_ms", 60_000)) }()
+		time.Sleep(waiterHeadStart)
+		resume()
+		require.ElementsMatch(t, []string{"ran", "replayed"}, []string{(<-results).Outcome, (<-results).Outcome})
+		s.expectCalls(t, j, 1)
+		require.Equal(t, transaction, s.countOrders(t, j.id) == 1)
+	}
+}
+
+func checkJobExceptions(t *testing.T, s *target, path string) {
+	for _, c := range []struct {
+		name                  string
+		status                int
+		recovers, transaction bool
+		retry                 string
+	}{
+		{"unknown", 500, false, false, "in_doubt"},
+		{"released", 503, false, false, "ran"},
+		{"recovers", 500, true, false, "ran"},
+		{"rolled back", 500, false, true, "ran"},
+		{"rolled back and recovers", 500, true, true, "ran"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			j := newJob(path).with("recovers", c.recovers).with("transaction", c.transaction)
+			s.psp.respondWith(j.id, c.status)
+			s.expectJob(t, j, "error")
+			require.Zero(t, s.countOrders(t, j.id))
+			got := s.expectJob(t, j, c.retry)
+			if c.retry == "in_doubt" {
+				s.expectJob(t, j.with("wait_ms", 600_000), "in_doubt")
+				s.expectCalls(t, j, 1)
+				return
+			}
+			require.JSONEq(t, j.formatValue(c.recovers), string(got.Value))
+			s.expectJob(t, j, "replayed")
+			s.expectCalls(t, j, 2)
+			require.Equal(t, c.transaction, s.countOrders(t, j.id) == 1)
+		})
+	}
+	j := newJob(path).with("then", "abandon")
+	s.expectJob(t, j, "in_doubt", "in_doubt")
+	s.expectCalls(t, j, 1)
+}
+
+func checkJobResults(t *testing.T, s *target, path string) {
+	for _, transaction := range []bool{false, true} {
+		for _, then := range []string{"large", "unserializable"} {
+			j := newJob(path).with("then", then).with("transaction", transaction).with("recovers", true)
+			s.expectJob(t, j, "result_not_stored", "result_not_stored")
+			s.expectCalls(t, j, 1)
+			require.Equal(t, transaction, s.countOrders(t, j.id) == 1, "the work is done, although its result is lost")
+		}
+	}
+	j := newJob(path).with("then", "nothing")
+	for _, outcome := range []string{"ran", "replayed"} {
+		require.Contains(t, []string{"", "null"}, string(s.expectJob(t, j, outcome).Value))
+	}
+}
+
+func checkJobInput(t *testing.T, s *target, path string) {
+	j, before := newJob(path), s.count(t, "guard.idempotency_keys")
+	for _, bad := range []job{
+		j.with("scope", ""), j.with("scope", strings.Repeat("s", 256)), j.with("scope", "a\x00b"),
+		j.with("key", ""), j.with("key", strings.Repeat("k", 256)), j.with("key", "a\x00b"),
+		j.with("then", "bad_arguments"), j.with("lease_ms", -1), j.with("wait_ms", -1),
+	} {
+		require.Equal(t, "invalid", s.runJob(t.Context(), bad).Outcome, "%.300v", bad.fields)
+	}
+	s.expectCalls(t, j, 0)
+	require.Equal(t, before, s.count(t, "guard.idempotency_keys"))
+}
+
+func checkJobExtension(t *testing.T, s *target, path string) {
+	j := newJob(path).with("lease_ms", 1500).with("recovers", true)
+	finish := s.pauseJob(t, j)
+	await(t, "the lease is extended", func() bool {
+		return s.count(t, "guard.idempotency_keys WHERE key = $1 AND lease_until > created_at + interval '1.7 seconds'", j.id) == 1
+	})
+	require.Equal(t, "ran", finish().Outcome)
+	s.expectCalls(t, j, 1)
+}
+
+func checkKilledJobs(t *testing.T, s, victim *target, paths []string) {
+	var jobs []job
+	for _, path := range paths {
+		for _, recovers := range []bool{false, true} {
+			for _, transaction := range []bool{false, true} {
+				j := newJob(path).with("recovers", recovers).with("transaction", transaction).with("lease_ms", 600_000)
+				victim.pauseJob(t, j)
+				jobs = append(jobs, j)
+			}
+		}
+	}
+	victim.Kill()
+	for _, j := range jobs {
+		s.expectJob(t, j, "in_progress")
+		s.expireLease(t, j.id)
+		transaction := j.fields["transaction"] == true
+		if !transaction && j.fields["recovers"] == false {
+			s.expectJob(t, j, "in_doubt", "in_doubt")
+			s.expectCalls(t, j, 1)
+			continue
+		}
+		require.JSONEq(t, j.formatValue(true), string(s.expectJob(t, j, "ran", "replayed").Value))
+		s.expectCalls(t, j, 2)
+		require.Equal(t, transaction, s.countOrders(t, j.id) == 1)
+	}
+}

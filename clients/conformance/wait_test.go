@@ -1,0 +1,85 @@
+//go:build slow && unix
+
+package conformance_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// waiterHeadStart lets a duplicate arrive before the first request ends. A duplicate that arrives later gets the same response.
+const waiterHeadStart = 400 * time.Millisecond
+
+// sendWaiting sends a duplicate that must not be refused with key_in_progress, and checks that it is still waiting.
+func (s *target) sendWaiting(t *testing.T, r request) <-chan response {
+	t.Helper()
+	result := make(chan response, 1)
+	go func() { result <- s.sendWhile(t.Context(), r) }()
+	time.Sleep(waiterHeadStart)
+	if len(result) > 0 {
+		require.Fail(t, "the duplicate did not wait", "%v", <-result)
+	}
+	return result
+}
+
+func checkWait(t *testing.T, s *target) {
+	for _, c := range []struct {
+		name, path    string
+		status        int
+		first, waiter string
+		runs          int
+	}{
+		{"success", "/waiting", 201, "201", "201 replay", 1},
+		{"released", "/waiting", 503, "503", "201", 2},
+		{"in doubt", "/waiting", 500, "500", "409 outcome_unknown", 1},
+		{"committed", "/orders/waiting", 201, "201", "201 replay", 1},
+		{"rolled back", "/orders/waiting", 500, "500", "201", 2},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r, first := newRequest(c.path), make(chan response, 1)
+			resume := s.psp.pauseWith(t, r.id, c.status)
+			go func() { first <- s.send(t.Context(), r) }()
+			s.psp.awaitCharge(t, r.id)
+			waiter := s.sendWaiting(t, r)
+			s.expect(t, r.withBody(`{"order_id":"other"}`), "422 key_reused")
+			resume()
+			(<-first).expect(t, c.first)
+			(<-waiter).expect(t, c.waiter)
+			require.Len(t, s.psp.charges(r.id), c.runs)
+			require.Equal(t, c.path == "/orders/waiting", s.countOrders(t, r.id) == 1)
+		})
+	}
+	t.Run("too long", func(t *testing.T) {
+		r := newRequest("/waiting/briefly")
+		finish := s.sendPaused(t.Context(), t, r)
+		checkProblem(t, s, s.sendWhile(t.Context(), r).expect(t, "409 key_in_progress"))
+		finish().expect(t, "201")
+	})
+}
+
+// checkWaiters lets 200 duplicates wait on a pool of five connections. Those beyond the limit of waiters are refused.
+func checkWaiters(t *testing.T, s *target) {
+	s = s.start(t, "POOL_SIZE=5")
+	defer s.Kill()
+	r, unguarded := newRequest("/orders/waiting"), newRequest("/own-transaction")
+	if s.tutorial {
+		r, unguarded = s.newPurchase(t, "/purchases/waiting", "").request, s.newPurchase(t, "/purchases/unguarded", "").request
+	}
+	finish := s.sendPaused(t.Context(), t, r)
+	patient, results := s.sendWaiting(t, r), make(chan response, 199)
+	for range cap(results) {
+		go func() { results <- s.sendOnce(t.Context(), r) }()
+	}
+	time.Sleep(2 * waiterHeadStart)
+	got := s.send(t.Context(), unguarded)
+	require.Contains(t, []int{http.StatusOK, http.StatusCreated, http.StatusNoContent}, got.status, got.body)
+	first := finish().expect(t, "201")
+	require.Equal(t, first.body, (<-patient).expect(t, "201 replay").body)
+	for range cap(results) {
+		(<-results).expect(t, "201 replay", "409 key_in_progress", "503 server_busy", "503 database_unavailable")
+	}
+	require.Len(t, s.psp.charges(r.id), 1)
+}
