@@ -5,19 +5,22 @@ from __future__ import annotations
 import asyncio
 import gzip
 import os
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from http.client import HTTPConnection
 from typing import Any
 
+import payonce
+import psycopg
 from fastapi import BackgroundTasks, Depends, FastAPI, HTTPException, Request, Response, UploadFile
+from fastapi.concurrency import run_in_threadpool
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.middleware.gzip import GZipMiddleware
 from fastapi.responses import JSONResponse
 from idempotency_guard import Claim, IdempotencyGuard
 from payonce import Guard, once
 from payonce._core.threads import enter
-from payonce._postgres.statements import fetch
+from payonce._postgres.statements import fetch, fetch_sync
 from pydantic import BaseModel
 
 SCHEMA, DRIVER, LEGACY = os.environ["SCHEMA"], os.environ.get("DRIVER", "psycopg"), bool(os.environ.get("LEGACY"))
@@ -125,7 +128,7 @@ def post(path: str, **options: Any) -> Callable[[Any], Any]:
         guarded = handler
         if not LEGACY:
             guarded = guard.route(scope=identify if path == "/unscoped" else Depends(authenticate), **options)(handler)
-        elif "transaction" not in options:
+        elif not {"transaction", "wait"} & set(options):
             app.add_middleware(IdempotencyGuard, pool=pool, scope=identify, schema=SCHEMA, **options)
         app.post(path, status_code=201, dependencies=[Depends(authenticate)])(guarded)
         return handler
@@ -162,6 +165,8 @@ class Order(BaseModel):
 @post("/charges")
 @post("/short-lease", lease=1)
 @post("/recovering", recovers=True)
+@post("/waiting", wait=60)
+@post("/waiting/briefly", wait=0.3)
 def charge(order: Order, response: Response, tasks: BackgroundTasks, claim: Claim = CLAIM) -> dict[str, str]:
     done = claim.recovered and call_provider("GET", order.order_id) == 200
     status = 201 if done else call_provider("POST", order.order_id, claim.downstream_key)
@@ -180,6 +185,7 @@ def charge(order: Order, response: Response, tasks: BackgroundTasks, claim: Clai
 @post("/orders", transaction=begin if ORM else True)
 @post("/orders/durable", transaction=begin if ORM else True, durable_claim=True)
 @post("/orders/short-lease", transaction=begin if ORM else True, lease=1)
+@post("/orders/waiting", transaction=begin if ORM else True, wait=60)
 async def create_order(order: Order, response: Response, tasks: BackgroundTasks, claim: Claim = CLAIM) -> Any:
     await insert(claim.tx, order.order_id)
     if order.sql:
@@ -203,6 +209,73 @@ async def consume(order: Order) -> Response:
             await insert(tx, order.order_id)
             await asyncio.to_thread(call_provider, "POST", order.order_id)
     return Response(status_code=204)
+
+
+class Job(BaseModel):
+    scope: str = ""
+    key: str = ""
+    arguments: Any = None
+    order_id: str
+    then: str = ""
+    recovers: bool = False
+    transaction: bool = False
+    lease_ms: int = 0
+    wait_ms: int = 0
+
+    def call(self, run: Any, function: Callable[[Claim], Any], transaction: Any) -> Any:
+        options = {"recovers": self.recovers, "lease": self.lease_ms / 1000 or 60, "wait": self.wait_ms / 1000}
+        arguments = {"amount": float("nan")} if self.then == "bad_arguments" else self.arguments
+        return run(self.scope, self.key, arguments, function, transaction=self.transaction and transaction, **options)
+
+    def pay(self, claim: Claim) -> Any:
+        if call_provider("POST", self.order_id, claim.downstream_key) == 503:
+            claim.release()
+            raise RuntimeError("the provider is unavailable")
+        if self.then == "abandon":
+            claim.abandon()
+        endings = {"large": "." * (2 << 20), "unserializable": object(), "nothing": None}
+        return endings.get(self.then, {"order": self.order_id, "recovered": claim.recovered})
+
+
+OUTCOMES = {
+    payonce.InProgressError: "in_progress", payonce.UnavailableError: "unavailable", payonce.InDoubtError: "in_doubt",
+    payonce.MismatchError: "mismatch", payonce.ResultNotStoredError: "result_not_stored", ValueError: "invalid", RuntimeError: "error",
+}
+
+
+async def report(call: Awaitable[payonce.RunResult]) -> dict[str, Any]:
+    try:
+        result = await call
+    except tuple(OUTCOMES) as error:
+        return {"outcome": OUTCOMES[type(error)], "retry_after_ms": getattr(error, "retry_after", 0) * 1000}
+    return {"outcome": "replayed" if result.replayed else "ran", "value": result.value}
+
+
+@app.post("/jobs", dependencies=[Depends(authenticate)])
+async def run_job(job: Job) -> dict[str, Any]:
+    async def pay(claim: Claim) -> Any:
+        if job.transaction:
+            await insert(claim.tx, job.order_id)
+        return await asyncio.to_thread(job.pay, claim)
+
+    return await report(job.call(guard.run, pay, begin if ORM == "async" else True))
+
+
+@contextmanager
+def connect_sync() -> Iterator[Any]:
+    with psycopg.connect(PLAIN_URL, prepare_threshold=None) as conn:
+        yield conn
+
+
+@app.post("/jobs/sync", dependencies=[Depends(authenticate)])
+async def run_job_sync(job: Job) -> dict[str, Any]:
+    def pay(claim: Claim) -> Any:
+        if job.transaction:
+            fetch_sync(claim.tx, "INSERT INTO orders VALUES ($1::text)", (job.order_id,))
+        return job.pay(claim)
+
+    transaction = begin if ORM == "sync" else connect_sync if DRIVER == "asyncpg" else True
+    return await report(run_in_threadpool(job.call, guard.run_sync, pay, transaction))
 
 
 @post("/session")
@@ -230,15 +303,6 @@ async def capture() -> Response:
 
 @app.post("/unguarded", dependencies=[Depends(authenticate)])
 async def capture_unguarded() -> Response:
-    return Response(status_code=204)
-
-
-@app.post("/floor", dependencies=[Depends(authenticate)])
-async def capture_with_two_commits(request: Request) -> Response:
-    key = request.headers["idempotency-key"]
-    async with await connect() as conn:
-        await execute(conn, "INSERT INTO floor_keys (key) VALUES (%s)", key)
-        await execute(conn, "UPDATE floor_keys SET body = %s WHERE key = %s", await request.body(), key)
     return Response(status_code=204)
 
 

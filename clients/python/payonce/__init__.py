@@ -7,13 +7,19 @@ from ._core.claim import Claim, LeaseLostError
 from ._core.contract import sql
 from ._core.errors import SetupError
 from ._core.http import Response, Result
+from ._jobs.outcomes import InDoubtError, InProgressError, MismatchError, ResultNotStoredError, RunError, RunResult, UnavailableError
 from ._postgres.statements import once, once_sync
 
-__all__ = ["Claim", "LeaseLostError", "Response", "Result", "SetupError", "once", "once_sync", "sql"]
+__all__ = [
+    "Claim", "Guard", "InDoubtError", "InProgressError", "LeaseLostError", "MismatchError", "Response", "Result", "ResultNotStoredError",
+    "RunError", "RunResult", "SetupError", "UnavailableError", "once", "once_sync", "sql",
+]
 
 if TYPE_CHECKING or find_spec("starlette"):
     from ._asgi.endpoint import join
     from ._asgi.guard import Guard
     from ._asgi.legacy import IdempotencyGuard
 
-    __all__ += ["Guard", "IdempotencyGuard", "join"]
+    __all__ += ["IdempotencyGuard", "join"]
+else:
+    from ._jobs.guard import Guard

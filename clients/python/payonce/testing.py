@@ -94,7 +94,7 @@ def _is_imported_outside_tests() -> bool:
 
 
 def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:
-    """Makes every guard run its handlers with a stand-in claim, with or without a key, and without the guard's SQL.
+    """Makes every guard run its handlers and jobs with a stand-in claim, with or without a key, and without the guard's SQL.
 
     Nothing is de-duplicated, and once always returns True. A route's transaction still commits or rolls back.
     stand_in(False) brings the real guard back for some tests. tx becomes claim.tx of FastAPI routes with transaction=True.

@@ -1,10 +1,12 @@
 """Django and REST framework, beyond the tutorial apps. Debian's run leaves this file out, because it has no Django."""
 
+import asyncio
 import io
 import unittest
 import uuid
 from collections.abc import Callable, Iterator
-from contextlib import nullcontext, suppress
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import closing, nullcontext, suppress
 from typing import Any
 from unittest.mock import Mock, patch
 
@@ -17,7 +19,7 @@ from django.db import DatabaseError, connection, transaction
 from django.http import HttpRequest, HttpResponse, StreamingHttpResponse
 from django.test import Client, RequestFactory, TestCase, TransactionTestCase, modify_settings, override_settings
 from django.urls import clear_url_caches, path
-from payonce import SetupError
+from payonce import InDoubtError, SetupError
 from payonce.django import Guard, get_claim
 from payonce.testing import reset, stand_in
 from psycopg import IsolationLevel
@@ -406,6 +408,65 @@ class OptionsTest(ViewCase):
             with self.assertLogs("payonce") as logs:
                 self.expect("500 internal_error", writes=0)
             self.assertIn("the handler did not run: the schema missing does not have", logs.output[-1])
+
+
+class WaitTest(ViewCase):
+    def test_two_duplicates_of_a_form_wait_for_its_redirect(self) -> None:
+        def post(token: str) -> tuple[int, str | None]:
+            with closing(connection):
+                response = Client(SERVER_NAME="shop.test").post("/", {"key": self.key, "amount": 5, "csrfmiddlewaretoken": token})
+            return response.status_code, response.get("Location")
+
+        def pay(request: HttpRequest) -> HttpResponse:
+            duplicates.extend(executor.submit(post, token) for token in "bcd")
+            self.assertEqual(next(as_completed(duplicates)).result(), (409, None))
+            return HttpResponse(status=303, headers={"Location": "/paid"})
+
+        duplicates: list[Any] = []
+        self.serve(pay, wait=600, key=lambda request: request.POST.get("key"), fingerprint=lambda request: request.POST.get("amount"))
+        with ThreadPoolExecutor(3) as executor:
+            self.assertEqual(post("a"), (303, "/paid"))
+        self.assertEqual(sorted(duplicate.result()[0] for duplicate in duplicates), [303, 303, 409])
+        self.assertEqual((post("e"), count_writes(self.key)), ((303, "/paid"), 1))
+
+
+class JobTest(ViewCase):
+    def run_job(self, end: Callable[[], Any] = int, **options: Any) -> bool:
+        return guard.run_sync("shop", self.key, [1], lambda claim: self.write() or end(), **{"transaction": True, **options}).replayed
+
+    def test_rows_commit_with_the_result(self) -> None:
+        hooks = []
+        self.assertRaises(ZeroDivisionError, self.run_job, lambda: 1 / 0)
+        self.assertFalse(self.run_job(lambda: transaction.on_commit(lambda: hooks.append(count_writes(self.key)))))
+        self.assertEqual((self.run_job(), hooks, connection.in_atomic_block, connection.execute_wrappers), (True, [1], False, []))
+
+    def test_failure_without_a_transaction_is_in_doubt(self) -> None:
+        self.assertRaises(ZeroDivisionError, self.run_job, lambda: 1 / 0, transaction=False)
+        self.assertRaises(InDoubtError, self.run_job, transaction=False)
+
+    def test_failure_spares_the_block_of_the_caller(self) -> None:
+        with transaction.atomic():
+            self.write()
+            self.assertRaises(ZeroDivisionError, self.run_job, lambda: 1 / 0)
+            self.assertFalse(self.run_job())
+        self.assertEqual((self.run_job(), count_writes(self.key)), (True, 2))
+
+    def test_key_rolls_back_with_a_test_case(self) -> None:
+        case = type("PayoutTest", (TestCase,), {"runTest": lambda _: self.assertEqual([self.run_job(), self.run_job()], [False, True])})
+        result = unittest.TestSuite([case(), case()]).run(unittest.TestResult())
+        self.assertEqual((result.testsRun, result.errors + result.failures, count_keys(self.key)), (2, [], 0))
+
+    def test_asynchronous_job_has_no_transaction(self) -> None:
+        async def pay(claim: Any) -> str:
+            return claim.key
+
+        self.assertRaisesRegex(TypeError, "run_sync", asyncio.run, guard.run("shop", self.key, None, pay, transaction=True))
+        self.assertEqual(asyncio.run(guard.run("shop", self.key, None, pay)).value, self.key)
+
+    @stand_in()
+    def test_stand_in(self) -> None:
+        self.assertRaises(ZeroDivisionError, self.run_job, lambda: 1 / 0)
+        self.assertEqual((self.run_job(), self.run_job(), count_writes(self.key), count_keys(self.key)), (False, False, 2, 0))
 
 
 class StandInTest(ViewCase):

@@ -129,6 +129,12 @@ async def create_purchase_quickly(order: Order, user: CurrentUser, db: Db, claim
     return {"id": await buy(order, user, db, claim)}
 
 
+@router.post("/purchases/waiting", status_code=201)
+@guard.route(scope=Depends(get_user_id), transaction=Depends(get_db), wait=60)
+async def create_purchase_or_wait(order: Order, user: CurrentUser, db: Db, claim: payonce.Claim) -> dict[str, int]:
+    return {"id": await buy(order, user, db, claim)}
+
+
 @router.post("/purchases/unguarded", status_code=201)
 async def create_unguarded_purchase(order: Order, user: CurrentUser, db: Db) -> dict[str, int]:
     purchase_id = await buy(order, user, db, payonce.Claim(recovered=False))

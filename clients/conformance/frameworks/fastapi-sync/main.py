@@ -125,8 +125,8 @@ def buy(order: Order, claim: payonce.Claim, user: User = Depends(get_active_user
     return purchase
 
 
-for path, lease in (("/purchases", 60), ("/purchases/short-lease", 1)):
-    guarded = guard.route(scope=Depends(get_user_id), transaction=Depends(get_db), lease=lease)(buy)
+for path, options in (("/purchases", {}), ("/purchases/short-lease", {"lease": 1}), ("/purchases/waiting", {"wait": 60})):
+    guarded = guard.route(scope=Depends(get_user_id), transaction=Depends(get_db), **options)(buy)
     app.post(path, status_code=201, response_model=Receipt)(guarded)
 
 

@@ -21,10 +21,9 @@ from .._core.http import SAFE_METHODS
 from .._core.scope import check_scope, report_option_errors
 from .._core.threads import drive, run_in_thread
 from .._transactions.base import Transaction
-from .._transactions.managed import ManagedTransaction
-from .._transactions.pooled import PooledTransaction
-from . import stand_in
+from .._transactions.choice import join_session, open_transaction
 from .exchange import Exchange, call_with_request
+from .stand_in import DirectCall
 
 _mark_as_async = getattr(inspect, "markcoroutinefunction", None)  # Python 3.12
 
@@ -55,19 +54,6 @@ def joins_session(transaction: object) -> bool:
 def _is_routed(args: Sequence[Any], context: object) -> bool:
     """Tells a call by FastAPI or Starlette from a direct one."""
     return bool(context) or (bool(args) and isinstance(args[-1], Request) and not {"endpoint", "payonce"}.isdisjoint(args[-1].scope))
-
-
-@functools.cache
-def _load_session_transaction() -> Callable[[Any, bool], Transaction]:
-    from .._transactions.session import SessionTransaction
-
-    return SessionTransaction
-
-
-def _open_stand_in(transaction: Any) -> Transaction | None:
-    if transaction and not joins_session(transaction):
-        return stand_in.open_transaction(None if transaction is True else transaction)
-    return None
 
 
 class Endpoint:
@@ -143,9 +129,10 @@ class Endpoint:
             if switch.is_on and not self._options.optional:
                 check_scope(owner)
         transaction = await self._choose_transaction(request, context)
+        exchange.responds_early = self._is_joined
         if refusal := await exchange.begin(self._options, request, owner, context, transaction, self._name):
             return refusal
-        exchange.responds_early, attempt = self._is_joined, exchange.attempt
+        attempt = exchange.attempt
         try:
             result = await self._call(args, kwargs, request.scope["idempotency_claim"])
         except BaseException as error:
@@ -167,20 +154,12 @@ class Endpoint:
         return run_in_thread(call) if self._is_joined else run_in_threadpool(call)
 
     async def _choose_transaction(self, request: Request, context: dict[str, Any]) -> Transaction | None:
-        transaction, database = self._transaction, self._options.database
-        if self._is_joined:
-            is_dependency = is_depends(transaction)
-            session = context["session"] if is_dependency else await call_with_request(transaction.get_session, request)
-            return (stand_in.join_session if switch.is_on else _load_session_transaction())(session, is_dependency)
-        if not transaction:
-            return None
-        if switch.is_on:
-            return _open_stand_in(transaction)
-        if transaction is not True:
-            return ManagedTransaction(transaction, database.claim_timeout)
-        if database.supplied:
-            return ManagedTransaction(database.supplied.begin, database.claim_timeout)
-        return PooledTransaction(database)
+        transaction = self._transaction
+        if not self._is_joined:
+            return open_transaction(transaction, self._options.database) if transaction else None
+        is_dependency = is_depends(transaction)
+        session = context["session"] if is_dependency else await call_with_request(transaction.get_session, request)
+        return join_session(session, is_dependency)
 
     def _call_directly(self, args: Sequence[Any], kwargs: dict[str, Any], context: dict[str, Any]) -> Any:
         """Returns what the handler returns, which is a coroutine if it is asynchronous."""
@@ -192,7 +171,7 @@ class Endpoint:
         session = context.get("session", given.get(self._injected.get("session", "")))
         if isinstance(transaction, _Join) and request and not inspect.iscoroutinefunction(transaction.get_session):
             session = transaction.get_session(request)
-        chosen = _open_stand_in(transaction) if session is None else stand_in.join_session(session, is_dependency=False)
-        direct = stand_in.DirectCall(self._options, chosen, session, request)
+        chosen = open_transaction(transaction, self._options.database) if transaction and not self._is_joined else None
+        direct = DirectCall(self._options, chosen if session is None else join_session(session, is_dependency=False), session, request)
         run: Any = direct.run if self._is_async else direct.run_sync
         return run(lambda claim: handler(*args, **kwargs, **{name: claim for name in self._claims if name not in given}))

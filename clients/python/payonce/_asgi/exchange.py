@@ -5,9 +5,11 @@ import inspect
 from collections import deque
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any
 from urllib.parse import quote
 
+import anyio
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
@@ -18,19 +20,21 @@ from .._core.errors import log
 from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerprint
 from .._core.http import RefusedError, check_key, join_headers, parse_key_header, refuse_body_errors
 from .._core.scope import check_scope, report_option_errors
-from .._core.threads import Work, run_in_loop, shield
+from .._core.threads import Work, drive, is_in_loop, run_in_loop, shield
+from .._core.wait import count_pool_share, count_share
 from .._transactions.base import Transaction
+from .routes import count_threads, has_yield
 
 
 class Exchange:
     """Passes everything through until begin claims a key."""
 
-    def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int) -> None:
+    def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int, engine: object = None) -> None:
         self.background: list[Callable[[], Awaitable[None]]] = []
         self.attempt: Attempt | None = None
         self.responds_early = False
         """The response must be stored before dependencies with yield close, because one of them has the transaction."""
-        self._scope, self._receive, self._send, self._limit = scope, receive, send, limit
+        self._scope, self._receive, self._send, self._limit, self._engine = scope, receive, send, limit, engine
         self._body = bytearray()
         self._has_body = self._disconnected = self._has_given_up = False
         self._unread: deque[Message] = deque()
@@ -53,6 +57,7 @@ class Exchange:
                 raise RuntimeError("this request is guarded twice")
             return None
         attempt, injected, key, self._answer = Attempt(options, transaction, handler_name), injected or {}, None, None
+        start: Callable[[], Work[http.Response | None]]
         try:
             if switch.is_on:
                 with suppress(RefusedError):
@@ -60,25 +65,53 @@ class Exchange:
                 if callable(options.fingerprint):
                     with report_option_errors("fingerprint"):
                         await self._describe(options, request, injected)
-                start = attempt.begin_stand_in(key)
+                start = partial(attempt.begin_stand_in, key)
             else:
                 parts = None if options.optional else check_scope(owner)
                 key = await self._read_key(options, request, injected)
                 if key is None and options.optional:
-                    start = attempt.begin_unguarded()
+                    start = attempt.begin_unguarded
                 else:
-                    start = attempt.begin(parts or check_scope(owner), check_key(key), await self._describe(options, request, injected))
+                    parts, name = parts or check_scope(owner), check_key(key)
+                    start = partial(attempt.begin, parts, name, await self._describe(options, request, injected))
         except RefusedError as error:
             return self._give_answer(error.to_response())
         is_held = key is not None or bool(transaction) or switch.is_on
-        with shield():
-            if refusal := await attempt.run(self._start(attempt, start, is_held)):
-                return self._give_answer(refusal)
+
+        async def begin_once() -> http.Response | None:
+            with shield():
+                refusal = await attempt.run(self._start(attempt, start(), is_held))
+            return refusal
+
+        if refusal := await options.waiters.repeat(begin_once, options.wait, lambda: self._count_places(attempt, request), self._pause):
+            return self._give_answer(refusal)
         request.scope["idempotency_claim"] = attempt.claim
         if is_held:  # extensions such as pathsend would bypass the stored body
             extensions = request.scope.get("extensions") or {}
             request.scope["extensions"] = {name: value for name, value in extensions.items() if not name.startswith("http.response.")}
         return None
+
+    def _count_places(self, attempt: Attempt, request: Request) -> int | None:
+        """The guard sees only a session that it joins. Another one, from a dependency or middleware, may hold a connection too."""
+        places = [attempt.count_places(), None if is_in_loop() else count_share(drive(run_in_loop(count_threads())))]
+        dependant = getattr(request.scope.get("route"), "dependant", None)
+        has_session = any(hasattr(value, "in_transaction") for value in request.scope.get("state", {}).values())
+        if not self.responds_early and (has_session or (dependant and has_yield(dependant))):
+            places.append(count_pool_share(self._engine))
+        return min(filter(None, places), default=None)
+
+    async def _pause(self, seconds: float) -> bool:
+        """Reports whether the client is still there. The body has arrived, so the next message tells that it has left."""
+
+        async def listen() -> None:
+            with anyio.move_on_after(seconds):
+                if not self._disconnected:
+                    self._unread.append(await self._record())
+                if not self._disconnected:
+                    await anyio.sleep(seconds)
+
+        await run_in_loop(listen())
+        return not (self._disconnected or self._has_given_up)
 
     def _give_answer(self, answer: http.Response) -> Response:
         """The caller returns the result. Whatever the application's decorators make of it, the client gets the answer."""

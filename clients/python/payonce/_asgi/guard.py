@@ -19,35 +19,24 @@ from .._core.decorators import Handler
 from .._core.errors import log
 from .._core.http import SAFE_METHODS, Result
 from .._core.scope import list_parts, require_scope
-from .._postgres.database import Database
+from .._jobs import guard as jobs
 from .._postgres.deadline import CLAIM_TIMEOUT
 from .._postgres.statements import to_seconds
+from .._transactions.choice import load_session_transaction
 from .endpoint import Endpoint, joins_session, unwrap_alias
 from .error_watch import watch_errors
 from .exchange import Exchange
 from .routes import get_thread_gate, list_routes, match_path_end
 
 
-class Guard:
-    """Runs a route once per Idempotency-Key, after its dependencies.
-
-    database is a PostgreSQL URL, a SQLAlchemy engine, or an async psycopg or asyncpg pool reserved for the guard.
-    pool_size limits each pool of connections that the guard opens itself.
-    claim_timeout limits each claim. Raise it for a database that sleeps.
-    """
+class Guard(jobs.Guard):
+    """Runs a route once per Idempotency-Key, after its dependencies, and a job once per key."""
 
     def __init__(
         self, database: Any, *, schema: str = "guard", pool_size: int = 10, claim_timeout: float | timedelta = CLAIM_TIMEOUT,
+        max_waiters: int | None = None,
     ) -> None:
-        settings = (schema, pool_size, to_seconds(claim_timeout))
-        vendor = getattr(database, "name", None) if hasattr(database, "pool") else None  # only an engine has both
-        if vendor == "postgresql":
-            from .._postgres.engine import build_engine_connector, get_siblings
-
-            self._database = Database(build_engine_connector(database), *settings)
-            get_siblings(database)[self._database] = self._database
-        else:
-            self._database = Database(vendor + "://" if vendor else database, *settings)
+        super().__init__(database, schema=schema, pool_size=pool_size, claim_timeout=claim_timeout, max_waiters=max_waiters)
         self._is_checked = False
         self._limit = self._limit_without_header = 0
         self._handlers: list[Handler] = []
@@ -74,10 +63,6 @@ class Guard:
         watch_errors(app)
         _describe_in_openapi(app)
 
-    async def check(self) -> None:
-        """Raises SetupError unless the database is PostgreSQL and has the SQL that this package needs. An attached app logs that."""
-        await self._database.check()
-
     async def _check_at_startup(self) -> None:
         """An application may start before its database or its migration, so this never stops it."""
         database = self._database
@@ -85,10 +70,6 @@ class Guard:
             self._is_checked = True
             if problem := await database.find_problem():
                 log.error("%s", problem)
-
-    async def close(self) -> None:
-        """Closes the guard's own pools. An attached app does this at shutdown."""
-        self._database.close()
 
     async def _serve(self, app: ASGIApp, threaded: list[re.Pattern[str]], scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "lifespan":
@@ -98,7 +79,7 @@ class Guard:
         self._database.note_server_loop()
         has_key = any(name == b"idempotency-key" for name, _ in scope["headers"])
         limit = self._limit if has_key else self._limit_without_header
-        exchange = scope.setdefault("payonce", {})[self] = Exchange(scope, receive, send, limit)
+        exchange = scope.setdefault("payonce", {})[self] = Exchange(scope, receive, send, limit, self._engine)
         if not any(path.search(scope["path"]) for path in threaded):
             return await exchange.run(app)
 
@@ -113,7 +94,7 @@ class Guard:
         self, *, scope: Any, transaction: Any = False, recovers: bool = False, durable_claim: bool = False,
         lease: float | timedelta = 60, ttl: float | timedelta = 86400, limit: int = 1 << 20, store: Sequence[str] = (),
         key: Any = None, optional: bool = False, classify: Callable[[http.Response], Result | None] | None = None,
-        fingerprint: Any = "raw",
+        fingerprint: Any = "raw", wait: float | timedelta = 0,
     ) -> Callable[[Handler], Handler]:
         """Guards a handler. A parameter annotated with Claim receives the claim.
 
@@ -125,6 +106,7 @@ class Guard:
         optional lets a request without a key run unguarded.
         classify tells what a response means where its status does not.
         fingerprint is what a retry must repeat of the body: "raw" bytes, the meaning of its "json", or the result of a function or Depends.
+        wait is how long a duplicate waits for the response of the first request before it gets 409.
         """
         require_scope(scope)
         scope = [unwrap_alias(part) for part in list_parts(scope)]
@@ -133,14 +115,14 @@ class Guard:
             raise TypeError("transaction must be Depends(get_db), payonce.join(...), True, or a function such as Session.begin")
         options = Options(
             self._database, bool(recovers), to_seconds(lease), to_seconds(ttl), limit, store, key, optional, classify,
-            durable_claim=bool(durable_claim), fingerprint=fingerprint,
+            durable_claim=bool(durable_claim), fingerprint=fingerprint, wait=to_seconds(wait), waiters=self._waiters,
         )
         self._limit = max(self._limit, limit)
         if key or joins_session(transaction):
             self._limit_without_header = max(self._limit_without_header, limit)
         # These add listeners, which is not safe while other threads use SQLAlchemy.
         if joins_session(transaction):
-            import_module(".._transactions.session", __package__)
+            load_session_transaction()
         elif callable(transaction) and "sqlalchemy" in sys.modules:
             import_module(".._transactions.provided", __package__)
 

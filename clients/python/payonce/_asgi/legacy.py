@@ -13,6 +13,7 @@ from .._core.http import SAFE_METHODS
 from .._postgres.database import Database
 from .exchange import Exchange, call_with_request
 from .guard import call_before
+from .routes import has_yield
 
 
 class IdempotencyGuard:
@@ -56,11 +57,4 @@ class IdempotencyGuard:
                 return True
             app = getattr(app, "app", None)
         dependant = getattr(scope.get("route"), "dependant", None)
-        return _has_yield(dependant) if dependant else not inspect.isroutine(scope.get("endpoint"))
-
-
-def _has_yield(dependant: Any) -> bool:
-    calls = (dependant.call, inspect.unwrap(dependant.call), type(dependant.call).__call__)
-    if any(inspect.isgeneratorfunction(call) or inspect.isasyncgenfunction(call) for call in calls):
-        return True
-    return any(map(_has_yield, dependant.dependencies))
+        return has_yield(dependant) if dependant else not inspect.isroutine(scope.get("endpoint"))

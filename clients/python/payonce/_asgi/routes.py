@@ -1,6 +1,7 @@
 """What the guard learns from an ASGI app's routes at startup."""
 
 import asyncio
+import inspect
 import re
 from collections.abc import Iterator
 from importlib import import_module
@@ -30,6 +31,18 @@ def list_routes(router: Any) -> Iterator[Any]:
 def match_path_end(route: Any) -> re.Pattern[str]:
     """Matches a route's path after any mount point or root path."""
     return re.compile(route.path_regex.pattern.removeprefix("^"))
+
+
+def has_yield(dependant: Any) -> bool:
+    """Reports whether a FastAPI route has a dependency with yield, other than the guard's."""
+    calls = (dependant.call, inspect.unwrap(dependant.call), type(dependant.call).__call__)
+    if any(inspect.isgeneratorfunction(call) or inspect.isasyncgenfunction(call) for call in calls):
+        return not getattr(dependant.call, "__module__", "").startswith("payonce.")
+    return any(map(has_yield, dependant.dependencies))
+
+
+async def count_threads() -> float:
+    return anyio.to_thread.current_default_thread_limiter().total_tokens
 
 
 def get_thread_gate() -> asyncio.Semaphore:

@@ -1,82 +1,19 @@
-"""Runs FastAPI and Starlette handlers for payonce.testing.stand_in, with the application's data layer but none of the guard's SQL."""
+"""Runs a FastAPI or Starlette handler that a test calls directly, under payonce.testing.stand_in."""
 
-import inspect
 import json
-from collections.abc import AsyncIterator, Callable, Coroutine
-from contextlib import AsyncExitStack, asynccontextmanager, nullcontext, suppress
+from collections.abc import Callable, Coroutine
 from typing import Any
 
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._core import http, switch
+from .._core import http
 from .._core.attempt import Attempt, Options
 from .._core.claim import Claim
-from .._core.threads import T, drive, enter
-from .._postgres.statements import Call, unwrap_session
-from .._transactions.base import Ending, RollbackError, Transaction
-
-
-class _PlainTransaction(Transaction):
-    """A context manager that commits on exit."""
-
-    def __init__(self, open_manager: Callable[[], Any]) -> None:
-        self._open, self._exit = open_manager, AsyncExitStack()
-
-    def was_used(self) -> bool:
-        return True
-
-    async def start(self, claim: Claim) -> None:
-        claim.tx = await self._exit.enter_async_context(enter(self._open()))
-
-    async def commit(self, close: Call | None) -> Ending:
-        await self._exit.aclose()
-        return Ending.CONFIRMED
-
-    async def rollback(self) -> None:
-        with suppress(RollbackError):
-            async with self._exit:
-                raise RollbackError
-
-
-class _NoConnection:
-    def __getattr__(self, name: str) -> Any:
-        raise AttributeError("the stand-in opens no connection for transaction=True: pass one, or a mock, as stand_in(tx=...)")
-
-
-@asynccontextmanager
-async def _manage_fake(session: Any) -> AsyncIterator[Any]:
-    async def end(name: str) -> None:
-        method = getattr(session, name, None)
-        if method and getattr(method, "called", False) is not True:  # a test may assert that its mock was called once
-            result = method()
-            if inspect.isawaitable(result):
-                await result
-
-    try:
-        yield session
-    except RollbackError:
-        await end("rollback")
-        raise
-    await end("commit")
-
-
-def _is_real(session: object) -> bool:
-    """A mock with a spec passes isinstance."""
-    return any(kind.__module__.startswith("sqlalchemy.") for kind in type(session).__mro__)
-
-
-def join_session(session: Any, is_dependency: bool) -> Transaction:
-    if not _is_real(session):
-        return _PlainTransaction(lambda: _manage_fake(session))
-    from .._transactions.session import SessionTransaction
-
-    return SessionTransaction(session, is_dependency)
-
-
-def open_transaction(open_manager: Callable[[], Any] | None) -> Transaction:
-    """Stands in for a function given as transaction=, or for transaction=True if there is none."""
-    return _PlainTransaction(open_manager or (lambda: nullcontext(_NoConnection() if switch.tx is None else switch.tx)))
+from .._core.threads import T, drive
+from .._postgres.statements import unwrap_session
+from .._transactions.base import Transaction
+from .._transactions.choice import is_real
 
 
 class DirectCall:
@@ -84,7 +21,7 @@ class DirectCall:
 
     def __init__(self, options: Options, transaction: Transaction | None, session: Any, request: Request | None) -> None:
         self._attempt, self._request = Attempt(options, transaction), request
-        session = unwrap_session(session) if _is_real(session) else None
+        session = unwrap_session(session) if is_real(session) else None
         self._session = getattr(session, "sync_session", session)
         self._blocks = session is not None and session is self._session
 

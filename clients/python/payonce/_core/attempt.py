@@ -18,6 +18,7 @@ from .http import Request, Response, Result, build_problem, build_response
 from .key import Key
 from .scope import join_scope, warn_about_tenants
 from .threads import T, Work, drive, is_in_loop, run_in_thread
+from .wait import Waiters
 
 _ERROR = Response(500, {}, b"")
 
@@ -36,12 +37,16 @@ class Options:
     store_408: bool = False
     durable_claim: bool = False
     fingerprint: Any = "raw"
+    wait: float = 0
+    waiters: Waiters = field(default_factory=Waiters)
     reported: set[str] = field(default_factory=set)
     """The handlers whose unused transaction has been logged."""
 
     def __post_init__(self) -> None:
         if not (0 < self.lease <= 86400 and self.lease <= self.ttl <= 3650 * 86400):
             raise ValueError("lease must be above 0 and at most a day; ttl at least the lease and at most 3650 days")
+        if not 0 <= self.wait <= 86400:
+            raise ValueError("wait must be between 0 and a day")
         if not (self.key is None or callable(self.key) or hasattr(self.key, "dependency")):
             raise TypeError("key must be a function of the request")
         if not (self.fingerprint in ("raw", "json") or callable(self.fingerprint) or hasattr(self.fingerprint, "dependency")):
@@ -64,6 +69,8 @@ class Attempt:
         self.key: Key | None = None
         """It is set once the key is claimed."""
         self.raised = self._is_open = False
+        self.omits_body = False
+        """The key is completed as if the response were over the limit."""
         self._options, self._handler_name, self._accept_encoding = options, handler_name, ""
 
     async def run(self, step: Work[T]) -> T:
@@ -72,15 +79,18 @@ class Attempt:
             return await run_in_thread(drive, step)
         return await step
 
+    def count_places(self) -> int | None:
+        return self.transaction.count_places() if self.transaction else None
+
     async def begin(self, parts: Sequence[str], name: str, request: Request) -> Response | None:
-        """Claims the key in the scope with these parts, or returns what to send instead of running the handler."""
+        """Claims the key in the scope with these parts, or returns what to send instead of running the handler. It may be repeated."""
         claim, transaction, self._accept_encoding = self.claim, self.transaction, request.accept_encoding
         key = Key(self._options, join_scope(parts), name, request, bool(transaction))
         try:
             row = await key.claim((lambda: transaction.claim(key)) if transaction else key.claim_apart)
         except Exception as error:
-            problem = await key.database.find_problem() if is_sql_missing(error) else None
-            return build_problem(report_failure(problem or error))
+            cause = (await key.database.find_problem() if is_sql_missing(error) else None) or error
+            return build_problem(report_failure(cause), cause)
         if len(parts) == 1 and transaction and transaction.tenant_evidence:
             warn_about_tenants(transaction.tenant_evidence)
         if row[0] != "claimed":
@@ -105,7 +115,7 @@ class Attempt:
         try:
             await self.transaction.start(self.claim)
         except Exception as error:
-            problem = build_problem(report_failure(error))
+            problem = build_problem(report_failure(error), error)
             return (await self._record(self.key, problem, "no_effect", "ended") if self.key else None) or problem
         self._is_open = True
         return None
@@ -227,6 +237,6 @@ class Attempt:
         return build_problem("failed")
 
     def _build_close(self, key: Key, response: Response, result: str, state: str) -> Call:
-        names, body = self._options.stored_names, response.body if len(response.body) <= self._options.limit else None
+        names, body = self._options.stored_names, None if self.omits_body or len(response.body) > self._options.limit else response.body
         headers = json.dumps({names[name]: value.replace("\0", "") for name, value in response.headers.items() if name in names})
         return key.build_close((int(response.status), headers, body, result, state))

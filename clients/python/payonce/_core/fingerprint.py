@@ -6,6 +6,7 @@ import math
 import re
 import sys
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import date, time
 from decimal import Decimal
 from typing import Any, NoReturn
@@ -14,6 +15,7 @@ from uuid import UUID
 from .errors import log
 from .http import RefusedError
 
+_TEXT_TYPES = (Decimal, UUID, date, time)
 _MAX_DEPTH = 200
 _MAX_DIGITS = 15  # every IEEE double keeps this many
 _DAMAGED_TEXT = re.compile("[\ud800-\udfff\ufffd]")
@@ -92,6 +94,23 @@ def serialize_fingerprint(value: object) -> bytes | None:
         raise RefusedError("failed") from error
 
 
+def hash_arguments(arguments: object) -> bytes:
+    """Hashes a job's arguments as the fingerprint "json" hashes a body. It refuses what JSON would change."""
+    try:
+        text = json.dumps(_to_json(arguments), ensure_ascii=False, allow_nan=False, sort_keys=True, separators=(",", ":")).encode()
+    except (TypeError, ValueError, RecursionError) as error:
+        raise (TypeError if isinstance(error, TypeError) else ValueError)(f"arguments must be a JSON value: {error}") from None
+    with suppress(ValueError):  # long integers stay exact, and the rest is spelled as the other languages spell it
+        text = _write_value(json.loads(text), 0).encode()
+    return hashlib.sha256(text).digest()
+
+
+def write_as_text(value: object) -> str:
+    if isinstance(value, _TEXT_TYPES):
+        return str(value)
+    raise TypeError(f"JSON cannot hold a {type(value).__name__}")
+
+
 def _to_json(value: Any) -> object:
     if isinstance(value, Mapping):
         if not all(isinstance(name, str) for name in value):
@@ -101,4 +120,4 @@ def _to_json(value: Any) -> object:
         return {name: _to_json(read(name)) for name in value}
     if isinstance(value, list | tuple):
         return [_to_json(item) for item in value]
-    return str(value) if isinstance(value, Decimal | UUID | date | time) else value
+    return str(value) if isinstance(value, _TEXT_TYPES) else value

@@ -46,11 +46,20 @@ class Response:
 
 
 @dataclass
+class Problem(Response):
+    """A response of the guard's own."""
+
+    name: str
+    cause: Exception | None = None
+    """What kept the handler from running."""
+
+
+@dataclass
 class Request:
     """What the guard compares between a request and its retries."""
 
     target: str
-    hashes: tuple[bytes, bytes]
+    hashes: tuple[bytes, bytes | None]
     """The hash of its body, and one that an earlier comparison may have stored."""
     accept_encoding: str
 
@@ -62,12 +71,13 @@ class RefusedError(Exception):
         return build_problem(self.args[0])
 
 
-def build_problem(name: str) -> Response:
+def build_problem(name: str, cause: Exception | None = None) -> Problem:
     problem = dict(_PROBLEMS[name])
     headers = {"Cache-Control": "no-store", "Content-Type": "application/problem+json"}
     if seconds := problem.pop("retry_after"):
         headers["Retry-After"] = str(seconds)
-    return Response(problem["status"], headers, json.dumps({"type": CONTRACT["problem_base"] + problem["code"], **problem}).encode())
+    body = json.dumps({"type": CONTRACT["problem_base"] + problem["code"], **problem}).encode()
+    return Problem(problem["status"], headers, body, name, cause)
 
 
 def build_response(row: Row, accept_encoding: str) -> Response:
@@ -104,12 +114,13 @@ def join_headers(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
 
 
 def parse_key_header(values: Sequence[str]) -> str | None:
-    """A quoted key (RFC 8941) equals the bare one."""
+    """A quoted key (RFC 8941) equals the bare one, whatever parameters follow it."""
     if len(values) > 1:
         raise RefusedError("key_repeated")
     if values and values[0].startswith('"'):
-        quoted = re.fullmatch(r'"((?:[^"\\]|\\["\\])*)"', values[0])
-        return re.sub(r"\\(.)", r"\1", quoted[1]) if quoted else ""
+        quoted = re.fullmatch(r'"((?:[^"\\]|\\["\\])*)"(.{0,255})', values[0])
+        is_valid = quoted and (not quoted[2] or re.fullmatch(CONTRACT["key_parameters_pattern"], quoted[2]))
+        return re.sub(r"\\(.)", r"\1", quoted[1]) if quoted and is_valid else ""
     return values[0] if values else None
 
 

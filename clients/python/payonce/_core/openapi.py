@@ -20,7 +20,7 @@ def describe_key(options: Options) -> str:
 
 def build_problem_schema() -> dict[str, Any]:
     properties = {name: {"type": "integer" if name == "status" else "string"} for name in ("type", "code", "status", "title", "detail")}
-    properties["retry"] = {"type": "string", "description": "How to retry: same_key, new_key or changed_request."}
+    properties["retry"] = {"type": "string", "description": "How to retry: same_key, changed_request or never."}
     return {"type": "object", "description": "An error of the idempotency guard.", "properties": properties, "required": list(properties)}
 
 

@@ -30,7 +30,7 @@ class _Driving(threading.local):
 _driving = _Driving()
 
 
-def _find_loop() -> asyncio.AbstractEventLoop | None:
+def find_loop() -> asyncio.AbstractEventLoop | None:
     try:
         return asyncio.get_running_loop()
     except RuntimeError:
@@ -39,13 +39,13 @@ def _find_loop() -> asyncio.AbstractEventLoop | None:
 
 def is_in_loop() -> bool:
     """It is false while drive runs the caller."""
-    loop = _find_loop()
+    loop = find_loop()
     return loop is not None and loop is not _driving.blocked_loop
 
 
 def drive(work: Work[T]) -> T:
     """Runs a coroutine that never suspends. It stays in this thread, which has the application's transaction."""
-    earlier, _driving.blocked_loop = _driving.blocked_loop, _find_loop()
+    earlier, _driving.blocked_loop = _driving.blocked_loop, find_loop()
     try:
         work.send(None)
     except StopIteration as stop:

@@ -10,7 +10,7 @@ from weakref import WeakSet
 
 from .._core.contract import CONTRACT, get_statements, sql
 from .._core.errors import SetupError, is_sql_missing, log, require_postgresql
-from .._core.threads import T, Work, get_background_loop, is_in_loop
+from .._core.threads import T, Work, find_loop, get_background_loop, is_in_loop
 from .connect import Connector, build_connector
 from .deadline import CLAIM_TIMEOUT, FINISH_TIMEOUT, Deadline
 from .drivers import Link
@@ -94,7 +94,17 @@ class Database:
 
     def _run_in_loop(self, work: Work[T]) -> T:
         """Blocks a thread for work that needs an asynchronous driver."""
-        return asyncio.run_coroutine_threadsafe(work, self._server_loop or get_background_loop(os.getpid())).result()
+        return asyncio.run_coroutine_threadsafe(work, self._find_serving_loop() or get_background_loop(os.getpid())).result()
+
+    def _find_serving_loop(self) -> asyncio.AbstractEventLoop | None:
+        """A supplied pool must stay in its loop. Otherwise any other thread's loop will do."""
+        loop = self.supplied.loop if self.supplied and self.supplied.loop else self._server_loop
+        return loop if loop and loop.is_running() and (self.supplied or loop is not find_loop()) else None
+
+    def require_progress(self) -> None:
+        """Raises if the calling thread blocks the event loop that its calls would wait for."""
+        if self.supplied and not is_in_loop() and find_loop():
+            raise TypeError("run_sync would block the event loop of the guard's pool: await run")
 
     def has_pools(self) -> bool:
         return bool(self._pools)

@@ -169,14 +169,14 @@ class SuppliedPool:
                 f"the guard needs a pool (psycopg_pool.AsyncConnectionPool or asyncpg) or a database URL, not {type(pool).__name__}"
             )
         self._pool = pool
-        self._loop: asyncio.AbstractEventLoop | None = None
+        self.loop: asyncio.AbstractEventLoop | None = None
         self._opening = asyncio.Lock()
 
     @asynccontextmanager
     async def _connect(self) -> AsyncIterator[Any]:
         pool, loop = self._pool, asyncio.get_running_loop()
-        if self._loop is not loop:
-            self._loop, self._opening = loop, asyncio.Lock()
+        if self.loop is not loop:
+            self.loop, self._opening = loop, asyncio.Lock()
             if self._is_asyncpg:
                 bind_asyncpg_pool(pool, loop)
         async with self._opening:

@@ -39,6 +39,7 @@ class _PendingCheck:
 def once(tx: Any, scope: Name, key: Name, ttl: float | timedelta = timedelta(days=30), *, schema: str = "guard") -> Awaitable[bool]:
     """Returns True the first time a key is seen. Do the work in the same transaction.
 
+    It covers only writes to this database. For work that calls another service, use Guard.run.
     tx is a psycopg or asyncpg connection, or a SQLAlchemy session or connection.
     """
     return _PendingCheck(tx, *_build_once(scope, key, ttl, schema))

@@ -39,6 +39,17 @@ class Transaction(ABC):
         """If so, an event loop hands each step of the attempt to one thread."""
         return False
 
+    def check_for_job(self, is_async: bool) -> None:  # noqa: B027
+        """Raises TypeError unless run, or run_sync, can use this transaction."""
+
+    def _require_kind(self, is_async: bool) -> None:
+        if self.is_blocking() == is_async:
+            raise TypeError("run needs an asynchronous transaction, and run_sync a synchronous one")
+
+    def count_places(self) -> int | None:
+        """If a request holds a connection of the application's while it waits for its key, returns how many may do so."""
+        return None
+
     @abstractmethod
     def was_used(self) -> bool:
         """Reports whether the handler worked in it. Otherwise its work went elsewhere, and a rollback proves nothing."""

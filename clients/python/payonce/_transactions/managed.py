@@ -68,6 +68,11 @@ class ManagedTransaction(Transaction):
             self._is_blocking = not hasattr(self._manager, "__aenter__")
         return self._is_blocking
 
+    def check_for_job(self, is_async: bool) -> None:
+        self.is_blocking()
+        if self._manager is not None:
+            self._require_kind(is_async)
+
     def was_used(self) -> bool:
         return self._claim._took_tx
 

@@ -5,13 +5,16 @@ from contextlib import ExitStack
 from typing import Any
 
 from sqlalchemy import event, exc
+from sqlalchemy.engine import Connection
 from sqlalchemy.orm import Session
 
 from .._core import switch
 from .._core.claim import Claim
 from .._core.errors import log, require_postgresql
 from .._core.key import Key
+from .._core.private import get_session_connections
 from .._core.threads import T, Work
+from .._core.wait import count_pool_share
 from .._postgres.drivers import Link
 from .._postgres.engine import commit_on, find_link, find_sibling, run_sync, wait
 from .._postgres.statements import SEAL, Call, Row, fetch_sync, refuse_transaction_end, unwrap_session
@@ -45,6 +48,16 @@ class SessionTransaction(Transaction, Watcher):
 
     def is_blocking(self) -> bool:
         return not self._is_async
+
+    def check_for_job(self, is_async: bool) -> None:
+        self._require_session()
+        self._require_kind(is_async)
+        if "_payonce" in vars(self._session):
+            raise TypeError("this session is the transaction of another guarded route or job, whose work this job would commit")
+
+    def count_places(self) -> int | None:
+        bind = self._session.get_bind()
+        return count_pool_share(bind.engine) if isinstance(bind, Connection) or get_session_connections(self._session) else None
 
     def was_used(self) -> bool:
         return self._is_used

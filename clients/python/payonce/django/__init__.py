@@ -27,6 +27,8 @@ from .._core.http import SAFE_METHODS, RefusedError, Response, Result, check_key
 from .._core.private import unwrap_rest_request
 from .._core.scope import check_scope, list_parts, report_option_errors, require_scope, warn_about_tenants
 from .._core.threads import drive, run_apart
+from .._core.wait import count_share
+from .._jobs.runner import Runner
 from .._postgres.database import Database
 from .._postgres.deadline import CLAIM_TIMEOUT
 from .._postgres.statements import to_seconds
@@ -158,19 +160,21 @@ def _restore_session(request: Any, earlier_key: str | None) -> None:
         request.session.save(must_create=True)
 
 
-class Guard:
-    """Runs a view once per Idempotency-Key.
+class Guard(Runner):
+    """Runs a view once per Idempotency-Key, and a job once per key.
 
     using names the entry of DATABASES that has the guard's schema. Where Django's connection cannot make a call,
     the guard opens up to pool_size connections of its own to it, or to url if that is given. claim_timeout limits each claim.
+    max_waiters limits the duplicates that wait at once. A waiting view holds its thread, so by default at most 2 do.
     """
 
     def __init__(
         self, url: str | None = None, *, using: str = DEFAULT_DB_ALIAS, schema: str = "guard", pool_size: int = 10,
-        claim_timeout: float | timedelta = CLAIM_TIMEOUT,
+        claim_timeout: float | timedelta = CLAIM_TIMEOUT, max_waiters: int | None = None,
     ) -> None:
         given = (schema, pool_size, to_seconds(claim_timeout))
-        self._using, self._database = using, Database(url, *given) if url else DjangoDatabase(using, *given)
+        super().__init__(Database(url, *given) if url else DjangoDatabase(using, *given), max_waiters)
+        self._using = using
         self._is_checked = self._has_transactions = self._has_constant_scope = False
         _guards.add(self)
 
@@ -212,11 +216,31 @@ class Guard:
         """Closes the guard's own connections. They open again when needed."""
         self._database.close()
 
+    def _choose_job_transaction(self, option: Any, is_async: bool) -> AtomicTransaction | None:
+        if not isinstance(option, bool):
+            raise TypeError("transaction must be True or False")
+        if option and is_async:
+            raise TypeError("Django's transactions are synchronous: call run_sync, through sync_to_async if you are in an event loop")
+        if _is_under_test() and not (switch.is_on or is_async):
+            self._database.require_access()
+        if not option or (switch.is_on and not _has_database(self._using)):
+            return None
+        return AtomicTransaction(self._using, _is_in_transaction(connections[self._using]), None)
+
+    def _end_job(self) -> None:
+        if _is_under_test():
+            self.close()  # or the test runner could not drop its database
+
+    def _count_places(self) -> int:
+        """Nothing tells how many threads the server has."""
+        pool = getattr(connections[self._using], "pool", None) if self._using in connections else None
+        return min(count_share(None), count_share(getattr(pool, "max_size", None)))
+
     def route(
         self, *, scope: Any, transaction: bool = False, recovers: bool = False, durable_claim: bool = False,
         lease: float | timedelta = 60, ttl: float | timedelta = 86400, limit: int = 1 << 20, store: Sequence[str] = (),
         key: Callable[[Any], object] | None = None, optional: bool = False, classify: Callable[[Response], Result | None] | None = None,
-        fingerprint: str | Callable[[Any], object] = "raw",
+        fingerprint: str | Callable[[Any], object] = "raw", wait: float | timedelta = 0,
     ) -> Callable[[View], View]:
         """Guards a view function, or a method such as post or create. It goes below every other decorator.
 
@@ -227,6 +251,7 @@ class Guard:
         optional lets a request without a key run unguarded.
         classify tells what a response means where its status does not.
         fingerprint is what a retry must repeat of the body: "raw" bytes, the meaning of its "json", or the result of a function.
+        wait is how long a duplicate waits for the response of the first request before it gets 409.
         """
         require_scope(scope)
         if not isinstance(transaction, bool):
@@ -238,7 +263,7 @@ class Guard:
         self._has_constant_scope |= len(scope) == 1 and not callable(scope[0])
         options = Options(
             self._database, bool(recovers), to_seconds(lease), to_seconds(ttl), limit, store, key, optional, classify,
-            durable_claim=bool(durable_claim), fingerprint=fingerprint,
+            durable_claim=bool(durable_claim), fingerprint=fingerprint, wait=to_seconds(wait), waiters=self._waiters,
         )
         for kind in _body_limits if key else ["with header"]:
             _body_limits[kind] = max(_body_limits[kind], limit)
@@ -298,7 +323,8 @@ class Guard:
             parts = check_scope([part(request) if callable(part) else part for part in scope])
             if len(parts) == 1:
                 self._warn_about_tenants()
-            return drive(attempt.begin(parts, check_key(key), describe_request(options, request)))
+            begin = functools.partial(attempt.begin, parts, check_key(key), describe_request(options, request))
+            return drive(options.waiters.repeat(begin, options.wait, self._count_places))
         except RefusedError as error:
             return error.to_response()
 
@@ -338,6 +364,15 @@ def _find_exchange(request: Any) -> _Exchange:
     raise ImproperlyConfigured(f"this view is guarded, but was called directly, as with RequestFactory; {switch.HINT}")
 
 
+def _has_database(using: str) -> bool:
+    """A test may have none, as under SimpleTestCase."""
+    try:
+        connections[using].cursor().close()
+    except Exception:
+        return False
+    return True
+
+
 def _begin_stand_in(attempt: Attempt, options: Options, request: Any, scope: list[Any], using: str) -> None:
     key = None
     with suppress(RefusedError):
@@ -349,10 +384,7 @@ def _begin_stand_in(attempt: Attempt, options: Options, request: Any, scope: lis
         if callable(options.fingerprint):
             with report_option_errors("fingerprint"):
                 options.fingerprint(request)
-    if attempt.transaction:
-        try:
-            connections[using].cursor().close()
-        except Exception:  # the test has no database, as under SimpleTestCase
-            attempt.transaction = None
+    if attempt.transaction and not _has_database(using):
+        attempt.transaction = None
     if drive(attempt.begin_stand_in(key)):
         raise RuntimeError("the view's transaction did not begin; the logger payonce has the reason")

@@ -135,7 +135,8 @@ class AtomicTransaction(Transaction):
             if not self._is_committed:
                 raise
             log.exception("the view's transaction has committed, but an on_commit hook raised")
-            got_request_exception.send(sender=None, request=unwrap_rest_request(self._request))
+            if self._request is not None:
+                got_request_exception.send(sender=None, request=unwrap_rest_request(self._request))
             return Ending.REPORTED
 
     async def _commit(self, close: Call | None) -> Ending:

@@ -22,6 +22,11 @@ class PurchaseViewSet(ViewSet):
     def create_quickly(self, request: Request) -> Response:
         return Response({"id": buy(request, request.data)}, 201)
 
+    @action(detail=False, methods=["post"], url_path="waiting")
+    @guard.route(scope=get_user_id, transaction=True, wait=60)
+    def create_or_wait(self, request: Request) -> Response:
+        return Response({"id": buy(request, request.data)}, 201)
+
     @action(detail=False, methods=["post"], url_path="unguarded")
     def create_unguarded(self, request: Request) -> Response:
         return Response({"id": buy(request, request.data)}, 201)

@@ -39,6 +39,12 @@ def create_unguarded_purchase(request: HttpRequest) -> HttpResponse:
     return JsonResponse({"id": buy(request, json.loads(request.body))}, status=201)
 
 
+@require_active_user
+@guard.route(scope=get_user_id, transaction=True, wait=60)
+def create_purchase_or_wait(request: HttpRequest) -> HttpResponse:
+    return JsonResponse({"id": buy(request, json.loads(request.body))}, status=201)
+
+
 @method_decorator(require_active_user, name="dispatch")
 class ShortLeaseView(View):
     @guard.route(scope=get_user_id, transaction=True, lease=1)
@@ -76,6 +82,7 @@ def handler500(request: HttpRequest) -> HttpResponse:
 urlpatterns = [
     path("purchases", create_purchase),
     path("purchases/short-lease", ShortLeaseView.as_view()),
+    path("purchases/waiting", create_purchase_or_wait),
     path("purchases/unguarded", create_unguarded_purchase),
     path("enveloped", create_enveloped_purchase),
     path("held", create_held_purchase),

@@ -1,0 +1,43 @@
+"""What run returns and raises."""
+
+from dataclasses import dataclass
+from typing import Any
+
+
+@dataclass(frozen=True)
+class RunResult:
+    value: Any
+    """The function's result, decoded from the stored JSON, so the first caller and a replay get the same."""
+    replayed: bool
+    """An earlier call ran the function."""
+
+
+class RunError(Exception):
+    """The base of the errors that run raises in place of a result."""
+
+
+class _RetryError(RunError):
+    def __init__(self, message: str, retry_after: float = 1) -> None:
+        super().__init__(message)
+        self.retry_after = retry_after
+        """The number of seconds to wait before the next try."""
+
+
+class InProgressError(_RetryError):
+    """The job is running elsewhere, or this attempt lost its lease. Retry later."""
+
+
+class UnavailableError(_RetryError):
+    """The database did not respond, or did not confirm the stored result or the commit. Retry later."""
+
+
+class InDoubtError(RunError):
+    """An attempt may have done the work, and did not finish. Park the job and alert someone."""
+
+
+class MismatchError(RunError):
+    """The key was used with other arguments, or under another database schema. No retry can succeed."""
+
+
+class ResultNotStoredError(RunError):
+    """The work is done, but its result was too large or was not JSON. Acknowledge the job."""

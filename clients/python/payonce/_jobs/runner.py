@@ -1,0 +1,95 @@
+"""The calls run and run_sync, which every guard has."""
+
+import inspect
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable, Callable
+from datetime import timedelta
+from typing import Any
+
+from .._core.attempt import Options
+from .._core.claim import Claim
+from .._core.threads import drive
+from .._core.wait import Waiters
+from .._postgres.database import Database
+from .._postgres.statements import to_seconds
+from .._transactions.base import Transaction
+from .job import Job, check_function
+from .outcomes import RunResult
+
+_TTL = timedelta(days=30)  # queues deliver a message again much later than clients retry
+
+
+class Runner(ABC):
+    def __init__(self, database: Database, max_waiters: int | None) -> None:
+        self._database, self._waiters = database, Waiters(max_waiters)
+        self._reported_jobs: set[str] = set()
+
+    @abstractmethod
+    def _choose_job_transaction(self, option: Any, is_async: bool) -> Transaction | None:
+        """Raises TypeError for an option that this kind of call cannot use."""
+
+    def _end_job(self) -> None:  # noqa: B027
+        """Runs after each call, whatever its outcome."""
+
+    async def _build_job(
+        self, request: tuple[object, object, object], function: Callable[..., Any], is_async: bool, transaction: Any,
+        recovers: bool, durable_claim: bool, limit: int, *durations: float | timedelta,
+    ) -> Job:
+        name, (lease, ttl, wait) = check_function(function, is_async), map(to_seconds, durations)
+        if not (isinstance(limit, int) and limit > 0):
+            raise ValueError("limit must be a positive number of bytes")
+        self._database.require_progress()
+        options = Options(
+            self._database, bool(recovers), lease, ttl, limit, (), durable_claim=bool(durable_claim), wait=wait, waiters=self._waiters,
+            reported=self._reported_jobs,
+        )
+        return Job(options, self._choose_job_transaction(transaction, is_async), name, *request)
+
+    async def run(
+        self, scope: Any, key: Any, arguments: Any, function: Callable[[Claim], Awaitable[Any]], *, transaction: Any = False,
+        recovers: bool = False, durable_claim: bool = False, lease: float | timedelta = 60, ttl: float | timedelta = _TTL,
+        limit: int = 1 << 20, wait: float | timedelta = 0,
+    ) -> RunResult:
+        """Awaits function(claim) once for this key, and stores its result as JSON. Later calls get that result.
+
+        scope is a str, int or UUID, or a tuple of them. key names the job within it, such as a withdrawal's ID.
+        arguments is a JSON value with everything that must not change for this key. The options mean what they mean for a route.
+        transaction is a SQLAlchemy session, a function whose context manager commits on exit, or True. In Django it can only be True.
+
+        An outcome without a result raises a RunError. The function's own exception passes unchanged, and leaves the key in doubt
+        unless the function called claim.release() or the transaction rolled back.
+        """
+        job = await self._build_job((scope, key, arguments), function, True, transaction, recovers, durable_claim, limit, lease, ttl, wait)
+        try:
+            if replay := await job.begin():
+                return replay
+            try:
+                value = await function(job.claim)
+            except BaseException as error:
+                await job.fail(error)
+                raise
+            return await job.finish(value)
+        finally:
+            self._end_job()
+
+    def run_sync(
+        self, scope: Any, key: Any, arguments: Any, function: Callable[[Claim], Any], *, transaction: Any = False,
+        recovers: bool = False, durable_claim: bool = False, lease: float | timedelta = 60, ttl: float | timedelta = _TTL,
+        limit: int = 1 << 20, wait: float | timedelta = 0,
+    ) -> RunResult:
+        """Like run, for a synchronous function. It runs in the caller's thread."""
+        request = (scope, key, arguments)
+        job = drive(self._build_job(request, function, False, transaction, recovers, durable_claim, limit, lease, ttl, wait))
+        try:
+            if replay := drive(job.begin()):
+                return replay
+            try:
+                if inspect.iscoroutine(value := function(job.claim)):
+                    value.close()
+                    raise TypeError("the function returned a coroutine, which run_sync cannot await: await run")
+            except BaseException as error:
+                drive(job.fail(error))
+                raise
+            return drive(job.finish(value))
+        finally:
+            self._end_job()

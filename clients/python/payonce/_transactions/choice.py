@@ -1,0 +1,88 @@
+"""Chooses the transaction for the option transaction=. The stand-in's use the application's data layer but none of the guard's SQL."""
+
+import functools
+import inspect
+from collections.abc import AsyncIterator, Callable
+from contextlib import AsyncExitStack, asynccontextmanager, nullcontext, suppress
+from typing import Any
+
+from .._core import switch
+from .._core.claim import Claim
+from .._core.threads import enter
+from .._postgres.database import Database
+from .._postgres.statements import Call
+from .base import Ending, RollbackError, Transaction
+from .managed import ManagedTransaction
+from .pooled import PooledTransaction
+
+
+class _PlainTransaction(Transaction):
+    """A context manager that commits on exit."""
+
+    def __init__(self, open_manager: Callable[[], Any]) -> None:
+        self._open, self._exit = open_manager, AsyncExitStack()
+
+    def was_used(self) -> bool:
+        return True
+
+    async def start(self, claim: Claim) -> None:
+        claim.tx = await self._exit.enter_async_context(enter(self._open()))
+
+    async def commit(self, close: Call | None) -> Ending:
+        await self._exit.aclose()
+        return Ending.CONFIRMED
+
+    async def rollback(self) -> None:
+        with suppress(RollbackError):
+            async with self._exit:
+                raise RollbackError
+
+
+class _NoConnection:
+    def __getattr__(self, name: str) -> Any:
+        raise AttributeError("the stand-in opens no connection for transaction=True: pass one, or a mock, as stand_in(tx=...)")
+
+
+@asynccontextmanager
+async def _manage_fake(session: Any) -> AsyncIterator[Any]:
+    async def end(name: str) -> None:
+        method = getattr(session, name, None)
+        if method and getattr(method, "called", False) is not True:  # a test may assert that its mock was called once
+            result = method()
+            if inspect.isawaitable(result):
+                await result
+
+    try:
+        yield session
+    except RollbackError:
+        await end("rollback")
+        raise
+    await end("commit")
+
+
+def is_real(session: object) -> bool:
+    """A mock with a spec passes isinstance."""
+    return any(kind.__module__.startswith("sqlalchemy.") for kind in type(session).__mro__)
+
+
+@functools.cache
+def load_session_transaction() -> Callable[[Any, bool], Transaction]:
+    """SQLAlchemy is optional, and that module adds listeners to it."""
+    from .session import SessionTransaction
+
+    return SessionTransaction
+
+
+def join_session(session: Any, is_dependency: bool) -> Transaction:
+    if switch.is_on and not is_real(session):
+        return _PlainTransaction(lambda: _manage_fake(session))
+    return load_session_transaction()(session, is_dependency)
+
+
+def open_transaction(option: Any, database: Database) -> Transaction:
+    """option is True, or a function whose context manager commits on exit."""
+    if switch.is_on:
+        return _PlainTransaction((lambda: nullcontext(_NoConnection() if switch.tx is None else switch.tx)) if option is True else option)
+    if option is not True:
+        return ManagedTransaction(option, database.claim_timeout)
+    return ManagedTransaction(database.supplied.begin, database.claim_timeout) if database.supplied else PooledTransaction(database)

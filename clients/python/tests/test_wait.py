@@ -1,0 +1,102 @@
+"""Who may wait for a key, and for how long. The test's own row stands for the first request."""
+
+import asyncio
+from collections.abc import AsyncIterator, Iterator
+from typing import Any
+
+import anyio.to_thread
+from fastapi import Depends, Request
+from fastapi.responses import RedirectResponse
+from sqlalchemy import create_engine, text
+from sqlalchemy.orm import Session
+from support import AppTest, admin, count_writes, take_over, with_driver
+
+
+class WaitTest(AppTest):
+    async def asyncSetUp(self) -> None:
+        await super().asyncSetUp()
+        self.engine = create_engine(with_driver("psycopg2"), pool_size=12)
+        self.addCleanup(self.engine.dispose)
+        self.start(self.engine, claim_timeout=120)
+
+    def get_db(self) -> Iterator[Session]:
+        with Session(self.engine) as db:
+            yield db
+
+    def log_in(self) -> Any:
+        def read_user(db: Session = Depends(self.get_db)) -> str:
+            return db.scalar(text("SELECT 'shop'"))
+
+        return Depends(read_user)
+
+    async def expect_waiters(self, count: int, refused: int = 2) -> None:
+        """When the others have been refused, it frees the key. One waiter then runs the handler."""
+        take_over(self.key)
+        posts = [asyncio.create_task(self.post_once()) for _ in range(count + refused)]
+        for _, post in zip(range(refused), asyncio.as_completed(posts), strict=False):
+            self.assertEqual(await post, "409 key_in_progress")
+        admin.execute("DELETE FROM guard.idempotency_keys WHERE key = %s", [self.key])
+        self.assertEqual(sorted(await asyncio.gather(*posts)), ["201"] + ["201 replay"] * (count - 1) + ["409 key_in_progress"] * refused)
+
+    async def test_max_waiters(self) -> None:
+        self.start(max_waiters=3, claim_timeout=120)
+        self.route(wait=600)(lambda: None)
+        for _ in "12":  # the places are free again
+            self.key += "x"
+            await self.expect_waiters(3)
+
+    async def test_waiters_that_hold_nothing_are_not_limited_by_a_pool(self) -> None:
+        async def handle() -> None: ...
+
+        self.route(wait=600, transaction=Depends(self.get_db))(handle)
+        await self.expect_waiters(256)
+
+    async def test_waiters_get_a_quarter_of_the_connections(self) -> None:
+        for transaction in (False, Depends(self.get_db)):
+            self.start(self.engine, claim_timeout=120)
+            self.route(scope=self.log_in(), wait=600, transaction=transaction)(lambda: None)
+            await self.expect_waiters(3)
+
+    async def test_waiters_get_a_quarter_of_the_threads(self) -> None:
+        anyio.to_thread.current_default_thread_limiter().total_tokens = 8
+        self.route(wait=600, transaction=Depends(self.get_db))(lambda: None)
+        await self.expect_waiters(2)
+
+    async def test_waiter_with_an_old_snapshot_gets_the_replay(self) -> None:
+        def handle(db: Session = Depends(self.get_db)) -> None:
+            db.execute(text("INSERT INTO writes (key) VALUES (:key)"), {"key": self.key})
+
+        self.engine = self.engine.execution_options(isolation_level="REPEATABLE READ")
+        self.route(scope=self.log_in(), wait=600, transaction=Depends(self.get_db))(handle)
+        await self.expect_waiters(3)
+        self.assertEqual(count_writes(self.key), 1)
+
+    async def test_waiter_stops_when_its_client_leaves(self) -> None:
+        async def list_messages() -> AsyncIterator[dict[str, Any]]:
+            yield {"type": "http.request", "body": b"{}"}
+            yield {"type": "http.disconnect"}
+
+        async def send(message: dict[str, Any]) -> None:
+            statuses.append(message.get("status"))
+
+        for transaction in (False, Depends(self.get_db)):
+            self.start(claim_timeout=120)
+            self.route(wait=600, transaction=transaction)(lambda: None)
+            take_over(self.key)
+            headers = [(b"idempotency-key", self.key.encode())]
+            scope = {"type": "http", "method": "POST", "path": "/", "query_string": b"", "headers": headers}
+            statuses: list[int | None] = []
+            await asyncio.wait_for(self.app(scope, list_messages().__anext__, send), 120)
+            self.assertEqual(statuses, [409, None])
+
+    async def test_form_replays_its_redirect(self) -> None:
+        async def read_key(request: Request) -> Any:
+            return (await request.form()).get("key")
+
+        async def omit_token(request: Request) -> Any:
+            return sorted(item for item in (await request.form()).multi_items() if item[0] != "csrf")
+
+        self.route(key=read_key, fingerprint=omit_token, wait=600)(lambda: RedirectResponse("/paid", 303))
+        for fields, summary in (("csrf=a&amount=5", "303"), ("csrf=b&amount=5", "303 replay"), ("csrf=b&amount=6", "422 key_reused")):
+            await self.expect(summary, key="", body=f"key={self.key}&{fields}".encode(), content_type="application/x-www-form-urlencoded")
+            self.assertEqual(("location", "/paid") in self.headers, "303" in summary)
