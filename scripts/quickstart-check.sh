@@ -64,13 +64,13 @@ done
 curl -fsS -b "$work/cookies" -H 'Idempotency-Key: one' -d way=wechat "$shop/pay" | grep -q '"state":"scan"' || fail "the shop shows no code"
 
 # The README's shell blocks become 1.command, 2.command and so on. The first is what was done above,
-# and tutorials-check.sh runs the last, which installs the Python package.
+# and tutorials-check.sh runs the last two, which are the Python example.
 awk -v folder="$work" '
     /^```/ { inside = $0 == "```sh"; n += inside; next }
     inside { print >(folder "/" n ".command") }' README.md
 grep -q '^make run$' "$work/1.command" || fail "the README does not begin with make run"
 commands=("$work"/*.command)
-[ ${#commands[@]} = 4 ] || fail "the README has ${#commands[@]} blocks of commands, and 4 are checked"
+[ ${#commands[@]} = 5 ] || fail "the README has ${#commands[@]} blocks of commands, and 5 are checked"
 tr -d '\r' <"$work/run.log" | grep -A 3 '^curl -si' | diff "$work/2.command" - || fail "make run printed another curl line than the README"
 
 run() { { bash "$work/$1.command" 2>/dev/null | tr -d '\r' && echo; } >"$work/$1.printed"; }

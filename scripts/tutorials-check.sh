@@ -45,19 +45,24 @@ create_database() {
 create_database shop
 scripts/follow-page.sh docs/tutorial-guard.md
 
-# The README's example installs the package from a git URL, which leads to this clone.
-create_database readme
-mkdir "$work/readme"
-cd "$work/readme"
-python3 -m venv venv
-PATH=$PWD/venv/bin:$PATH
-GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$clone.insteadOf" GIT_CONFIG_VALUE_0=https://github.com/payonce/payonce \
-    bash -ec "$(sed -n '/^pip install/,/^```/p' "$clone/README.md" | sed '$d')"
-# shellcheck disable=SC2016 # the backticks are Markdown fences
-sed -n '/^```python/,/^```$/p' "$clone/README.md" | sed '1d;$d' >main.py
-python -m uvicorn main:app >uvicorn.log 2>&1 &
-charge() { curl -fsS --retry 60 --retry-delay 1 --retry-connrefused -X POST http://127.0.0.1:8000/charges -H "X-User: $1" -H 'Idempotency-Key: 1'; }
-first=$(charge alice) || fail "the README's example does not respond: $(cat uvicorn.log)"
-again=$(charge alice)
-other=$(charge bob)
-[[ $again == "$first" && $other != "$first" ]] || fail "the README's example responded $first, $again and $other"
+# The README's example runs as each language prints it. It installs the package from a git URL, which leads to this clone.
+export GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$clone.insteadOf" GIT_CONFIG_VALUE_0=https://github.com/payonce/payonce
+read_blocks() { sed -n '/^<!-- python -->/,/^## /p' "$clone/$1" | awk -v fence="\`\`\`$2" '/^```/ { inside = $0 == fence; next } inside'; }
+check_example() {
+    local readme=$1 first again other
+    create_database "$2"
+    mkdir "$work/$2"
+    cd "$work/$2"
+    read_blocks "$readme" python >main.py
+    {
+        echo "trap 'jobs -p | xargs kill; wait' EXIT"
+        read_blocks "$readme" sh
+        read_blocks "$readme" sh | sed -n '/curl/s/alice/bob/p'
+    } >example.sh
+    bash -e example.sh >printed || fail "the example of $readme failed: $(cat printed app.log)"
+    { read -r first && read -r again && read -r other; } < <(tail -n 3 printed)
+    [[ $first == '{"id":'* && $again == "$first" && $other == '{"id":'* && $other != "$first" ]] ||
+        fail "the example of $readme responded $first, $again and $other"
+}
+check_example README.md readme_en
+check_example README.zh-CN.md readme_zh
