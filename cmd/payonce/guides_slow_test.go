@@ -33,21 +33,27 @@ start() {
 }
 `
 
-// readCommands returns the first shell block of a page that contains text.
-func readCommands(t *testing.T, page, text string) string {
+// readBlock returns the first shell block of a page that contains text.
+func readBlock(t *testing.T, page, text string) string {
 	t.Helper()
 	content, err := os.ReadFile("../../docs/" + page)
 	require.NoError(t, err)
 	for _, block := range shellBlocks.FindAllStringSubmatch(string(content), -1) {
 		if strings.Contains(block[1], text) {
-			return strings.NewReplacer(
-				"$(pspsim ", "$(pspsim ",
-				"payonce dev ", "start payonce dev ", "payonce proxy ", "start payonce proxy ", "payonce serve\n", "start payonce serve\n", "pspsim ", "start pspsim ",
-			).Replace(block[1])
+			return block[1]
 		}
 	}
 	require.Fail(t, "no such commands", "%s: %s", page, text)
 	return ""
+}
+
+// readCommands is readBlock for a page that runs its servers in other terminals.
+func readCommands(t *testing.T, page, text string) string {
+	t.Helper()
+	return strings.NewReplacer(
+		"$(pspsim ", "$(pspsim ",
+		"payonce dev ", "start payonce dev ", "payonce proxy ", "start payonce proxy ", "payonce serve\n", "start payonce serve\n", "pspsim ", "start pspsim ",
+	).Replace(readBlock(t, page, text))
 }
 
 // Each guide's commands run in an empty folder, on an empty database.
@@ -74,9 +80,9 @@ func TestGuides(t *testing.T) {
 		"saved card": "start payonce dev\n{\n" + read("psp/simulator.md", "/attach") + `} | grep '"customer":"cus_.*"id":"pm_'`,
 		"proxy": read("proxy.md", "payonce proxy") +
 			`for _ in 1 2; do curl -si -d '' -H 'Authorization: a' -H 'Idempotency-Key: 1' 127.0.0.1:8080; done | grep 'Idempotency-Replayed: true'`,
-		"without containers": simulator + `echo "$DATABASE_URL" | tee owner-url.txt >server-url.txt; unset PAYONCE_DATABASE_URL
-			cp keys/alipay-merchant.pem private-key.pem; cp keys/alipay-public.pem alipay-public-key.pem` + "\n" +
-			read("deploy.md", "payonce serve") + withOwnKey + chargeWithOwnKey + awaitPaid,
+		"without containers": `echo "$DATABASE_URL" | tee owner-url.txt >server-url.txt; unset PAYONCE_DATABASE_URL` + "\n" +
+			read("deploy.md", "owner-url.txt\npayonce migrate") + readBlock(t, "deploy.md", "--print-env") + awaitPaid +
+			"{\n" + read("operations.md", "payonce doctor") + "} || [ $? = 2 ] # it warns of the test server's settings\nkill %1 %2",
 		"restore": simulator + read("psp/simulator.md", "pg_dump") + "wait $!; PAYONCE_DATABASE_URL=$SECOND_URL\n" +
 			read("failover.md", "pg_restore") + "start payonce serve\n" + read("failover.md", "--wait") + awaitPaid,
 	} {
@@ -92,10 +98,7 @@ func runGuide(t *testing.T, path, script string) {
 	require.NoError(t, err)
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusCreated) }))
 	defer upstream.Close()
-	script = strings.NewReplacer(
-		"127.0.0.1:8080", server, "127.0.0.1:9090", simulator, "http://127.0.0.1:9000", upstream.URL,
-		"https://pay.example.com", "http://"+server, "https://openapi-sandbox.dl.alipaydev.com", "http://"+simulator+"/alipay",
-	).Replace(script)
+	script = strings.NewReplacer("127.0.0.1:8080", server, "127.0.0.1:9090", simulator, "http://127.0.0.1:9000", upstream.URL).Replace(script)
 	require.NotContains(t, script, "https://")
 	shell, url := exec.CommandContext(t.Context(), "bash", "-c", guidePrelude+script), pgtest.Empty(t).URL
 	shell.Dir, shell.Env = t.TempDir(), []string{

@@ -37,7 +37,7 @@ func TestFailoverRunbook(t *testing.T) {
 		return output
 	}
 	restored, staging := pgtest.Empty(t), pgtest.Empty(t)
-	simulator := backUpThenPay(t)
+	simulator := backUpThenPay(t, runNextBlock)
 	require.NoError(t, os.WriteFile("orders.txt", []byte("order-wechat\n"), 0o600))
 
 	t.Setenv("PAYONCE_DATABASE_URL", restored.URL)
@@ -133,7 +133,7 @@ func openPrefixedServer(t *testing.T, databaseURL string) *server.Server {
 }
 
 // backUpThenPay leaves payonce.dump in a new working directory.
-func backUpThenPay(t *testing.T) *pspsim.Simulator {
+func backUpThenPay(t *testing.T, backUp func() string) *pspsim.Simulator {
 	t.Helper()
 	keys := psptest.Keys(t)
 	simulator, provider := psptest.Simulate(t, pspsim.Options{Keys: keys, Quiet: true})
@@ -153,7 +153,7 @@ func backUpThenPay(t *testing.T) *pspsim.Simulator {
 	}
 	const byCode = `"provider":"alipay","auth_code":"287634438256643948","amount":1000,"currency":"CNY"}`
 	post("/v1/charges", "k1", `{"order_id":"order-kept",`+byCode)
-	runRunbookLine(t, `pg_dump --format=custom --file=payonce.dump --dbname="$PAYONCE_DATABASE_URL"`)
+	backUp()
 	post("/v1/charges", "k2", `{"order_id":"order-alipay",`+byCode)
 	post("/v1/refunds", "k3", `{"order_id":"order-alipay","amount":300}`)
 	post("/v1/charges", "k4", `{"order_id":"order-wechat","provider":"wechat","amount":1000,"currency":"CNY"}`)
