@@ -58,10 +58,10 @@ func checkPromises(t *testing.T, release Release) {
 
 // namesFile has one line for each public name: the schema versions of the releases that showed it, a tab, and the name.
 // Some names appear only with the data of certain releases, so the first release alone would not be enough.
-const namesFile = "testdata/names.txt"
+const namesFile = "testdata/names.txt.gz"
 
 func readNames(t *testing.T) map[string][]string {
-	content, err := os.ReadFile(namesFile)
+	content, err := readCompressed(namesFile)
 	require.NoError(t, err)
 	names := map[string][]string{}
 	for line := range strings.Lines(string(content)) {

@@ -75,18 +75,18 @@ func TestRecordData(t *testing.T) {
 	dump, err := exec.CommandContext(t.Context(), "pg_dump", "--inserts", "--no-owner", "--dbname="+r.db.URL).Output()
 	require.NoError(t, err)
 	dump = regexp.MustCompile(`(?m)^\\.*\n`).ReplaceAll(dump, nil) // psql commands
-	r.writeRecord("sql", dump)
+	writeCompressed(t, r.release.file("sql"), dump)
 	responses, err := json.MarshalIndent(r.calls, "", " ")
 	require.NoError(t, err)
-	r.writeRecord("json", responses)
+	writeCompressed(t, r.release.file("json"), responses)
 }
 
-func (r *recorder) writeRecord(extension string, content []byte) {
+func writeCompressed(t *testing.T, name string, content []byte) {
 	var compressed bytes.Buffer
 	writer := gzip.NewWriter(&compressed)
 	_, err := writer.Write(content)
-	require.NoError(r.t, errors.Join(err, writer.Close()))
-	require.NoError(r.t, os.WriteFile(r.release.file(extension), compressed.Bytes(), 0o600))
+	require.NoError(t, errors.Join(err, writer.Close()))
+	require.NoError(t, os.WriteFile(name, compressed.Bytes(), 0o600))
 }
 
 // TestRecordNames adds the public names of the newest release to the list. It needs the
@@ -119,7 +119,7 @@ func TestRecordNames(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(listed)) {
 		lines = fmt.Appendf(lines, "%s\t%s\n", strings.Join(listed[name], ","), name)
 	}
-	require.NoError(t, os.WriteFile(namesFile, lines, 0o600))
+	writeCompressed(t, namesFile, lines)
 }
 
 func (r *recorder) start() *testenv.Server {

@@ -43,13 +43,17 @@ func (r Release) file(extension string) string {
 
 // ReadRecord returns the release's database dump ("sql"), or its clients' requests with their responses ("json").
 func (r Release) ReadRecord(extension string) ([]byte, error) {
-	compressed, err := records.Open(r.file(extension))
+	return readCompressed(r.file(extension))
+}
+
+func readCompressed(name string) ([]byte, error) {
+	compressed, err := records.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	content, err := gzip.NewReader(compressed)
 	if err != nil {
-		return nil, fmt.Errorf("decompress %s: %w", r.file(extension), err)
+		return nil, fmt.Errorf("decompress %s: %w", name, err)
 	}
 	return io.ReadAll(content)
 }
