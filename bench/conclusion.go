@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -44,33 +43,6 @@ func (p page) formatAddedCPU(experiment string, c comparison) string {
 		return notMeasured
 	}
 	return formatMillis(of.Median(report.Database)-to.Median(report.Database)) + " / " + formatMillis(of.Median(report.Server)-to.Median(report.Server))
-}
-
-// latencies are the medians that several ways or frameworks add.
-type latencies []report.Figure
-
-// WithoutPackage lists the p50 that the guard adds in each other way, at each pace.
-func (p page) WithoutPackage() (found latencies) {
-	for _, u := range usages {
-		for _, at := range paces {
-			if f, ok := p.findWay(u, routeNewKey, 50, at); ok {
-				found = append(found, f)
-			}
-		}
-	}
-	return found
-}
-
-// Range formats the lowest and the highest value.
-func (l latencies) Range() string {
-	switch len(l) {
-	case 0:
-		return notMeasured
-	case 1:
-		return fmt.Sprintf("%.2f ms", l[0].Value)
-	}
-	byValue := func(a, b report.Figure) int { return cmp.Compare(a.Value, b.Value) }
-	return fmt.Sprintf("%.2f–%.2f ms", slices.MinFunc(l, byValue).Value, slices.MaxFunc(l, byValue).Value)
 }
 
 // goal is one row of the table of goals.

@@ -15,8 +15,9 @@ type framework struct {
 	// Peer is the alternative library that the app also serves, if there is one.
 	Peer string
 	// app is its name for build.sh and --app.
-	app    string
-	hasJIT bool
+	app      string
+	language string
+	hasJIT   bool
 	// isFast lowers the goal back to back from 2 ms to 1 ms.
 	isFast bool
 	// hasReleaseGoals is set if the app must beat the release.
@@ -24,12 +25,12 @@ type framework struct {
 }
 
 var frameworks = []framework{
-	{Name: "FastAPI with SQLAlchemy", app: "fastapi_sync", hasReleaseGoals: true},
-	{Name: "FastAPI with async SQLAlchemy", app: "fastapi_async", hasReleaseGoals: true, Peer: "asgi-idempotency-header"},
-	{Name: "Django", app: "django"},
-	{Name: "Express with Prisma", app: "prisma", hasJIT: true, Peer: "@node-idempotency/core"},
-	{Name: "Spring Boot with JPA", app: "spring", hasJIT: true, isFast: true},
-	{Name: "Gin with GORM", app: "gorm", isFast: true},
+	{Name: "FastAPI with SQLAlchemy", app: "fastapi_sync", language: "Python", hasReleaseGoals: true},
+	{Name: "FastAPI with async SQLAlchemy", app: "fastapi_async", language: "Python", hasReleaseGoals: true, Peer: "asgi-idempotency-header"},
+	{Name: "Django", app: "django", language: "Python"},
+	{Name: "Express with Prisma", app: "prisma", language: "Node.js", hasJIT: true, Peer: "@node-idempotency/core"},
+	{Name: "Spring Boot with JPA", app: "spring", language: "Java", hasJIT: true, isFast: true},
+	{Name: "Gin with GORM", app: "gorm", language: "Go", isFast: true},
 }
 
 func listAppNames() (names []string) {

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/payonce/payonce/bench/internal/report"
 )
@@ -16,6 +19,7 @@ const (
 )
 
 func (page) Frameworks() []framework { return frameworks }
+func (page) Paced() pace             { return paced }
 func (page) Modes() []mode           { return modes }
 func (page) Workloads() []workload   { return workloads }
 
@@ -107,22 +111,22 @@ func (p page) judgeRatio(f framework, route, rival, relation string, limit float
 	return g
 }
 
-func (p page) AddedWithTransaction() latencies    { return p.listAdded(routeTransaction) }
-func (p page) AddedWithoutTransaction() latencies { return p.listAdded(routeSeparate) }
-func (p page) AddedByPackages() latencies {
-	return append(p.AddedWithTransaction(), p.AddedWithoutTransaction()...)
-}
-
-// listAdded lists the p50 that a route adds in each framework, at each pace.
-func (p page) listAdded(route string) (found latencies) {
+// ListSlowest formats, for each language, the highest p50 that the guard adds to a paced request.
+func (p page) ListSlowest(separator string) string {
+	var languages, entries []string
+	slowest := map[string]float64{}
 	for _, f := range frameworks {
-		for _, at := range paces {
-			if figure, ok := p.findFramework("frameworks", f, route, at); ok {
-				found = append(found, figure)
+		for _, m := range modes {
+			if figure, ok := p.findFramework("frameworks", f, m.Route, paced); ok {
+				slowest[f.language] = max(slowest[f.language], figure.Value)
+				languages = append(languages, f.language)
 			}
 		}
 	}
-	return found
+	for _, language := range slices.Compact(languages) {
+		entries = append(entries, fmt.Sprintf("%s %.2f ms", language, slowest[language]))
+	}
+	return cmp.Or(strings.Join(entries, separator), notMeasured)
 }
 
 // PackageGoals scores the goals of the packages. Each row covers all the apps, modes and paces that have the goal.

@@ -71,20 +71,18 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	files, err := renderFiles(r, resultsFolder+"/run", os.DirFS(".."))
 	require.NoError(t, err)
 	for _, want := range []string{
-		"adds **0.55–2.05 ms** with the option `transaction` and **0.95–2.45 ms** without it",
-		"add **0.55–2.95 ms**",
+		"| Django | – | 1.75 ms (1.65 to 1.85) | 1 / 1 | 2.15 ms (2.05 to 2.25) | – |",
+		"| proxy | 0.75 ms (0.65 to 0.85) | – | 2.75 ms (2.65 to 2.85) | – |",
+	} {
+		require.Contains(t, files[documentFile], want)
+	}
+	for _, want := range []string{
 		// 1.95 ms does not count, because its interval reaches 2.05 ms.
 		"| added p50 in ms, with `transaction` | < 2 | 0.55–2.05 | met in 10 of 12, and 2 within the noise |",
 		"| added p50 in ms, in Go and Java, back to back | < 1 | 0.95–1.45 | met in 0 of 4, and 2 within the noise |",
 		"÷ the lock of 0.5.0 | ≤ 0.8 | 0.60–0.60 | met in 2 of 4 |",
 		"÷ the durable claim of 0.5.0 | ≤ 0.3 | 0.60–0.60 | met in 0 of 4 |",
 		"÷ those of 0.5.0 | ≤ 0.7 | 0.50–0.50 | met in 1 of 2 |",
-		"| Django | – | 0.75 ms (0.65 to 0.85) | 1.15 ms (1.05 to 1.25) |",
-		"| proxy | 0.75 ms (0.65 to 0.85) | – | 2.75 ms (2.65 to 2.85) | – |",
-	} {
-		require.Contains(t, files[documentFile], want)
-	}
-	for _, want := range []string{
 		"| ≤ 1.5 | 1.65 × (1.55 to 1.75) | missed |",
 		"| ≥ 1.2 | 1.40 × (1.30 to 1.50) | met |",
 		"with 10,000,000 keys ÷ with none, back to back | ≤ 1.2 | 1.15 × (1.05 to 1.25) | met, within the noise |",
@@ -100,7 +98,7 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 		require.Contains(t, files[detailsFile], want)
 	}
 	for _, readme := range readmeFiles {
-		require.Regexp(t, `0\.55–2\.45 ms.* 0\.55–2\.95 ms`, files[readme])
+		require.Regexp(t, `Python 2\.15 ms.*Node\.js 2\.25 ms.*Java 2\.35 ms.*Go 2\.45 ms`, files[readme])
 	}
 	_, err = page{Result: r}.quoteInReadme("README.md", "# A README without the line about latency")
 	require.Error(t, err)
