@@ -1043,7 +1043,7 @@ components:
       in: header
       required: true
       description: |
-        1 to 255 printable ASCII characters, bare or as a quoted string (RFC 8941): `"abc"` and `abc` are one key. A UUID
+        1 to 255 printable ASCII characters, bare or as a quoted string (RFC 9651): `"abc"` and `abc` are one key. A UUID
         per payment attempt does.
       schema: { type: string, minLength: 1, maxLength: 512 }
       example: 0b7c4b5e-6f2f-4c1a-9d0e-1f0f6b7a9c11
