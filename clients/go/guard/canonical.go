@@ -24,44 +24,60 @@ const (
 // canonicalize returns the RFC 8785 form of a body. It returns nil unless the body is JSON that
 // all parsers read alike (RFC 7493), because otherwise two amounts could share one form.
 func canonicalize(body []byte) []byte {
-	if !json.Valid(body) {
-		return nil
+	if form, isExact := normalize(body); isExact {
+		return form
 	}
-	decoder := json.NewDecoder(bytes.NewReader(body))
-	decoder.UseNumber()
-	value, isExact := readValue(decoder, 0)
-	if !isExact {
-		return nil
-	}
-	return appendValue(make([]byte, 0, len(body)), value)
+	return nil
 }
 
-func readValue(decoder *json.Decoder, depth int) (value any, isExact bool) {
-	token, err := decoder.Token()
+// normalize is canonicalize, but keeps the spelling of a number that parsers may round, and reports that in isExact.
+func normalize(body []byte) (form []byte, isExact bool) {
+	if !json.Valid(body) {
+		return nil, false
+	}
+	r := jsonReader{Decoder: json.NewDecoder(bytes.NewReader(body)), isExact: true}
+	r.UseNumber()
+	value, ok := r.readValue(0)
+	if !ok {
+		return nil, false
+	}
+	return appendValue(make([]byte, 0, len(body)), value), r.isExact
+}
+
+type jsonReader struct {
+	*json.Decoder
+	isExact bool
+}
+
+func (r *jsonReader) readValue(depth int) (value any, ok bool) {
+	token, err := r.Token()
 	if err != nil || depth > maxDepth {
 		return nil, false
 	}
 	switch token := token.(type) {
 	case json.Delim:
 		if token == '[' {
-			value, isExact = readArray(decoder, depth+1)
+			value, ok = r.readArray(depth + 1)
 		} else {
-			value, isExact = readObject(decoder, depth+1)
+			value, ok = r.readObject(depth + 1)
 		}
-		_, err = decoder.Token()
-		return value, isExact && err == nil
+		_, err = r.Token()
+		return value, ok && err == nil
 	case json.Number:
-		return readNumber(token)
+		if number, isExact := readNumber(token); isExact {
+			return number, true
+		}
+		r.isExact = false
 	case string: // The decoder replaces invalid UTF-8 and unpaired surrogates.
-		return token, !strings.ContainsRune(token, utf8.RuneError)
+		r.isExact = r.isExact && !strings.ContainsRune(token, utf8.RuneError)
 	}
 	return token, true
 }
 
-func readArray(decoder *json.Decoder, depth int) (values []any, isExact bool) {
-	for decoder.More() {
-		value, isExact := readValue(decoder, depth)
-		if !isExact {
+func (r *jsonReader) readArray(depth int) (values []any, ok bool) {
+	for r.More() {
+		value, ok := r.readValue(depth)
+		if !ok {
 			return nil, false
 		}
 		values = append(values, value)
@@ -69,15 +85,15 @@ func readArray(decoder *json.Decoder, depth int) (values []any, isExact bool) {
 	return values, true
 }
 
-func readObject(decoder *json.Decoder, depth int) (members map[string]any, isExact bool) {
+func (r *jsonReader) readObject(depth int) (members map[string]any, ok bool) {
 	members = map[string]any{}
-	for decoder.More() {
-		token, isExact := readValue(decoder, depth)
+	for r.More() {
+		token, ok := r.readValue(depth)
 		name, _ := token.(string)
-		if _, isRepeated := members[name]; isRepeated || !isExact {
+		if _, isRepeated := members[name]; isRepeated || !ok {
 			return nil, false
 		}
-		if members[name], isExact = readValue(decoder, depth); !isExact {
+		if members[name], ok = r.readValue(depth); !ok {
 			return nil, false
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // ErrLeaseLost means that another attempt has taken the key over. Roll back.
 var ErrLeaseLost = errors.New("another attempt has taken over this idempotency key")
 
-// Claim is a handler's view of its idempotency key.
+// Claim is the view that a handler, or the function of Run, has of its idempotency key.
 type Claim struct {
 	// Key is empty if the route is Optional and the request has no key.
 	Key string
@@ -28,7 +28,7 @@ type Claim struct {
 	// SQL is the transaction of a route with JoinDB.
 	SQL *SQLTx
 
-	attempt                   *Attempt
+	attempt                   *attempt
 	scope                     string
 	released, abandoned, lost uint32 // atomic, because a handler's goroutines may set them
 }
@@ -38,7 +38,7 @@ type contextKey struct{}
 // ClaimKey is the name under which an adapter stores the claim in a framework's own context.
 const ClaimKey = "payonce.claim"
 
-// FromContext returns the claim of a guarded request's context, and nil for any other context.
+// FromContext returns the claim of a guarded request's or job's context, and nil for any other context.
 func FromContext(ctx context.Context) *Claim {
 	claim, ok := ctx.Value(contextKey{}).(*Claim)
 	if !ok {

@@ -8,32 +8,39 @@ import (
 	"sync/atomic"
 )
 
+// record is a response or a result as the database stores it. Its body is nil if that cannot be stored.
+type record struct {
+	status  int
+	headers string
+	body    []byte
+}
+
 // close ends the transaction and records the response. It returns what to send instead, if anything.
-func (a *Attempt) close(ctx context.Context, response Response, result Result) *outcome {
+func (a *attempt) close(ctx context.Context, response record, result Result) *outcome {
 	a.stopExtending()
 	state := "none"
 	if a.tx != nil && a.tx.detach(ctx) || atomic.LoadUint32(&a.claim.lost) != 0 {
 		state = "ended"
-	} else if a.tx != nil && result == ByStatus && response.Status >= http.StatusInternalServerError && a.request.key != "" {
+	} else if a.tx != nil && result == ByStatus && response.status >= http.StatusInternalServerError && a.request.key != "" {
 		slog.WarnContext(ctx, "payonce: a handler failed without using the route's transaction; it may have written elsewhere, so its key is in doubt")
-	} else if a.tx != nil && isSuccess(result, response.Status) {
+	} else if a.tx != nil && isSuccess(result, response.status) {
 		a.route.warnedUnused.Do(func() {
 			slog.WarnContext(ctx, "payonce: a handler succeeded without using the route's transaction; if it writes elsewhere, "+
-				"a retry after a crash repeats that; a store that holds a pgx pool needs guard.WrapPool", "path", a.incoming.URL.Path)
+				"a retry after a crash repeats that; a store that holds a pgx pool needs guard.WrapPool", a.label)
 		})
 	}
 	var got outcome
 	isClosed := a.tx != nil && a.closeTransaction(ctx, response, result, state, &got)
 	if a.request.key == "" {
-		if !isClosed && state == "ended" && isSuccess(result, response.Status) {
-			return &outcome{name: "failed"}
+		if !isClosed && state == "ended" && isSuccess(result, response.status) {
+			return &outcome{name: "failed", cause: got.cause}
 		}
 		return nil
 	}
 	if !isClosed { // This call also finds and confirms a commit that seemed lost.
 		if err := a.call(ctx, finishTimeout, a.describe(response, result, state, &got)); err != nil {
 			slog.ErrorContext(ctx, "payonce: could not record a response; its idempotency key may be in doubt", "error", err)
-			return &outcome{name: "unconfirmed"}
+			return &outcome{name: "unconfirmed", cause: err}
 		}
 	}
 	if got.name == "completed" || got.name == "released" || got.name == "abandoned" {
@@ -44,12 +51,12 @@ func (a *Attempt) close(ctx context.Context, response Response, result Result) *
 
 // closeTransaction commits a success with the handler's rows, and anything else without them.
 // It returns the connection, and reports whether nothing is left to record or to confirm.
-func (a *Attempt) closeTransaction(ctx context.Context, response Response, result Result, state string, got *outcome) bool {
+func (a *attempt) closeTransaction(ctx context.Context, response record, result Result, state string, got *outcome) bool {
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
 	defer a.tx.release(ctx)
 	hasKey := a.request.key != ""
-	if isSuccess(result, response.Status) {
+	if isSuccess(result, response.status) {
 		var last []statement
 		if hasKey {
 			last = append(last, a.describe(response, result, "committing", got))
@@ -59,6 +66,7 @@ func (a *Attempt) closeTransaction(ctx context.Context, response Response, resul
 			return !a.usesGuardPool || isPgx(a.tx.conn)
 		}
 		if !errors.Is(err, errUnconfirmed) && !hasState(err, claimLost) {
+			got.cause = err
 			slog.ErrorContext(ctx, "payonce: could not commit the handler's transaction", "error", err)
 		}
 	}
@@ -66,20 +74,18 @@ func (a *Attempt) closeTransaction(ctx context.Context, response Response, resul
 }
 
 // describe returns the statement that records a response.
-func (a *Attempt) describe(response Response, result Result, state string, got *outcome) statement {
+func (a *attempt) describe(response record, result Result, state string, got *outcome) statement {
 	s, r := a.route, &a.request
-	var body any // NULL means too large
-	if response.Body == nil {
-		body = []byte{}
-	} else if int64(len(response.Body)) <= s.limit {
-		body = response.Body
+	var body any
+	if response.body != nil {
+		body = response.body
 	}
 	name := "close_request"
 	if s.connect != nil {
 		name = "close_here"
 	}
 	return statement{text: s.guard.statements[name], into: got.targets(), args: []any{
-		a.claim.scope, r.key, a.fence, a.tookOver, r.target, r.hash[:], response.Status, a.encodeHeaders(s.store), body,
+		a.claim.scope, r.key, a.fence, a.tookOver, r.target, r.hash[:], response.status, response.headers, body,
 		string(result), state, s.recovers, s.legacy, s.ttl.Seconds(), a.schema,
 	}}
 }

@@ -20,6 +20,8 @@ var contractJSON []byte
 type sharedContract struct {
 	SchemaPattern   *regexp.Regexp     `json:"schema_pattern"`
 	Transient       *regexp.Regexp     `json:"transient_sqlstates"`
+	KeyParameters   string             `json:"key_parameters_pattern"`
+	RunTarget       string             `json:"run_target"`
 	StandbyWarnings []string           `json:"standby_warnings"`
 	StoredHeaders   []string           `json:"stored_headers"`
 	ProblemBase     string             `json:"problem_base"`

@@ -118,7 +118,7 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 }
 
 // call is Guard.call on the pool that has the attempt's claim.
-func (a *Attempt) call(ctx context.Context, timeout time.Duration, query statement) error {
+func (a *attempt) call(ctx context.Context, timeout time.Duration, query statement) error {
 	s := a.route
 	if s.connect == nil || a.usesGuardPool {
 		_, err := s.guard.call(ctx, timeout, query)
@@ -136,11 +136,11 @@ func (a *Attempt) call(ctx context.Context, timeout time.Duration, query stateme
 }
 
 // describeKey returns a call that takes the scope, the key and more arguments.
-func (a *Attempt) describeKey(name string, ok *bool, more ...any) statement {
+func (a *attempt) describeKey(name string, ok *bool, more ...any) statement {
 	return statement{text: a.route.guard.statements[name], args: append([]any{a.claim.scope, a.request.key}, more...), into: []any{ok}}
 }
 
-func (a *Attempt) tryCall(ctx context.Context, timeout time.Duration, name string, more ...any) {
+func (a *attempt) tryCall(ctx context.Context, timeout time.Duration, name string, more ...any) {
 	if err := a.call(ctx, timeout, a.describeKey(name, new(bool), more...)); err != nil {
 		slog.WarnContext(ctx, "payonce: could not update an idempotency key", "statement", name, "error", err)
 	}

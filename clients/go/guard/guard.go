@@ -2,6 +2,7 @@
 //
 //	g, err := guard.New(ctx, os.Getenv("DATABASE_URL"))
 //	mux.Handle("POST /charges", authenticate(g.Middleware(userID)(charge)))
+//	id, replayed, err := guard.Run(ctx, g, "payouts", payout.ID, payout, transfer)
 //
 // The manual is at https://github.com/payonce/payonce/blob/main/docs/middleware.md.
 package guard
@@ -33,7 +34,9 @@ type Guard struct {
 	// openHere is open_here with mustBeginLate as its last column.
 	openHere string
 	// joined is the configuration of an application's pool whose BeforeConnect also applies to the guard.
-	joined atomic.Pointer[pgxpool.Config]
+	joined  atomic.Pointer[pgxpool.Config]
+	waiters waiters
+	jobs    memory
 }
 
 const defaultPoolSize = 10
@@ -151,7 +154,7 @@ func (g *Guard) applyJoinedSettings(ctx context.Context, config *pgx.ConnConfig)
 }
 
 func newGuard(schema string) (g *Guard, err error) {
-	g = &Guard{schema: schema, statements: map[string]string{}}
+	g = &Guard{schema: schema, statements: map[string]string{}, waiters: waiters{limit: defaultMaxWaiters, queues: map[[2]string]*queue{}}}
 	for name, text := range contract.Statements {
 		if g.statements[name], err = renameSchema(text, schema); err != nil {
 			return nil, err

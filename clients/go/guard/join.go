@@ -3,6 +3,7 @@ package guard
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
@@ -70,7 +71,7 @@ func JoinDB(db *sql.DB) Option {
 func joinNothing() Option {
 	return func(r *Route) {
 		if !testmode.IsStandingIn() {
-			panic("payonce: the transaction's database is nil; a test without a database needs guardtest.StandIn")
+			r.invalid = errors.New("the transaction's database is nil; a test without a database needs guardtest.StandIn")
 		}
 		r.source, r.strict = source{unusable: setupError("the transaction's database is nil")}, true
 	}

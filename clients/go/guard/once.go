@@ -11,6 +11,7 @@ import (
 )
 
 // OnceIn reports whether a key is seen for the first time within ttl. Do the work in the same transaction.
+// It covers only writes to this database. For work that calls another service, use Run.
 func (g *Guard) OnceIn(ctx context.Context, tx pgx.Tx, scope, key string, ttl time.Duration) (first bool, err error) {
 	return g.once(ctx, queryPgx(tx), scope, key, ttl)
 }
@@ -31,7 +32,8 @@ func (g *Guard) once(ctx context.Context, query queryFunc, scope, key string, tt
 }
 
 // Once runs work in a new transaction unless the key was seen within ttl, and reports
-// whether it ran. If work fails, the key is forgotten.
+// whether it ran. If work fails, the key is forgotten. It therefore covers only writes
+// to this database. For work that calls another service, use Run.
 func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, work func(pgx.Tx) error) (bool, error) {
 	if g.unusable != nil && testmode.IsStandingIn() {
 		err := work(newClosedTx())

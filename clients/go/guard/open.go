@@ -31,8 +31,8 @@ func formatUUID(random []byte) string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 }
 
-// open commits the claim and prepares the route's transaction, or returns what to send instead of running the handler.
-func (a *Attempt) open(ctx context.Context) *outcome {
+// claimKey commits the claim and prepares the route's transaction, or returns what to send instead of running the handler.
+func (a *attempt) claimKey(ctx context.Context) *outcome {
 	s, claim, r, token := a.route, &a.claim, &a.request, newToken()
 	if s.unusable != nil {
 		return a.reportFailure(ctx, s.unusable)
@@ -78,7 +78,7 @@ func (a *Attempt) open(ctx context.Context) *outcome {
 }
 
 // openInPool commits the claim on the connection that the handler gets, and begins its transaction in the same round trip.
-func (a *Attempt) openInPool(ctx context.Context, query statement, got *outcome) (sent int, err error) {
+func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome) (sent int, err error) {
 	s := a.route
 	var schema string
 	var hasStandby, isLate bool
@@ -107,7 +107,7 @@ func (a *Attempt) openInPool(ctx context.Context, query statement, got *outcome)
 }
 
 // openForRole serves a connection that may call the guard only after the handler has set a role.
-func (a *Attempt) openForRole(ctx context.Context, tx *transaction, query statement, denied error) error {
+func (a *attempt) openForRole(ctx context.Context, tx *transaction, query statement, denied error) error {
 	var schema string
 	var hasRole bool
 	inspect := statement{text: inspectRole, args: []any{a.route.guard.schema}, into: []any{&schema, &hasRole}}
@@ -119,7 +119,7 @@ func (a *Attempt) openForRole(ctx context.Context, tx *transaction, query statem
 }
 
 // confirm waits for the synchronous standby on the guard's pool, because only pgx shows the warning about a cancelled wait.
-func (a *Attempt) confirm(ctx context.Context, got *outcome) (err error) {
+func (a *attempt) confirm(ctx context.Context, got *outcome) (err error) {
 	s, r := a.route, &a.request
 	var again outcome
 	var isHeld bool
@@ -141,24 +141,24 @@ func (a *Attempt) confirm(ctx context.Context, got *outcome) (err error) {
 	return err
 }
 
-func (a *Attempt) reportFailure(ctx context.Context, err error) *outcome {
+func (a *attempt) reportFailure(ctx context.Context, err error) *outcome {
 	err = a.route.guard.explainMissingSQL(err, func(query statement) error { return a.call(ctx, a.route.guard.limitClaim(), query) })
 	switch {
 	case isKeyLocked(err):
 		return &outcome{name: "conflict"}
 	case errors.Is(err, errPoolFull):
 		slog.ErrorContext(ctx, "payonce: the connection pool is full, so the handler did not run", "error", err)
-		return &outcome{name: "busy"}
+		return &outcome{name: "busy", cause: err}
 	case isTransient(err):
 		slog.ErrorContext(ctx, "payonce: the database is unavailable, so the handler did not run", "error", err)
-		return &outcome{name: "unavailable"}
+		return &outcome{name: "unavailable", cause: err}
 	}
 	slog.ErrorContext(ctx, "payonce: the guard's setup is wrong, so the handler did not run", "error", err)
-	return &outcome{name: "failed"}
+	return &outcome{name: "failed", cause: err}
 }
 
 // keepLease extends the lease for ten times its length, so a hung handler cannot keep its key forever.
-func (a *Attempt) keepLease(ctx context.Context) {
+func (a *attempt) keepLease(ctx context.Context) {
 	if a.request.key == "" {
 		return
 	}
@@ -176,7 +176,7 @@ func (a *Attempt) keepLease(ctx context.Context) {
 	})
 }
 
-func (a *Attempt) stopExtending() {
+func (a *attempt) stopExtending() {
 	a.extending.Lock()
 	defer a.extending.Unlock()
 	if a.timer != nil {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Option configures a route.
+// Option configures a route, or a call of Run.
 type Option func(*Route)
 
 // DurableClaim does nothing, because every claim is committed before its handler runs.
@@ -18,8 +18,12 @@ func Recovers() Option { return func(r *Route) { r.recovers = true } }
 // may also take over from a handler that runs for longer. The default is a minute.
 func Lease(length time.Duration) Option { return func(r *Route) { r.lease = length } }
 
-// TTL sets how long a response is replayed. The default is a day.
+// TTL sets how long a response is replayed. The default is a day, and 30 days for Run.
 func TTL(length time.Duration) Option { return func(r *Route) { r.ttl = length } }
+
+// Wait lets a duplicate wait this long for the first attempt's response. By default it gets 409, or ErrInProgress, at once.
+// A waiter holds no connection between its claims, and stops when its context ends. See Guard.SetMaxWaiters.
+func Wait(length time.Duration) Option { return func(r *Route) { r.wait = length } }
 
 // Limit sets the bytes of the largest request body and stored response. The default is 1 MiB.
 func Limit(size int64) Option { return func(r *Route) { r.limit = size } }

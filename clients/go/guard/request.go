@@ -18,9 +18,9 @@ import (
 )
 
 var (
-	quotedKey = regexp.MustCompile(`^"((?:[^"\\]|\\["\\])*)"$`)
-	keyEscape = regexp.MustCompile(`\\(.)`)
-	validKey  = regexp.MustCompile(`^[ -~]{1,255}$`)
+	quotedKey     = regexp.MustCompile(`(?s)^"((?:[^"\\]|\\["\\])*)"(.*)$`)
+	keyParameters = regexp.MustCompile(`^(?:` + contract.KeyParameters + `)$`)
+	keyEscape     = regexp.MustCompile(`\\(.)`)
 )
 
 // request is what a retry has to repeat.
@@ -42,7 +42,7 @@ func (s *Route) readRequest(w http.ResponseWriter, r *http.Request, optional boo
 	}
 	if instead == nil && s.findKey != nil {
 		read.key = callWithBody(s.findKey, r, read.body)
-		if read.key != "" && !validKey.MatchString(read.key) {
+		if read.key != "" && !isValidKey(read.key) {
 			instead = &outcome{name: "key_invalid"}
 		}
 	}
@@ -161,14 +161,21 @@ func hashForm(r *http.Request) (sum [sha256.Size]byte, err error) {
 	return [sha256.Size]byte(hash.Sum(nil)), nil
 }
 
-// parseKey returns the key, or "" if it is malformed. A quoted key (RFC 8941) equals the bare one.
+// parseKey returns the key, or "" if it is malformed. A quoted key (RFC 8941) equals the bare one, whatever its parameters.
 func parseKey(value string) string {
 	if strings.HasPrefix(value, `"`) {
 		inner := quotedKey.FindStringSubmatch(value)
-		if inner == nil {
+		if inner == nil || inner[2] != "" && (len(inner[2]) > maxKeyLength || !keyParameters.MatchString(inner[2])) {
 			return ""
 		}
 		value = keyEscape.ReplaceAllString(inner[1], "$1")
 	}
-	return validKey.FindString(value)
+	if !isValidKey(value) {
+		return ""
+	}
+	return value
+}
+
+func isValidKey(key string) bool {
+	return key != "" && len(key) <= maxKeyLength && !strings.ContainsFunc(key, func(character rune) bool { return character < ' ' || character > '~' })
 }

@@ -120,7 +120,11 @@ type outcome struct {
 	name          string
 	status        int
 	headers, body []byte
+	// cause is the error behind a problem, if there is one.
+	cause error
 }
+
+func (o *outcome) isConflict() bool { return o != nil && o.name == "conflict" }
 
 func (o *outcome) targets(more ...any) []any {
 	return append([]any{&o.name, &o.status, &o.headers, &o.body}, more...)

@@ -3,6 +3,7 @@ package guard
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"sync"
@@ -15,6 +16,7 @@ import (
 // Route holds the options of a guarded route. Only framework adapters use it directly.
 type Route struct {
 	source
+	*memory
 	guard                 *Guard
 	findKey, describeBody func(*http.Request, []byte) string
 	findSchema            func(*http.Request) string
@@ -23,33 +25,53 @@ type Route struct {
 
 	recovers, optional, allowEmpty, legacy bool
 	// strict withdraws the implicit 200 of net/http.
-	strict                            bool
-	lease, ttl                        time.Duration
-	limit                             int64
-	store                             []string
+	strict           bool
+	lease, ttl, wait time.Duration
+	limit            int64
+	store            []string
+	// invalid is why an option cannot apply.
+	invalid error
+}
+
+// memory is what a route learns from its requests. All calls of Run on one guard share one.
+type memory struct {
 	warned, warnedUnused, warnedScope sync.Once
 	// beginsLate is the last result of mustBeginLate. It only saves a BEGIN that would be rolled back.
 	beginsLate atomic.Bool
 }
 
+const day = 24 * time.Hour
+
 // Route applies options. Invalid options panic.
 func (g *Guard) Route(options ...Option) *Route {
-	const day = 24 * time.Hour
-	s := &Route{guard: g}
-	for _, apply := range options {
-		apply(s)
-	}
-	s.lease, s.ttl, s.limit = cmp.Or(s.lease, time.Minute), cmp.Or(s.ttl, day), cmp.Or(s.limit, 1<<20)
-	if s.lease < time.Millisecond || s.lease > day || s.ttl < s.lease || s.ttl > 3650*day {
-		panic("payonce: the lease must be a millisecond to a day; the TTL at least the lease and at most 3650 days")
-	}
-	if s.findSchema != nil && s.connect == nil && s.unusable == nil {
-		panic("payonce: TenantSchema needs a route with a transaction")
+	s, err := g.newRoute(day, new(memory), options)
+	if err != nil {
+		panic("payonce: " + err.Error())
 	}
 	if !s.ownsPool {
 		logSetupError(s.unusable)
 	}
 	return s
+}
+
+func (g *Guard) newRoute(defaultTTL time.Duration, learned *memory, options []Option) (*Route, error) {
+	s := &Route{guard: g, memory: learned}
+	for _, apply := range options {
+		if apply == nil {
+			return nil, errors.New("an option is nil")
+		}
+		apply(s)
+	}
+	s.lease, s.ttl, s.limit = cmp.Or(s.lease, time.Minute), cmp.Or(s.ttl, defaultTTL), cmp.Or(s.limit, 1<<20)
+	switch {
+	case s.lease < time.Millisecond || s.lease > day || s.ttl < s.lease || s.ttl > 3650*day:
+		return nil, errors.New("the lease must be a millisecond to a day; the TTL at least the lease and at most 3650 days")
+	case s.wait < 0:
+		return nil, errors.New("the wait must not be negative")
+	case s.findSchema != nil && s.connect == nil && s.unusable == nil:
+		return nil, errors.New("TenantSchema needs a route with a transaction")
+	}
+	return s, s.invalid
 }
 
 // Surround lets a data layer's adapter run code around the handler, on the handler's goroutine.
@@ -88,25 +110,21 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 		outer.Release()
 		panic("payonce: this request is guarded twice")
 	}
-	attempt = &Attempt{
-		recorder: recorder{w: w, header: w.Header().Clone()},
-		route:    s, request: read, incoming: r, ctx: ctx,
-	}
-	attempt.claim = Claim{Key: read.key, attempt: attempt, scope: scope}
+	a := &Attempt{recorder: recorder{w: w, header: w.Header().Clone()}, incoming: r, ctx: ctx}
+	a.route, a.request, a.label = s, read, slog.String("path", r.URL.Path)
+	a.claim = Claim{Key: read.key, attempt: &a.attempt, scope: scope}
 	switch {
 	case instead != nil:
-	case !attempt.findTenant(ctx) && !standsIn:
+	case !a.findTenant(ctx) && !standsIn:
 		instead = &outcome{name: "scope_missing"}
-	case standsIn:
-		instead = attempt.standIn(ctx)
 	default:
-		instead = attempt.open(ctx)
+		instead = a.open(r.Context())
 	}
 	if instead != nil {
 		instead.send(w, r)
 		return nil, false
 	}
-	return attempt, true
+	return a, true
 }
 
 // limitPoolWait returns how long a request waits for a connection.

@@ -11,7 +11,7 @@ import (
 
 // standIn prepares the handler's claim and transaction for guardtest.StandIn. From then on,
 // the request is treated like one without a key, which needs none of the guard's SQL.
-func (a *Attempt) standIn(ctx context.Context) *outcome {
+func (a *attempt) standIn(ctx context.Context) *outcome {
 	s, claim := a.route, &a.claim
 	claim.DownstreamKey, a.request.key = formatUUID(newToken()), ""
 	if claim.Key != "" {

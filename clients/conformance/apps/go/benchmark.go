@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"net/http"
 
 	"github.com/go-chi/chi/v5"
@@ -14,12 +13,6 @@ import (
 // addBenchmarkRoutes adds what the guard's latency and round trips are compared with.
 func addBenchmarkRoutes(router chi.Router, g *guard.Guard, pool *pgxpool.Pool) {
 	router.Post("/unguarded", capture)
-	router.Post("/floor", func(w http.ResponseWriter, r *http.Request) {
-		key := r.Header.Get("Idempotency-Key")
-		must(pool.Exec(r.Context(), "INSERT INTO floor_keys (key) VALUES ($1)", key))
-		must(pool.Exec(r.Context(), "UPDATE floor_keys SET body = $2 WHERE key = $1", key, must(io.ReadAll(r.Body))))
-		w.WriteHeader(http.StatusNoContent)
-	})
 	router.Post("/own-transaction", func(w http.ResponseWriter, r *http.Request) {
 		check(pgx.BeginFunc(r.Context(), pool, func(tx pgx.Tx) error { return insert(r.Context(), tx, r.Header.Get("Idempotency-Key")) }))
 		w.WriteHeader(http.StatusNoContent)

@@ -52,6 +52,10 @@ func main() {
 	router.Handle("/orders", wrap(charge, idempotency.Guard{}, guard.Transaction()))
 	router.Handle("/orders/durable", wrap(charge, idempotency.Guard{}, guard.Transaction(), guard.DurableClaim()))
 	router.Handle("/orders/short-lease", wrap(charge, idempotency.Guard{}, guard.Transaction(), guard.Lease(time.Second)))
+	router.Handle("/waiting", wrap(charge, idempotency.Guard{}, guard.Wait(time.Minute)))
+	router.Handle("/waiting/briefly", wrap(charge, idempotency.Guard{}, guard.Wait(300*time.Millisecond)))
+	router.Handle("/orders/waiting", wrap(charge, idempotency.Guard{}, guard.Transaction(), guard.Wait(time.Minute)))
+	router.Post("/jobs", func(w http.ResponseWriter, r *http.Request) { serveJob(g, w, r) })
 	router.Handle("/held", wrap(func(w http.ResponseWriter, r *http.Request) {
 		id := readOrder(r).ID
 		callProvider(r.Context(), http.MethodPost, id)

@@ -93,6 +93,7 @@ func (f *fixture) sendOnce(handler http.Handler, key string) string {
 	if key != "" {
 		request.Header.Set("Idempotency-Key", key)
 	}
+	server.Client().CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	response, err := server.Client().Do(request)
 	if err != nil {
 		return "disconnected"

@@ -42,6 +42,7 @@ func main() {
 	e.Use(middleware.Recover(), middleware.Gzip())
 	e.POST("/purchases", purchase, s.logIn, guarded(join))
 	e.POST("/purchases/short-lease", purchase, s.logIn, guarded(join, short))
+	e.POST("/purchases/waiting", purchase, s.logIn, guarded(join, guard.Wait(time.Minute)))
 	e.POST("/purchases/unguarded", func(c echo.Context) error {
 		tx, err := db.BeginTx(c.Request().Context(), nil)
 		if err != nil {

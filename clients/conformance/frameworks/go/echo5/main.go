@@ -27,6 +27,7 @@ func main() {
 	e.Use(middleware.Recover(), middleware.Gzip())
 	e.POST("/purchases", s.purchase, s.logIn, guarded(join))
 	e.POST("/purchases/short-lease", s.purchase, s.logIn, guarded(join, short))
+	e.POST("/purchases/waiting", s.purchase, s.logIn, guarded(join, guard.Wait(time.Minute)))
 	e.POST("/purchases/unguarded", s.purchase, s.logIn)
 	e.POST("/enveloped", s.purchase, s.logIn, guarded(shop.Enveloped(join)...))
 	e.POST("/held", s.purchaseHeld, s.logIn, guarded(short))

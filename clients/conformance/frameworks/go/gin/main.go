@@ -65,6 +65,7 @@ func main() {
 	authorized := router.Group("/", s.logIn)
 	authorized.POST("/purchases", guarded(join), s.purchase)
 	authorized.POST("/purchases/short-lease", guarded(join, short), s.purchase)
+	authorized.POST("/purchases/waiting", guarded(join, guard.Wait(time.Minute)), s.purchase)
 	authorized.POST("/purchases/unguarded", s.purchase)
 	authorized.POST("/enveloped", guarded(shop.Enveloped(join)...), s.purchase)
 	authorized.POST("/held", guarded(short), s.purchaseHeld)

@@ -54,6 +54,7 @@ func main() {
 	mux := http.NewServeMux()
 	mux.Handle("POST /purchases", protect(s.purchase, join))
 	mux.Handle("POST /purchases/short-lease", protect(s.purchase, join, short))
+	mux.Handle("POST /purchases/waiting", protect(s.purchase, join, guard.Wait(time.Minute)))
 	mux.Handle("POST /purchases/unguarded", s.logIn(handler(s.purchase)))
 	mux.Handle("POST /enveloped", protect(s.purchase, shop.Enveloped(join)...))
 	mux.Handle("POST /held", protect(s.purchaseHeld, short))

@@ -1,0 +1,215 @@
+package guard
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+const (
+	defaultJobTTL = 30 * day
+	resultHeaders = `{"Content-Type":"application/json"}`
+	maxKeyLength  = 255
+)
+
+// Run calls work once for a scope and a key, stores its result as JSON, and returns that result to later calls.
+// It gives any function, such as a job that pays out, what Middleware gives a handler.
+//
+// The key is a business ID of 1 to 255 characters. arguments are the values that a later call must repeat.
+// The options are Recovers, Lease, TTL (30 days by default), Limit, Wait and those that join a transaction.
+// The first call also returns the value that is decoded from the JSON, so all callers get the same.
+//
+// An error or a panic of work reaches the caller unchanged, and counts as a route's 500: the key is in doubt,
+// unless work has called Claim.Release or its transaction has rolled back. If ctx has ended by then, it counts as a 504.
+// Any other error is a *RunError, wraps ErrInvalidArgument, or is that of a ctx which ended before work began.
+func Run[T any](
+	ctx context.Context, g *Guard, scope, key string, arguments any, work func(context.Context, *Claim) (T, error), options ...Option,
+) (value T, replayed bool, err error) {
+	a, err := g.newJob(scope, key, arguments, options)
+	switch {
+	case err != nil:
+		return value, false, fmt.Errorf("%w: %w", ErrInvalidArgument, err)
+	case work == nil:
+		return value, false, fmt.Errorf("%w: the function is nil", ErrInvalidArgument)
+	case ctx.Err() != nil:
+		return value, false, ctx.Err()
+	}
+	got := a.open(ctx)
+	if got == nil {
+		if value, got, err = performJob(ctx, a, work); got == nil {
+			return value, false, err
+		}
+	}
+	var zero T
+	if got.name != "replay" {
+		return zero, false, got.describeError(ctx, a.route.lease)
+	}
+	if got.status < http.StatusMultipleChoices {
+		if value, err = decodeResult[T](got.body); err == nil {
+			return value, true, nil
+		}
+	}
+	return zero, true, &RunError{Kind: ErrResultNotStored, cause: err}
+}
+
+// newJob checks the input of Run.
+func (g *Guard) newJob(scope, key string, arguments any, options []Option) (*attempt, error) {
+	if g == nil {
+		return nil, errors.New("the guard is nil")
+	}
+	s, err := g.newRoute(defaultJobTTL, &g.jobs, options)
+	switch {
+	case err != nil:
+		return nil, err
+	case s.findKey != nil || s.describeBody != nil || s.findSchema != nil || s.classify != nil || s.store != nil || s.optional || s.allowEmpty:
+		return nil, errors.New("the options Key, Fingerprint, TenantSchema, Classify, Store, Optional and AllowEmpty need an HTTP request")
+	case s.limit < 0:
+		return nil, errors.New("the limit must not be negative")
+	case !isStorable(scope) || !isStorable(key):
+		return nil, errors.New("the scope and the key must each be 1 to 255 characters of UTF-8, without U+0000")
+	}
+	form, err := encodeJobArguments(arguments)
+	if err != nil {
+		return nil, fmt.Errorf("JSON cannot hold the arguments: %w", err)
+	}
+	hash := sha256.Sum256(form)
+	a := &attempt{route: s, request: request{key: key, target: contract.RunTarget, hash: hash, rawHash: hash}, label: slog.String("scope", scope)}
+	a.claim = Claim{Key: key, attempt: a, scope: scope}
+	return a, nil
+}
+
+func isStorable(text string) bool {
+	return text != "" && utf8.RuneCountInString(text) <= maxKeyLength && utf8.ValidString(text) && !strings.Contains(text, "\x00")
+}
+
+// performJob calls work and closes its attempt. Without an outcome, the value and the error are those of Run.
+func performJob[T any](ctx context.Context, a *attempt, work func(context.Context, *Claim) (T, error)) (value T, instead *outcome, err error) {
+	closing, hasSucceeded := context.WithoutCancel(ctx), false
+	defer func() { // This also runs after a panic.
+		if !hasSucceeded {
+			failure := record{status: http.StatusInternalServerError, headers: "{}"}
+			if ctx.Err() != nil { // What work has started may still be running.
+				failure.status = http.StatusGatewayTimeout
+			}
+			a.close(closing, failure, a.readDeclared())
+		}
+	}()
+	if err = ctx.Err(); err != nil { // It has ended during the claim.
+		a.claim.Release()
+		return value, nil, err
+	}
+	var returned T
+	if a.perform(ctx, func(ctx context.Context) { returned, err = work(ctx, &a.claim) }); err != nil {
+		return value, nil, err
+	}
+	hasSucceeded = true
+	body, notStored := encodeResult(returned, a.route.limit)
+	if notStored == nil {
+		value, notStored = decodeResult[T](body)
+	}
+	if notStored != nil {
+		body = nil
+	}
+	result := a.readDeclared()
+	switch instead = a.close(closing, record{status: http.StatusOK, headers: resultHeaders, body: body}, result); {
+	case instead != nil || result == ByStatus && notStored == nil:
+	case result == NoEffect:
+		value = returned
+	case result == Unknown:
+		instead = &outcome{name: "in_doubt"}
+	default:
+		instead = &outcome{name: "not_stored", cause: notStored}
+	}
+	return value, instead, nil
+}
+
+func encodeResult(value any, limit int64) (body []byte, err error) {
+	defer recoverCodec(&err)
+	var encoded bytes.Buffer
+	encoder := json.NewEncoder(&encoded)
+	encoder.SetEscapeHTML(false)
+	if err = encoder.Encode(value); err != nil {
+		return nil, err
+	}
+	if body = bytes.TrimSuffix(encoded.Bytes(), []byte("\n")); int64(len(body)) > limit {
+		return nil, fmt.Errorf("it has %d bytes, and the limit is %d", len(body), limit)
+	}
+	return body, nil
+}
+
+func decodeResult[T any](body []byte) (value T, err error) {
+	defer recoverCodec(&err)
+	err = json.Unmarshal(body, &value)
+	return value, err
+}
+
+// recoverCodec keeps a panic in a type's JSON methods from putting finished work in doubt.
+func recoverCodec(err *error) {
+	if reason := recover(); reason != nil {
+		*err = fmt.Errorf("a JSON method panicked: %v", reason)
+	}
+}
+
+// The kinds of a RunError. Test for them with errors.Is.
+var (
+	// ErrInProgress means that the work runs elsewhere, or that this attempt has lost its lease. Retry later.
+	ErrInProgress = errors.New("another attempt has this key")
+	// ErrUnavailable means that the database did not answer, or did not confirm the result or the commit. Retry later.
+	ErrUnavailable = errors.New("the database did not confirm the claim or the result")
+	// ErrInDoubt means that an attempt did not finish, and may have done the work. Park the job and alert someone.
+	ErrInDoubt = errors.New("whether the work was done is not known")
+	// ErrMismatch means that the key was used with other arguments, or under another schema. No retry can succeed.
+	ErrMismatch = errors.New("this key was used with other arguments")
+	// ErrResultNotStored means that the work is done, but its result was too large or did not survive JSON. Acknowledge the job.
+	ErrResultNotStored = errors.New("the work is done, but its result is not available")
+)
+
+// ErrInvalidArgument means that Run has rejected its input. Nothing was claimed or run.
+var ErrInvalidArgument = errors.New("payonce: invalid argument")
+
+// RunError says why Run has no value to return.
+type RunError struct {
+	// Kind is ErrInProgress, ErrUnavailable, ErrInDoubt, ErrMismatch or ErrResultNotStored.
+	Kind error
+	// RetryAfter is how long to wait before a retry. It is zero unless Kind is ErrInProgress or ErrUnavailable.
+	RetryAfter time.Duration
+	cause      error
+}
+
+func (e *RunError) Error() string {
+	if e.cause == nil {
+		return fmt.Sprintf("payonce: %v", e.Kind)
+	}
+	return fmt.Sprintf("payonce: %v: %v", e.Kind, e.cause)
+}
+
+// Is reports whether target is the error's Kind.
+func (e *RunError) Is(target error) bool { return target == e.Kind }
+
+// Unwrap returns the cause, such as the database's error, if there is one.
+func (e *RunError) Unwrap() error { return e.cause }
+
+// describeError returns the error of Run for an outcome other than a replay.
+func (o *outcome) describeError(ctx context.Context, lease time.Duration) error {
+	switch o.name {
+	case "conflict":
+		return &RunError{Kind: ErrInProgress, RetryAfter: lease, cause: ctx.Err()}
+	case "in_doubt":
+		return &RunError{Kind: ErrInDoubt}
+	case "mismatch":
+		return &RunError{Kind: ErrMismatch}
+	case "other_schema":
+		return &RunError{Kind: ErrMismatch, cause: setupError(contract.Messages[o.name])}
+	case "not_stored":
+		return &RunError{Kind: ErrResultNotStored, cause: o.cause}
+	}
+	return &RunError{Kind: ErrUnavailable, RetryAfter: time.Duration(contract.Problems["unavailable"].RetryAfter) * time.Second, cause: o.cause}
+}

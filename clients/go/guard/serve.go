@@ -1,0 +1,151 @@
+package guard
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"runtime/debug"
+	"sync/atomic"
+	"time"
+)
+
+var errOrphaned = errors.New("a handler was cancelled because its client has left and its lease is over; " +
+	"it may be waiting on another connection for its own transaction, or for a second connection of its pool")
+
+// Attempt takes one request from its claim to its stored response. It is the handler's
+// http.ResponseWriter, and holds the response back until End. Only framework adapters use it directly.
+type Attempt struct {
+	recorder
+	attempt
+	incoming *http.Request
+	// ctx is that of the request, but does not end with it.
+	ctx context.Context
+
+	// failed means that the handler returned an error or panicked; responded, that it had written by then.
+	failed, responded bool
+	// wasCancelled means that limitOrphan has interrupted the handler.
+	wasCancelled bool
+}
+
+// Run calls the handler with a request that carries the claim, and returns its error. After an
+// error or a panic, the framework's error handler may still write a response before End.
+func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
+	work := a.ctx
+	if deadline, ok := a.incoming.Context().Deadline(); ok {
+		var cancel context.CancelFunc
+		work, cancel = context.WithDeadline(work, deadline)
+		defer cancel()
+	}
+	if a.tx != nil {
+		var stop func()
+		work, stop = a.limitOrphan(work)
+		defer stop()
+	}
+	returned := false
+	defer func() {
+		switch {
+		case returned:
+		case a.isComplete() && a.tx == nil:
+			slog.ErrorContext(a.ctx, "payonce: a handler panicked after its response", "panic", recover(), "stack", string(debug.Stack()))
+		default:
+			a.failed = true
+			a.reset()
+		}
+	}()
+	a.perform(work, func(work context.Context) {
+		r := a.incoming.WithContext(work)
+		if a.request.body != nil {
+			r.Body = io.NopCloser(bytes.NewReader(a.request.body))
+		}
+		err = handler(r)
+	})
+	returned, a.responded = true, a.status != 0
+	a.failed = err != nil && (a.tx != nil || !a.isComplete())
+	if err == nil && errors.Is(work.Err(), context.DeadlineExceeded) { // silence after a timeout is not a success
+		a.WriteHeader(http.StatusGatewayTimeout)
+	}
+	return err
+}
+
+// limitOrphan cancels a handler whose client has left and whose lease is over. It may be waiting for its
+// own locks or for a second connection, and would then keep its connection for ever.
+func (a *Attempt) limitOrphan(work context.Context) (_ context.Context, stop func()) {
+	work, cancel := context.WithCancelCause(work)
+	returned := make(chan struct{})
+	var decided atomic.Bool
+	timer := time.AfterFunc(a.route.lease, func() {
+		select {
+		case <-returned:
+		case <-a.incoming.Context().Done():
+			if decided.CompareAndSwap(false, true) {
+				slog.ErrorContext(work, "payonce: "+errOrphaned.Error())
+				cancel(errOrphaned)
+			}
+		}
+	})
+	return work, func() {
+		a.wasCancelled = decided.Swap(true)
+		close(returned)
+		timer.Stop()
+	}
+}
+
+// End records the response and sends it, or sends a replay or a problem in its place.
+// If the handler failed and nothing was written, it leaves the response to the caller.
+func (a *Attempt) End() {
+	if a.route.allowEmpty && !a.failed {
+		a.WriteHeader(http.StatusOK)
+	}
+	response, result := a.Response(), a.classify()
+	var instead *outcome
+	// Neither silence nor an error is a success, whatever status the client gets.
+	if response.Status == 0 || a.failed && isSuccess(result, response.Status) {
+		if !a.failed || a.responded {
+			slog.ErrorContext(a.ctx, "payonce: a handler wrote no response, or failed after a successful one; "+
+				"in Gin and Echo use guardgin and guardecho, and declare an empty 200 with guard.AllowEmpty")
+			instead = &outcome{name: "failed"}
+		}
+		response = Response{Status: http.StatusInternalServerError}
+		if result == Success {
+			result = ByStatus
+		}
+	}
+	if a.wasCancelled && !isSuccess(result, response.Status) { // It may have been in a call to a provider.
+		result = Unknown
+	}
+	stored := record{status: response.Status, headers: a.encodeHeaders(a.route.store)}
+	if response.Body == nil {
+		stored.body = []byte{}
+	} else if int64(len(response.Body)) <= a.route.limit {
+		stored.body = response.Body
+	}
+	instead = cmp.Or(a.close(a.ctx, stored, result), instead)
+	switch bypassed, isGin := a.w.(ginWriter); {
+	case a.failed && a.status == 0:
+	case instead == nil:
+		a.send()
+	case isGin && bypassed.Written(): // the handler wrote past the guard, so keep that response from arriving
+		_ = a.SetWriteDeadline(time.Unix(1, 0))
+	default:
+		instead.send(a.w, a.incoming)
+	}
+}
+
+func (a *Attempt) classify() (result Result) {
+	if declared := a.readDeclared(); declared != ByStatus || a.route.classify == nil || a.status == 0 {
+		return declared
+	}
+	defer func() {
+		switch reason := recover(); result {
+		case ByStatus, Success, Failure, NoEffect, Unknown:
+		default:
+			slog.ErrorContext(a.ctx, "payonce: the Classify function failed, so the result is unknown", "panic", reason, "result", result)
+			result = Unknown
+		}
+	}()
+	return cmp.Or(a.route.classify(a.Response()), ByStatus)
+}

@@ -1,0 +1,104 @@
+package guard
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/payonce/payonce/clients/go/internal/testmode"
+)
+
+const (
+	defaultMaxWaiters = 256
+	// A waiter's pause between two claims grows by half, from firstPause to longestPause.
+	firstPause   = 20 * time.Millisecond
+	longestPause = 500 * time.Millisecond
+)
+
+// waiters are the duplicates that wait in one guard.
+type waiters struct {
+	mu           sync.Mutex
+	count, limit int
+	queues       map[[2]string]*queue
+}
+
+// queue lets the waiters for one key claim in turn, so that together they use one connection.
+type queue struct {
+	turn   chan struct{}
+	length int
+}
+
+// SetMaxWaiters sets how many duplicates may Wait at once. Any further one is refused at once.
+// The default is 256. A negative count panics.
+func (g *Guard) SetMaxWaiters(count int) {
+	if count < 0 {
+		panic("payonce: the number of waiters must not be negative")
+	}
+	g.waiters.mu.Lock()
+	defer g.waiters.mu.Unlock()
+	g.waiters.limit = count
+}
+
+// admit returns nil if there are too many waiters.
+func (w *waiters) admit(scope, key string) (joined *queue, leave func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.count >= w.limit {
+		return nil, nil
+	}
+	name := [2]string{scope, key}
+	if joined = w.queues[name]; joined == nil {
+		joined = &queue{turn: make(chan struct{}, 1)}
+		w.queues[name] = joined
+	}
+	w.count++
+	joined.length++
+	return joined, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.count--
+		if joined.length--; joined.length == 0 {
+			delete(w.queues, name)
+		}
+	}
+}
+
+// takeTurn pauses, and then waits for the other waiters' claims. It gives up when ctx ends.
+func (q *queue) takeTurn(ctx context.Context, pause time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(pause):
+	}
+	select {
+	case <-ctx.Done():
+		return false
+	case q.turn <- struct{}{}:
+		return true
+	}
+}
+
+// open claims the key, or returns what to report instead of doing the work. While another attempt has the key,
+// it repeats the claim for the route's Wait. The end of caller stops the waiting, but never a claim.
+func (a *attempt) open(caller context.Context) *outcome {
+	s, ctx := a.route, context.WithoutCancel(caller)
+	if testmode.IsStandingIn() {
+		return a.standIn(ctx)
+	}
+	got := a.claimKey(ctx)
+	if s.wait == 0 || !got.isConflict() {
+		return got
+	}
+	joined, leave := s.guard.waiters.admit(a.claim.scope, a.request.key)
+	if joined == nil {
+		return got
+	}
+	defer leave()
+	waiting, cancel := context.WithTimeout(caller, s.wait)
+	defer cancel()
+	for pause := firstPause; got.isConflict() && joined.takeTurn(waiting, pause); pause = min(pause*3/2, longestPause) {
+		got = a.claimKey(ctx)
+		<-joined.turn
+	}
+	return got
+}
