@@ -4,6 +4,7 @@ package conformance_test
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -23,7 +24,7 @@ func TestSpringAdoption(t *testing.T) {
 	t.Parallel()
 	stacks, classes := []string{"boot4", "boot3"}, ""
 	if testing.Short() {
-		stacks, classes = stacks[:1], "Connections|Tenants|Rollback|FreshKeys|Options|OpenApi|Slice|Json"
+		stacks, classes = stacks[:1], "Connections|Tenants|Rollback|FreshKeys|Options|OpenApi|Slice|Json|Jobs|Wait|Aspects"
 	}
 	for _, stack := range stacks {
 		t.Run(stack, func(t *testing.T) {
@@ -44,6 +45,17 @@ func TestSpringAdoption(t *testing.T) {
 			output, err := clientapps.Run(t.Context(), p.dir, slices.Concat(env, command, []string{classes})...)
 			require.NoError(t, err)
 			t.Log(output)
+
+			output, err = clientapps.Run(t.Context(), p.dir, slices.Concat(env, replaceWithWorker(command))...)
+			require.NoError(t, err)
+			require.Contains(t, output, "plain: false true; scheduled: false true; rows: 2")
 		})
 	}
+}
+
+// replaceWithWorker returns a Java command with the main class Worker, and without the libraries for HTTP, JPA, aspects and tests.
+func replaceWithWorker(command []string) []string {
+	optional := regexp.MustCompile(`(tomcat|servlet|web|springdoc|jpa|hibernate|spring-data|aspect|test|mybatis)[^/]*\.jar$`)
+	path := slices.DeleteFunc(strings.Split(command[len(command)-2], ":"), optional.MatchString)
+	return append(slices.Clone(command[:len(command)-2]), strings.Join(path, ":"), "adoption.Worker")
 }

@@ -322,7 +322,7 @@ func checkSpringStartup(t *testing.T, s *target) {
 	for controller, reason := range map[string]string{
 		"Valid": "started", "Safe": "only to POST", "Final": "final", "Asynchronous": "Callable is written too late", "View": "a view cannot be stored",
 		"OwnTransaction": "its @Transactional", "LateAuthorization": "skip @PostAuthorize", "MisspelledKey": "#numbr is not a parameter",
-		"NoHandler": "not a request mapping",
+		"NoHandler": "not a request mapping", "ControllerIsolation": "sets isolation", "ReadOnlyController": "sets readOnly", "WritingMethod": "started",
 	} {
 		require.Regexp(t, "(?m)^"+controller+"\t.*"+reason, output)
 	}

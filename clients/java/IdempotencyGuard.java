@@ -30,8 +30,10 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
+import java.lang.reflect.RecordComponent;
 import java.math.BigDecimal;
 import java.math.MathContext;
+import java.math.RoundingMode;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -45,8 +47,11 @@ import java.sql.SQLTransientConnectionException;
 import java.sql.SQLWarning;
 import java.sql.Statement;
 import java.time.Duration;
+import java.time.temporal.Temporal;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.Collections;
+import java.util.Currency;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
@@ -61,6 +66,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -74,6 +80,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.logging.Level;
@@ -121,11 +128,16 @@ public class IdempotencyGuard implements Filter {
     public Fingerprint fingerprint = Fingerprint.RAW;
     /** The limit for connecting and claiming a key. Raise it for a database that sleeps. */
     public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
+    /** How long a duplicate waits for the request that is running, before it gets 409. */
+    public Duration waitFor = Duration.ZERO;
+    /** The most duplicates that wait at one time. Each holds a thread of the server, so keep it far below their number. */
+    public int maxWaiters = Waiting.MAX_HOLDING_WAITERS;
 
     private final DataSource pool;
     private final Function<HttpServletRequest, ?> scope;
     private final AtomicBoolean warned = new AtomicBoolean();
     private final AtomicBoolean warnedOfUnused = new AtomicBoolean();
+    private final AtomicInteger waiters = new AtomicInteger();
     private boolean legacy = true;
 
     /** Like scoped, but a null scope leaves a request unguarded and a 408 is stored. */
@@ -144,7 +156,7 @@ public class IdempotencyGuard implements Filter {
         return guard;
     }
 
-    /** Returns true the first time a key is seen within keep. Do the work in the same transaction. */
+    /** Returns true the first time a key is seen within keep. It covers only writes in the same transaction; for other work, use {@link Jobs#run}. */
     public boolean once(Connection tx, String owner, String id, Duration keep) throws SQLException {
         return new Guard(pool, schema).once(tx, owner, id, keep);
     }
@@ -175,6 +187,7 @@ public class IdempotencyGuard implements Filter {
         Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy, durableClaim);
         Guard guard = new Guard(pool, schema, claimTimeout);
         Exchange exchange = new Exchange(guard, route, request, (HttpServletResponse) out);
+        exchange.allowWaiting(new Waiting(waitFor, waiters, maxWaiters));
         try {
             if (exchange.readBody() && open(exchange, guard, Values.formatScope(owner))) {
                 runServlet(exchange, chain);
@@ -205,12 +218,102 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** One attempt at a request in the database. This class runs its transaction, and a subclass claims its key. */
+    /**
+     * Hashes a job's arguments as JSON. Stored keys are compared by that hash, so it must never change. The application's library
+     * writes only classes that this one does not know, because its settings may change, and may drop the values that tell two jobs apart.
+     */
+    private static record Arguments(Json library) {
+        byte[] hash(Object arguments) {
+            return Values.sha256(CanonicalJson.sort(write(arguments, 0)).getBytes(StandardCharsets.UTF_8));
+        }
+
+        private String write(Object value, int depth) {
+            Values.require(depth <= CanonicalJson.MAX_DEPTH, "the arguments are nested too deeply, or contain themselves");
+            Values.require(!(value instanceof Set), "the arguments contain a Set, whose order may change; pass a sorted List");
+            if (value == null || value instanceof Boolean) {
+                return String.valueOf(value);
+            }
+            if (value instanceof Number number) {
+                return writeNumber(number);
+            }
+            if (value instanceof Map<?, ?> members) {
+                return members.entrySet().stream().map(member -> writeName(member.getKey()) + ":" + write(member.getValue(), depth + 1))
+                    .collect(Collectors.joining(",", "{", "}"));
+            }
+            if (value instanceof Collection || value.getClass().isArray()) {
+                return listItems(value).stream().map(item -> write(item, depth + 1)).collect(Collectors.joining(",", "[", "]"));
+            }
+            if (value instanceof Record) {
+                return write(listComponents(value), depth);
+            }
+            return isText(value) ? writeName(value) : writeWithLibrary(value);
+        }
+
+        /** Only a value that comes back equal has lost nothing. */
+        private String writeWithLibrary(Object value) {
+            String refusal = "JSON cannot hold an argument of " + value.getClass() + " exactly; pass a record or a Map";
+            try {
+                byte[] json = library == null ? null : library.encode(value);
+                if (json != null && value.equals(library.decode(json, value.getClass()))) {
+                    return new String(json, StandardCharsets.UTF_8);
+                }
+            } catch (Exception e) {
+                throw new IllegalArgumentException(refusal, e);
+            }
+            throw new IllegalArgumentException(refusal);
+        }
+
+        private static boolean isText(Object value) {
+            return value instanceof CharSequence || value instanceof Character || value instanceof Enum || value instanceof UUID
+                || value instanceof Temporal || value instanceof Currency;
+        }
+
+        private static String writeName(Object name) {
+            Values.require(isText(name) || name instanceof Integer || name instanceof Long, "the arguments contain a Map whose keys are not text or integers");
+            return CanonicalJson.quote(name instanceof Enum<?> constant ? constant.name() : name.toString());
+        }
+
+        /** A binary fraction gets the fewest digits that identify it. Its toString has more in some versions of Java. */
+        private static String writeNumber(Number number) {
+            if (!(number instanceof Double || number instanceof Float)) {
+                return number.toString();
+            }
+            Values.require(Double.isFinite(number.doubleValue()), "the arguments contain NaN or an infinity");
+            for (int digits = 1;; digits++) {
+                BigDecimal rounded = new BigDecimal(number.doubleValue(), new MathContext(digits, RoundingMode.HALF_EVEN));
+                if (number.doubleValue() == (number instanceof Float ? rounded.floatValue() : rounded.doubleValue())) {
+                    return rounded.toString();
+                }
+            }
+        }
+
+        private static Collection<?> listItems(Object value) {
+            return value instanceof Collection<?> items ? items : IntStream.range(0, Array.getLength(value)).mapToObj(i -> Array.get(value, i)).toList();
+        }
+
+        private static Map<String, Object> listComponents(Object value) {
+            Map<String, Object> members = new LinkedHashMap<>();
+            for (RecordComponent component : value.getClass().getRecordComponents()) {
+                Method accessor = component.getAccessor();
+                accessor.trySetAccessible();
+                try {
+                    members.put(component.getName(), accessor.invoke(value));
+                } catch (ReflectiveOperationException e) {
+                    throw new IllegalArgumentException("cannot read the argument " + accessor, e);
+                }
+            }
+            return members;
+        }
+    }
+
+    /** One attempt at a request or a job in the database. This class runs its transaction, and a subclass claims its key. */
     private static abstract class Attempt {
         final Guard guard;
         final Route route;
         final Transaction transaction;
         final Identity id;
+        /** The result of the claim. */
+        Row opened;
         Claim claim;
         /** The transaction's connection, or null while none is open. */
         volatile Connection connection;
@@ -237,6 +340,20 @@ public class IdempotencyGuard implements Filter {
             this.id = id;
         }
 
+        /** Claims a key, or waits for the attempt that has it. The handler may run if the returned attempt {@link #isClaimed}. */
+        static Attempt start(Guard guard, Route route, Transaction transaction, Identity id, Waiting waiting) {
+            return waiting.open(() -> {
+                Attempt attempt = GuardTesting.isStandInActive() ? new StandInAttempt(guard, transaction, id.key())
+                    : new DatabaseAttempt(guard, route, transaction, id);
+                attempt.opened = attempt.open();
+                return attempt;
+            });
+        }
+
+        final boolean isClaimed() {
+            return opened.outcome().equals("claimed");
+        }
+
         /** Claims the key and begins the transaction. The handler may run if the outcome is claimed. */
         abstract Row open();
 
@@ -254,18 +371,19 @@ public class IdempotencyGuard implements Filter {
             return connection;
         }
 
-        /** See {@link Exchange#raiseIsolation}. */
+        /** See {@link Guard#raiseIsolation}. */
         boolean raiseIsolation(String level) throws SQLException {
             return true;
         }
 
-        /** See {@link Exchange#watchForSelfWait}. */
+        /** See {@link Guard#watchForSelfWait}. */
         Runnable watchForSelfWait(Connection separate) throws SQLException {
             return () -> { };
         }
 
         /** Ends the attempt, and returns what to send. */
         final Row close(Ending ending) {
+            boolean wasInterrupted = Thread.interrupted(); // A pool gives an interrupted thread no connection.
             try {
                 Row row = store(ending);
                 if (unused && row.outcome().equals("abandoned")) {
@@ -274,7 +392,11 @@ public class IdempotencyGuard implements Filter {
                 return row;
             } catch (SQLException e) {
                 Guard.LOG.log(Level.SEVERE, "could not record a response; its idempotency key may be in doubt", e);
-                return Row.withOutcome("unconfirmed");
+                return Row.withError("unconfirmed", e);
+            } finally {
+                if (wasInterrupted) {
+                    Thread.currentThread().interrupt();
+                }
             }
         }
 
@@ -457,6 +579,13 @@ public class IdempotencyGuard implements Filter {
             return error == null ? body.toByteArray() : error.getBytes(StandardCharsets.UTF_8);
         }
 
+        /** Ignores changes from now on, so that code around a handler that did not run cannot alter the guard's own response. */
+        void detach() {
+            Object original = getResponse();
+            setResponse((HttpServletResponse) Proxy.newProxyInstance(HttpServletResponse.class.getClassLoader(), new Class<?>[] {HttpServletResponse.class},
+                (proxy, method, arguments) -> method.getReturnType() == void.class ? null : method.invoke(original, arguments)));
+        }
+
         void send() throws IOException {
             if (error == null) {
                 getResponse().getOutputStream().write(body());
@@ -619,7 +748,7 @@ public class IdempotencyGuard implements Filter {
 
     /** Rewrites JSON in the form of RFC 8785. Stored keys are compared by that form, so it must never change. */
     private static final class CanonicalJson {
-        private static final int MAX_DEPTH = 200;
+        static final int MAX_DEPTH = 200;
         /** Every IEEE double keeps this many significant digits. */
         private static final MathContext EXACT = new MathContext(15);
         private static final Pattern NUMBER = Pattern.compile("-?(0|[1-9]\\d*+)(?:\\.(\\d++))?(?:[eE][+-]?\\d++)?");
@@ -629,10 +758,13 @@ public class IdempotencyGuard implements Filter {
 
         private final String text;
         private final Matcher number;
+        /** The text comes from a program and not from a client, so its long numbers and its U+FFFD are meant. */
+        private final boolean isTrusted;
         private int at;
 
-        private CanonicalJson(String text) {
+        private CanonicalJson(String text, boolean isTrusted) {
             this.text = text;
+            this.isTrusted = isTrusted;
             number = NUMBER.matcher(text);
         }
 
@@ -641,15 +773,14 @@ public class IdempotencyGuard implements Filter {
          * because parsers drop duplicate names, round long numbers and replace invalid text.
          */
         static String format(byte[] body) {
-            CanonicalJson parser = new CanonicalJson(new String(body, StandardCharsets.UTF_8)); // Invalid bytes become U+FFFD.
-            try {
-                StringBuilder json = new StringBuilder();
-                parser.copyValue(json, 0);
-                parser.skipSpace();
-                return parser.at == parser.text.length() ? json.toString() : null;
-            } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
-                return null;
-            }
+            return new CanonicalJson(new String(body, StandardCharsets.UTF_8), false).copyAll(); // Invalid bytes become U+FFFD.
+        }
+
+        /** Returns the same form for a job's arguments, but keeps every digit of a long number. */
+        static String sort(String json) {
+            String sorted = new CanonicalJson(json, true).copyAll();
+            Values.require(sorted != null, "JSON cannot hold the arguments: two keys of a Map have the same text, or a string or a number is invalid");
+            return sorted;
         }
 
         static String quote(String value) {
@@ -665,6 +796,17 @@ public class IdempotencyGuard implements Filter {
                 }
             }
             return json.append('"').toString();
+        }
+
+        private String copyAll() {
+            StringBuilder json = new StringBuilder();
+            try {
+                copyValue(json, 0);
+                skipSpace();
+                return at == text.length() ? json.toString() : null;
+            } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
+                return null;
+            }
         }
 
         private void copyValue(StringBuilder json, int depth) {
@@ -720,7 +862,7 @@ public class IdempotencyGuard implements Filter {
                 value.append(c == '\\' ? readEscape() : c);
             }
             at++;
-            require(value.codePoints().noneMatch(c -> c == REPLACEMENT || Character.getType(c) == Character.SURROGATE));
+            require(value.codePoints().noneMatch(c -> c == REPLACEMENT && !isTrusted || Character.getType(c) == Character.SURROGATE));
             return value.toString();
         }
 
@@ -745,6 +887,9 @@ public class IdempotencyGuard implements Filter {
             String digits = (number.group(1) + (number.group(2) == null ? "" : number.group(2))).replaceFirst("^0++", "");
             if (digits.isEmpty()) {
                 return "0";
+            }
+            if (isTrusted) {
+                return number.group().matches("-?\\d+") ? number.group() : formatNumber(new BigDecimal(number.group()).stripTrailingZeros());
             }
             require(digits.length() <= EXACT.getPrecision());
             double value = Double.parseDouble(number.group());
@@ -779,7 +924,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** A handler's view of its idempotency key. */
+    /** A handler's or a job's view of its idempotency key. */
     public static class Claim {
         /** The idempotency key, or null if it is optional and the request has none. */
         public final String key;
@@ -788,9 +933,9 @@ public class IdempotencyGuard implements Filter {
         /** An earlier attempt may have done the work: check before repeating it. */
         public final boolean recovered;
         final String scope;
+        final Attempt attempt;
         volatile Result declared;
         volatile boolean lost;
-        private final Attempt attempt;
         private volatile boolean gaveConnection;
 
         Claim(Attempt attempt, String downstreamKey, boolean recovered) {
@@ -1236,7 +1381,7 @@ public class IdempotencyGuard implements Filter {
     public static final class Exchange {
         private static final Set<String> SAFE_METHODS = Set.of("GET", "HEAD", "OPTIONS", "TRACE");
         private static final Set<String> SENT_AS_IS = Set.of("completed", "released", "abandoned");
-        private static final Pattern QUOTED = Pattern.compile("\"((?:[^\"\\\\]|\\\\[\"\\\\]){0,255})\"");
+        private static final Pattern QUOTED = Pattern.compile("\"((?:[^\"\\\\]|\\\\[\"\\\\]){0,255})\"(.{0,255})");
         private static final Pattern KEY = Pattern.compile("[ -~]{1,255}");
 
         private final Guard guard;
@@ -1245,6 +1390,7 @@ public class IdempotencyGuard implements Filter {
         private final HttpServletResponse response;
         private final BufferedResponse buffered;
         private final Map<String, List<String>> outerHeaders = new HashMap<>();
+        private Waiting waiting = Waiting.NEVER;
         private RequestContent content;
         private Attempt running;
         /** A replay or a problem, to send instead of the handler's response. */
@@ -1280,6 +1426,11 @@ public class IdempotencyGuard implements Filter {
             return buffered;
         }
 
+        /** Lets {@link #open} wait while another request has the key. */
+        public void allowWaiting(Waiting allowed) {
+            waiting = allowed;
+        }
+
         /**
          * Claims the key, and returns whether the handler may run. A null keySource reads the Idempotency-Key header,
          * and a null transaction stores the response separately from the handler's rows.
@@ -1292,7 +1443,7 @@ public class IdempotencyGuard implements Filter {
         public boolean open(Guard chosen, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
             List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
             if (GuardTesting.isStandInActive()) {
-                return start(new StandInAttempt(chosen, transaction, keys.isEmpty() ? null : keys.get(0)));
+                return start(chosen, transaction, new Attempt.Identity(null, keys.isEmpty() ? null : keys.get(0), null, null, null));
             }
             String key = null;
             if (!keys.isEmpty() || !route.optional()) {
@@ -1311,7 +1462,7 @@ public class IdempotencyGuard implements Filter {
                     throw new IllegalStateException("this request is guarded twice");
                 }
             }
-            return start(new DatabaseAttempt(chosen, route, transaction, identify(scope, key, fingerprint)));
+            return start(chosen, transaction, identify(scope, key, fingerprint));
         }
 
         private Attempt.Identity identify(String scope, String key, Fingerprint fingerprint) {
@@ -1320,32 +1471,21 @@ public class IdempotencyGuard implements Filter {
             try {
                 Object selected = key == null ? null : fingerprint.select(request());
                 return selected == null ? new Attempt.Identity(scope, key, target, content.hash(), null)
-                    : new Attempt.Identity(scope, key, target, RequestContent.sha256(Values.encodeFingerprint(selected)), content.hash());
+                    : new Attempt.Identity(scope, key, target, Values.sha256(Values.encodeFingerprint(selected)), content.hash());
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
         }
 
-        private boolean start(Attempt attempt) {
-            Row row = attempt.open();
-            if (!row.outcome().equals("claimed")) {
-                substitute = row;
-                return false;
+        private boolean start(Guard chosen, Transaction transaction, Attempt.Identity id) {
+            Attempt attempt = Attempt.start(chosen, route, transaction, id, waiting);
+            if (!attempt.isClaimed()) {
+                return skipHandler(attempt.opened);
             }
             running = attempt;
             response.getHeaderNames().forEach(name -> outerHeaders.put(name, List.copyOf(response.getHeaders(name))));
             request.setAttribute(Claim.class.getName(), attempt.claim);
             return true;
-        }
-
-        /** Gives the transaction at least a level, "repeatable read" or "serializable". Returns false if it is too late for that. */
-        public boolean raiseIsolation(String level) throws SQLException {
-            return running == null || running.raiseIsolation(level);
-        }
-
-        /** Until the result is run, cancels a statement of the handler's separate connection that waits for the request's transaction. */
-        public Runnable watchForSelfWait(Connection separate) throws SQLException {
-            return running == null ? () -> { } : running.watchForSelfWait(separate);
         }
 
         /** Reports that the handler threw. The transaction rolls back, and no response counts as a success any more. */
@@ -1423,7 +1563,12 @@ public class IdempotencyGuard implements Filter {
         }
 
         private boolean reject(String problem) {
-            substitute = Row.withOutcome(problem);
+            return skipHandler(Row.withOutcome(problem));
+        }
+
+        private boolean skipHandler(Row instead) {
+            substitute = instead;
+            buffered.detach();
             return false;
         }
 
@@ -1446,13 +1591,13 @@ public class IdempotencyGuard implements Filter {
             return key == null || key.isEmpty() ? List.of() : List.of(key);
         }
 
-        /** A key in quotes (RFC 8941) equals the same key without them. Malformed quoting gives "". */
+        /** A key in quotes (RFC 9651) equals the same key without them or its parameters. A malformed one gives "". */
         private static String unquote(String value) {
             if (!value.startsWith("\"")) {
                 return value;
             }
             Matcher quoted = QUOTED.matcher(value);
-            return quoted.matches() ? quoted.group(1).replaceAll("\\\\(.)", "$1") : "";
+            return quoted.matches() && Contract.KEY_PARAMETERS.matcher(quoted.group(2)).matches() ? quoted.group(1).replaceAll("\\\\(.)", "$1") : "";
         }
     }
 
@@ -1473,7 +1618,8 @@ public class IdempotencyGuard implements Filter {
         /** The default limit for connecting and claiming a key. */
         public static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(2);
         static final long CLOSE_TIMEOUT_MS = 10_000;
-        static final Logger LOG = Logger.getLogger(IdempotencyGuard.class.getName());
+        /** It has the filter's name. A worker without the servlet API could not load that class. */
+        static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
         private static final long BUSY_TIMEOUT_MS = 10_000;
         /** Statements in progress. Without any, a pool that gives no connection is not full: it cannot connect. */
         private static final AtomicInteger RUNNING = new AtomicInteger();
@@ -1499,7 +1645,7 @@ public class IdempotencyGuard implements Filter {
             qualifier = " \"" + schema.replace("\"", "\"\"") + "\".";
         }
 
-        /** Returns true the first time a key is seen within keep. Do the work in the same transaction. */
+        /** Returns true the first time a key is seen within keep. It covers only writes in the same transaction; for other work, use {@link Jobs#run}. */
         public boolean once(Connection tx, String scope, String key, Duration keep) throws SQLException {
             return GuardTesting.isStandInActive() || check(tx, Contract.ONCE, scope, key, toSeconds(keep));
         }
@@ -1518,6 +1664,16 @@ public class IdempotencyGuard implements Filter {
             if (PgDriver.isPostgres(tx) && !PgDriver.readTransactionState(tx).equals("OPEN")) {
                 throw new SQLException("the transaction failed or ended before its commit", "25P02");
             }
+        }
+
+        /** For adapters: gives a claim's transaction at least a level, "repeatable read" or "serializable". Returns false if it is too late for that. */
+        public static boolean raiseIsolation(Claim claim, String level) throws SQLException {
+            return claim.attempt.raiseIsolation(level);
+        }
+
+        /** For adapters: until the result is run, cancels a statement of a separate connection that waits for the claim's transaction. */
+        public static Runnable watchForSelfWait(Claim claim, Connection separate) throws SQLException {
+            return claim.attempt.watchForSelfWait(separate);
         }
 
         Row call(long timeoutMs, String sql, Object... arguments) throws SQLException {
@@ -1588,10 +1744,10 @@ public class IdempotencyGuard implements Filter {
             }
             if (e instanceof PoolFullException) {
                 LOG.severe("the handler did not run; the connection pool is full: " + e.getCause());
-                return Row.withOutcome("busy");
+                return Row.withError("busy", e);
             }
             LOG.severe("the handler did not run; " + (isTransient(e) ? "the database is unavailable: " + e : explain(e)));
-            return Row.withOutcome(isTransient(e) ? "unavailable" : "failed");
+            return Row.withError(isTransient(e) ? "unavailable" : "failed", e);
         }
 
         /**
@@ -1803,7 +1959,7 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Until the result is closed, every guarded handler of this process runs with a stand-in claim, with or without a key,
+         * Until the result is closed, every guarded handler and job of this process runs with a stand-in claim, with or without a key,
          * and once returns true. Nothing is de-duplicated. A route's transaction still commits only with a success.
          */
         public static StandIn startStandIn() {
@@ -1992,6 +2148,79 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
+    /** An attempt did not finish or called Claim.abandon, so the work may have been done. Park the message, and alert someone. */
+    public static final class InDoubtException extends RunException {
+        private static final long serialVersionUID = 1;
+
+        public InDoubtException() {
+            super("an attempt at this job did not finish, so the work may have been done; check, and then resolve the key", null);
+        }
+    }
+
+    /** The job is running elsewhere, or this attempt has lost its lease. Do not acknowledge the message; retry later. */
+    public static final class InProgressException extends RunException {
+        private static final long serialVersionUID = 1;
+
+        private final Duration retryAfter;
+
+        public InProgressException(Duration retryAfter) {
+            super("another attempt is running this job; retry later", null);
+            this.retryAfter = retryAfter;
+        }
+
+        /** Returns how long to wait before the next call. */
+        public Duration retryAfter() {
+            return retryAfter;
+        }
+    }
+
+    /** An ObjectMapper of Jackson 2 or 3. They share no type, and reflection keeps both off the compile class path. */
+    private static record Jackson(Object mapper, Method write, Method read) implements Json {
+        /** A mapper with the default settings and the modules of the class path, or null without Jackson. */
+        static final Json DEFAULT = findDefault();
+
+        static Json wrap(Object mapper) {
+            try {
+                Class<?> type = mapper.getClass();
+                return new Jackson(mapper, type.getMethod("writeValueAsBytes", Object.class), type.getMethod("readValue", byte[].class, Class.class));
+            } catch (NoSuchMethodException e) {
+                throw new IllegalArgumentException("a " + mapper.getClass().getName() + " is not an ObjectMapper of Jackson", e);
+            }
+        }
+
+        @Override
+        public byte[] encode(Object value) throws Exception {
+            return (byte[]) call(write, value);
+        }
+
+        @Override
+        @SuppressWarnings("unchecked") // Class.cast would refuse a primitive type.
+        public <T> T decode(byte[] json, Class<T> type) throws Exception {
+            return (T) call(read, json, type);
+        }
+
+        private Object call(Method method, Object... arguments) throws Exception {
+            try {
+                return method.invoke(mapper, arguments);
+            } catch (InvocationTargetException e) {
+                throw e.getCause() instanceof Exception cause ? cause : e;
+            }
+        }
+
+        private static Json findDefault() {
+            for (String root : new String[] {"tools", "com.fasterxml"}) {
+                try {
+                    Object builder = Class.forName(root + ".jackson.databind.json.JsonMapper").getMethod("builder").invoke(null);
+                    builder.getClass().getMethod("findAndAddModules").invoke(builder);
+                    return wrap(builder.getClass().getMethod("build").invoke(builder));
+                } catch (ReflectiveOperationException e) {
+                    Guard.LOG.fine("cannot use " + root + ".jackson: " + e);
+                }
+            }
+            return null;
+        }
+    }
+
     /** A transaction on a connection of its own, which the handler reaches only through its claim. */
     private static final class JdbcTransaction implements Transaction {
         private final DataSource pool;
@@ -2000,7 +2229,7 @@ public class IdempotencyGuard implements Filter {
         private Claim owner;
         private boolean hadAutoCommit;
 
-        /** warned belongs to the route. */
+        /** warned belongs to the route, or to all jobs. */
         JdbcTransaction(DataSource pool, AtomicBoolean warned) {
             this.warned = warned;
             this.pool = pool;
@@ -2055,7 +2284,7 @@ public class IdempotencyGuard implements Filter {
         @Override
         public void flush() {
             if (!isUsed() && !warned.getAndSet(true)) {
-                Guard.LOG.warning("a servlet succeeded without using its transaction; a retry may repeat every write that is not on Claim.tx()");
+                Guard.LOG.warning("a handler succeeded without using its transaction; a retry may repeat every write that is not on Claim.tx()");
             }
         }
 
@@ -2069,6 +2298,226 @@ public class IdempotencyGuard implements Filter {
             try (Connection ending = connection) {
                 ending.rollback();
             }
+        }
+    }
+
+    /** A function that {@link Jobs#run} runs once per key. Its exception reaches the caller unchanged. */
+    @FunctionalInterface
+    public interface Job<T, E extends Exception> {
+        /** Does the work and returns the result to store, or null. It must finish before it returns. */
+        T run(Claim claim) throws E;
+    }
+
+    /** One call of {@link Jobs#run}. It stores the job's result as a response with status 200, which the packages of other languages can replay. */
+    private static final class JobCall<T> {
+        private static final String HEADERS = "{\"Content-Type\":\"application/json\"}";
+        private static final byte[] NULL = "null".getBytes(StandardCharsets.UTF_8);
+        private static final Set<String> ASYNCHRONOUS = Set.of(Future.class.getName(), CompletionStage.class.getName(),
+            "java.util.concurrent.Flow$Publisher", "org.reactivestreams.Publisher");
+        private static final String NOT_SYNCHRONOUS = "a job must finish before it returns, so wait for its Future or Publisher inside it";
+
+        private final Class<T> type;
+        private final Route route;
+        private final Json json;
+        private final Attempt.Identity id;
+
+        JobCall(Object scope, String key, Object arguments, Class<T> type, Route route, Json json) {
+            this.type = type;
+            this.route = route;
+            this.json = json;
+            Values.require(!isAsynchronous(type), NOT_SYNCHRONOUS);
+            Values.require(json != null || isVoid(), "a job's result needs a JSON library: add Jackson, or provide a Json");
+            id = new Attempt.Identity(requireName("scope", formatScope(scope)), requireName("key", key), Contract.RUN_TARGET,
+                new Arguments(json).hash(arguments), null);
+        }
+
+        <E extends Exception> RunResult<T> run(Jobs.Setup setup, Job<T, E> job) throws E {
+            Attempt attempt = Attempt.start(setup.guard(), setup.durableClaim() ? route.withDurableClaim() : route, setup.transaction(), id, setup.waiting());
+            if (!attempt.isClaimed()) {
+                return replayOrThrow(attempt.opened);
+            }
+            T value;
+            try {
+                value = job.run(attempt.claim);
+            } catch (Throwable e) {
+                attempt.close(new Attempt.Ending(500, HEADERS, NULL, attempt.claim.declared));
+                throw e;
+            }
+            if (value != null && isAsynchronous(value.getClass())) {
+                attempt.close(new Attempt.Ending(504, HEADERS, NULL, attempt.claim.declared)); // The work may still be running.
+                throw new IllegalArgumentException(NOT_SYNCHRONOUS);
+            }
+            return attempt.claim.declared == null ? store(attempt, value) : discard(attempt, value);
+        }
+
+        /** The result is decoded before it is stored, so that the first caller gets what every later one will. */
+        private RunResult<T> store(Attempt attempt, T value) {
+            byte[] body = null;
+            T decoded = null;
+            Throwable failure = null;
+            try {
+                byte[] encoded = value == null ? NULL : json.encode(value);
+                Values.require(encoded.length <= route.limit(), "the result has " + encoded.length + " bytes, which is over the limit");
+                decoded = decode(encoded);
+                body = encoded;
+            } catch (Throwable e) { // Also a stack overflow on a cycle. The work is done, so the key must be completed.
+                failure = e;
+            }
+            Row closed = attempt.close(new Attempt.Ending(200, HEADERS, body, null));
+            if (closed.outcome().equals("failed")) {
+                throw newUnavailable(closed);
+            }
+            if (!closed.outcome().equals("completed")) {
+                return replayOrThrow(closed);
+            }
+            if (failure != null) {
+                throw new ResultNotStoredException(failure);
+            }
+            return new RunResult<>(decoded, false);
+        }
+
+        /** Ends a job that has released or abandoned its claim. */
+        private RunResult<T> discard(Attempt attempt, T value) {
+            Result declared = attempt.claim.declared;
+            Row closed = attempt.close(new Attempt.Ending(200, HEADERS, NULL, declared));
+            if (!Set.of("completed", "released", "abandoned").contains(closed.outcome())) {
+                return replayOrThrow(closed);
+            }
+            if (declared == Result.UNKNOWN) {
+                throw new InDoubtException();
+            }
+            return new RunResult<>(value, false);
+        }
+
+        private RunResult<T> replayOrThrow(Row row) {
+            return switch (row.outcome()) {
+                case "replay" -> replay(row);
+                case "conflict" -> throw new InProgressException(route.lease());
+                case "in_doubt" -> throw new InDoubtException();
+                case "mismatch", "other_schema" -> throw new MismatchException();
+                case "busy", "unavailable", "unconfirmed" -> throw newUnavailable(row);
+                default -> throw new RunException("the job did not run; check that the guard's SQL is installed: " + row.error(), row.error());
+            };
+        }
+
+        /** PostgreSQL stores a problem with another status in place of a result that it did not get. */
+        private RunResult<T> replay(Row row) {
+            if (!row.columns().get("status").equals(200)) {
+                throw new ResultNotStoredException(null);
+            }
+            try {
+                return new RunResult<>(decode((byte[]) row.columns().get("body")), true);
+            } catch (Exception e) {
+                throw new ResultNotStoredException(e);
+            }
+        }
+
+        private T decode(byte[] body) throws Exception {
+            return isVoid() || Arrays.equals(body, NULL) ? null : json.decode(body, type);
+        }
+
+        private boolean isVoid() {
+            return type == Void.class || type == void.class;
+        }
+
+        private static UnavailableException newUnavailable(Row row) {
+            return new UnavailableException(Duration.ofSeconds(Contract.PROBLEMS.get("unavailable").retryAfter()), row.error());
+        }
+
+        private static String formatScope(Object scope) {
+            try {
+                return Values.formatScope(scope);
+            } catch (IllegalStateException e) {
+                throw new IllegalArgumentException(e.getMessage(), e);
+            }
+        }
+
+        private static String requireName(String what, String text) {
+            Values.require(text != null && !text.isEmpty() && text.codePointCount(0, text.length()) <= 255
+                && text.codePoints().noneMatch(c -> c == 0 || Character.getType(c) == Character.SURROGATE),
+                "the " + what + " must be text of 1 to 255 characters without U+0000, and no part of it may be empty");
+            return text;
+        }
+
+        private static boolean isAsynchronous(Class<?> type) {
+            return type != null && (ASYNCHRONOUS.contains(type.getName()) || isAsynchronous(type.getSuperclass())
+                || Arrays.stream(type.getInterfaces()).anyMatch(JobCall::isAsynchronous));
+        }
+    }
+
+    /**
+     * Runs a function once per key, and replays its result. It needs no servlet container. Create one instance, set its fields, and share it.
+     * In Spring Boot, use GuardTemplate instead.
+     *
+     * <pre>jobs.run("payouts", payout.id(), payout, String.class, claim -&gt; bank.transfer(claim.downstreamKey, payout))</pre>
+     */
+    public static class Jobs {
+        /** The pool of Claim.tx(), for jobs with the option transaction. By default it is the guard's pool. */
+        public DataSource transactionPool;
+        /** Where the guard's SQL is installed. */
+        public String schema = "guard";
+        /** The limit for connecting and claiming a key. Raise it for a database that sleeps. */
+        public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
+        /** Encodes and decodes results. By default, Jackson does that if the application has it. */
+        public Json json;
+        /** The most calls that wait at one time. Any further duplicate throws {@link InProgressException} at once. */
+        public int maxWaiters = Waiting.MAX_FREE_WAITERS;
+
+        private final DataSource pool;
+        private final AtomicInteger waiters = new AtomicInteger();
+        private final AtomicBoolean warnedOfUnused = new AtomicBoolean();
+
+        /** Reserve the pool for the guard, which extends a job's lease while the job uses its own connections. The stand-in accepts null. */
+        public Jobs(DataSource pool) {
+            this.pool = pool;
+            transactionPool = pool;
+        }
+
+        /** Runs a job with the default options. */
+        public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, Job<T, E> job) throws E {
+            return run(scope, key, arguments, type, RunOptions.defaults(), job);
+        }
+
+        /**
+         * Runs a job in this thread, or returns the result that an earlier call has stored.
+         *
+         * @param scope whose key it is: a string, a number, a UUID, or a list of these
+         * @param key 1 to 255 characters that name the work, such as a payout's ID
+         * @param arguments what every call with this key must repeat: a record, a Map, a List, a simple value or null
+         * @param type the class of the result, or Void.class
+         * @throws RunException if there is no result; its class tells a worker what to do
+         * @throws IllegalArgumentException for bad input, before anything is claimed
+         */
+        public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
+                throws E {
+            Values.require(type != null && options != null && job != null, "run needs the class of the result, options and a job");
+            JobCall<T> call = new JobCall<>(scope, key, arguments, type, options.toRoute(), json == null ? Jackson.DEFAULT : json);
+            return call.run(prepare(options), job);
+        }
+
+        /** Chooses the database and the transaction of one call. An adapter overrides this. */
+        protected Setup prepare(RunOptions options) {
+            Values.require(GuardTesting.isStandInActive() || pool != null && (transactionPool != null || !options.hasTransaction()),
+                "only the stand-in runs jobs without a DataSource");
+            Transaction transaction = options.hasTransaction() && transactionPool != null ? new JdbcTransaction(transactionPool, warnedOfUnused) : null;
+            return new Setup(new Guard(pool, schema, claimTimeout), transaction, false, new Waiting(options.waitTime(), waiters, maxWaiters));
+        }
+
+        /** What one call uses, for adapters. The transaction may be null, and durableClaim turns that option on. */
+        public record Setup(Guard guard, Transaction transaction, boolean durableClaim, Waiting waiting) { }
+    }
+
+    /** The application's JSON library, which encodes and decodes the results of jobs. */
+    public interface Json {
+        /** Returns a value as JSON in UTF-8. */
+        byte[] encode(Object value) throws Exception;
+
+        /** Returns the value that {@link #encode} has written. */
+        <T> T decode(byte[] json, Class<T> type) throws Exception;
+
+        /** Uses an ObjectMapper of Jackson 2 or 3. */
+        static Json ofJackson(Object mapper) {
+            return Jackson.wrap(mapper);
         }
     }
 
@@ -2116,6 +2565,15 @@ public class IdempotencyGuard implements Filter {
             } catch (SQLException e) {
                 Guard.LOG.warning("the connection that locked a key was lost: " + e);
             }
+        }
+    }
+
+    /** The key was first used with other arguments, or under another database schema. A retry cannot succeed. */
+    public static final class MismatchException extends RunException {
+        private static final long serialVersionUID = 1;
+
+        public MismatchException() {
+            super("this key was first used with other arguments or under another database schema", null);
         }
     }
 
@@ -2299,7 +2757,7 @@ public class IdempotencyGuard implements Filter {
             }
             content.writeBytes(body);
             boolean consumed = content.size() == 0 && declared > 0 && !String.valueOf(request.getContentType()).contains("form");
-            return new RequestContent(body, sha256(content.toByteArray()), consumed);
+            return new RequestContent(body, Values.sha256(content.toByteArray()), consumed);
         }
 
         /** Lets the container parse a form, so that getParameter and getPart work. Returns false if it is too large. */
@@ -2314,15 +2772,15 @@ public class IdempotencyGuard implements Filter {
                     }
                     try (InputStream bytes = part.getInputStream()) {
                         String description = part.getHeader("Content-Disposition") + "\n" + part.getContentType();
-                        content.writeBytes(sha256(description.getBytes(StandardCharsets.UTF_8)));
-                        content.writeBytes(sha256(bytes.readAllBytes()));
+                        content.writeBytes(Values.sha256(description.getBytes(StandardCharsets.UTF_8)));
+                        content.writeBytes(Values.sha256(bytes.readAllBytes()));
                     }
                 }
             } else if (type.startsWith("application/x-www-form-urlencoded")) {
                 for (Map.Entry<String, String[]> field : new TreeMap<>(request.getParameterMap()).entrySet()) {
                     for (String value : field.getValue()) {
                         size += field.getKey().length() + value.length();
-                        content.writeBytes(sha256((field.getKey().length() + " " + field.getKey() + value).getBytes(StandardCharsets.UTF_8)));
+                        content.writeBytes(Values.sha256((field.getKey().length() + " " + field.getKey() + value).getBytes(StandardCharsets.UTF_8)));
                     }
                 }
                 if (request.getAttribute("org.apache.catalina.parameter_parse_failed") != null) {
@@ -2330,14 +2788,6 @@ public class IdempotencyGuard implements Filter {
                 }
             }
             return size <= limit;
-        }
-
-        static byte[] sha256(byte[] bytes) {
-            try {
-                return MessageDigest.getInstance("SHA-256").digest(bytes);
-            } catch (NoSuchAlgorithmException e) {
-                throw new IllegalStateException("every Java runtime has SHA-256", e);
-            }
         }
     }
 
@@ -2447,12 +2897,26 @@ public class IdempotencyGuard implements Filter {
         UNKNOWN
     }
 
+    /** The work is done, but its result was too large or could not be encoded or decoded. Acknowledge the message. */
+    public static final class ResultNotStoredException extends RunException {
+        private static final long serialVersionUID = 1;
+
+        public ResultNotStoredException(Throwable cause) {
+            super("the job is done, but its result is not available: it is too large, or could not be encoded or decoded", cause);
+        }
+    }
+
     /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
     public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
             Classifier classify, boolean store408, boolean durableClaim) {
         /** Makes a route with a durable claim, which needs none of the default methods of {@link Transaction}. */
         public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
             this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
+        }
+
+        /** Returns this route with the option durableClaim. */
+        public Route withDurableClaim() {
+            return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
         }
 
         /** Returns whether the claim commits on the guard's pool before the transaction begins, so that a lock never replaces it. */
@@ -2467,6 +2931,15 @@ public class IdempotencyGuard implements Filter {
             return new Row(Map.of("outcome", outcome));
         }
 
+        static Row withError(String outcome, SQLException error) {
+            return new Row(Map.of("outcome", outcome, "error", error));
+        }
+
+        /** Returns the cause of an outcome that the database did not decide, or null. */
+        SQLException error() {
+            return (SQLException) columns.get("error");
+        }
+
         String outcome() {
             return text("outcome");
         }
@@ -2479,6 +2952,113 @@ public class IdempotencyGuard implements Filter {
             return Boolean.TRUE.equals(columns.get(name));
         }
     }
+
+    /** {@link Jobs#run} has no result. A subclass tells a worker what to do, and this class itself reports a wrong setup, such as missing SQL. */
+    public static class RunException extends RuntimeException {
+        private static final long serialVersionUID = 1;
+
+        public RunException(String message, Throwable cause) {
+            super(message, cause);
+        }
+    }
+
+    /** The options of {@link Jobs#run}. Begin with {@link #defaults}. Each method returns a copy, so threads can share an instance. */
+    public static final class RunOptions {
+        private boolean recovers;
+        private boolean transaction;
+        private boolean durableClaim;
+        private Duration lease = Duration.ofMinutes(1);
+        private Duration ttl = Duration.ofDays(30);
+        private int limit = 1 << 20;
+        private Duration waitFor = Duration.ZERO;
+
+        private RunOptions() {
+        }
+
+        /** Returns a lease of 60 seconds, a TTL of 30 days and a limit of 1 MiB, with everything else off. */
+        public static RunOptions defaults() {
+            return new RunOptions();
+        }
+
+        /** The job checks Claim.recovered, so it may run again for a key in doubt. */
+        public RunOptions recovers(boolean value) {
+            return change(copy -> copy.recovers = value);
+        }
+
+        /** The job runs in a transaction that commits with its result. After a failure it runs again. */
+        public RunOptions transaction(boolean value) {
+            return change(copy -> copy.transaction = value);
+        }
+
+        /** With transaction, the claim commits on the guard's pool before the transaction begins, so it is never only a lock. */
+        public RunOptions durableClaim(boolean value) {
+            return change(copy -> copy.durableClaim = value);
+        }
+
+        /** How long a stalled or crashed attempt may keep its key. */
+        public RunOptions lease(Duration value) {
+            Values.require(isPositiveUpTo(value, Duration.ofDays(1)), "the lease must be between 1 millisecond and 1 day");
+            return change(copy -> copy.lease = value);
+        }
+
+        /** How long a result is replayed. It must be longer than the queue may deliver a message again. */
+        public RunOptions ttl(Duration value) {
+            Values.require(isPositiveUpTo(value, Duration.ofDays(3650)), "the ttl must be between 1 millisecond and 3650 days");
+            return change(copy -> copy.ttl = value);
+        }
+
+        /** Bytes of the largest stored result. */
+        public RunOptions limit(int value) {
+            Values.require(value > 0, "the limit must be positive");
+            return change(copy -> copy.limit = value);
+        }
+
+        /** How long a duplicate waits for the attempt that is running, before it throws {@link InProgressException}. */
+        public RunOptions waitFor(Duration value) {
+            Values.require(value != null && !value.isNegative(), "the time to wait must be zero or positive");
+            return change(copy -> copy.waitFor = value);
+        }
+
+        /** For adapters. */
+        public boolean hasTransaction() {
+            return transaction;
+        }
+
+        /** For adapters. */
+        public Duration waitTime() {
+            return waitFor;
+        }
+
+        Route toRoute() {
+            Values.require(lease.compareTo(ttl) <= 0, "the lease is longer than the ttl");
+            return new Route(recovers, false, lease, ttl, limit, null, null, false, durableClaim);
+        }
+
+        private RunOptions change(Consumer<RunOptions> change) {
+            RunOptions copy = new RunOptions();
+            copy.recovers = recovers;
+            copy.transaction = transaction;
+            copy.durableClaim = durableClaim;
+            copy.lease = lease;
+            copy.ttl = ttl;
+            copy.limit = limit;
+            copy.waitFor = waitFor;
+            change.accept(copy);
+            return copy;
+        }
+
+        private static boolean isPositiveUpTo(Duration value, Duration most) {
+            return value != null && value.compareTo(Duration.ofMillis(1)) >= 0 && value.compareTo(most) <= 0;
+        }
+    }
+
+    /**
+     * The result of a job that is done.
+     *
+     * @param value the job's result, decoded from the stored JSON
+     * @param replayed whether an earlier call did the work
+     */
+    public record RunResult<T>(T value, boolean replayed) { }
 
     /** An attempt in a test. It has no key in any database, and only commits or rolls back the application's transaction. */
     private static final class StandInAttempt extends Attempt {
@@ -2585,6 +3165,23 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
+    /** The database did not respond, or did not confirm the stored result or the commit. Retry later with the same key. */
+    public static final class UnavailableException extends RunException {
+        private static final long serialVersionUID = 1;
+
+        private final Duration retryAfter;
+
+        public UnavailableException(Duration retryAfter, Throwable cause) {
+            super("the database did not claim this job's key or confirm its result; retry later", cause);
+            this.retryAfter = retryAfter;
+        }
+
+        /** Returns how long to wait before the next call. */
+        public Duration retryAfter() {
+            return retryAfter;
+        }
+    }
+
     /** Turns an application's values into what the guard stores, for adapters. Stored keys depend on these forms. */
     public static final class Values {
         private Values() {
@@ -2623,8 +3220,70 @@ public class IdempotencyGuard implements Filter {
             return (value instanceof List || value.getClass().isArray() ? formatArray(listParts(value)) : formatText(value)).getBytes(StandardCharsets.UTF_8);
         }
 
+        static byte[] sha256(byte[] bytes) {
+            try {
+                return MessageDigest.getInstance("SHA-256").digest(bytes);
+            } catch (NoSuchAlgorithmException e) {
+                throw new IllegalStateException("every Java runtime has SHA-256", e);
+            }
+        }
+
+        static void require(boolean condition, String message) {
+            if (!condition) {
+                throw new IllegalArgumentException(message);
+            }
+        }
+
         private static String formatArray(List<String> parts) {
             return parts.stream().map(part -> part == null ? "null" : CanonicalJson.quote(part)).collect(Collectors.joining(",", "[", "]"));
+        }
+    }
+
+    /**
+     * How a duplicate waits for the attempt that has its key, for adapters.
+     *
+     * @param time the longest wait
+     * @param waiters the duplicates of one guard that are waiting now
+     * @param maxWaiters the count at which this duplicate does not wait
+     */
+    public record Waiting(Duration time, AtomicInteger waiters, int maxWaiters) {
+        /** The default limit for waiters that hold nothing but their caller's own thread. */
+        public static final int MAX_FREE_WAITERS = 256;
+        /** The default limit for waiters that hold a part of a pool whose size is unknown. */
+        public static final int MAX_HOLDING_WAITERS = 2;
+        static final Waiting NEVER = new Waiting(Duration.ZERO, null, 0);
+        private static final long FIRST_PAUSE_MS = 20;
+        private static final long LONGEST_PAUSE_MS = 500;
+
+        /** Opens new attempts while another one has the key, and returns the last. Between two of them, nothing of the guard is held. */
+        Attempt open(Supplier<Attempt> attempts) {
+            Attempt attempt = attempts.get();
+            if (!isConflict(attempt) || time.isZero() || waiters.getAndUpdate(count -> count < maxWaiters ? count + 1 : count) >= maxWaiters) {
+                return attempt;
+            }
+            try {
+                long start = System.nanoTime();
+                for (long pauseMs = FIRST_PAUSE_MS;; pauseMs = Math.min(pauseMs * 3 / 2, LONGEST_PAUSE_MS)) {
+                    long leftMs = TimeUnit.MILLISECONDS.convert(time.minusNanos(System.nanoTime() - start));
+                    if (leftMs <= 0) {
+                        return attempt;
+                    }
+                    Thread.sleep(Math.min(pauseMs, leftMs));
+                    attempt = attempts.get();
+                    if (!isConflict(attempt)) {
+                        return attempt;
+                    }
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                return attempt;
+            } finally {
+                waiters.decrementAndGet();
+            }
+        }
+
+        private static boolean isConflict(Attempt attempt) {
+            return attempt.opened.outcome().equals("conflict");
         }
     }
 }

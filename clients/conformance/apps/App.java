@@ -1,3 +1,5 @@
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.zaxxer.hikari.HikariDataSource;
 import jakarta.servlet.Filter;
 import jakarta.servlet.MultipartConfigElement;
@@ -14,6 +16,11 @@ import java.net.URI;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -31,6 +38,7 @@ public class App {
     static final boolean LEGACY = System.getenv("LEGACY") != null;
     static final DataSource CLAIMS = newPool(10, 2000, true);
     static final DataSource ORDERS = newPool(Integer.parseInt(System.getenv().getOrDefault("POOL_SIZE", "10")), 30_000, false);
+    static final ObjectMapper JSON = new ObjectMapper();
     static Context context;
 
     interface Handler {
@@ -93,6 +101,8 @@ public class App {
         post("/unscoped", capture);
         serve("/unguarded", capture);
         addOptionRoutes();
+        addWaitingRoutes();
+        addJobRoute();
         addBenchmarkRoutes();
         tomcat.start();
         tomcat.getServer().await();
@@ -131,18 +141,69 @@ public class App {
         enveloped.classify = (status, headers, body) -> IdempotencyGuard.Result.valueOf(headers.get("code"));
     }
 
-    static void addBenchmarkRoutes() {
-        serve("/floor", (request, response) -> {
-            String key = request.getHeader("Idempotency-Key");
-            byte[] body = request.getInputStream().readAllBytes();
-            try (Connection db = CLAIMS.getConnection()) {
-                execute(db, "INSERT INTO floor_keys (key) VALUES (?)", key);
+    static void addWaitingRoutes() {
+        post("/waiting", App::charge).waitFor = Duration.ofMinutes(1);
+        post("/waiting/briefly", App::charge).waitFor = Duration.ofMillis(300);
+        IdempotencyGuard orders = post("/orders/waiting", App::charge);
+        orders.transaction = ORDERS;
+        orders.waitFor = Duration.ofMinutes(1);
+    }
+
+    static void addJobRoute() {
+        IdempotencyGuard.Jobs jobs = new IdempotencyGuard.Jobs(CLAIMS);
+        jobs.transactionPool = ORDERS;
+        jobs.schema = System.getenv("SCHEMA");
+        serve("/jobs", (request, response) -> {
+            JsonNode body = JSON.readTree(request.getInputStream());
+            Map<String, Object> report = new HashMap<>();
+            try {
+                IdempotencyGuard.RunResult<Object> result = runJob(jobs, body);
+                report.put("outcome", result.replayed() ? "replayed" : "ran");
+                report.put("value", result.value());
+            } catch (IdempotencyGuard.RunException e) {
+                String name = e.getClass().getSimpleName().replace("Exception", "");
+                report.put("outcome", name.replaceAll("(?<=.)(?=[A-Z])", "_").toLowerCase(Locale.ROOT));
+                report.put("retry_after_ms", e instanceof IdempotencyGuard.InProgressException running ? running.retryAfter().toMillis()
+                    : e instanceof IdempotencyGuard.UnavailableException down ? down.retryAfter().toMillis() : 0);
+            } catch (IllegalArgumentException e) {
+                report.put("outcome", "invalid");
+            } catch (IllegalStateException e) {
+                report.put("outcome", "error");
             }
-            try (Connection db = CLAIMS.getConnection()) {
-                execute(db, "UPDATE floor_keys SET body = ? WHERE key = ?", body, key);
-            }
-            response.setStatus(204);
+            JSON.writeValue(response.getOutputStream(), report);
         });
+    }
+
+    static IdempotencyGuard.RunResult<Object> runJob(IdempotencyGuard.Jobs jobs, JsonNode body) throws Exception {
+        String order = body.path("order_id").asText();
+        String then = body.path("then").asText();
+        IdempotencyGuard.RunOptions options = IdempotencyGuard.RunOptions.defaults().recovers(body.path("recovers").asBoolean())
+            .transaction(body.path("transaction").asBoolean()).lease(Duration.ofMillis(body.path("lease_ms").asLong(60_000)))
+            .waitFor(Duration.ofMillis(body.path("wait_ms").asLong()));
+        Object arguments = then.equals("bad_arguments") ? List.of(Double.NaN) : JSON.convertValue(body.get("arguments"), Object.class);
+        return jobs.run(body.path("scope").asText(), body.path("key").asText(), arguments, Object.class, options, claim -> {
+            if (options.hasTransaction()) {
+                insert(claim.tx(), order);
+            }
+            if (callProvider("POST", order + "?" + claim.downstreamKey) == 503) {
+                claim.release();
+                throw new IllegalStateException("the provider is down");
+            }
+            if (then.equals("abandon")) {
+                claim.abandon();
+            }
+            List<Object> cycle = new ArrayList<>();
+            cycle.add(cycle);
+            return switch (then) {
+                case "large" -> ".".repeat(2 << 20);
+                case "unserializable" -> cycle;
+                case "nothing" -> null;
+                default -> Map.of("order", order, "recovered", claim.recovered);
+            };
+        });
+    }
+
+    static void addBenchmarkRoutes() {
         serve("/own-transaction", (request, response) -> {
             try (Connection tx = begin()) {
                 insert(tx, request.getHeader("Idempotency-Key"));

@@ -9,6 +9,7 @@ import org.springframework.boot.autoconfigure.security.servlet.UserDetailsServic
 import org.springframework.security.access.prepost.PostAuthorize;
 import org.springframework.stereotype.Controller;
 import org.springframework.stereotype.Service;
+import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PostMapping;
@@ -87,6 +88,34 @@ public final class WrongRoutes {
     static class OwnTransaction {
         @PostMapping
         @Idempotent
+        public void pay() {
+        }
+    }
+
+    @RestController
+    @Transactional(isolation = Isolation.SERIALIZABLE)
+    static class ControllerIsolation {
+        @PostMapping
+        @Idempotent(transaction = true)
+        public void pay() {
+        }
+    }
+
+    @RestController
+    @Transactional(readOnly = true)
+    static class ReadOnlyController {
+        @PostMapping
+        @Idempotent(transaction = true)
+        public void pay() {
+        }
+    }
+
+    @RestController
+    @Transactional(readOnly = true)
+    static class WritingMethod {
+        @PostMapping
+        @Idempotent(transaction = true)
+        @Transactional(rollbackFor = Exception.class)
         public void pay() {
         }
     }

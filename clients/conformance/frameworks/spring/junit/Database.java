@@ -28,14 +28,17 @@ record Database(String name) {
     }
 
     static Database createWithGuard() {
-        Database database = createEmpty();
-        database.jdbc().execute(GuardSql.readScript("guard"));
-        database.jdbc().execute(ORDERS);
-        return database;
+        return createEmpty().installGuard();
     }
 
     static String readReleasedScript() throws IOException {
         return new ClassPathResource("released.sql").getContentAsString(StandardCharsets.UTF_8);
+    }
+
+    Database installGuard() {
+        jdbc().execute(GuardSql.readScript("guard"));
+        jdbc().execute(ORDERS);
+        return this;
     }
 
     String url() {

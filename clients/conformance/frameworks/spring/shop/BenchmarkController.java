@@ -1,8 +1,6 @@
 package shop;
 
 import io.github.payonce.spring.Idempotent;
-import jakarta.servlet.http.HttpServletRequest;
-import java.io.IOException;
 import org.springframework.http.HttpStatus;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.annotation.Transactional;
@@ -29,12 +27,6 @@ class BenchmarkController {
     @PostMapping("/capture")
     @Idempotent(scope = SCOPE)
     public void capture() {
-    }
-
-    @PostMapping("/floor")
-    public void writeTwice(@RequestHeader("Idempotency-Key") String key, HttpServletRequest request) throws IOException {
-        jdbc.update("INSERT INTO floor_keys (key) VALUES (?)", key);
-        jdbc.update("UPDATE floor_keys SET body = ? WHERE key = ?", request.getInputStream().readAllBytes(), key);
     }
 
     @PostMapping("/own-transaction")

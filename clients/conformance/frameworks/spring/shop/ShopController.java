@@ -54,6 +54,12 @@ class ShopController {
         return buy(order, user, claim);
     }
 
+    @PostMapping("/purchases/waiting")
+    @Idempotent(transaction = true, waitFor = "60s")
+    public ResponseEntity<Object> buyOrWait(@RequestBody Order order, Principal user, Claim claim) throws DeclinedException {
+        return buy(order, user, claim);
+    }
+
     @PostMapping("/purchases/unguarded")
     @PreAuthorize("hasAuthority('BUY')")
     public ResponseEntity<Object> buyUnguarded(@RequestBody Order order, Principal user) throws DeclinedException {

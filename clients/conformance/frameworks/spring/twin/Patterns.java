@@ -2,6 +2,7 @@ package twin;
 
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
+import jakarta.servlet.http.HttpServletRequest;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,13 +29,16 @@ class Patterns {
     private final JdbcTemplate jdbc;
     private final Services services;
 
-    Patterns(JdbcTemplate jdbc, Services services, ApplicationEventPublisher events, Optional<EntityManagerFactory> jpa) {
+    Patterns(JdbcTemplate jdbc, Services services, ApplicationEventPublisher events, HttpServletRequest request,
+            Optional<EntityManagerFactory> jpa) {
         this.jdbc = jdbc;
         this.services = services;
         addTransactions();
         addErrors();
         addOtherConnections();
         addHooks(events);
+        addSessions(request);
+        addUploads(request);
         jpa.map(SharedEntityManagerCreator::createSharedEntityManager).ifPresent(this::addEntities);
     }
 
@@ -137,6 +141,33 @@ class Patterns {
                 throw new IllegalArgumentException();
             }));
         }));
+    }
+
+    /** {@link Browser} gives these patterns a session that an earlier request has filled. */
+    private void addSessions(HttpServletRequest request) {
+        patterns.put("session-basket", order -> {
+            save(order, (String) request.getSession().getAttribute("basket"));
+            request.getSession().removeAttribute("basket");
+            return "ok";
+        });
+        patterns.put("session-login", order -> {
+            save(order, "a");
+            request.changeSessionId();
+            request.getSession().setAttribute("user", "alice");
+            return "ok";
+        });
+        patterns.put("session-decline", order -> {
+            request.getSession().setAttribute("basket", "declined");
+            return 402;
+        });
+        add("session-logout", order -> request.getSession().invalidate());
+    }
+
+    /** {@link Browser} sends these patterns a form with the field title and two files. */
+    private void addUploads(HttpServletRequest request) {
+        add("upload-files", order -> Browser.listFiles(request).forEach(file -> save(order, Browser.describe(file))));
+        add("upload-field", order -> save(order, request.getParameter("title")));
+        patterns.put("upload-moved", order -> Browser.listFiles(request).stream().map(Browser::moveAndRead).toList());
     }
 
     private void addEntities(EntityManager entities) {

@@ -49,12 +49,12 @@ public class TwinApplication {
             // Every pattern waits for its background work.
         }
 
-        @PostMapping("/plain/{name:(?!controller).*}")
+        @PostMapping("/plain/{name:(?!controller|session|upload).*}")
         public ResponseEntity<String> runPlain(@PathVariable String name, @RequestBody Map<String, String> body) {
             return patterns.run(name, body.get("order_id"));
         }
 
-        @PostMapping("/guarded/{name:(?!controller).*}")
+        @PostMapping("/guarded/{name:(?!controller|session|upload).*}")
         @Idempotent(scope = SCOPE, transaction = true)
         public ResponseEntity<String> runGuarded(@PathVariable String name, @RequestBody Map<String, String> body) {
             return runPlain(name, body);

@@ -5,12 +5,14 @@ import java.sql.SQLException;
 import java.util.Locale;
 import java.util.logging.Level;
 
-/** One attempt at a request in the database. This class runs its transaction, and a subclass claims its key. */
+/** One attempt at a request or a job in the database. This class runs its transaction, and a subclass claims its key. */
 abstract class Attempt {
     final Guard guard;
     final Route route;
     final Transaction transaction;
     final Identity id;
+    /** The result of the claim. */
+    Row opened;
     Claim claim;
     /** The transaction's connection, or null while none is open. */
     volatile Connection connection;
@@ -37,6 +39,20 @@ abstract class Attempt {
         this.id = id;
     }
 
+    /** Claims a key, or waits for the attempt that has it. The handler may run if the returned attempt {@link #isClaimed}. */
+    static Attempt start(Guard guard, Route route, Transaction transaction, Identity id, Waiting waiting) {
+        return waiting.open(() -> {
+            Attempt attempt = GuardTesting.isStandInActive() ? new StandInAttempt(guard, transaction, id.key())
+                : new DatabaseAttempt(guard, route, transaction, id);
+            attempt.opened = attempt.open();
+            return attempt;
+        });
+    }
+
+    final boolean isClaimed() {
+        return opened.outcome().equals("claimed");
+    }
+
     /** Claims the key and begins the transaction. The handler may run if the outcome is claimed. */
     abstract Row open();
 
@@ -54,18 +70,19 @@ abstract class Attempt {
         return connection;
     }
 
-    /** See {@link Exchange#raiseIsolation}. */
+    /** See {@link Guard#raiseIsolation}. */
     boolean raiseIsolation(String level) throws SQLException {
         return true;
     }
 
-    /** See {@link Exchange#watchForSelfWait}. */
+    /** See {@link Guard#watchForSelfWait}. */
     Runnable watchForSelfWait(Connection separate) throws SQLException {
         return () -> { };
     }
 
     /** Ends the attempt, and returns what to send. */
     final Row close(Ending ending) {
+        boolean wasInterrupted = Thread.interrupted(); // A pool gives an interrupted thread no connection.
         try {
             Row row = store(ending);
             if (unused && row.outcome().equals("abandoned")) {
@@ -74,7 +91,11 @@ abstract class Attempt {
             return row;
         } catch (SQLException e) {
             Guard.LOG.log(Level.SEVERE, "could not record a response; its idempotency key may be in doubt", e);
-            return Row.withOutcome("unconfirmed");
+            return Row.withError("unconfirmed", e);
+        } finally {
+            if (wasInterrupted) {
+                Thread.currentThread().interrupt();
+            }
         }
     }
 

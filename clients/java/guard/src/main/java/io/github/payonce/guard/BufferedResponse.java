@@ -8,6 +8,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
+import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
@@ -37,6 +38,13 @@ final class BufferedResponse extends HttpServletResponseWrapper {
     byte[] body() {
         flushBuffer();
         return error == null ? body.toByteArray() : error.getBytes(StandardCharsets.UTF_8);
+    }
+
+    /** Ignores changes from now on, so that code around a handler that did not run cannot alter the guard's own response. */
+    void detach() {
+        Object original = getResponse();
+        setResponse((HttpServletResponse) Proxy.newProxyInstance(HttpServletResponse.class.getClassLoader(), new Class<?>[] {HttpServletResponse.class},
+            (proxy, method, arguments) -> method.getReturnType() == void.class ? null : method.invoke(original, arguments)));
     }
 
     void send() throws IOException {

@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 
 /** Rewrites JSON in the form of RFC 8785. Stored keys are compared by that form, so it must never change. */
 final class CanonicalJson {
-    private static final int MAX_DEPTH = 200;
+    static final int MAX_DEPTH = 200;
     /** Every IEEE double keeps this many significant digits. */
     private static final MathContext EXACT = new MathContext(15);
     private static final Pattern NUMBER = Pattern.compile("-?(0|[1-9]\\d*+)(?:\\.(\\d++))?(?:[eE][+-]?\\d++)?");
@@ -22,10 +22,13 @@ final class CanonicalJson {
 
     private final String text;
     private final Matcher number;
+    /** The text comes from a program and not from a client, so its long numbers and its U+FFFD are meant. */
+    private final boolean isTrusted;
     private int at;
 
-    private CanonicalJson(String text) {
+    private CanonicalJson(String text, boolean isTrusted) {
         this.text = text;
+        this.isTrusted = isTrusted;
         number = NUMBER.matcher(text);
     }
 
@@ -34,15 +37,14 @@ final class CanonicalJson {
      * because parsers drop duplicate names, round long numbers and replace invalid text.
      */
     static String format(byte[] body) {
-        CanonicalJson parser = new CanonicalJson(new String(body, StandardCharsets.UTF_8)); // Invalid bytes become U+FFFD.
-        try {
-            StringBuilder json = new StringBuilder();
-            parser.copyValue(json, 0);
-            parser.skipSpace();
-            return parser.at == parser.text.length() ? json.toString() : null;
-        } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
-            return null;
-        }
+        return new CanonicalJson(new String(body, StandardCharsets.UTF_8), false).copyAll(); // Invalid bytes become U+FFFD.
+    }
+
+    /** Returns the same form for a job's arguments, but keeps every digit of a long number. */
+    static String sort(String json) {
+        String sorted = new CanonicalJson(json, true).copyAll();
+        Values.require(sorted != null, "JSON cannot hold the arguments: two keys of a Map have the same text, or a string or a number is invalid");
+        return sorted;
     }
 
     static String quote(String value) {
@@ -58,6 +60,17 @@ final class CanonicalJson {
             }
         }
         return json.append('"').toString();
+    }
+
+    private String copyAll() {
+        StringBuilder json = new StringBuilder();
+        try {
+            copyValue(json, 0);
+            skipSpace();
+            return at == text.length() ? json.toString() : null;
+        } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
+            return null;
+        }
     }
 
     private void copyValue(StringBuilder json, int depth) {
@@ -113,7 +126,7 @@ final class CanonicalJson {
             value.append(c == '\\' ? readEscape() : c);
         }
         at++;
-        require(value.codePoints().noneMatch(c -> c == REPLACEMENT || Character.getType(c) == Character.SURROGATE));
+        require(value.codePoints().noneMatch(c -> c == REPLACEMENT && !isTrusted || Character.getType(c) == Character.SURROGATE));
         return value.toString();
     }
 
@@ -138,6 +151,9 @@ final class CanonicalJson {
         String digits = (number.group(1) + (number.group(2) == null ? "" : number.group(2))).replaceFirst("^0++", "");
         if (digits.isEmpty()) {
             return "0";
+        }
+        if (isTrusted) {
+            return number.group().matches("-?\\d+") ? number.group() : formatNumber(new BigDecimal(number.group()).stripTrailingZeros());
         }
         require(digits.length() <= EXACT.getPrecision());
         double value = Double.parseDouble(number.group());

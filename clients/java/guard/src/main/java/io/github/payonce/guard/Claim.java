@@ -7,7 +7,7 @@ import java.sql.SQLException;
 import java.util.Objects;
 import java.util.UUID;
 
-/** A handler's view of its idempotency key. */
+/** A handler's or a job's view of its idempotency key. */
 public class Claim {
     /** The idempotency key, or null if it is optional and the request has none. */
     public final String key;
@@ -16,9 +16,9 @@ public class Claim {
     /** An earlier attempt may have done the work: check before repeating it. */
     public final boolean recovered;
     final String scope;
+    final Attempt attempt;
     volatile Result declared;
     volatile boolean lost;
-    private final Attempt attempt;
     private volatile boolean gaveConnection;
 
     Claim(Attempt attempt, String downstreamKey, boolean recovered) {

@@ -5,8 +5,6 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.sql.Connection;
-import java.sql.SQLException;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -24,7 +22,7 @@ import java.util.regex.Pattern;
 public final class Exchange {
     private static final Set<String> SAFE_METHODS = Set.of("GET", "HEAD", "OPTIONS", "TRACE");
     private static final Set<String> SENT_AS_IS = Set.of("completed", "released", "abandoned");
-    private static final Pattern QUOTED = Pattern.compile("\"((?:[^\"\\\\]|\\\\[\"\\\\]){0,255})\"");
+    private static final Pattern QUOTED = Pattern.compile("\"((?:[^\"\\\\]|\\\\[\"\\\\]){0,255})\"(.{0,255})");
     private static final Pattern KEY = Pattern.compile("[ -~]{1,255}");
 
     private final Guard guard;
@@ -33,6 +31,7 @@ public final class Exchange {
     private final HttpServletResponse response;
     private final BufferedResponse buffered;
     private final Map<String, List<String>> outerHeaders = new HashMap<>();
+    private Waiting waiting = Waiting.NEVER;
     private RequestContent content;
     private Attempt running;
     /** A replay or a problem, to send instead of the handler's response. */
@@ -68,6 +67,11 @@ public final class Exchange {
         return buffered;
     }
 
+    /** Lets {@link #open} wait while another request has the key. */
+    public void allowWaiting(Waiting allowed) {
+        waiting = allowed;
+    }
+
     /**
      * Claims the key, and returns whether the handler may run. A null keySource reads the Idempotency-Key header,
      * and a null transaction stores the response separately from the handler's rows.
@@ -80,7 +84,7 @@ public final class Exchange {
     public boolean open(Guard chosen, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
         List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
         if (GuardTesting.isStandInActive()) {
-            return start(new StandInAttempt(chosen, transaction, keys.isEmpty() ? null : keys.get(0)));
+            return start(chosen, transaction, new Attempt.Identity(null, keys.isEmpty() ? null : keys.get(0), null, null, null));
         }
         String key = null;
         if (!keys.isEmpty() || !route.optional()) {
@@ -99,7 +103,7 @@ public final class Exchange {
                 throw new IllegalStateException("this request is guarded twice");
             }
         }
-        return start(new DatabaseAttempt(chosen, route, transaction, identify(scope, key, fingerprint)));
+        return start(chosen, transaction, identify(scope, key, fingerprint));
     }
 
     private Attempt.Identity identify(String scope, String key, Fingerprint fingerprint) {
@@ -108,32 +112,21 @@ public final class Exchange {
         try {
             Object selected = key == null ? null : fingerprint.select(request());
             return selected == null ? new Attempt.Identity(scope, key, target, content.hash(), null)
-                : new Attempt.Identity(scope, key, target, RequestContent.sha256(Values.encodeFingerprint(selected)), content.hash());
+                : new Attempt.Identity(scope, key, target, Values.sha256(Values.encodeFingerprint(selected)), content.hash());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private boolean start(Attempt attempt) {
-        Row row = attempt.open();
-        if (!row.outcome().equals("claimed")) {
-            substitute = row;
-            return false;
+    private boolean start(Guard chosen, Transaction transaction, Attempt.Identity id) {
+        Attempt attempt = Attempt.start(chosen, route, transaction, id, waiting);
+        if (!attempt.isClaimed()) {
+            return skipHandler(attempt.opened);
         }
         running = attempt;
         response.getHeaderNames().forEach(name -> outerHeaders.put(name, List.copyOf(response.getHeaders(name))));
         request.setAttribute(Claim.class.getName(), attempt.claim);
         return true;
-    }
-
-    /** Gives the transaction at least a level, "repeatable read" or "serializable". Returns false if it is too late for that. */
-    public boolean raiseIsolation(String level) throws SQLException {
-        return running == null || running.raiseIsolation(level);
-    }
-
-    /** Until the result is run, cancels a statement of the handler's separate connection that waits for the request's transaction. */
-    public Runnable watchForSelfWait(Connection separate) throws SQLException {
-        return running == null ? () -> { } : running.watchForSelfWait(separate);
     }
 
     /** Reports that the handler threw. The transaction rolls back, and no response counts as a success any more. */
@@ -211,7 +204,12 @@ public final class Exchange {
     }
 
     private boolean reject(String problem) {
-        substitute = Row.withOutcome(problem);
+        return skipHandler(Row.withOutcome(problem));
+    }
+
+    private boolean skipHandler(Row instead) {
+        substitute = instead;
+        buffered.detach();
         return false;
     }
 
@@ -234,12 +232,12 @@ public final class Exchange {
         return key == null || key.isEmpty() ? List.of() : List.of(key);
     }
 
-    /** A key in quotes (RFC 8941) equals the same key without them. Malformed quoting gives "". */
+    /** A key in quotes (RFC 9651) equals the same key without them or its parameters. A malformed one gives "". */
     private static String unquote(String value) {
         if (!value.startsWith("\"")) {
             return value;
         }
         Matcher quoted = QUOTED.matcher(value);
-        return quoted.matches() ? quoted.group(1).replaceAll("\\\\(.)", "$1") : "";
+        return quoted.matches() && Contract.KEY_PARAMETERS.matcher(quoted.group(2)).matches() ? quoted.group(1).replaceAll("\\\\(.)", "$1") : "";
     }
 }

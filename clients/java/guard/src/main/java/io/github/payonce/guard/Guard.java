@@ -19,7 +19,8 @@ public final class Guard {
     /** The default limit for connecting and claiming a key. */
     public static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(2);
     static final long CLOSE_TIMEOUT_MS = 10_000;
-    static final Logger LOG = Logger.getLogger(IdempotencyGuard.class.getName());
+    /** It has the filter's name. A worker without the servlet API could not load that class. */
+    static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
     private static final long BUSY_TIMEOUT_MS = 10_000;
     /** Statements in progress. Without any, a pool that gives no connection is not full: it cannot connect. */
     private static final AtomicInteger RUNNING = new AtomicInteger();
@@ -45,7 +46,7 @@ public final class Guard {
         qualifier = " \"" + schema.replace("\"", "\"\"") + "\".";
     }
 
-    /** Returns true the first time a key is seen within keep. Do the work in the same transaction. */
+    /** Returns true the first time a key is seen within keep. It covers only writes in the same transaction; for other work, use {@link Jobs#run}. */
     public boolean once(Connection tx, String scope, String key, Duration keep) throws SQLException {
         return GuardTesting.isStandInActive() || check(tx, Contract.ONCE, scope, key, toSeconds(keep));
     }
@@ -64,6 +65,16 @@ public final class Guard {
         if (PgDriver.isPostgres(tx) && !PgDriver.readTransactionState(tx).equals("OPEN")) {
             throw new SQLException("the transaction failed or ended before its commit", "25P02");
         }
+    }
+
+    /** For adapters: gives a claim's transaction at least a level, "repeatable read" or "serializable". Returns false if it is too late for that. */
+    public static boolean raiseIsolation(Claim claim, String level) throws SQLException {
+        return claim.attempt.raiseIsolation(level);
+    }
+
+    /** For adapters: until the result is run, cancels a statement of a separate connection that waits for the claim's transaction. */
+    public static Runnable watchForSelfWait(Claim claim, Connection separate) throws SQLException {
+        return claim.attempt.watchForSelfWait(separate);
     }
 
     Row call(long timeoutMs, String sql, Object... arguments) throws SQLException {
@@ -134,10 +145,10 @@ public final class Guard {
         }
         if (e instanceof PoolFullException) {
             LOG.severe("the handler did not run; the connection pool is full: " + e.getCause());
-            return Row.withOutcome("busy");
+            return Row.withError("busy", e);
         }
         LOG.severe("the handler did not run; " + (isTransient(e) ? "the database is unavailable: " + e : explain(e)));
-        return Row.withOutcome(isTransient(e) ? "unavailable" : "failed");
+        return Row.withError(isTransient(e) ? "unavailable" : "failed", e);
     }
 
     /**

@@ -15,7 +15,7 @@ public final class GuardTesting {
     }
 
     /**
-     * Until the result is closed, every guarded handler of this process runs with a stand-in claim, with or without a key,
+     * Until the result is closed, every guarded handler and job of this process runs with a stand-in claim, with or without a key,
      * and once returns true. Nothing is de-duplicated. A route's transaction still commits only with a success.
      */
     public static StandIn startStandIn() {

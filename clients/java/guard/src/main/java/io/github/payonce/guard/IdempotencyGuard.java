@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.logging.Level;
 import javax.sql.DataSource;
@@ -53,11 +54,16 @@ public class IdempotencyGuard implements Filter {
     public Fingerprint fingerprint = Fingerprint.RAW;
     /** The limit for connecting and claiming a key. Raise it for a database that sleeps. */
     public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
+    /** How long a duplicate waits for the request that is running, before it gets 409. */
+    public Duration waitFor = Duration.ZERO;
+    /** The most duplicates that wait at one time. Each holds a thread of the server, so keep it far below their number. */
+    public int maxWaiters = Waiting.MAX_HOLDING_WAITERS;
 
     private final DataSource pool;
     private final Function<HttpServletRequest, ?> scope;
     private final AtomicBoolean warned = new AtomicBoolean();
     private final AtomicBoolean warnedOfUnused = new AtomicBoolean();
+    private final AtomicInteger waiters = new AtomicInteger();
     private boolean legacy = true;
 
     /** Like scoped, but a null scope leaves a request unguarded and a 408 is stored. */
@@ -76,7 +82,7 @@ public class IdempotencyGuard implements Filter {
         return guard;
     }
 
-    /** Returns true the first time a key is seen within keep. Do the work in the same transaction. */
+    /** Returns true the first time a key is seen within keep. It covers only writes in the same transaction; for other work, use {@link Jobs#run}. */
     public boolean once(Connection tx, String owner, String id, Duration keep) throws SQLException {
         return new Guard(pool, schema).once(tx, owner, id, keep);
     }
@@ -107,6 +113,7 @@ public class IdempotencyGuard implements Filter {
         Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy, durableClaim);
         Guard guard = new Guard(pool, schema, claimTimeout);
         Exchange exchange = new Exchange(guard, route, request, (HttpServletResponse) out);
+        exchange.allowWaiting(new Waiting(waitFor, waiters, maxWaiters));
         try {
             if (exchange.readBody() && open(exchange, guard, Values.formatScope(owner))) {
                 runServlet(exchange, chain);

@@ -13,7 +13,7 @@ final class JdbcTransaction implements Transaction {
     private Claim owner;
     private boolean hadAutoCommit;
 
-    /** warned belongs to the route. */
+    /** warned belongs to the route, or to all jobs. */
     JdbcTransaction(DataSource pool, AtomicBoolean warned) {
         this.warned = warned;
         this.pool = pool;
@@ -68,7 +68,7 @@ final class JdbcTransaction implements Transaction {
     @Override
     public void flush() {
         if (!isUsed() && !warned.getAndSet(true)) {
-            Guard.LOG.warning("a servlet succeeded without using its transaction; a retry may repeat every write that is not on Claim.tx()");
+            Guard.LOG.warning("a handler succeeded without using its transaction; a retry may repeat every write that is not on Claim.tx()");
         }
     }
 

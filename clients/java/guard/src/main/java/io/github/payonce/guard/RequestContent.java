@@ -7,8 +7,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
@@ -28,7 +26,7 @@ record RequestContent(byte[] body, byte[] hash, boolean consumed) {
         }
         content.writeBytes(body);
         boolean consumed = content.size() == 0 && declared > 0 && !String.valueOf(request.getContentType()).contains("form");
-        return new RequestContent(body, sha256(content.toByteArray()), consumed);
+        return new RequestContent(body, Values.sha256(content.toByteArray()), consumed);
     }
 
     /** Lets the container parse a form, so that getParameter and getPart work. Returns false if it is too large. */
@@ -43,15 +41,15 @@ record RequestContent(byte[] body, byte[] hash, boolean consumed) {
                 }
                 try (InputStream bytes = part.getInputStream()) {
                     String description = part.getHeader("Content-Disposition") + "\n" + part.getContentType();
-                    content.writeBytes(sha256(description.getBytes(StandardCharsets.UTF_8)));
-                    content.writeBytes(sha256(bytes.readAllBytes()));
+                    content.writeBytes(Values.sha256(description.getBytes(StandardCharsets.UTF_8)));
+                    content.writeBytes(Values.sha256(bytes.readAllBytes()));
                 }
             }
         } else if (type.startsWith("application/x-www-form-urlencoded")) {
             for (Map.Entry<String, String[]> field : new TreeMap<>(request.getParameterMap()).entrySet()) {
                 for (String value : field.getValue()) {
                     size += field.getKey().length() + value.length();
-                    content.writeBytes(sha256((field.getKey().length() + " " + field.getKey() + value).getBytes(StandardCharsets.UTF_8)));
+                    content.writeBytes(Values.sha256((field.getKey().length() + " " + field.getKey() + value).getBytes(StandardCharsets.UTF_8)));
                 }
             }
             if (request.getAttribute("org.apache.catalina.parameter_parse_failed") != null) {
@@ -59,13 +57,5 @@ record RequestContent(byte[] body, byte[] hash, boolean consumed) {
             }
         }
         return size <= limit;
-    }
-
-    static byte[] sha256(byte[] bytes) {
-        try {
-            return MessageDigest.getInstance("SHA-256").digest(bytes);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every Java runtime has SHA-256", e);
-        }
     }
 }

@@ -11,6 +11,11 @@ public record Route(boolean recovers, boolean optional, Duration lease, Duration
         this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
     }
 
+    /** Returns this route with the option durableClaim. */
+    public Route withDurableClaim() {
+        return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
+    }
+
     /** Returns whether the claim commits on the guard's pool before the transaction begins, so that a lock never replaces it. */
     public boolean needsDurableClaim() {
         return recovers || durableClaim;

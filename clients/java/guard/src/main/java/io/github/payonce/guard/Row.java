@@ -1,11 +1,21 @@
 package io.github.payonce.guard;
 
+import java.sql.SQLException;
 import java.util.Map;
 
 /** The result of one of the guard's SQL functions, by column name. */
 record Row(Map<String, Object> columns) {
     static Row withOutcome(String outcome) {
         return new Row(Map.of("outcome", outcome));
+    }
+
+    static Row withError(String outcome, SQLException error) {
+        return new Row(Map.of("outcome", outcome, "error", error));
+    }
+
+    /** Returns the cause of an outcome that the database did not decide, or null. */
+    SQLException error() {
+        return (SQLException) columns.get("error");
     }
 
     String outcome() {

@@ -2,6 +2,8 @@ package io.github.payonce.guard;
 
 import java.lang.reflect.Array;
 import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.util.List;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -43,6 +45,20 @@ public final class Values {
             return bytes;
         }
         return (value instanceof List || value.getClass().isArray() ? formatArray(listParts(value)) : formatText(value)).getBytes(StandardCharsets.UTF_8);
+    }
+
+    static byte[] sha256(byte[] bytes) {
+        try {
+            return MessageDigest.getInstance("SHA-256").digest(bytes);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every Java runtime has SHA-256", e);
+        }
+    }
+
+    static void require(boolean condition, String message) {
+        if (!condition) {
+            throw new IllegalArgumentException(message);
+        }
     }
 
     private static String formatArray(List<String> parts) {

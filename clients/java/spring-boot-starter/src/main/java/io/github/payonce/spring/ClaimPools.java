@@ -167,7 +167,7 @@ final class ClaimPools {
     }
 
     /** A routing DataSource unwraps its current target. */
-    private static HikariDataSource findHikari(DataSource source) {
+    static HikariDataSource findHikari(DataSource source) {
         try {
             return source.isWrapperFor(HikariDataSource.class) ? source.unwrap(HikariDataSource.class) : null;
         } catch (SQLException e) {

@@ -4,18 +4,25 @@ import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.Guard;
 import io.github.payonce.guard.GuardSql;
 import io.github.payonce.guard.GuardTesting;
+import io.github.payonce.guard.Job;
+import io.github.payonce.guard.Jobs;
+import io.github.payonce.guard.RunOptions;
+import io.github.payonce.guard.RunResult;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.function.Supplier;
 import javax.sql.DataSource;
 import org.springframework.beans.factory.DisposableBean;
+import org.springframework.context.ApplicationContext;
 import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.Assert;
+import org.springframework.util.function.SingletonSupplier;
 
-/** The guard's calls for the current Spring transaction, whether JdbcTemplate, MyBatis or JPA works in it. */
+/** Runs jobs once, and makes the guard's calls in the current Spring transaction, whether JdbcTemplate, MyBatis or JPA works in it. */
 public class GuardTemplate implements DisposableBean {
     private static final Duration DEFAULT_TTL = Duration.ofDays(30);
 
@@ -23,19 +30,42 @@ public class GuardTemplate implements DisposableBean {
     private final DataSource dataSource;
     private final PayonceProperties properties;
     private final ClaimPools pools;
+    private final ApplicationContext context;
+    private final Waiters waiters;
+    /** These two look for beans, which may not exist yet when this one is made. */
+    private final Supplier<Tenants> tenants;
+    private final Supplier<Jobs> jobs;
 
-    GuardTemplate(DataSource dataSource, PayonceProperties properties) {
+    GuardTemplate(ApplicationContext context, DataSource dataSource, PayonceProperties properties) {
+        this.context = context;
         this.dataSource = dataSource;
         this.properties = properties;
         pools = new ClaimPools(dataSource, properties);
+        waiters = new Waiters(context.getEnvironment(), dataSource, properties.maxWaiters());
+        tenants = SingletonSupplier.of(() -> new Tenants(context, pools));
+        jobs = SingletonSupplier.of(() -> new SpringJobs(this));
     }
 
-    /** Returns true the first time a key is seen within 30 days. Do the work in the same transaction. */
+    /** Runs a job with the default options. */
+    public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, Job<T, E> job) throws E {
+        return run(scope, key, arguments, type, RunOptions.defaults(), job);
+    }
+
+    /**
+     * Runs a job once per key, or returns its stored result, as {@link Jobs#run(Object, String, Object, Class, RunOptions, Job)} describes.
+     * With the option transaction, the job runs in a new Spring transaction that commits with its result.
+     */
+    public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
+            throws E {
+        return jobs.get().run(scope, key, arguments, type, options, job);
+    }
+
+    /** Returns true the first time a key is seen within 30 days. It covers only writes in the current transaction; for other work, use {@link #run}. */
     public boolean once(String scope, String key) {
         return once(scope, key, DEFAULT_TTL);
     }
 
-    /** Returns true the first time a key is seen within ttl. Do the work in the same transaction. */
+    /** Returns true the first time a key is seen within ttl. It covers only writes in the current transaction. */
     public boolean once(String scope, String key, Duration ttl) {
         return runInTransaction(connection -> newGuard(dataSource).once(connection, scope, key, ttl));
     }
@@ -80,6 +110,18 @@ public class GuardTemplate implements DisposableBean {
 
     DataSource dataSource() {
         return dataSource;
+    }
+
+    ApplicationContext context() {
+        return context;
+    }
+
+    Tenants tenants() {
+        return tenants.get();
+    }
+
+    Waiters waiters() {
+        return waiters;
     }
 
     ClaimPools pools() {

@@ -2,27 +2,20 @@ package io.github.payonce.spring;
 
 import io.github.payonce.guard.Classifier;
 import io.github.payonce.guard.Fingerprint;
-import io.github.payonce.guard.Guard;
 import io.github.payonce.guard.Route;
 import io.github.payonce.guard.Values;
+import io.github.payonce.guard.Waiting;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletRequestWrapper;
-import java.sql.Connection;
-import java.sql.SQLException;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import javax.sql.DataSource;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.BeanUtils;
-import org.springframework.beans.BeanWrapper;
-import org.springframework.beans.BeanWrapperImpl;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.expression.BeanFactoryResolver;
@@ -33,9 +26,7 @@ import org.springframework.expression.spel.standard.SpelExpression;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.expression.spel.support.ReflectivePropertyAccessor;
 import org.springframework.expression.spel.support.StandardEvaluationContext;
-import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.Isolation;
-import org.springframework.transaction.support.DefaultTransactionDefinition;
 import org.springframework.util.Assert;
 import org.springframework.web.method.HandlerMethod;
 
@@ -44,25 +35,23 @@ final class GuardedRoute {
     private final ApplicationContext context;
     private final GuardTemplate template;
     private final Tenants tenants;
-    private final DataSource dataSource;
+    private final String name;
+    private final WorkSetup setup;
+    private final Duration waitFor;
     private final Route options;
     private final List<String> parameters;
     private final SpelExpression scope;
     private final SpelExpression key;
     private final Function<Object[], Fingerprint> fingerprint;
     private final AtomicBoolean warned = new AtomicBoolean();
-    private final AtomicBoolean hasSucceeded = new AtomicBoolean();
-    private final Set<String> warnings = ConcurrentHashMap.newKeySet();
-    private final PlatformTransactionManager manager;
-    private final DefaultTransactionDefinition definition = new DefaultTransactionDefinition();
     /** Shared between requests, because it caches its look-ups. */
     private final ReflectivePropertyAccessor accessor = new ReflectivePropertyAccessor();
 
-    GuardedRoute(HandlerMethod handler, ApplicationContext context, GuardTemplate template, Tenants tenants) {
-        this.context = context;
+    GuardedRoute(HandlerMethod handler, GuardTemplate template) {
         this.template = template;
-        this.tenants = tenants;
-        dataSource = template.dataSource();
+        context = template.context();
+        tenants = template.tenants();
+        name = handler.toString();
         Idempotent annotation = Objects.requireNonNull(handler.getMethodAnnotation(Idempotent.class));
         String[] names = new DefaultParameterNameDiscoverer().getParameterNames(handler.getMethod());
         parameters = names == null ? List.of() : List.of(names);
@@ -73,62 +62,24 @@ final class GuardedRoute {
             annotation.limit(), List.of(annotation.store()), findClassifier(annotation.classify()), false, annotation.durableClaim());
         Assert.state(options.lease().compareTo(options.ttl()) <= 0, "the lease is longer than the ttl");
         Assert.state(annotation.transaction() || annotation.isolation() == Isolation.DEFAULT, "isolation needs transaction = true");
-        Assert.state(dataSource != null || !annotation.transaction() || !template.pools().hasOwnAddress(), "transaction needs a DataSource");
-        manager = annotation.transaction() && dataSource != null ? findManager() : null;
-        definition.setName(handler.toString());
-        definition.setIsolationLevel(annotation.isolation().value());
-        // Joining an outer transaction would report a commit that has not happened.
-        definition.setPropagationBehavior(DefaultTransactionDefinition.PROPAGATION_REQUIRES_NEW);
+        Assert.state(options.lease().toMillis() > 0, "the lease is not positive");
+        waitFor = parseDuration(annotation.waitFor());
+        setup = new WorkSetup(template, name, annotation.transaction(), annotation.isolation());
         if (annotation.scope().equals("remoteUser")) {
             warnOfSharedScope(); // Any other expression shows its parts in the first request.
         }
     }
 
-    /** In a transactional test, the claim comes before the request's savepoint, so that it outlives a failure. */
     Route options() {
-        return !isInTest() ? options : new Route(options.recovers(), options.optional(), options.lease(), options.ttl(), options.limit(),
-            options.store(), options.classify(), options.store408());
+        return setup.needsDurableClaim(waitFor) ? options.withDurableClaim() : options;
     }
 
-    boolean hasTransaction() {
-        return manager != null;
+    WorkSetup setup() {
+        return setup;
     }
 
-    /** Returns the guard's pool for the current request. */
-    DataSource findPool() {
-        return template.pools().find(hasTransaction());
-    }
-
-    /** In a transactional test, the claim is made in the test's transaction, so that it rolls back with the route's rows. */
-    Guard newGuard(DataSource pool) {
-        return template.newGuard(isInTest() ? NestedTestTransaction.lendConnection(dataSource) : pool);
-    }
-
-    /** The pool is null for the stand-in. */
-    SpringTransaction newTransaction(DataSource pool) {
-        if (manager == null) {
-            return null;
-        }
-        if (isInTest()) {
-            return new NestedTestTransaction(manager, dataSource);
-        }
-        return new SpringTransaction(manager, definition, dataSource) {
-            @Override
-            void check(Connection connection) throws SQLException {
-                if (pool != null) {
-                    tenants.requireSameDatabase(this, connection, pool);
-                }
-            }
-
-            /** Only the first success is checked, because that costs a query. */
-            @Override
-            public void flush() throws SQLException {
-                super.flush();
-                if (pool != null && !hasSucceeded.getAndSet(true) && !isUsed()) {
-                    warnOnce("it succeeded without using its transaction; a retry may repeat every write on another thread or DataSource");
-                }
-            }
-        };
+    Waiting allowWaiting() {
+        return template.waiters().allowRequest(waitFor);
     }
 
     String findScope(HttpServletRequest request, Object[] arguments) {
@@ -147,19 +98,9 @@ final class GuardedRoute {
         return fingerprint.apply(arguments);
     }
 
-    void warnOnce(String message) {
-        if (warnings.add(message)) {
-            LogFactory.getLog(Idempotent.class).warn(definition.getName() + ": " + message);
-        }
-    }
-
-    private boolean isInTest() {
-        return hasTransaction() && NestedTestTransaction.isInTest(dataSource);
-    }
-
     private void warnOfSharedScope() {
         if (tenants.sign() != null && !warned.getAndSet(true)) {
-            LogFactory.getLog(Idempotent.class).warn("the application uses " + tenants.sign() + ", but the scope of " + definition.getName()
+            LogFactory.getLog(Idempotent.class).warn("the application uses " + tenants.sign() + ", but the scope of " + name
                 + " has one part; if users of two tenants can have the same ID, add the tenant, as in scope = \"{@tenants.current(), remoteUser}\"");
         }
     }
@@ -194,9 +135,9 @@ final class GuardedRoute {
     /** An unknown variable is null, which would leave a route with an optional key unguarded. */
     private void checkVariables(SpelNode node) {
         if (node instanceof VariableReference) {
-            String name = node.toStringAST().substring(1);
-            Assert.state(parameters.contains(name) || name.equals("root") || name.equals("this"),
-                "#" + name + " is not a parameter; check its name, and compile with -parameters");
+            String variable = node.toStringAST().substring(1);
+            Assert.state(parameters.contains(variable) || variable.equals("root") || variable.equals("this"),
+                "#" + variable + " is not a parameter; check its name, and compile with -parameters");
         }
         for (int i = 0; i < node.getChildCount(); i++) {
             checkVariables(node.getChild(i));
@@ -205,20 +146,12 @@ final class GuardedRoute {
 
     private Duration parseDuration(String text) {
         Duration time = DurationStyle.detectAndParse(context.getEnvironment().resolveRequiredPlaceholders(text), ChronoUnit.SECONDS);
-        Assert.state(time.toMillis() > 0, "the duration " + text + " is not positive");
+        Assert.state(!time.isNegative(), "the duration " + text + " is negative");
         return time;
     }
 
     private <T extends Classifier> Classifier findClassifier(Class<T> type) {
         return type == Classifier.class ? null
             : context.getBeanProvider(type).getIfAvailable(() -> context.getAutowireCapableBeanFactory().createBean(type));
-    }
-
-    private PlatformTransactionManager findManager() {
-        PlatformTransactionManager found = context.getBean(PlatformTransactionManager.class);
-        BeanWrapper properties = new BeanWrapperImpl(found); // The JDBC and JPA managers share no interface for this.
-        Assert.state(properties.isReadableProperty("dataSource") && properties.getPropertyValue("dataSource") == dataSource,
-            "the primary transaction manager does not manage the primary DataSource");
-        return found;
     }
 }

@@ -54,6 +54,9 @@ public @interface Idempotent {
     /** How long a response is replayed. Property placeholders are resolved. */
     String ttl() default "1d";
 
+    /** How long a duplicate waits for the request that is running, before it gets 409. Property placeholders are resolved. */
+    String waitFor() default "0s";
+
     /** Bytes of the largest request body and stored response. */
     int limit() default 1 << 20;
 

@@ -24,7 +24,7 @@ import org.springframework.web.servlet.mvc.method.annotation.RequestMappingHandl
  * Runs guarded handlers with a buffered request and response. Unlike a filter, an adapter runs after the interceptors
  * and within open-in-view's EntityManager. It applies the exception handlers itself, to record what they produce.
  */
-final class IdempotentHandlerAdapter implements HandlerAdapter, Ordered, SmartInitializingSingleton {
+final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostProcessor.Routes, Ordered, SmartInitializingSingleton {
     private final ConfigurableApplicationContext context;
     private final GuardTemplate template;
     private final Map<Method, GuardedRoute> routes = new HashMap<>();
@@ -38,22 +38,22 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, Ordered, SmartIn
 
     @Override
     public void afterSingletonsInstantiated() {
-        Tenants tenants = new Tenants(context, template.pools());
         for (HandlerMethod handler : RouteChecks.findGuardedHandlers(context)) {
             try {
-                routes.put(handler.getMethod(), new GuardedRoute(handler, context, template, tenants));
+                routes.put(handler.getMethod(), new GuardedRoute(handler, template));
             } catch (RuntimeException e) {
                 throw new IllegalStateException("cannot guard " + handler + ": " + e.getMessage(), e);
             }
         }
         if (!routes.isEmpty()) {
-            template.pools().checkAtStartup(routes.values().stream().anyMatch(GuardedRoute::hasTransaction));
+            template.pools().checkAtStartup(routes.values().stream().anyMatch(route -> route.setup().hasTransaction()));
             delegate = context.getBeanProvider(RequestMappingHandlerAdapter.class).orderedStream().findFirst().orElseThrow();
             resolvers = context.getBeanProvider(HandlerExceptionResolver.class).orderedStream().toList();
         }
     }
 
-    GuardedRoute findRoute(Method method) {
+    @Override
+    public GuardedRoute findRoute(Method method) {
         return routes.get(method);
     }
 
@@ -77,6 +77,7 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, Ordered, SmartIn
     public ModelAndView handle(HttpServletRequest request, HttpServletResponse response, Object handler) throws Exception {
         GuardedRoute route = routes.get(((HandlerMethod) handler).getMethod());
         Exchange exchange = new Exchange(null, route.options(), request, response); // GuardedCall chooses the guard.
+        exchange.allowWaiting(route.allowWaiting());
         try {
             ModelAndView errorView = exchange.readBody() ? runHandler(route, exchange, handler) : null;
             if (errorView == null) {
@@ -105,6 +106,8 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, Ordered, SmartIn
             if (delegate.handle(request, response, handler) != null) {
                 throw new IllegalStateException("an @Idempotent method returned a view, which cannot be stored");
             }
+            return null;
+        } catch (SkippedCall e) {
             return null;
         } catch (Exception e) {
             if (call.isSkipped()) {

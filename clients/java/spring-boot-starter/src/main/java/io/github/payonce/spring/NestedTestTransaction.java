@@ -34,7 +34,7 @@ final class NestedTestTransaction extends SpringTransaction {
 
     /** Returns whether Spring's test framework has begun a transaction on this thread. No other outer transaction is joined. */
     static boolean isInTest(DataSource dataSource) {
-        return IS_ACTIVE != null && TransactionSynchronizationManager.isActualTransactionActive()
+        return IS_ACTIVE != null && dataSource != null && TransactionSynchronizationManager.isActualTransactionActive()
             && TransactionSynchronizationManager.hasResource(dataSource) && Boolean.TRUE.equals(ReflectionUtils.invokeMethod(IS_ACTIVE, null));
     }
 
@@ -68,7 +68,7 @@ final class NestedTestTransaction extends SpringTransaction {
     }
 
     @Override
-    public void close() throws SQLException {
+    void rollBack() throws SQLException {
         if (savepoint != null) {
             connection.rollback(savepoint);
             savepoint = null; // HSQLDB cannot release it any more.

@@ -9,6 +9,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -23,14 +24,14 @@ public class PayonceAutoConfiguration {
     /** Unconditional, so that an annotated method fails, and does not run unguarded, where Spring MVC is absent. */
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static IdempotentPostProcessor payoncePostProcessor(ObjectProvider<IdempotentHandlerAdapter> adapter) {
+    static IdempotentPostProcessor payoncePostProcessor(ObjectProvider<IdempotentPostProcessor.Routes> routes) {
         return new IdempotentPostProcessor(new IdempotentPostProcessor.Advice(
-            method -> adapter.stream().findAny().map(found -> found.findRoute(method)).orElse(null), false));
+            method -> routes.stream().findAny().map(found -> found.findRoute(method)).orElse(null), false));
     }
 
     @Bean
-    GuardTemplate payonceGuardTemplate(ObjectProvider<DataSource> dataSource, PayonceProperties properties) {
-        return new GuardTemplate(dataSource.getIfAvailable(), properties);
+    GuardTemplate payonceGuardTemplate(ApplicationContext context, ObjectProvider<DataSource> dataSource, PayonceProperties properties) {
+        return new GuardTemplate(context, dataSource.getIfAvailable(), properties);
     }
 
     /** For applications that use spring.sql.init, whose parser changes the guard's script. */

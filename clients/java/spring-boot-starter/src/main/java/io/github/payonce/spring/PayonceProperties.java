@@ -18,15 +18,21 @@ import org.springframework.util.Assert;
  * @param username the account for that URL
  * @param password the password for that URL
  * @param claimTimeout the limit for connecting and claiming a key; raise it for a database that sleeps
+ * @param maxWaiters the most duplicates that wait at one time; by default, a quarter of the threads or connections that they hold
  */
 @ConfigurationProperties("payonce")
 public record PayonceProperties(@DefaultValue("guard") String schema, @DefaultValue("10") int poolSize,
-        String url, String username, String password, @DurationUnit(ChronoUnit.SECONDS) Duration claimTimeout) {
+        String url, String username, String password, @DurationUnit(ChronoUnit.SECONDS) Duration claimTimeout, Integer maxWaiters) {
     /** Applies the default claim timeout. HikariCP accepts no shorter one, because half of it is for validating a connection. */
     @ConstructorBinding
     public PayonceProperties {
         claimTimeout = claimTimeout == null ? Guard.CLAIM_TIMEOUT : claimTimeout;
         Assert.isTrue(claimTimeout.toMillis() >= 500 && claimTimeout.toHours() < 24, "payonce.claim-timeout must be between 500ms and a day");
+    }
+
+    /** Makes the settings with the default limit for waiters. */
+    public PayonceProperties(String schema, int poolSize, String url, String username, String password, Duration claimTimeout) {
+        this(schema, poolSize, url, username, password, claimTimeout, null);
     }
 
     /** Makes the settings with the default claim timeout. */

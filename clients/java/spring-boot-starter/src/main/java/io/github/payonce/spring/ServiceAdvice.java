@@ -16,7 +16,7 @@ import org.springframework.transaction.interceptor.BeanFactoryTransactionAttribu
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
 import org.springframework.transaction.interceptor.TransactionInterceptor;
 
-/** Tells a route's transaction of each Transactional method that wants an isolation level or a transaction of its own. */
+/** Tells a route's or a job's transaction of each Transactional method that wants an isolation level or a transaction of its own. */
 record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInterceptor {
     /** Adds this advice inside the proxy's own. A guarded method's Transactional moves inside the guard, where it joins the route's transaction. */
     static void adapt(Advised proxy) {
@@ -41,9 +41,17 @@ record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInt
 
     @Override
     public Object invoke(MethodInvocation invocation) throws Throwable {
-        GuardedCall call = GuardedCall.findCurrent();
-        return call == null ? invocation.proceed()
-            : call.runService(invocation, attributes.getTransactionAttribute(invocation.getMethod(), AopUtils.getTargetClass(invocation.getThis())));
+        SpringTransaction transaction = SpringTransaction.findCurrent();
+        if (transaction == null) {
+            return invocation.proceed();
+        }
+        TransactionDefinition wanted = attributes.getTransactionAttribute(invocation.getMethod(), AopUtils.getTargetClass(invocation.getThis()));
+        Runnable stop = transaction.enterService(invocation.getMethod(), wanted.getIsolationLevel());
+        try {
+            return invocation.proceed();
+        } finally {
+            stop.run();
+        }
     }
 
     private boolean isOfInterest(Method method, Class<?> type) {

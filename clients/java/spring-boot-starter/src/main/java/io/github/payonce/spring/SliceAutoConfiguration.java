@@ -3,6 +3,7 @@ package io.github.payonce.spring;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Role;
 import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
@@ -25,7 +26,7 @@ class SliceAutoConfiguration {
     /** For controllers that call once or hold. A test's own mock takes its place. */
     @Bean
     @ConditionalOnMissingBean
-    GuardTemplate payonceSliceGuardTemplate() {
-        return new GuardTemplate(null, new PayonceProperties("guard", 1, null, null, null));
+    GuardTemplate payonceSliceGuardTemplate(ApplicationContext context) {
+        return new GuardTemplate(context, null, new PayonceProperties("guard", 1, null, null, null));
     }
 }

@@ -3,10 +3,12 @@ package io.github.payonce.spring;
 import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.Guard;
 import io.github.payonce.guard.Transaction;
+import java.lang.reflect.Method;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.Map;
 import javax.sql.DataSource;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.core.Ordered;
@@ -22,15 +24,20 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
-/** The outermost Spring transaction of a request. Transactional services, JdbcTemplate, MyBatis and JPA join it. */
+/** The outermost Spring transaction of a request or a job. Transactional services, JdbcTemplate, MyBatis and JPA join it. */
 class SpringTransaction implements Transaction {
     /** A transaction keeps a lock on every table that it has read or written. The catalog does not count. */
     private static final String HAS_USED_TABLES = "SELECT EXISTS (SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_class AS c ON c.oid = relation"
         + " WHERE pid = pg_catalog.pg_backend_pid() AND relation >= 16384 AND relnamespace <> 'pg_catalog'::regnamespace)";
+    private static final Map<Integer, String> LEVELS = Map.of(
+        TransactionDefinition.ISOLATION_REPEATABLE_READ, "repeatable read", TransactionDefinition.ISOLATION_SERIALIZABLE, "serializable");
+    private static final ThreadLocal<SpringTransaction> CURRENT = new ThreadLocal<>();
 
     private final PlatformTransactionManager manager;
     private final TransactionDefinition definition;
     private final DataSource dataSource;
+    /** The transaction of the request or job that has called this job, or null. */
+    private SpringTransaction outer;
     private Claim claim;
     private TransactionStatus status;
     private Connection connection;
@@ -50,12 +57,24 @@ class SpringTransaction implements Transaction {
         this.dataSource = dataSource;
     }
 
+    /** Returns the innermost one that is open on this thread, or null. */
+    static SpringTransaction findCurrent() {
+        return CURRENT.get();
+    }
+
+    /** Returns whether this thread has a transaction, or a session such as open-in-view's EntityManager. */
+    static boolean hasSession() {
+        return !TransactionSynchronizationManager.getResourceMap().isEmpty();
+    }
+
     @Override
     public Connection begin(Claim owner) throws SQLException {
+        outer = CURRENT.get();
+        CURRENT.set(this);
         claim = owner;
         status = null;
         ending = false;
-        hadSession = !TransactionSynchronizationManager.getResourceMap().isEmpty();
+        hadSession = hasSession();
         try {
             status = manager.getTransaction(definition);
             if (!TransactionSynchronizationManager.hasResource(dataSource)) {
@@ -81,7 +100,7 @@ class SpringTransaction implements Transaction {
     public String inspect(Inspection query) throws SQLException {
         TransactionTemplate brief = new TransactionTemplate(manager);
         brief.setPropagationBehavior(definition.getPropagationBehavior());
-        brief.setReadOnly(!TransactionSynchronizationManager.getResourceMap().isEmpty());
+        brief.setReadOnly(hasSession());
         try {
             return brief.execute(unused -> new JdbcTemplate(dataSource).execute((Connection db) -> {
                 check(db);
@@ -136,14 +155,21 @@ class SpringTransaction implements Transaction {
         }
     }
 
-    boolean isSuspended() {
-        return suspended;
+    /** Prepares for a Transactional method that has joined this transaction or suspended it. Run the result after the method. */
+    Runnable enterService(Method service, int isolation) throws SQLException {
+        if (ending || claim == null) {
+            return () -> { };
+        }
+        if (!suspended && LEVELS.containsKey(isolation) && !Guard.raiseIsolation(claim, LEVELS.get(isolation))) {
+            warn(service + " asks for the isolation level " + LEVELS.get(isolation)
+                + ", but joins a weaker transaction that has begun; set the route's option isolation");
+        }
+        return suspended && TransactionSynchronizationManager.getResource(dataSource) instanceof ConnectionHolder separate && separate != lent
+            && separate.getConnectionHandle() != null ? Guard.watchForSelfWait(claim, separate.getConnection()) : () -> { };
     }
 
-    /** Returns the connection of the transaction that has suspended this one, or null if it belongs to another DataSource. */
-    Connection findSeparateConnection() {
-        return TransactionSynchronizationManager.getResource(dataSource) instanceof ConnectionHolder holder && holder != lent
-            && holder.getConnectionHandle() != null ? holder.getConnection() : null;
+    /** Reports a difference that the transaction makes to the application's code. */
+    void warn(String message) {
     }
 
     boolean isRollbackOnly() {
@@ -187,14 +213,23 @@ class SpringTransaction implements Transaction {
     }
 
     @Override
-    public void close() throws SQLException {
+    public final void close() throws SQLException {
         try {
-            if (status != null && !status.isCompleted()) {
-                ending = true;
-                manager.rollback(status);
-            }
+            rollBack();
         } catch (RuntimeException e) {
             throw toSqlException(e);
+        } finally {
+            if (CURRENT.get() == this) {
+                CURRENT.set(outer);
+            }
+        }
+    }
+
+    /** Discards whatever has not committed. */
+    void rollBack() throws SQLException {
+        if (status != null && !status.isCompleted()) {
+            ending = true;
+            manager.rollback(status);
         }
     }
 

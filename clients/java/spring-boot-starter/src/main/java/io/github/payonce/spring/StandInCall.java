@@ -21,7 +21,7 @@ final class StandInCall {
             return invocation.proceed(); // One guarded method calls another, under the same claim.
         }
         ServletRequestAttributes current = RequestContextHolder.getRequestAttributes() instanceof ServletRequestAttributes found ? found : null;
-        SpringTransaction transaction = route == null ? null : route.newTransaction(null);
+        SpringTransaction transaction = route == null ? null : route.setup().newTransaction(null);
         try {
             Claim standIn = GuardTesting.newClaim(current == null ? null : current.getRequest().getHeader("Idempotency-Key"), false,
                 transaction == null ? null : transaction.begin(null));

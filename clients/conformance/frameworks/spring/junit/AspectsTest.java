@@ -1,0 +1,116 @@
+package adoption;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.github.payonce.spring.SkippedCall;
+import jakarta.servlet.http.HttpServletResponse;
+import java.util.ArrayList;
+import java.util.List;
+import org.aspectj.lang.ProceedingJoinPoint;
+import org.aspectj.lang.annotation.After;
+import org.aspectj.lang.annotation.AfterReturning;
+import org.aspectj.lang.annotation.AfterThrowing;
+import org.aspectj.lang.annotation.Around;
+import org.aspectj.lang.annotation.Aspect;
+import org.aspectj.lang.annotation.Before;
+import org.junit.jupiter.api.Test;
+import org.springframework.http.ResponseEntity;
+import org.springframework.mock.web.MockHttpServletResponse;
+
+/** An application's aspects run before a replay or a refusal, but see neither a failure nor a second success. */
+class AspectsTest {
+    private static final String CREATE = "execution(* adoption.OrdersController.create(..))";
+    private static final List<String> SEEN = new ArrayList<>();
+
+    @Test
+    void showsNoFailureAndNoSuccess() {
+        Application.prepare(OrdersInTable.class, Database.createWithGuard().listProperties("spring.datasource")).withBean(Audit.class).run(context -> {
+            Client client = new Client(context);
+            expect(client, "k", "tea", "201", "before", "returned", "after", "continued");
+            expect(client, "k", "tea", "201 replay", "before", "after");
+            expect(client, "k", "coffee", "422 key_reused", "before", "after");
+            expect(client, null, "tea", "400 idempotency_key_missing", "before", "after");
+            expect(client, "other", "throw", "502", "before", "threw", "after", "caught");
+            client.expect("/orders", "k", "forbidden", "403");
+        });
+    }
+
+    @Test
+    void keepsAReplayFromAnAspectThatCatchesEverything() {
+        Application.prepare(OrdersInTable.class, Database.createWithGuard().listProperties("spring.datasource")).withBean(Fallback.class).run(context -> {
+            Client client = new Client(context);
+            MockHttpServletResponse first = client.send("/orders", "k", "{\"item\":\"tea\"}");
+            MockHttpServletResponse replay = client.send("/orders", "k", "{\"item\":\"tea\"}");
+            assertThat(Client.summarize(replay)).isEqualTo("201 replay");
+            assertThat(replay.getContentAsString()).isEqualTo(first.getContentAsString());
+            assertThat(replay.getHeaderNames()).doesNotContain("Failure", "Fallback");
+            client.expect("/orders", "k", "coffee", "422 key_reused");
+        });
+    }
+
+    private static void expect(Client client, String key, String item, String summary, String... seen) throws Exception {
+        SEEN.clear();
+        client.expect("/orders", key, item, summary);
+        assertThat(SEEN).as(summary).containsExactly(seen);
+    }
+
+    @Aspect
+    static class Audit {
+        @Around(CREATE)
+        public Object authorizeAndLog(ProceedingJoinPoint call) throws Throwable {
+            if (((OrdersController.Order) call.getArgs()[0]).item().equals("forbidden")) {
+                return ResponseEntity.status(403).build();
+            }
+            try {
+                Object result = call.proceed();
+                SEEN.add("continued");
+                return result;
+            } catch (Exception e) {
+                SEEN.add("caught");
+                throw e;
+            }
+        }
+
+        @Before(CREATE)
+        public void logCall() {
+            SEEN.add("before");
+        }
+
+        @AfterReturning(CREATE)
+        public void logSuccess() {
+            SEEN.add("returned");
+        }
+
+        @AfterThrowing(pointcut = CREATE, throwing = "error")
+        public void logFailure(Throwable error) {
+            SEEN.add("threw");
+        }
+
+        @After(CREATE)
+        public void cleanUp() {
+            SEEN.add("after");
+        }
+    }
+
+    @Aspect
+    static class Fallback {
+        private final HttpServletResponse response;
+
+        Fallback(HttpServletResponse response) {
+            this.response = response;
+        }
+
+        @Around(CREATE)
+        public Object retryOrReplace(ProceedingJoinPoint call) {
+            for (int i = 0; i < 2; i++) {
+                try {
+                    return call.proceed();
+                } catch (Throwable e) {
+                    assertThat(e).isInstanceOf(SkippedCall.class);
+                    response.setHeader("Failure", e.toString());
+                }
+            }
+            return ResponseEntity.status(500).header("Fallback", "yes").body("sorry");
+        }
+    }
+}

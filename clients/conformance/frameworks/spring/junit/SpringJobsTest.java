@@ -1,0 +1,84 @@
+package adoption;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.github.payonce.guard.RunOptions;
+import io.github.payonce.guard.RunResult;
+import io.github.payonce.spring.GuardTemplate;
+import io.github.payonce.spring.WithFreshKeys;
+import io.github.payonce.spring.WithStandInClaim;
+import java.io.IOException;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.test.context.transaction.AfterTransaction;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** GuardTemplate.run, with Spring's transactions and the application's mapper. */
+@WithFreshKeys
+class SpringJobsTest extends OnPostgres {
+    private static final RunOptions IN_TRANSACTION = RunOptions.defaults().transaction(true);
+
+    @Autowired
+    private GuardTemplate guard;
+    @Autowired
+    private Orders orders;
+
+    record Receipt(String transferId) { }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void commitsOnItsOwnWithTheApplicationsMapper(boolean hasJpa) {
+        Database database = Database.createWithGuard();
+        Application.prepare(OrdersInTable.class, database.listProperties("spring.datasource"))
+            .withPropertyValues("spring.jackson.property-naming-strategy=SNAKE_CASE", hasJpa ? "spring.autoconfigure.exclude=" : "unused=").run(context -> {
+                GuardTemplate own = context.getBean(GuardTemplate.class);
+                context.getBean(TransactionTemplate.class).executeWithoutResult(listener -> {
+                    checkJob(own, context.getBean(Orders.class), "job", true);
+                    assertThat(Logs.take()).doesNotContain("called inside a transaction");
+                    own.run("s", "without", null, Void.class, claim -> null);
+                    assertThat(Logs.take()).contains("called inside a transaction");
+                    listener.setRollbackOnly();
+                });
+                assertThat(database.count("orders")).isOne();
+                assertThat(database.count("guard.idempotency_keys WHERE response_body = '{\"transfer_id\":\"job\"}'")).isOne();
+            });
+    }
+
+    @Test
+    @Transactional
+    void rollsBackWithTheTest() {
+        checkJob(guard, orders, "rolled-back job", true);
+        assertThat(countOrders("rolled-back job")).isOne();
+    }
+
+    @AfterTransaction
+    void leavesNothing() {
+        assertThat(DATABASE.count("orders WHERE item = 'rolled-back job'") + DATABASE.count("guard.idempotency_keys")).isZero();
+    }
+
+    @Test
+    @WithStandInClaim
+    void commitsOnlyASuccessUnderTheStandIn() {
+        checkJob(guard, orders, "stand-in job", false);
+        assertThat(List.of(countOrders("stand-in job"), DATABASE.count("guard.idempotency_keys"))).containsExactly(2, 0);
+    }
+
+    /** Delivers a job three times. The first attempt fails after its write. */
+    private static void checkJob(GuardTemplate template, Orders table, String key, boolean replays) {
+        assertThatThrownBy(() -> template.run("s", key, null, Receipt.class, IN_TRANSACTION, claim -> {
+            table.add(key);
+            throw new IOException();
+        })).isInstanceOf(IOException.class);
+        for (boolean replayed : List.of(false, replays)) {
+            assertThat(template.run("s", key, null, Receipt.class, IN_TRANSACTION, claim -> {
+                table.add(key);
+                return new Receipt(key);
+            })).isEqualTo(new RunResult<>(new Receipt(key), replayed));
+        }
+    }
+}

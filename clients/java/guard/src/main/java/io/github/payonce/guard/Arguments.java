@@ -1,0 +1,106 @@
+package io.github.payonce.guard;
+
+import java.lang.reflect.Array;
+import java.lang.reflect.Method;
+import java.lang.reflect.RecordComponent;
+import java.math.BigDecimal;
+import java.math.MathContext;
+import java.math.RoundingMode;
+import java.nio.charset.StandardCharsets;
+import java.time.temporal.Temporal;
+import java.util.Collection;
+import java.util.Currency;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * Hashes a job's arguments as JSON. Stored keys are compared by that hash, so it must never change. The application's library
+ * writes only classes that this one does not know, because its settings may change, and may drop the values that tell two jobs apart.
+ */
+record Arguments(Json library) {
+    byte[] hash(Object arguments) {
+        return Values.sha256(CanonicalJson.sort(write(arguments, 0)).getBytes(StandardCharsets.UTF_8));
+    }
+
+    private String write(Object value, int depth) {
+        Values.require(depth <= CanonicalJson.MAX_DEPTH, "the arguments are nested too deeply, or contain themselves");
+        Values.require(!(value instanceof Set), "the arguments contain a Set, whose order may change; pass a sorted List");
+        if (value == null || value instanceof Boolean) {
+            return String.valueOf(value);
+        }
+        if (value instanceof Number number) {
+            return writeNumber(number);
+        }
+        if (value instanceof Map<?, ?> members) {
+            return members.entrySet().stream().map(member -> writeName(member.getKey()) + ":" + write(member.getValue(), depth + 1))
+                .collect(Collectors.joining(",", "{", "}"));
+        }
+        if (value instanceof Collection || value.getClass().isArray()) {
+            return listItems(value).stream().map(item -> write(item, depth + 1)).collect(Collectors.joining(",", "[", "]"));
+        }
+        if (value instanceof Record) {
+            return write(listComponents(value), depth);
+        }
+        return isText(value) ? writeName(value) : writeWithLibrary(value);
+    }
+
+    /** Only a value that comes back equal has lost nothing. */
+    private String writeWithLibrary(Object value) {
+        String refusal = "JSON cannot hold an argument of " + value.getClass() + " exactly; pass a record or a Map";
+        try {
+            byte[] json = library == null ? null : library.encode(value);
+            if (json != null && value.equals(library.decode(json, value.getClass()))) {
+                return new String(json, StandardCharsets.UTF_8);
+            }
+        } catch (Exception e) {
+            throw new IllegalArgumentException(refusal, e);
+        }
+        throw new IllegalArgumentException(refusal);
+    }
+
+    private static boolean isText(Object value) {
+        return value instanceof CharSequence || value instanceof Character || value instanceof Enum || value instanceof UUID
+            || value instanceof Temporal || value instanceof Currency;
+    }
+
+    private static String writeName(Object name) {
+        Values.require(isText(name) || name instanceof Integer || name instanceof Long, "the arguments contain a Map whose keys are not text or integers");
+        return CanonicalJson.quote(name instanceof Enum<?> constant ? constant.name() : name.toString());
+    }
+
+    /** A binary fraction gets the fewest digits that identify it. Its toString has more in some versions of Java. */
+    private static String writeNumber(Number number) {
+        if (!(number instanceof Double || number instanceof Float)) {
+            return number.toString();
+        }
+        Values.require(Double.isFinite(number.doubleValue()), "the arguments contain NaN or an infinity");
+        for (int digits = 1;; digits++) {
+            BigDecimal rounded = new BigDecimal(number.doubleValue(), new MathContext(digits, RoundingMode.HALF_EVEN));
+            if (number.doubleValue() == (number instanceof Float ? rounded.floatValue() : rounded.doubleValue())) {
+                return rounded.toString();
+            }
+        }
+    }
+
+    private static Collection<?> listItems(Object value) {
+        return value instanceof Collection<?> items ? items : IntStream.range(0, Array.getLength(value)).mapToObj(i -> Array.get(value, i)).toList();
+    }
+
+    private static Map<String, Object> listComponents(Object value) {
+        Map<String, Object> members = new LinkedHashMap<>();
+        for (RecordComponent component : value.getClass().getRecordComponents()) {
+            Method accessor = component.getAccessor();
+            accessor.trySetAccessible();
+            try {
+                members.put(component.getName(), accessor.invoke(value));
+            } catch (ReflectiveOperationException e) {
+                throw new IllegalArgumentException("cannot read the argument " + accessor, e);
+            }
+        }
+        return members;
+    }
+}

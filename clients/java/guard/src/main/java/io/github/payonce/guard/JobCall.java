@@ -1,0 +1,145 @@
+package io.github.payonce.guard;
+
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
+
+/** One call of {@link Jobs#run}. It stores the job's result as a response with status 200, which the packages of other languages can replay. */
+final class JobCall<T> {
+    private static final String HEADERS = "{\"Content-Type\":\"application/json\"}";
+    private static final byte[] NULL = "null".getBytes(StandardCharsets.UTF_8);
+    private static final Set<String> ASYNCHRONOUS = Set.of(Future.class.getName(), CompletionStage.class.getName(),
+        "java.util.concurrent.Flow$Publisher", "org.reactivestreams.Publisher");
+    private static final String NOT_SYNCHRONOUS = "a job must finish before it returns, so wait for its Future or Publisher inside it";
+
+    private final Class<T> type;
+    private final Route route;
+    private final Json json;
+    private final Attempt.Identity id;
+
+    JobCall(Object scope, String key, Object arguments, Class<T> type, Route route, Json json) {
+        this.type = type;
+        this.route = route;
+        this.json = json;
+        Values.require(!isAsynchronous(type), NOT_SYNCHRONOUS);
+        Values.require(json != null || isVoid(), "a job's result needs a JSON library: add Jackson, or provide a Json");
+        id = new Attempt.Identity(requireName("scope", formatScope(scope)), requireName("key", key), Contract.RUN_TARGET,
+            new Arguments(json).hash(arguments), null);
+    }
+
+    <E extends Exception> RunResult<T> run(Jobs.Setup setup, Job<T, E> job) throws E {
+        Attempt attempt = Attempt.start(setup.guard(), setup.durableClaim() ? route.withDurableClaim() : route, setup.transaction(), id, setup.waiting());
+        if (!attempt.isClaimed()) {
+            return replayOrThrow(attempt.opened);
+        }
+        T value;
+        try {
+            value = job.run(attempt.claim);
+        } catch (Throwable e) {
+            attempt.close(new Attempt.Ending(500, HEADERS, NULL, attempt.claim.declared));
+            throw e;
+        }
+        if (value != null && isAsynchronous(value.getClass())) {
+            attempt.close(new Attempt.Ending(504, HEADERS, NULL, attempt.claim.declared)); // The work may still be running.
+            throw new IllegalArgumentException(NOT_SYNCHRONOUS);
+        }
+        return attempt.claim.declared == null ? store(attempt, value) : discard(attempt, value);
+    }
+
+    /** The result is decoded before it is stored, so that the first caller gets what every later one will. */
+    private RunResult<T> store(Attempt attempt, T value) {
+        byte[] body = null;
+        T decoded = null;
+        Throwable failure = null;
+        try {
+            byte[] encoded = value == null ? NULL : json.encode(value);
+            Values.require(encoded.length <= route.limit(), "the result has " + encoded.length + " bytes, which is over the limit");
+            decoded = decode(encoded);
+            body = encoded;
+        } catch (Throwable e) { // Also a stack overflow on a cycle. The work is done, so the key must be completed.
+            failure = e;
+        }
+        Row closed = attempt.close(new Attempt.Ending(200, HEADERS, body, null));
+        if (closed.outcome().equals("failed")) {
+            throw newUnavailable(closed);
+        }
+        if (!closed.outcome().equals("completed")) {
+            return replayOrThrow(closed);
+        }
+        if (failure != null) {
+            throw new ResultNotStoredException(failure);
+        }
+        return new RunResult<>(decoded, false);
+    }
+
+    /** Ends a job that has released or abandoned its claim. */
+    private RunResult<T> discard(Attempt attempt, T value) {
+        Result declared = attempt.claim.declared;
+        Row closed = attempt.close(new Attempt.Ending(200, HEADERS, NULL, declared));
+        if (!Set.of("completed", "released", "abandoned").contains(closed.outcome())) {
+            return replayOrThrow(closed);
+        }
+        if (declared == Result.UNKNOWN) {
+            throw new InDoubtException();
+        }
+        return new RunResult<>(value, false);
+    }
+
+    private RunResult<T> replayOrThrow(Row row) {
+        return switch (row.outcome()) {
+            case "replay" -> replay(row);
+            case "conflict" -> throw new InProgressException(route.lease());
+            case "in_doubt" -> throw new InDoubtException();
+            case "mismatch", "other_schema" -> throw new MismatchException();
+            case "busy", "unavailable", "unconfirmed" -> throw newUnavailable(row);
+            default -> throw new RunException("the job did not run; check that the guard's SQL is installed: " + row.error(), row.error());
+        };
+    }
+
+    /** PostgreSQL stores a problem with another status in place of a result that it did not get. */
+    private RunResult<T> replay(Row row) {
+        if (!row.columns().get("status").equals(200)) {
+            throw new ResultNotStoredException(null);
+        }
+        try {
+            return new RunResult<>(decode((byte[]) row.columns().get("body")), true);
+        } catch (Exception e) {
+            throw new ResultNotStoredException(e);
+        }
+    }
+
+    private T decode(byte[] body) throws Exception {
+        return isVoid() || Arrays.equals(body, NULL) ? null : json.decode(body, type);
+    }
+
+    private boolean isVoid() {
+        return type == Void.class || type == void.class;
+    }
+
+    private static UnavailableException newUnavailable(Row row) {
+        return new UnavailableException(Duration.ofSeconds(Contract.PROBLEMS.get("unavailable").retryAfter()), row.error());
+    }
+
+    private static String formatScope(Object scope) {
+        try {
+            return Values.formatScope(scope);
+        } catch (IllegalStateException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
+    }
+
+    private static String requireName(String what, String text) {
+        Values.require(text != null && !text.isEmpty() && text.codePointCount(0, text.length()) <= 255
+            && text.codePoints().noneMatch(c -> c == 0 || Character.getType(c) == Character.SURROGATE),
+            "the " + what + " must be text of 1 to 255 characters without U+0000, and no part of it may be empty");
+        return text;
+    }
+
+    private static boolean isAsynchronous(Class<?> type) {
+        return type != null && (ASYNCHRONOUS.contains(type.getName()) || isAsynchronous(type.getSuperclass())
+            || Arrays.stream(type.getInterfaces()).anyMatch(JobCall::isAsynchronous));
+    }
+}

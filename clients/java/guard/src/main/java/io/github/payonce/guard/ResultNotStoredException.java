@@ -1,0 +1,10 @@
+package io.github.payonce.guard;
+
+/** The work is done, but its result was too large or could not be encoded or decoded. Acknowledge the message. */
+public final class ResultNotStoredException extends RunException {
+    private static final long serialVersionUID = 1;
+
+    public ResultNotStoredException(Throwable cause) {
+        super("the job is done, but its result is not available: it is too large, or could not be encoded or decoded", cause);
+    }
+}

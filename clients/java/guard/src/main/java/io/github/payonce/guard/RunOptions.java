@@ -1,0 +1,94 @@
+package io.github.payonce.guard;
+
+import java.time.Duration;
+import java.util.function.Consumer;
+
+/** The options of {@link Jobs#run}. Begin with {@link #defaults}. Each method returns a copy, so threads can share an instance. */
+public final class RunOptions {
+    private boolean recovers;
+    private boolean transaction;
+    private boolean durableClaim;
+    private Duration lease = Duration.ofMinutes(1);
+    private Duration ttl = Duration.ofDays(30);
+    private int limit = 1 << 20;
+    private Duration waitFor = Duration.ZERO;
+
+    private RunOptions() {
+    }
+
+    /** Returns a lease of 60 seconds, a TTL of 30 days and a limit of 1 MiB, with everything else off. */
+    public static RunOptions defaults() {
+        return new RunOptions();
+    }
+
+    /** The job checks Claim.recovered, so it may run again for a key in doubt. */
+    public RunOptions recovers(boolean value) {
+        return change(copy -> copy.recovers = value);
+    }
+
+    /** The job runs in a transaction that commits with its result. After a failure it runs again. */
+    public RunOptions transaction(boolean value) {
+        return change(copy -> copy.transaction = value);
+    }
+
+    /** With transaction, the claim commits on the guard's pool before the transaction begins, so it is never only a lock. */
+    public RunOptions durableClaim(boolean value) {
+        return change(copy -> copy.durableClaim = value);
+    }
+
+    /** How long a stalled or crashed attempt may keep its key. */
+    public RunOptions lease(Duration value) {
+        Values.require(isPositiveUpTo(value, Duration.ofDays(1)), "the lease must be between 1 millisecond and 1 day");
+        return change(copy -> copy.lease = value);
+    }
+
+    /** How long a result is replayed. It must be longer than the queue may deliver a message again. */
+    public RunOptions ttl(Duration value) {
+        Values.require(isPositiveUpTo(value, Duration.ofDays(3650)), "the ttl must be between 1 millisecond and 3650 days");
+        return change(copy -> copy.ttl = value);
+    }
+
+    /** Bytes of the largest stored result. */
+    public RunOptions limit(int value) {
+        Values.require(value > 0, "the limit must be positive");
+        return change(copy -> copy.limit = value);
+    }
+
+    /** How long a duplicate waits for the attempt that is running, before it throws {@link InProgressException}. */
+    public RunOptions waitFor(Duration value) {
+        Values.require(value != null && !value.isNegative(), "the time to wait must be zero or positive");
+        return change(copy -> copy.waitFor = value);
+    }
+
+    /** For adapters. */
+    public boolean hasTransaction() {
+        return transaction;
+    }
+
+    /** For adapters. */
+    public Duration waitTime() {
+        return waitFor;
+    }
+
+    Route toRoute() {
+        Values.require(lease.compareTo(ttl) <= 0, "the lease is longer than the ttl");
+        return new Route(recovers, false, lease, ttl, limit, null, null, false, durableClaim);
+    }
+
+    private RunOptions change(Consumer<RunOptions> change) {
+        RunOptions copy = new RunOptions();
+        copy.recovers = recovers;
+        copy.transaction = transaction;
+        copy.durableClaim = durableClaim;
+        copy.lease = lease;
+        copy.ttl = ttl;
+        copy.limit = limit;
+        copy.waitFor = waitFor;
+        change.accept(copy);
+        return copy;
+    }
+
+    private static boolean isPositiveUpTo(Duration value, Duration most) {
+        return value != null && value.compareTo(Duration.ofMillis(1)) >= 0 && value.compareTo(most) <= 0;
+    }
+}

@@ -1,0 +1,54 @@
+package io.github.payonce.guard;
+
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+
+/**
+ * How a duplicate waits for the attempt that has its key, for adapters.
+ *
+ * @param time the longest wait
+ * @param waiters the duplicates of one guard that are waiting now
+ * @param maxWaiters the count at which this duplicate does not wait
+ */
+public record Waiting(Duration time, AtomicInteger waiters, int maxWaiters) {
+    /** The default limit for waiters that hold nothing but their caller's own thread. */
+    public static final int MAX_FREE_WAITERS = 256;
+    /** The default limit for waiters that hold a part of a pool whose size is unknown. */
+    public static final int MAX_HOLDING_WAITERS = 2;
+    static final Waiting NEVER = new Waiting(Duration.ZERO, null, 0);
+    private static final long FIRST_PAUSE_MS = 20;
+    private static final long LONGEST_PAUSE_MS = 500;
+
+    /** Opens new attempts while another one has the key, and returns the last. Between two of them, nothing of the guard is held. */
+    Attempt open(Supplier<Attempt> attempts) {
+        Attempt attempt = attempts.get();
+        if (!isConflict(attempt) || time.isZero() || waiters.getAndUpdate(count -> count < maxWaiters ? count + 1 : count) >= maxWaiters) {
+            return attempt;
+        }
+        try {
+            long start = System.nanoTime();
+            for (long pauseMs = FIRST_PAUSE_MS;; pauseMs = Math.min(pauseMs * 3 / 2, LONGEST_PAUSE_MS)) {
+                long leftMs = TimeUnit.MILLISECONDS.convert(time.minusNanos(System.nanoTime() - start));
+                if (leftMs <= 0) {
+                    return attempt;
+                }
+                Thread.sleep(Math.min(pauseMs, leftMs));
+                attempt = attempts.get();
+                if (!isConflict(attempt)) {
+                    return attempt;
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return attempt;
+        } finally {
+            waiters.decrementAndGet();
+        }
+    }
+
+    private static boolean isConflict(Attempt attempt) {
+        return attempt.opened.outcome().equals("conflict");
+    }
+}

@@ -1,0 +1,56 @@
+package io.github.payonce.spring;
+
+import com.zaxxer.hikari.HikariDataSource;
+import io.github.payonce.guard.Waiting;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.sql.DataSource;
+import org.springframework.core.env.Environment;
+import org.springframework.util.Assert;
+import org.springframework.util.ClassUtils;
+
+/** Limits the duplicates that wait, so that they leave three quarters of the server's threads and of the application's connections to others. */
+final class Waiters {
+    private static final Map<String, String> THREAD_SETTINGS = Map.of(
+        "org.apache.catalina.startup.Tomcat", "server.tomcat.threads.max", "org.eclipse.jetty.server.Server", "server.jetty.threads.max");
+    private static final int DEFAULT_THREADS = 200;
+
+    private final AtomicInteger count = new AtomicInteger();
+    private final DataSource application;
+    /** The property payonce.max-waiters, which replaces every default, or null. */
+    private final Integer configured;
+    private final int maxThreads;
+
+    Waiters(Environment environment, DataSource application, Integer configured) {
+        Assert.isTrue(configured == null || configured >= 0, "payonce.max-waiters must not be negative");
+        this.application = application;
+        this.configured = configured;
+        maxThreads = THREAD_SETTINGS.entrySet().stream().filter(server -> ClassUtils.isPresent(server.getKey(), null))
+            .mapToInt(server -> takeQuarter(environment.getProperty(server.getValue(), Integer.class, DEFAULT_THREADS)))
+            .min().orElse(Waiting.MAX_HOLDING_WAITERS);
+    }
+
+    Waiting allowRequest(Duration time) {
+        return allow(time, maxThreads);
+    }
+
+    Waiting allowJob(Duration time) {
+        return allow(time, Waiting.MAX_FREE_WAITERS);
+    }
+
+    /** An outer transaction keeps its connection while its thread waits, and so does open-in-view's EntityManager. */
+    private Waiting allow(Duration time, int maxWithoutConnection) {
+        int limit = maxWithoutConnection;
+        if (!time.isZero() && SpringTransaction.hasSession()) {
+            HikariDataSource pool = application == null ? null : ClaimPools.findHikari(application);
+            limit = Math.min(limit, pool == null ? Waiting.MAX_HOLDING_WAITERS : takeQuarter(pool.getMaximumPoolSize()));
+        }
+        return new Waiting(time, count, configured == null ? limit : configured);
+    }
+
+    /** A waiter never gets the only one. */
+    private static int takeQuarter(int size) {
+        return size <= 1 ? 0 : Math.max(1, size / 4);
+    }
+}

@@ -1,0 +1,111 @@
+package io.github.payonce.spring;
+
+import io.github.payonce.guard.Guard;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import javax.sql.DataSource;
+import org.apache.commons.logging.LogFactory;
+import org.springframework.beans.BeanWrapper;
+import org.springframework.beans.BeanWrapperImpl;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.annotation.Isolation;
+import org.springframework.transaction.support.DefaultTransactionDefinition;
+import org.springframework.util.Assert;
+
+/** Gives each call of a route or a job its pool and its Spring transaction. */
+final class WorkSetup {
+    private final GuardTemplate template;
+    private final DataSource dataSource;
+    /** Null without the option transaction. */
+    private final PlatformTransactionManager manager;
+    private final DefaultTransactionDefinition definition = new DefaultTransactionDefinition();
+    private final AtomicBoolean hasSucceeded = new AtomicBoolean();
+    private final Set<String> warnings = ConcurrentHashMap.newKeySet();
+
+    WorkSetup(GuardTemplate template, String name, boolean transaction, Isolation isolation) {
+        this.template = template;
+        dataSource = template.dataSource();
+        Assert.state(dataSource != null || !transaction || !template.pools().hasOwnAddress(), "transaction needs a DataSource");
+        manager = transaction && dataSource != null ? findManager() : null;
+        definition.setName(name);
+        definition.setIsolationLevel(isolation.value());
+        // Joining an outer transaction would report a commit that has not happened.
+        definition.setPropagationBehavior(DefaultTransactionDefinition.PROPAGATION_REQUIRES_NEW);
+    }
+
+    boolean hasTransaction() {
+        return manager != null;
+    }
+
+    /**
+     * In a transactional test, the claim comes before the call's savepoint, so that it outlives a failure. A duplicate that waits
+     * may still run, and with open-in-view, the rollback after a refused claim would have detached its entities.
+     */
+    boolean needsDurableClaim(Duration waitFor) {
+        return isInTest() || hasTransaction() && !waitFor.isZero() && SpringTransaction.hasSession();
+    }
+
+    /** Returns the guard's pool for the current call. */
+    DataSource findPool() {
+        return template.pools().find(hasTransaction());
+    }
+
+    /** In a transactional test, the claim is made in the test's transaction, so that it rolls back with the rows. */
+    Guard newGuard(DataSource pool) {
+        return template.newGuard(isInTest() ? NestedTestTransaction.lendConnection(dataSource) : pool);
+    }
+
+    /** The pool is null for the stand-in. */
+    SpringTransaction newTransaction(DataSource pool) {
+        if (manager == null) {
+            return null;
+        }
+        if (isInTest()) {
+            return new NestedTestTransaction(manager, dataSource);
+        }
+        return new SpringTransaction(manager, definition, dataSource) {
+            @Override
+            void check(Connection connection) throws SQLException {
+                if (pool != null) {
+                    template.tenants().requireSameDatabase(this, connection, pool);
+                }
+            }
+
+            @Override
+            void warn(String message) {
+                warnOnce(message);
+            }
+
+            /** Only the first success is checked, because that costs a query. */
+            @Override
+            public void flush() throws SQLException {
+                super.flush();
+                if (pool != null && !hasSucceeded.getAndSet(true) && !isUsed()) {
+                    warnOnce("it succeeded without using its transaction; a retry may repeat every write on another thread or DataSource");
+                }
+            }
+        };
+    }
+
+    void warnOnce(String message) {
+        if (warnings.add(message)) {
+            LogFactory.getLog(Idempotent.class).warn(definition.getName() + ": " + message);
+        }
+    }
+
+    private boolean isInTest() {
+        return hasTransaction() && NestedTestTransaction.isInTest(dataSource);
+    }
+
+    private PlatformTransactionManager findManager() {
+        PlatformTransactionManager found = template.context().getBean(PlatformTransactionManager.class);
+        BeanWrapper properties = new BeanWrapperImpl(found); // The JDBC and JPA managers share no interface for this.
+        Assert.state(properties.isReadableProperty("dataSource") && properties.getPropertyValue("dataSource") == dataSource,
+            "the primary transaction manager does not manage the primary DataSource");
+        return found;
+    }
+}
