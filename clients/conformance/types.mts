@@ -2,7 +2,7 @@
 import { drizzle } from 'drizzle-orm/node-postgres'
 import express from 'express'
 import knex, { type Knex } from 'knex'
-import { type Claim, Guard, once, outsideTransaction } from 'payonce'
+import { type Claim, Guard, InProgressError, once, outsideTransaction } from 'payonce'
 import { createClaim, reset, useStandIn } from 'payonce/testing'
 import pg from 'pg'
 import { DataSource, type EntityManager } from 'typeorm'
@@ -37,6 +37,11 @@ new Guard({ pool, claimTimeout: 10 }).express({ scope: (req: LoggedIn) => [req.u
 useStandIn({ tx: {} })()
 createClaim<EntityManager>({ tx: source.manager, recovered: true }).tx.getRepository('order')
 await reset(guard)
+
+const paid = await guard.run(['acme', 7], 'payout-1', { amount: 5 }, async ({ downstreamKey }) => ({ id: downstreamKey, at: new Date() }), { recovers: true, wait: 5 })
+export const stored: { id: string, at: string } = paid.value
+export const nothing: null = (await guard.run('jobs', '1', null, async (claim: Claim<Knex.Transaction>) => { await claim.tx('orders').del() }, { transaction: builder })).value
+export const findDelay = (error: unknown) => error instanceof InProgressError ? error.retryAfter : 0
 
 // @ts-expect-error there is no such comparison
 guard.express({ scope: 'shop', fingerprint: 'xml' })

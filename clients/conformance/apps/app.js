@@ -4,7 +4,7 @@
 const { gzipSync } = require('node:zlib')
 const { DATABASE_URL: connectionString, SCHEMA: schema, EXPRESS = 'express', LEGACY, POOL_SIZE = 10, PROVIDER, PORT } = process.env
 const express = require(EXPRESS)
-const { Guard } = require('payonce')
+const { Guard, InDoubtError, InProgressError, MismatchError, ResultNotStoredError, UnavailableError } = require('payonce')
 const { Pool } = require('pg')
 const idempotencyGuard = require('../../../examples/middleware/express/idempotency-guard')
 
@@ -21,7 +21,7 @@ const authenticate = [lookUp, (req, res, next) => {
 const forwardErrors = (handler) => (req, res, next) => Promise.resolve(handler(req, res, next)).catch(next)
 
 // With Express 5 the guard sees a parsed body; otherwise it runs before the parser.
-if (!LEGACY && EXPRESS === 'express') app.use(['/charges', '/orders', '/capture', '/unguarded', '/floor', '/own-transaction', '/one-transaction'], express.json())
+if (!LEGACY && EXPRESS === 'express') app.use(['/charges', '/orders', '/capture', '/unguarded', '/own-transaction', '/one-transaction'], express.json())
 
 function post (path, handler, options = {}, parser = express.json()) {
   options = { scope: (req) => req.user, ...options }
@@ -63,7 +63,10 @@ async function createOrder (req, res) {
 post('/charges', charge)
 post('/short-lease', charge, { lease: 1 })
 post('/recovering', charge, { recovers: true })
+post('/waiting', charge, { wait: 60 })
+post('/waiting/briefly', charge, { wait: 0.3 })
 post('/orders', createOrder, { transaction: shop })
+post('/orders/waiting', createOrder, { transaction: shop, wait: 60 })
 post('/orders/short-lease', createOrder, { transaction: true, lease: 1 })
 post('/orders/durable', createOrder, { transaction: true, durableClaim: true })
 post('/held', async (req, res) => {
@@ -98,14 +101,38 @@ async function insertInTransaction (req, res) {
   res.sendStatus(204)
 }
 postUnguarded('/unguarded', capture)
-postUnguarded('/floor', async (req, res) => {
-  const key = req.get('Idempotency-Key')
-  await shop.query({ name: 'claim', text: 'INSERT INTO floor_keys (key) VALUES ($1)', values: [key] })
-  await shop.query({ name: 'store', text: 'UPDATE floor_keys SET body = $2 WHERE key = $1', values: [key, Buffer.from(JSON.stringify(req.body ?? {}))] })
-  res.sendStatus(204)
-})
 postUnguarded('/own-transaction', insertInTransaction)
 post('/one-transaction', insertInTransaction, { transaction: shop })
+
+async function doJob (claim, { order_id: order, then, transaction }) {
+  if (transaction) await claim.tx.query('INSERT INTO orders VALUES ($1)', [order])
+  if (await callProvider('POST', order, claim.downstreamKey) === 503) {
+    claim.release()
+    throw new Error('the provider is unavailable')
+  }
+  if (then === 'large') return '.'.repeat(2 << 20)
+  if (then === 'unserializable') return new Map([['order', order]])
+  if (then === 'abandon') claim.abandon()
+  return then === 'nothing' ? undefined : { order, recovered: claim.recovered }
+}
+
+postUnguarded('/jobs', async ({ body: job }, res) => {
+  const toSeconds = (ms) => ms ? ms / 1000 : undefined
+  const options = { recovers: job.recovers, transaction: job.transaction && shop, lease: toSeconds(job.lease_ms), wait: toSeconds(job.wait_ms) }
+  let started = false
+  try {
+    const { value, replayed } = await guard.run(job.scope, job.key, job.then === 'bad_arguments' ? { amount: NaN } : job.arguments ?? null, (claim) => {
+      started = true
+      return doJob(claim, job)
+    }, options)
+    res.json({ outcome: replayed ? 'replayed' : 'ran', value })
+  } catch (error) {
+    const outcomes = { in_progress: InProgressError, unavailable: UnavailableError, in_doubt: InDoubtError, mismatch: MismatchError, result_not_stored: ResultNotStoredError }
+    const isInvalid = !started && (error instanceof TypeError || error instanceof RangeError)
+    const outcome = Object.keys(outcomes).find((name) => error instanceof outcomes[name]) ?? (isInvalid ? 'invalid' : 'error')
+    res.json({ outcome, retry_after_ms: (error.retryAfter ?? 0) * 1000 })
+  }
+})
 
 app.post('/messages', express.json(), forwardErrors(async (req, res) => {
   await guard.once({ scope: 'queue', key: req.body.order_id }, (tx) => insert(tx, req).then(() => callProvider('POST', req.body.order_id)))

@@ -1,15 +1,15 @@
 'use strict'
-// One attempt at a request, from its claim to its stored response. PostgreSQL makes the decisions.
+// One attempt at a request or a job, from its claim to its stored response. PostgreSQL makes the decisions.
 /** @import { Step } from './batch' */
-/** @import { Captured } from './capture' */
 /** @import { Database, Row } from './database' */
 /** @import { Layer, Session, Transaction } from './transaction' */
 /** @import { Claim, Classify, Result } from './types' */
 /**
  * @typedef {{ database: Database, layer?: Layer, durableClaim: boolean, ambient: boolean, legacy: boolean, recovers: boolean, classify?: Classify,
- *   lease: number, ttl: number, limit: number, store: string[] }} Settings
- * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, previousHash: Buffer }} Identity
- * @typedef {{ status: number, headers: Record<string, string>, body: Buffer, result: Result | 'by_status' }} Ending
+ *   lease: number, ttl: number, limit: number, wait: number, store: string[] }} Settings
+ * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, previousHash: Buffer | null }} Identity
+ * @typedef {{ status: number, headers: Map<string, unknown>, body: Buffer | null }} Reply Without a body, only its success is stored.
+ * @typedef {{ status: number, headers: Record<string, string>, body: Buffer | null, result: Result | 'by_status' }} Ending
  * @typedef {[status: number, headers: string, body: Buffer | null, result: Ending['result']]} Stored An ending as SQL arguments.
  */
 /**
@@ -34,6 +34,7 @@ const { RowClaim } = require('./claims/row')
 const { FINISH_TIMEOUT, PoolFullError, isKeyLocked, isTransient } = require('./connection')
 const contract = require('./contract.json')
 const { describeOutcome } = require('./database')
+const { LeaseLostError } = require('./errors')
 const { checkInTransaction } = require('./layers/once')
 const { SetupError, testing } = require('./setup')
 const { explainFailure } = require('./version')
@@ -43,31 +44,25 @@ const RESULTS = ['success', 'failure', 'no_effect', 'unknown']
 const UNUSED = "a handler succeeded without using the route's transaction; if it wrote rows elsewhere, they did not commit with its response"
 const NO_TRANSACTION = { query () { throw new Error('claim.tx needs the route option transaction') } }
 
-class LeaseLostError extends Error {}
-
 /** @type {(status: number) => boolean} */
 const isSuccessStatus = (status) => status < 400 && status !== 307 && status !== 308
 
 /** @param {unknown} error */
 function explainRefusal (error) {
-  if (isKeyLocked(error)) return 'conflict'
+  if (isKeyLocked(error)) return describeOutcome('conflict')
   const [problem, hint] = error instanceof PoolFullError
     ? ['busy', 'the server is busy']
     : isTransient(error) ? ['unavailable', 'the database is unavailable'] : ['failed', "check the guard's setup"]
   console.error(`payonce: the handler did not run; ${hint}:`, error instanceof SetupError ? error.message : String(error))
   if (testing.standIn) console.error("payonce: the stand-in opens a transaction on the route's client; if this test has no database, call useStandIn({ tx })")
-  return problem
-}
-
-/** @param {unknown} error */
-function reportFailure (error) {
-  console.error("payonce: the handler's transaction failed:", String(error))
-  return null
+  return describeOutcome(problem, error)
 }
 
 class Attempt {
   /** @type {Transaction | undefined} */
   transaction
+  /** The guard ended the handler's transaction, because the handler's other work waited for it. */
+  waitedForItself = false
   #settings
   #key
   #identity
@@ -77,8 +72,9 @@ class Attempt {
   #claim
   /** @type {Result | undefined} */
   #declared
+  /** @type {unknown} Why the handler's transaction failed. */
+  #failure
   #lost = false
-  #waitedForItself = false
   /** @type {NodeJS.Timeout | undefined} */
   #timer
   /** @type {Promise<void> | undefined} */
@@ -91,11 +87,22 @@ class Attempt {
     this.#identity = identity
   }
 
+  /** What the handler has said of its result through its claim. */
+  get declared () {
+    return this.#declared
+  }
+
   /**
    * Claims the key, or returns what to send instead of running the handler.
-   * @returns {Promise<Row | string | null>}
+   * @param {AbortSignal} [signal] Ends a wait for another attempt.
    */
-  async begin () {
+  begin (signal) {
+    const { database, wait } = this.#settings
+    return wait > 0 ? database.waiters.repeat(() => this.#take(), wait, signal) : this.#take()
+  }
+
+  /** @returns {Promise<Row | null>} */
+  async #take () {
     const { database, layer, durableClaim, recovers, lease } = this.#settings
     const identity = this.#identity
     try {
@@ -153,21 +160,28 @@ class Attempt {
     if (!await transaction.isWaitingForItself() || transaction.ended) return
     console.error("payonce: ending a request that waits for itself: its work in outsideTransaction needs a lock of the route's transaction")
     this.#declared = 'unknown'
-    this.#waitedForItself = true
+    this.waitedForItself = true
     onHung()
+  }
+
+  /** @param {unknown} error */
+  #reportFailure = (error) => {
+    console.error("payonce: the handler's transaction failed:", String(error))
+    this.#failure ??= error
+    return null
   }
 
   /** Gives back a key whose handler never ran. */
   async cancel () {
     if (this.transaction) this.transaction.ended = true
-    await this.#session?.end(false).catch(reportFailure)
+    await this.#session?.end(false).catch(this.#reportFailure)
     await this.#store([500, '{}', Buffer.alloc(0), 'no_effect'], this.#session ? 'ended' : 'none', false)
   }
 
   /**
    * Records the handler's response. Returns what to send instead, if anything.
-   * @param {Captured | null} response @param {boolean} raised The response comes from an error handler.
-   * @returns {Promise<Row | string | null>}
+   * @param {Reply | null} response @param {boolean} raised The response comes from an error handler.
+   * @returns {Promise<Row | null>}
    */
   async finish (response, raised) {
     clearInterval(this.#timer)
@@ -183,23 +197,23 @@ class Attempt {
     }
     if (transaction && !transaction.used && succeeded) transaction.warn(UNUSED)
     transaction?.settle(row.outcome === 'completed')
-    if (this.#waitedForItself) return 'unconfirmed'
-    return ['completed', 'released', 'abandoned'].includes(row.outcome) ? null : row
+    if (this.waitedForItself) return describeOutcome('unconfirmed')
+    return ['completed', 'released', 'abandoned'].includes(row.outcome) ? null : { cause: this.#failure, ...row }
   }
 
   /**
-   * @param {Captured | null} response @param {boolean} raised
+   * @param {Reply | null} response @param {boolean} raised
    * @returns {Promise<Ending>}
    */
   async #judge (response, raised) {
     /** @type {Record<string, string>} */
     const headers = Object.create(null)
     for (const [name, value] of response?.headers ?? []) headers[name.toLowerCase()] = Array.isArray(value) ? value.join(', ') : String(value)
-    const [status, body] = [response?.status ?? 500, response?.body ?? Buffer.alloc(0)]
+    const [status, body] = response ? [response.status, response.body] : [500, Buffer.alloc(0)]
     const { classify } = this.#settings
     let result = this.#declared
     try {
-      if (!result && response && classify) result = await classify({ status, headers, body }) ?? undefined
+      if (!result && response && body && classify) result = await classify({ status, headers, body }) ?? undefined
       if (result !== undefined && !RESULTS.includes(result)) throw new TypeError(`it must return nothing or one of ${RESULTS.join(', ')}`)
     } catch (/** @type {any} */ error) {
       // The message of a JSON error quotes the response.
@@ -218,12 +232,12 @@ class Attempt {
 
   /** @param {Transaction} transaction @param {Stored} response @param {boolean} succeeded */
   async #endTransaction (transaction, response, succeeded) {
-    const mayCommit = Boolean(succeeded && await transaction.awaitHandler().then(() => true, reportFailure))
+    const mayCommit = Boolean(succeeded && await transaction.awaitHandler().then(() => true, this.#reportFailure))
     transaction.ended = true
     const { session } = transaction
     const claim = this.#claim
     const close = mayCommit ? claim?.bindClose(response, 'committing') : claim?.caller === session ? claim.bindClose(response, this.#state) : undefined
-    return session.end(mayCommit, close).then((row) => !claim && mayCommit ? describeOutcome('completed') : row, reportFailure)
+    return session.end(mayCommit, close).then((row) => !claim && mayCommit ? describeOutcome('completed') : row, this.#reportFailure)
   }
 
   /** @param {Stored} response @param {string} state @param {boolean} succeeded */
@@ -233,7 +247,7 @@ class Attempt {
       return await this.#claim.caller.call(this.#claim.bindClose(response, state), FINISH_TIMEOUT)
     } catch (error) {
       console.error('payonce: could not record a response; its idempotency key may be in doubt:', String(error))
-      return describeOutcome('unconfirmed')
+      return describeOutcome('unconfirmed', error)
     }
   }
 
@@ -245,8 +259,8 @@ class Attempt {
     for (const name of [...contract.stored_headers, ...store]) {
       if (name.toLowerCase() in headers) stored[name] = headers[name.toLowerCase()]
     }
-    return [status, JSON.stringify(stored), body.length <= limit ? body : null, result]
+    return [status, JSON.stringify(stored), body && body.length <= limit ? body : null, result]
   }
 }
 
-module.exports = { Attempt, LeaseLostError }
+module.exports = { Attempt }

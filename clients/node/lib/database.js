@@ -5,23 +5,25 @@
 /** @typedef {keyof typeof contract.statements} Name */
 /**
  * @typedef {{ outcome: string, status: number, headers: string, body: Buffer,
- *   fence: string, ticket: string, schema?: string, name: string, recovered: boolean, downstream_key: string, check_first: boolean }} Row
+ *   fence: string, ticket: string, schema?: string, name: string, recovered: boolean, downstream_key: string, check_first: boolean, cause?: unknown }} Row
  */
 
 const { nameStatement } = require('./batch')
 const { CLAIM_TIMEOUT, commitCall } = require('./connection')
 const contract = require('./contract.json')
 const { renameSchema } = require('./sql')
+const { Waiters } = require('./wait')
 
-/** @type {(outcome: string) => Row} */
-const describeOutcome = (outcome) => /** @type {Row} */ ({ outcome })
+/** @type {(outcome: string, cause?: unknown) => Row} */
+const describeOutcome = (outcome, cause) => /** @type {Row} */ ({ outcome, cause })
 
 class Database {
-  /** @param {Source} source @param {number} claimTimeout In milliseconds. */
-  constructor (source, schema = 'guard', claimTimeout = CLAIM_TIMEOUT) {
+  /** @param {Source} source @param {number} claimTimeout In milliseconds. @param {number} [maxWaiters] */
+  constructor (source, schema = 'guard', claimTimeout = CLAIM_TIMEOUT, maxWaiters = undefined) {
     this.source = source
     this.schema = schema
     this.claimTimeout = claimTimeout
+    this.waiters = new Waiters(maxWaiters)
     this.statements = /** @type {Record<Name, Statement>} */ (Object.fromEntries(
       Object.entries(contract.statements).map(([name, text]) => [name, nameStatement(renameSchema(text, schema))])))
   }

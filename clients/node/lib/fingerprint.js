@@ -38,4 +38,4 @@ async function hashBody (req, body, fingerprint) {
   return meaning === null ? [raw, parts ? hash(body) : raw] : [hash(meaning), raw]
 }
 
-module.exports = { hashBody }
+module.exports = { hash, hashBody }

@@ -7,11 +7,12 @@
 const { CLAIM_TIMEOUT, Connection, FINISH_TIMEOUT, commitCall, withDeadline } = require('./connection')
 const { Database } = require('./database')
 const { createMiddleware } = require('./express')
+const { runJob } = require('./job')
 const { findOtherDatabase, followSettings } = require('./layers')
 const { createLayer } = require('./layers/pg')
 const { OwnPool, adoptPool } = require('./pool')
 const { Route } = require('./route')
-const { SetupError, refuse, refuseDatabase, testing } = require('./setup')
+const { SetupError, createWarner, refuse, refuseDatabase, testing } = require('./setup')
 const { once, sql } = require('./sql')
 const { checkVersion, explainFailure } = require('./version')
 
@@ -19,7 +20,7 @@ const FIND_DATABASE = { name: '', text: 'SELECT pg_catalog.current_database() AS
 
 /**
  * Returns a function that makes one of the guard's pools.
- * @type {(options: Omit<api.GuardOptions, 'schema' | 'claimTimeout'>, claimTimeout: number) => () => GuardPool}
+ * @type {(options: Omit<api.GuardOptions, 'schema' | 'claimTimeout' | 'maxWaiters'>, claimTimeout: number) => () => GuardPool}
  */
 function planPools ({ pool, settingsFrom, ...config }, claimTimeout) {
   if (pool && settingsFrom) throw new TypeError('Guard takes pool or settingsFrom, not both')
@@ -41,10 +42,12 @@ class Guard {
   #claims
   #transactions
   #database
+  #base
+  #warnOnce = createWarner()
 
   /** @param {api.GuardOptions} options */
   constructor (options) {
-    const { schema, claimTimeout = CLAIM_TIMEOUT / 1000, ...connection } = options ?? {}
+    const { schema, claimTimeout = CLAIM_TIMEOUT / 1000, maxWaiters, ...connection } = options ?? {}
     if (!(typeof claimTimeout === 'number' && claimTimeout > 0 && claimTimeout <= 3600)) throw new RangeError('claimTimeout must be above 0 and at most 3600 seconds')
     try {
       this.#openPool = planPools(connection, claimTimeout * 1000)
@@ -54,7 +57,8 @@ class Guard {
     }
     this.#claims = this.#openPool()
     this.#transactions = this.#openPool()
-    this.#database = new Database(this.#claims, schema, claimTimeout * 1000)
+    this.#database = new Database(this.#claims, schema, claimTimeout * 1000, maxWaiters)
+    this.#base = { database: this.#database, ownLayer: createLayer(this.#transactions), legacy: false }
   }
 
   /** @type {api.Guard['express']} */
@@ -67,7 +71,7 @@ class Guard {
    * @param {Guard} guard @param {api.RouteOptions} options
    */
   static createRoute (guard, options) {
-    return new Route({ database: guard.#database, ownLayer: createLayer(guard.#transactions), legacy: false }, options)
+    return new Route(guard.#base, options)
   }
 
   /**
@@ -86,13 +90,18 @@ class Guard {
     await guard.close()
   }
 
+  /** @type {api.Guard['run']} */
+  run (scope, key, args, work, options) {
+    return runJob(this.#base, (message) => this.#warnOnce(message, 'run: '), scope, key, args, /** @type {(claim: api.Claim<any>) => unknown} */ (work), options)
+  }
+
   /** @type {api.Guard['once']} */
   async once (options, work) {
     if (testing.standIn) {
       await work(testing.standIn.createClaim().tx)
       return true
     }
-    const layer = createLayer(this.#transactions)
+    const layer = this.#base.ownLayer
     const transaction = await layer.join(await layer.open(this.#database.claimTimeout), Infinity)
     const tx = /** @type {api.Client} */ (transaction.tx)
     let first

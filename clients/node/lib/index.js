@@ -2,8 +2,8 @@
 // The public API; types.d.ts documents it.
 /** @import * as api from './types' */
 
-const { LeaseLostError } = require('./attempt')
 const { Database } = require('./database')
+const { InDoubtError, InProgressError, LeaseLostError, MismatchError, ResultNotStoredError, RunError, UnavailableError } = require('./errors')
 const { createMiddleware } = require('./express')
 const { Guard } = require('./guard')
 const { adoptPool } = require('./pool')
@@ -16,4 +16,6 @@ function idempotencyGuard (options) {
   return createMiddleware(new Route({ database: new Database(adoptPool(options.pool), options.schema), legacy: true }, { ...options, transaction: false }))
 }
 
-module.exports = { Guard, LeaseLostError, idempotencyGuard, once, outsideTransaction, sql }
+module.exports = {
+  Guard, InDoubtError, InProgressError, LeaseLostError, MismatchError, ResultNotStoredError, RunError, UnavailableError, idempotencyGuard, once, outsideTransaction, sql
+}

@@ -1,5 +1,5 @@
 'use strict'
-// The canonical form of JSON (RFC 8785), for fingerprints.
+// The canonical form of JSON (RFC 8785), for fingerprints, and the JSON of a job's arguments and result.
 
 const { isUtf8 } = require('node:buffer')
 
@@ -8,6 +8,9 @@ const MAX_DIGITS = 15 // what every IEEE double keeps
 const LEAST_NORMAL = 2 ** -1022
 const DAMAGED = /[\p{Surrogate}\uFFFD]/u
 const NUMBER = /-?([\d.]+)(?:e[+-]?\d+)?/iy
+
+/** @type {(value: unknown) => string} */
+const nameType = (value) => Object.prototype.toString.call(value).slice('[object '.length, -1)
 
 /** @type {(token: string, mantissa: string) => boolean} */
 function isExactNumber (token, mantissa) {
@@ -71,7 +74,7 @@ function serialize (value, depth = 0) {
   if (value === null || value === undefined) return 'null'
   if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return JSON.stringify(value)
   if (Array.isArray(value)) return `[${Array.from(value, (item) => serialize(item, depth + 1)).join(',')}]`
-  const type = Object.prototype.toString.call(value).slice('[object '.length, -1)
+  const type = nameType(value)
   if (type !== 'Object') throw new TypeError(`a fingerprint must be text, bytes or JSON, but it contains a ${type} that JSON cannot hold`)
   const names = Object.keys(value).filter((name) => value[name] !== undefined).sort()
   return `{${names.map((name) => `${JSON.stringify(name)}:${serialize(value[name], depth + 1)}`).join(',')}}`
@@ -91,4 +94,35 @@ function canonicalize (body) {
   }
 }
 
-module.exports = { canonicalize, serialize }
+/**
+ * Throws for whatever serialize would leave out, such as a misspelled property or the private fields of a class.
+ * @type {(given: any, path: string, depth: number) => void}
+ */
+function checkArguments (given, path, depth) {
+  if (depth > MAX_DEPTH) throw new TypeError('the arguments must not be circular or nested this deeply')
+  const value = typeof given?.toJSON === 'function' ? given.toJSON() ?? undefined : given // an invalid Date gives null
+  if (value === null || ['string', 'boolean', 'bigint'].includes(typeof value) || Number.isFinite(value)) return
+  const isPlain = nameType(value) === 'Object' && !Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value)
+  if (!Array.isArray(value) && !(isPlain && Reflect.ownKeys({ ...value }).every((name) => typeof name === 'string'))) {
+    throw new TypeError(`${path} is ${Object(given) === given ? `an object of the class ${given.constructor?.name}` : String(given)}, which JSON cannot hold exactly; pass null, text, finite numbers, arrays and plain objects`)
+  }
+  for (const [name, item] of Array.isArray(value) ? value.entries() : Object.entries(value)) checkArguments(item, `${path}.${name}`, depth + 1)
+}
+
+/** @param {unknown} args */
+function serializeArguments (args) {
+  checkArguments(args, 'args', 0)
+  return serialize(args)
+}
+
+/**
+ * Like JSON.stringify, but it throws rather than write NaN as null or a Map as an empty object.
+ * @type {(result: unknown) => string}
+ */
+const serializeResult = (result) => JSON.stringify(result ?? null, (name, value) => {
+  const isLost = typeof value === 'object' ? !['Null', 'Object', 'Array'].includes(nameType(value)) : typeof value === 'number' && !Number.isFinite(value)
+  if (isLost || (!name && ['function', 'symbol'].includes(typeof value))) throw new TypeError(`the result contains a ${nameType(value)} that JSON cannot hold`)
+  return value
+})
+
+module.exports = { canonicalize, serialize, serializeArguments, serializeResult }

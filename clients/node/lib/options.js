@@ -1,9 +1,14 @@
 'use strict'
-// Checks a route's options at startup, and fills in their defaults.
-/** @import { LegacyOptions, RouteOptions } from './types' */
+// Checks the options of a route or a job, and fills in their defaults.
+/** @import { LegacyOptions, RouteOptions, RunOptions } from './types' */
 /** @typedef {Omit<RouteOptions, 'scope'> & Partial<Pick<LegacyOptions, 'scope' | 'pool' | 'schema'>>} Options */
 
 const { formatScope } = require('./scope')
+
+const LEASE = 60
+const LIMIT = 1 << 20
+/** A queue may deliver a message again after days. */
+const JOB_TTL = 30 * 86400
 
 /**
  * The earlier constructor passes any other value to pg as it is. Its stored keys depend on that, also for an array.
@@ -14,16 +19,22 @@ function readScope (scope, legacy) {
   return typeof scope === 'object' ? scope : formatScope(scope) ?? (scope === '' ? undefined : scope)
 }
 
+/** @param {{ lease: number, ttl: number, limit: number, wait: number }} options */
+function checkRanges ({ lease, ttl, limit, wait }) {
+  if (!(lease > 0 && lease <= 86400 && ttl - lease >= 0 && ttl <= 3650 * 86400 && limit >= 0)) {
+    throw new RangeError('lease must be above 0 and at most 86400 seconds, ttl at least the lease and at most 3650 days, limit a number of bytes')
+  }
+  if (!(typeof wait === 'number' && wait >= 0 && wait <= 86400)) throw new RangeError('wait must be 0 to 86400 seconds')
+}
+
 /** @param {Options} options @param {boolean} legacy */
 function readOptions (options, legacy) {
   const {
     scope, transaction, key, optional, classify, durableClaim, recovers, ambient = true,
-    fingerprint = 'raw', lease = 60, ttl = 86400, limit = 1 << 20, store = [], ...others
+    fingerprint = 'raw', lease = LEASE, ttl = 86400, limit = LIMIT, wait = 0, store = [], ...others
   } = options ?? {}
   if (typeof scope !== 'function' && readScope(scope, legacy) === undefined) throw new TypeError("scope is required: it keeps one caller's responses from another")
-  if (!(lease > 0 && lease <= 86400 && ttl - lease >= 0 && ttl <= 3650 * 86400 && limit >= 0)) {
-    throw new RangeError('lease must be above 0 and at most 86400 seconds, ttl at least the lease and at most 3650 days, limit a number of bytes')
-  }
+  checkRanges({ lease, ttl, limit, wait })
   if ([key, classify].some((option) => option !== undefined && typeof option !== 'function')) throw new TypeError('key and classify must be functions')
   if (fingerprint !== 'raw' && fingerprint !== 'json' && typeof fingerprint !== 'function') throw new TypeError("fingerprint must be 'raw', 'json' or a function")
   // Refusing these would stop programs that have always passed them.
@@ -42,8 +53,22 @@ function readOptions (options, legacy) {
     lease,
     ttl,
     limit,
+    wait,
     store: typeof store === 'string' ? [store] : [...store]
   }
 }
 
-module.exports = { readOptions, readScope }
+/** @param {RunOptions} options */
+function readRunOptions (options = {}) {
+  if (typeof options !== 'object' || options === null) throw new TypeError('the options of run must be an object')
+  const { transaction, signal, ambient = true, durableClaim = false, recovers = false, lease = LEASE, ttl = JOB_TTL, limit = LIMIT, wait = 0, ...others } = options
+  if (Object.keys(others).length > 0) throw new TypeError(`run has no option ${Object.keys(others).join(', ')}`)
+  if ([ambient, durableClaim, recovers].some((flag) => typeof flag !== 'boolean')) throw new TypeError('ambient, durableClaim and recovers must be true or false')
+  if ([lease, ttl, limit].some((size) => typeof size !== 'number')) throw new TypeError('lease, ttl and limit must be numbers')
+  if (transaction && transaction !== true && Object(transaction) !== transaction) throw new TypeError('transaction must be true or a client')
+  if (signal !== undefined && typeof signal?.throwIfAborted !== 'function') throw new TypeError('signal must be an AbortSignal')
+  checkRanges({ lease, ttl, limit, wait })
+  return { transaction, signal, ambient, durableClaim, recovers, lease, ttl, limit, wait, store: [] }
+}
+
+module.exports = { JOB_TTL, readOptions, readRunOptions, readScope }

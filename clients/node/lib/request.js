@@ -4,14 +4,20 @@
 /** @import { KeyFunction } from './types' */
 /** @typedef {{ key: string, problem?: undefined } | { key?: undefined, problem: string }} Key */
 
+const contract = require('./contract.json')
+
+const PARAMETERS = new RegExp(`^(?:${contract.key_parameters_pattern})$`)
 const PRINTABLE = /^[ -~]{1,255}$/
 
 /**
- * Returns the key, or '' if it is malformed. A quoted key (RFC 8941) equals the bare one.
+ * Returns the key, or '' if it is malformed. A quoted key (RFC 8941) equals the bare one, and its parameters are ignored.
  * @param {string} value
  */
 function parseKey (value) {
-  if (value.startsWith('"')) value = (/^"((?:[^"\\]|\\["\\])*)"$/.exec(value)?.[1] ?? '').replace(/\\(.)/g, '$1')
+  if (value.startsWith('"')) {
+    const [, quoted = '', rest = ''] = /^"((?:[^"\\]|\\["\\])*)"(.{0,255})$/.exec(value) ?? []
+    value = rest === '' || PARAMETERS.test(rest) ? quoted.replace(/\\(.)/g, '$1') : ''
+  }
   return PRINTABLE.test(value) ? value : ''
 }
 

@@ -16,12 +16,12 @@ const { AsyncResource } = require('node:async_hooks')
 const { Attempt } = require('./attempt')
 const { Capture } = require('./capture')
 const { hashBody } = require('./fingerprint')
-const { isChooser, joinClient } = require('./layers')
+const { isChooser, joinClient, joinOption } = require('./layers')
 const { readOptions, readScope } = require('./options')
 const { findKey, readBody, readHeaderKey } = require('./request')
 const { sendOutcome } = require('./response')
 const { hasOnePart, isScopeMissing } = require('./scope')
-const { STAND_IN_HINT, testing } = require('./setup')
+const { STAND_IN_HINT, createWarner, testing } = require('./setup')
 
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS', 'TRACE']
 const TENANTS = 'this route seems to serve several tenants, but its scope has one part; unless that is unique across tenants, return [tenant, user]'
@@ -32,14 +32,26 @@ const TENANTS = 'this route seems to serve several tenants, but its scope has on
  */
 const isOver = (req, res) => res.headersSent || req.socket.readable === false
 
+/**
+ * A request's path may hold IDs, so only its route's pattern is logged.
+ * @type {(req: Request) => string}
+ */
+const nameRoute = (req) => req.route ? `${req.method} ${req.route.path}: ` : ''
+
+/** @type {(res: Response) => AbortSignal} */
+function watchClient (res) {
+  const controller = new AbortController()
+  res.once('close', () => controller.abort())
+  return controller.signal
+}
+
 class Route {
   #base
   #options
   #choose
   /** @type {Settings | undefined} Those of a route whose client is the same for all requests. */
   #fixed
-  /** @type {Set<string>} */
-  #warnings = new Set()
+  #warnOnce = createWarner()
   /** @type {WeakMap<Request, (handler: Handler) => void>} An interceptor that retries enters the route again, and keeps its claim. */
   #running = new WeakMap()
 
@@ -52,16 +64,10 @@ class Route {
     if (!this.#choose && !testing.standIn) this.#fixed = this.#join(transaction)
   }
 
-  /** @param {string} message @param {Request} [req] Names the route. Its path may hold IDs, so only the pattern is logged. */
-  #warnOnce (message, req) {
-    if (!this.#warnings.has(message)) console.warn(`payonce: ${req?.route ? `${req.method} ${req.route.path}: ` : ''}${message}`)
-    this.#warnings.add(message)
-  }
-
   /** @param {unknown} client @returns {Settings} */
   #join (client) {
     const { database, ownLayer, legacy } = this.#base
-    const layer = this.#choose || typeof client === 'function' || (client && typeof client === 'object') ? joinClient(client) : client ? ownLayer : undefined
+    const layer = this.#choose ? joinClient(client) : joinOption(client, ownLayer)
     return { ...this.#options, database, legacy, layer }
   }
 
@@ -133,12 +139,12 @@ class Route {
   async #run (attempt, req, res, handler) {
     if (req.claim?.downstreamKey) throw new Error('this request is guarded twice')
     if (isOver(req, res)) return
-    const refusal = await attempt.begin()
+    const refusal = await attempt.begin(this.#options.wait > 0 ? watchClient(res) : undefined)
     if (refusal) return sendOutcome(res, refusal)
     if (isOver(req, res)) return attempt.cancel()
 
     const { transaction } = attempt
-    if (transaction) transaction.warn = (message) => this.#warnOnce(message, req)
+    if (transaction) transaction.warn = (message) => this.#warnOnce(message, nameRoute(req))
     const joined = transaction?.client && this.#options.ambient ? transaction : undefined
     const capture = new Capture(res, () => transaction?.noteResponse())
     req.claim = attempt.start(() => transaction ? capture.abort() : capture.releaseSocket())
@@ -160,7 +166,7 @@ class Route {
     this.#running.delete(req)
     if (joined) req.emit = emit
     const replacement = await attempt.finish(response, hasFailed())
-    if (replacement && (response || replacement === 'unconfirmed')) capture.flush(null, () => sendOutcome(res, replacement))
+    if (replacement && (response || attempt.waitedForItself)) capture.flush(null, () => sendOutcome(res, replacement))
     else capture.flush(response, () => response ? res.end(response.body) : res.destroy())
   }
 }

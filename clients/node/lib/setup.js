@@ -32,4 +32,13 @@ function refuseDatabase (database) {
   return refuse(error)
 }
 
-module.exports = { STAND_IN_HINT, SetupError, describeSetup, refuse, refuseDatabase, testing }
+/** Returns a function that logs each message only once. */
+function createWarner () {
+  const logged = new Set()
+  return (/** @type {string} */ message, place = '') => {
+    if (!logged.has(message)) console.warn(`payonce: ${place}${message}`)
+    logged.add(message)
+  }
+}
+
+module.exports = { STAND_IN_HINT, SetupError, createWarner, describeSetup, refuse, refuseDatabase, testing }

@@ -4,6 +4,7 @@
 
 const contract = require('./contract.json')
 const { checkInTransaction } = require('./layers/once')
+const { JOB_TTL } = require('./options')
 const { testing } = require('./setup')
 
 /** @param {string} text */
@@ -21,7 +22,7 @@ function sql (schema) {
 }
 
 /** @type {typeof api.once} */
-async function once (tx, { scope, key, ttl = 30 * 86400, schema }) {
+async function once (tx, { scope, key, ttl = JOB_TTL, schema }) {
   if (testing.standIn) return true
   return checkInTransaction(tx, renameSchema(contract.statements.once, schema), [scope, key, ttl])
 }

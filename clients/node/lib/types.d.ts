@@ -1,3 +1,5 @@
+// eslint-disable-next-line @typescript-eslint/ban-ts-comment
+// @ts-ignore A worker need not have the types of Express.
 import type { NextFunction, Request } from 'express'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ClientBase, Pool, PoolConfig } from 'pg'
@@ -90,9 +92,27 @@ export interface RouteOptions {
   ttl?: number
   /** Bytes of the largest request body and stored response. Default 1 MiB. */
   limit?: number
+  /** Seconds that a duplicate waits for the first request, to get its response instead of 409. Default 0. */
+  wait?: number
   /** More response headers to replay. */
   store?: string[]
 }
+
+export interface RunOptions extends Pick<RouteOptions, 'ambient' | 'recovers' | 'durableClaim' | 'lease' | 'wait'> {
+  /** Commits the function's writes together with its result. After an exception the function runs again. */
+  transaction?: boolean | DataLayer
+  /** Seconds that a result is replayed. Default 30 days. */
+  ttl?: number
+  /** Bytes of the largest stored result. Default 1 MiB. */
+  limit?: number
+  /** Stops the call, with the signal's reason, until the function starts. It never interrupts the function. */
+  signal?: AbortSignal
+}
+/** What JSON keeps of a value. A Date, for example, becomes a string. */
+export type Json<T> = unknown extends T ? T : T extends void ? null : JsonMember<T>
+type JsonMember<T> = T extends { toJSON (): infer Written } ? Written : T extends object ? { [Name in keyof T]: JsonMember<T[Name]> } : T
+/** The first call and a replay get the same value, decoded from the stored JSON. */
+export interface RunResult<T> { value: Json<T>, replayed: boolean }
 
 /** Settings for the guard's own pools (`max` defaults to 10 each), or a pool reserved for the guard. */
 export interface GuardOptions extends PoolConfig {
@@ -102,6 +122,8 @@ export interface GuardOptions extends PoolConfig {
   schema?: string
   /** Seconds for connecting and claiming, after which a request gets 503. Default 2. */
   claimTimeout?: number
+  /** How many duplicates may use `wait` at a time. Any further one is refused at once. Default 256. */
+  maxWaiters?: number
 }
 /** ttl is in seconds. Default 30 days. */
 export interface OnceOptions { scope: string, key: string, ttl?: number, schema?: string }
@@ -115,7 +137,12 @@ export class Guard {
   constructor (options: GuardOptions)
   /** Returns middleware that runs a route once per Idempotency-Key. Put it after authentication. */
   express (options: RouteOptions): Middleware
-  /** Runs work in a new transaction unless the key was seen before. Returns whether it ran. */
+  /**
+   * Runs work once per key, and replays its result. `args` are the values that must not change, as JSON.
+   * It rejects with work's own exception, with a RunError, or for bad input with a TypeError or RangeError.
+   */
+  run<T, Tx = Claim['tx']> (scope: Scope, key: string, args: unknown, work: (claim: Claim<Tx>) => T, options?: RunOptions): Promise<RunResult<Awaited<T>>>
+  /** Runs work in a new transaction unless the key was seen before. Returns whether it ran. It covers only writes to this database; see `run`. */
   once (options: Omit<OnceOptions, 'schema'>, work: (tx: Client) => unknown): Promise<boolean>
   /** Installs or upgrades the guard's SQL. */
   install (): Promise<void>
@@ -127,7 +154,25 @@ export class Guard {
 
 /** Another attempt has taken the key over. Roll back. */
 export class LeaseLostError extends Error {}
-/** Returns true the first time a key is seen. Do the work in the same transaction. */
+/** The base of the errors with which `run` reports that it has no result. */
+export class RunError extends Error {}
+/** The key runs elsewhere, or this attempt lost its lease. Retry after `retryAfter` seconds. */
+export class InProgressError extends RunError {
+  constructor (retryAfter: number)
+  readonly retryAfter: number
+}
+/** The database did not answer, or did not confirm the result or the commit. Retry after `retryAfter` seconds. */
+export class UnavailableError extends RunError {
+  constructor (retryAfter: number, options?: { cause?: unknown })
+  readonly retryAfter: number
+}
+/** An earlier attempt did not finish and `recovers` is off, or this one called `claim.abandon()`. Park the job and alert somebody. */
+export class InDoubtError extends RunError {}
+/** The key was used with other arguments, or under another schema. A retry cannot succeed. */
+export class MismatchError extends RunError {}
+/** The work is done, but its result was too large or was not JSON. Acknowledge the job. */
+export class ResultNotStoredError extends RunError {}
+/** Returns true the first time a key is seen. Do the work in the same transaction. It covers only writes to this database; for other work, use `Guard.run`. */
 export function once (tx: Transaction, options: OnceOptions): Promise<boolean>
 /** Runs work outside the guard's transaction, on another connection. Start and await every query inside work. */
 export function outsideTransaction<T> (work: () => T): T

@@ -44,9 +44,10 @@ function createGate () {
 /** Returns a function that sends a request and summarizes the response. It retries a claim that timed out on a slow machine. */
 function createSender (url) {
   return async function send (key, options = {}) {
-    const { body = {}, retry = true } = options
-    const headers = { ...options.headers, ...key && { 'Idempotency-Key': key }, ...!(body instanceof FormData) && { 'Content-Type': 'application/json' } }
-    const response = await fetch(url, { method: 'POST', headers, body: body instanceof FormData || typeof body === 'string' ? body : JSON.stringify(body) })
+    const { body = {}, retry = true, signal } = options
+    const isForm = body instanceof FormData || body instanceof URLSearchParams
+    const headers = { ...options.headers, ...key && { 'Idempotency-Key': key }, ...!isForm && { 'Content-Type': 'application/json' } }
+    const response = await fetch(url, { method: 'POST', redirect: 'manual', signal, headers, body: isForm || typeof body === 'string' ? body : JSON.stringify(body) })
     const text = await response.text()
     send.last = { headers: response.headers, text }
     const code = response.headers.get('Content-Type') === 'application/problem+json' && JSON.parse(text).code

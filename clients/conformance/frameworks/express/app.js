@@ -42,6 +42,7 @@ const createPurchase = forwardErrors(async (req, res) => {
 
 app.post('/purchases', logIn, guard.express({ scope, transaction: store.client }), createPurchase)
 app.post('/purchases/unguarded', logIn, createPurchase)
+app.post('/purchases/waiting', logIn, guard.express({ scope, transaction: store.client, wait: 60 }), createPurchase)
 app.post('/purchases/short-lease', logIn, guard.express({ scope, transaction: store.client, lease: 1 }), createPurchase)
 app.post('/enveloped', logIn, guard.express({
   scope,

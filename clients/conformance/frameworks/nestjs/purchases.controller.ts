@@ -26,6 +26,12 @@ export class PurchasesController {
     return { id: await this.purchases.purchase(request.user.id, order, claim) }
   }
 
+  @Post('purchases/waiting')
+  @Idempotent({ scope, transaction: PrismaService, wait: 60 })
+  async createPatiently (@Req() request: Request, @Body() order: Order, @CurrentClaim() claim: Claim) {
+    return { id: await this.purchases.purchase(request.user.id, order, claim) }
+  }
+
   @Post('purchases/unguarded')
   async createUnguarded (@Req() request: Request, @Body() order: Order) {
     return { id: await this.purchases.purchase(request.user.id, order) }

@@ -65,6 +65,12 @@ function joinClient (client) {
 }
 
 /**
+ * Returns the layer that the option transaction names, if any.
+ * @type {(option: unknown, ownLayer?: Layer) => Layer | undefined}
+ */
+const joinOption = (option, ownLayer) => Object(option) === option ? joinClient(option) : option ? ownLayer : undefined
+
+/**
  * Returns a function that reads the client's current connection settings.
  * @type {(client: any) => ReadSettings}
  */
@@ -83,4 +89,4 @@ function followSettings (client) {
   throw new TypeError(`settingsFrom must be ${SUPPORTED}, but it is ${describeValue(client)}. Pass connectionString instead. ${STAND_IN_HINT}`)
 }
 
-module.exports = { describeValue, findLayer, findOtherDatabase, followSettings, isChooser, joinClient }
+module.exports = { describeValue, findLayer, findOtherDatabase, followSettings, isChooser, joinClient, joinOption }

@@ -1,0 +1,55 @@
+'use strict'
+// The public error classes; types.d.ts documents them.
+
+class LeaseLostError extends Error {}
+
+class RunError extends Error {
+  name = 'RunError'
+}
+
+class InProgressError extends RunError {
+  name = 'InProgressError'
+
+  /** @param {number} retryAfter */
+  constructor (retryAfter) {
+    super('another attempt with this key is running; retry later')
+    this.retryAfter = retryAfter
+  }
+}
+
+class UnavailableError extends RunError {
+  name = 'UnavailableError'
+
+  /** @param {number} retryAfter @param {ErrorOptions} [options] */
+  constructor (retryAfter, options) {
+    super(`the database did not confirm the claim or the result; retry later${options?.cause ? ` (${options.cause})` : ''}`, options)
+    this.retryAfter = retryAfter
+  }
+}
+
+class InDoubtError extends RunError {
+  name = 'InDoubtError'
+
+  constructor () {
+    super('an attempt with this key did not finish, and may have done the work; check before you repeat it')
+  }
+}
+
+class MismatchError extends RunError {
+  name = 'MismatchError'
+
+  constructor (message = 'this key was used with other arguments') {
+    super(message)
+  }
+}
+
+class ResultNotStoredError extends RunError {
+  name = 'ResultNotStoredError'
+
+  /** @param {ErrorOptions} [options] */
+  constructor (options) {
+    super('the work is done, but its result was too large or was not JSON, so it was not stored', options)
+  }
+}
+
+module.exports = { InDoubtError, InProgressError, LeaseLostError, MismatchError, ResultNotStoredError, RunError, UnavailableError }

@@ -1,0 +1,114 @@
+'use strict'
+// Guard.run. A function's attempt is that of a route whose response is the function's result as JSON.
+/** @import { Reply } from './attempt' */
+/** @import { Row } from './database' */
+/** @import { Base } from './route' */
+/** @import { Claim, RunOptions } from './types' */
+/** @typedef {{ reply: Reply, value?: unknown, error?: unknown }} Ended After status 200, error tells why the reply has no body. */
+
+const { Attempt } = require('./attempt')
+const contract = require('./contract.json')
+const { InDoubtError, InProgressError, MismatchError, ResultNotStoredError, UnavailableError } = require('./errors')
+const { hash } = require('./fingerprint')
+const { serializeArguments, serializeResult } = require('./json')
+const { isChooser, joinOption } = require('./layers')
+const { readRunOptions } = require('./options')
+const { formatScope } = require('./scope')
+const { testing } = require('./setup')
+
+// PostgreSQL counts code points, and would get the same character for every lone surrogate.
+const STORABLE = /^[^\0\p{Surrogate}]{1,255}$/u
+const HEADERS = new Map([['Content-Type', 'application/json']])
+const [RETURNED, THREW, STILL_RUNNING] = [200, 500, 504]
+
+/** @type {(status: number, body?: Buffer | null) => Reply} */
+const createReply = (status, body = Buffer.alloc(0)) => ({ status, headers: HEADERS, body })
+
+/** @type {(scope: unknown, key: unknown, args: unknown) => import('./attempt').Identity} */
+function identify (scope, key, args) {
+  const text = formatScope(scope)
+  if (text === undefined || !STORABLE.test(text)) throw new TypeError('scope must be a non-empty string, a number or an array of these, with at most 255 characters and no U+0000')
+  if (typeof key !== 'string' || !STORABLE.test(key)) throw new TypeError('key must be a string of 1 to 255 characters without U+0000')
+  return { scope: text, key, target: contract.run_target, hash: hash(serializeArguments(args)), previousHash: null }
+}
+
+/** @type {(work: () => unknown) => Promise<Ended>} */
+async function callFunction (work) {
+  let value
+  try {
+    value = await work()
+  } catch (error) {
+    return { reply: createReply(THREW), error }
+  }
+  try {
+    return { reply: createReply(RETURNED, Buffer.from(serializeResult(value))), value }
+  } catch (error) {
+    return { reply: createReply(RETURNED, null), value, error }
+  }
+}
+
+/**
+ * Returns a stored result, or throws the error that stands for any other outcome.
+ * @type {(row: Row, lease: number) => { value: any, replayed: boolean }}
+ */
+function readOutcome (row, lease) {
+  switch (row.outcome) {
+    case 'replay':
+      if (row.status !== RETURNED) throw new ResultNotStoredError()
+      try {
+        return { value: JSON.parse(row.body.toString()), replayed: true }
+      } catch {
+        throw new ResultNotStoredError() // the message of a JSON error quotes the result
+      }
+    case 'conflict': throw new InProgressError(lease)
+    case 'in_doubt': throw new InDoubtError()
+    case 'mismatch': throw new MismatchError()
+    case 'other_schema': throw new MismatchError(contract.messages.other_schema)
+    default: throw new UnavailableError(contract.problems.unavailable.retry_after, { cause: row.cause })
+  }
+}
+
+/**
+ * @param {Base} base @param {(message: string) => void} warn
+ * @param {unknown} scope @param {unknown} key @param {unknown} args @param {(claim: Claim) => unknown} work @param {RunOptions} [given]
+ */
+async function runJob (base, warn, scope, key, args, work, given) {
+  const identity = identify(scope, key, args)
+  // Calling a generator runs nothing, and its key would count as done.
+  if (typeof work !== 'function' || /Generator/.test(Object.prototype.toString.call(work))) throw new TypeError('run needs a function that does the work')
+  const { transaction: client, signal, ...options } = readRunOptions(given)
+  if (isChooser(client)) throw new TypeError('transaction must be true or a client, because a job has no request to choose one by')
+  const { standIn } = testing
+  const layer = standIn ? standIn.join(client) : joinOption(client, base.ownLayer)
+  signal?.throwIfAborted()
+
+  const attempt = new Attempt({ ...options, ...base, layer }, standIn ? null : identity, identity.key)
+  const refusal = await attempt.begin(signal)
+  if (signal?.aborted) {
+    if (!refusal) await attempt.cancel()
+    throw signal.reason
+  }
+  if (refusal) return readOutcome(refusal, options.lease)
+
+  const { transaction } = attempt
+  if (transaction) transaction.warn = warn
+  /** @type {Ended} */
+  const { reply, value, error } = await new Promise((resolve) => {
+    const started = attempt.start(() => transaction && resolve({ reply: createReply(STILL_RUNNING) }))
+    const claim = standIn && !layer ? { ...started, tx: standIn.createClaim(identity.key, client).tx } : started
+    const call = () => callFunction(() => work(claim))
+    ;(transaction && options.ambient ? transaction.enter(call) : call()).then(resolve)
+  })
+  transaction?.noteResponse()
+  const { declared } = attempt
+  const replacement = await attempt.finish(reply, reply.status !== RETURNED)
+
+  if (reply.status === THREW) throw error
+  if (replacement?.outcome !== 'replay' && declared === 'unknown') throw new InDoubtError()
+  if (replacement) return readOutcome(replacement, options.lease)
+  if (reply.status === STILL_RUNNING) throw new InProgressError(options.lease)
+  if (!declared && (!reply.body || reply.body.length > options.limit)) throw new ResultNotStoredError(error ? { cause: error } : undefined)
+  return { value: reply.body ? JSON.parse(reply.body.toString()) : value, replayed: false }
+}
+
+module.exports = { runJob }
