@@ -19,9 +19,10 @@ done
 
 # Results are never cached: they depend on PostgreSQL, which Go's cache cannot see.
 # `make lint` runs vet. The fixed -parallel keeps a package within its server's connections.
-# A GOGC that speeds up the compiler must not reach the tests that measure memory.
 # Tests often wait, so one more package runs than there are processors.
-run_tests() { go test -count=1 -vet=off -exec 'env -u GOGC' -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -parallel 4 -timeout 30m "$@"; }
+run_tests() {
+    go test -count=1 -vet=off -exec "'$PWD/scripts/start-test.sh'" -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -parallel 4 -timeout 30m "$@" 3>&2
+}
 
 # In this mode, which PgBouncer needs, the driver does not learn parameter types from the server.
 run_for_pooler() { PAYONCE_TEST_URL_OPTIONS=default_query_exec_mode=exec run_tests "$@"; }
