@@ -31,14 +31,15 @@ done
 # package-lock.json, or knows its types from ours.
 modules=$(scripts/npm-packages.sh scripts/lint)
 types() {
-    local options=$1 found="\"$modules/@types/*\"" lock
+    local options=$1 found="\"$modules/@types/*\"" lock packages
     shift
     for lock in $(files '*package-lock.json'); do
-        found="$found, \"$(scripts/npm-packages.sh "$(dirname "$lock")" path)/*\""
+        packages=$(scripts/npm-packages.sh "$(dirname "$lock")" path)
+        found="$found, \"$packages/@types/*\", \"$packages/*\""
     done
     cat >"$work/tsconfig.json" <<END
 { "compilerOptions": { "allowJs": true, "checkJs": true, "noEmit": true, "skipLibCheck": true, "target": "es2022",
-    "moduleResolution": "node", "typeRoots": ["$modules/@types"], "paths": { "*": [$found] }, $options },
+    "moduleResolution": "node", "typeRoots": ["$modules/@types"], "paths": { "payonce": ["$PWD/clients/node/lib/types.d.ts"], "*": [$found] }, $options },
   "files": [$(printf '"%s",' "$@" | sed 's/,$//')] }
 END
     "$modules/.bin/tsc" --project "$work/tsconfig.json"
@@ -47,8 +48,9 @@ echo "JavaScript: tsc"
 # Every element of a page has a dataset; the checker knows it of HTML's alone.
 echo 'interface Element { dataset: DOMStringMap }' >"$work/page.d.ts"
 mapfile -t browser < <(files 'internal/console/*.js' 'examples/checkout/*.js' | sed "s|^|$PWD/|")
-mapfile -t node < <(files 'examples/*.js' ':!examples/checkout' | sed "s|^|$PWD/|")
+mapfile -t node < <(files 'examples/*.js' ':!examples/checkout' ':!examples/browser/pay.js' | sed "s|^|$PWD/|")
 types '"types": [], "lib": ["es2022", "dom", "dom.iterable"]' "$work/page.d.ts" "${browser[@]}"
+types '"types": [], "lib": ["es2022", "dom"]' "$PWD/examples/browser/pay.js"
 types '"types": ["node"], "module": "commonjs"' "${node[@]}"
 
 echo "The benchmark's apps"

@@ -1,0 +1,23 @@
+package browser_test
+
+import (
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Each block of code in the guide names the file that it comes from.
+func TestGuideShowsTheAppsCode(t *testing.T) {
+	t.Parallel()
+	guide, err := os.ReadFile("../../docs/browsers.md")
+	require.NoError(t, err)
+	blocks := regexp.MustCompile("(?s)(?:<!-- from (\\S+) -->\n)?```js\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
+	require.NotEmpty(t, blocks)
+	for _, block := range blocks {
+		source, err := os.ReadFile(block[1])
+		require.NoError(t, err, block[2])
+		require.Contains(t, string(source), "\n"+block[2])
+	}
+}

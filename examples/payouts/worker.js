@@ -1,0 +1,86 @@
+'use strict'
+// Pays each withdrawal on the queue "payouts" with at most one Stripe transfer.
+/** @import { Job } from 'bullmq' */
+/** @import { Claim } from 'payonce' */
+/** @typedef {{ id: string, attempt: number, amount: number, currency: string, destination: string, requestedAt: string }} Withdrawal */
+
+const { DelayedError, UnrecoverableError, Worker } = require('bullmq')
+const { Guard, InDoubtError, InProgressError, MismatchError, ResultNotStoredError, UnavailableError } = require('payonce')
+const Stripe = require('stripe')
+
+const HOUR = 3600 // all durations are in seconds
+const RESEND_WINDOW = 23 * HOUR // Stripe keeps a key for 24 hours; the last hour is for slow requests and wrong clocks
+const CLOCK_SKEW = 300
+const TTL = 30 * 24 * HOUR
+const LEASE = Number(process.env.LEASE_SECONDS ?? 60)
+
+const guard = new Guard({ connectionString: process.env.DATABASE_URL })
+const api = new URL(process.env.STRIPE_URL ?? 'https://api.stripe.com')
+const stripe = new Stripe(process.env.STRIPE_SECRET_KEY ?? '', {
+  host: api.hostname, port: api.port, protocol: api.protocol === 'http:' ? 'http' : 'https', maxNetworkRetries: 0 // the queue retries
+})
+
+/** @param {Withdrawal} withdrawal Nothing went to Stripe before it was requested, so Stripe's key is at most this old. */
+const measureAge = (withdrawal) => (Date.now() - Date.parse(withdrawal.requestedAt)) / 1000
+
+/** @param {Withdrawal} withdrawal @param {Claim} claim */
+async function sendTransfer (withdrawal, claim) {
+  const { id, amount, currency, destination } = withdrawal
+  const mayHaveRun = claim.recovered || measureAge(withdrawal) >= TTL - HOUR // after its TTL, the guard has forgotten the key too
+  if (mayHaveRun) {
+    const [earlier] = (await stripe.transfers.list({ transfer_group: id, limit: 1 })).data
+    if (earlier) return { transfer: earlier.id }
+    // An empty list is no proof, because it may lag. Only Stripe's memory of the key makes a second request safe.
+    if (measureAge(withdrawal) >= RESEND_WINDOW) return claim.abandon()
+  }
+  try {
+    const parameters = { amount, currency, destination, transfer_group: id, metadata: { withdrawal: id } }
+    const transfer = await stripe.transfers.create(parameters, { idempotencyKey: claim.downstreamKey })
+    return { transfer: transfer.id }
+  } catch (error) {
+    // Stripe validates a request before it looks at the key, so only a replayed refusal speaks for earlier requests too.
+    if (error instanceof Stripe.errors.StripeInvalidRequestError && (!mayHaveRun || error.headers?.['idempotent-replayed'] === 'true')) {
+      return { refused: error.code ?? error.message }
+    }
+    throw error // the result is unknown, and the next attempt has claim.recovered
+  }
+}
+
+/**
+ * Returning acknowledges the job. An error parks it among the queue's failed jobs.
+ * @param {Job<Withdrawal>} job @param {string} [token]
+ */
+async function handleJob (job, token) {
+  const withdrawal = job.data
+  if (!withdrawal.id || !Number.isInteger(withdrawal.attempt) || !(measureAge(withdrawal) > -CLOCK_SKEW)) {
+    throw new UnrecoverableError('invalid: a withdrawal needs an id, an attempt number and a requestedAt in the past')
+  }
+  try {
+    const key = `${withdrawal.id}/${withdrawal.attempt}`
+    const options = { recovers: true, lease: LEASE, ttl: TTL }
+    const { value, replayed } = await guard.run('payouts', key, withdrawal, (claim) => sendTransfer(withdrawal, claim), options)
+    return { ...value, replayed }
+  } catch (error) {
+    if (error instanceof ResultNotStoredError) return {} // the work is done
+    if (error instanceof InDoubtError) throw new UnrecoverableError('in doubt: look for the transfer at Stripe')
+    if (error instanceof MismatchError) throw new UnrecoverableError('mismatch: this attempt had other values before')
+    if (error instanceof InProgressError || error instanceof UnavailableError) return retryLater(job, token, error, error.retryAfter)
+    if (error instanceof Stripe.errors.StripeError) return retryLater(job, token, error, LEASE)
+    throw error
+  }
+}
+
+/** @param {Job<Withdrawal>} job @param {string | undefined} token @param {Error} error @param {number} seconds */
+async function retryLater (job, token, error, seconds) {
+  console.log(`${job.data.id} is retried after ${error.constructor.name}`)
+  await job.moveToDelayed(Date.now() + seconds * 1000, token) // this uses up none of the job's attempts
+  throw new DelayedError()
+}
+
+// A stalled job is one whose worker died. Delivering it again is safe, however often that happens.
+const stalls = { lockDuration: LEASE * 1000, stalledInterval: LEASE * 500, maxStalledCount: 1000 }
+const worker = new Worker('payouts', handleJob, { connection: { url: process.env.REDIS_URL }, concurrency: 10, ...stalls })
+worker.on('ready', () => console.log('waiting for payouts'))
+worker.on('stalled', (id) => console.log(`job ${id} is delivered again`))
+worker.on('failed', (job, error) => console.error(`${job?.data.id} is parked: ${error.message}`)) // alert a person here
+worker.on('error', (error) => console.error(error.message))
