@@ -129,6 +129,32 @@ class OrderTest(TransactionTestCase):
             assert self.post(path) == (refusal, False)
         assert Order.objects.count() == 2`)
 	require.Contains(t, p.run("cd web; python manage.py makemigrations; python manage.py test --no-input 2>&1"), "Ran 1 test")
+	checkDevelopmentProfile(t, p)
+}
+
+// checkDevelopmentProfile sends one request twice, with the recipe for SQLite and on both databases.
+func checkDevelopmentProfile(t *testing.T, p *project) {
+	p.write("web/shop/development.py", p.readBlock(pythonReadme, "connection.vendor")+`
+from django.http import HttpResponse
+from django.urls import path
+from shop.models import Order
+urlpatterns = [path("", route(scope="shop", transaction=True)(lambda request: HttpResponse(Order.objects.create().pk)))]`)
+	p.write("web/shop/development_tests.py", `from django.test import TestCase, override_settings
+from shop.models import Order
+
+class OrderTest(TestCase):
+    @override_settings(ROOT_URLCONF="shop.development")
+    def test_retry(self):
+        for _ in range(2):
+            while (status := self.client.post("/", headers={"Idempotency-Key": "1"}).status_code) == 503:
+                pass
+            assert status == 200
+        print("orders:", Order.objects.count())`)
+	p.write("web/config/sqlite.py", `from config.settings import *
+DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}}`)
+	const command = "cd web; python manage.py test --no-input shop.development_tests --settings config."
+	require.Contains(t, p.run(command+"sqlite"), "orders: 2")
+	require.Contains(t, p.run(command+"settings"), "orders: 1")
 }
 
 // checkPythonMigrations compares what the README's migrations install with the package's own command.

@@ -10,7 +10,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._core import switch
-from ._core.errors import SetupError, log
+from ._core.errors import log
+from ._core.own_keys import delete_own_keys, note_claim
 from ._core.threads import run_apart
 
 if TYPE_CHECKING:
@@ -23,6 +24,7 @@ _TEST_RUNNERS = ("_pytest", "unittest", "nose2", "behave")
 _TEST_NAME = re.compile(r"(?<![a-z])(?:py|unit)?test(?:s|ing|db)?(?![a-z])", re.IGNORECASE)
 _active: list["StandIn"] = []
 """The latest one applies. They may end in any order."""
+switch.note_claim = note_claim
 
 
 class StandIn:
@@ -103,9 +105,10 @@ def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:
 
 
 def reset(guard: "Guard | django.Guard", *, install: bool = False, database: str | None = None) -> None:
-    """Deletes every key in the guard's database, in a commit of its own, and closes the guard's idle connections.
+    """Deletes the test's keys from the guard's database, in a commit of its own, and closes the guard's idle connections.
 
-    It refuses unless that database is a test's: Django's test database, one with the word test in its name, or the one that database names.
+    Those are all keys in Django's test database, in one with the word test in its name, and in the one that database names.
+    Elsewhere they are the keys that this process has claimed, and the last test's are deleted at exit.
     The database role must own the guard's schema. install first installs the SQL if it is missing or old.
     """
     if guard._database.supplied:
@@ -120,9 +123,7 @@ async def reset_async(guard: "Guard | django.Guard", *, install: bool = False, d
     own.check_vendor()
     own.close()
     name = await own.read_name()
-    if not (name == database if database is not None else _TEST_NAME.search(name) or own.is_runners(name)):
-        raise SetupError(
-            f"reset refuses to delete the keys of the database {name!r}, which may not be the test's."
-            " Give the guard your test's database; if this is the one, pass its name as database="
-        )
-    await own.reset(install)
+    if install and await own.find_problem():
+        await own.install()
+    is_tests = name == database if database is not None else _TEST_NAME.search(name) or own.is_runners(name)
+    await (own.delete_keys("true") if is_tests else delete_own_keys(own, name))

@@ -142,10 +142,10 @@ class ViewTest(ViewCase):
         self.expect("402", writes=1)
 
     def test_slow_provider_holds_no_transaction(self) -> None:
-        idle = "SELECT FROM pg_stat_activity WHERE datname = current_catalog AND state LIKE 'idle in transaction%'"
+        idle = "SELECT query FROM pg_stat_activity WHERE datname = current_catalog AND state LIKE 'idle in transaction%'"
         self.write = lambda: None
-        self.serve(lambda request: HttpResponse(str(admin.execute(idle).rowcount)))
-        self.assertEqual((self.post(), self.body), ("200", b"0"))
+        self.serve(lambda request: HttpResponse(str(admin.execute(idle).fetchall())))
+        self.assertEqual((self.post(), self.body), ("200", b"[]"))
 
     def test_view_runs_at_the_top_level(self) -> None:
         self.serve(lambda request: HttpResponse(self.run_sql("SELECT pg_export_snapshot()")))
@@ -230,6 +230,10 @@ class ViewTest(ViewCase):
             self.key += "-next"
             self.serve(lambda request, later=later: [connection.connection.commit(), later(), 1 / 0])
             self.expect("500", "409 outcome_unknown", writes=1)
+
+    def test_commit_as_sql_on_the_driver_leaves_an_error_in_doubt(self) -> None:
+        self.serve(lambda request: [*map(connection.connection.cursor().execute, ("COMMIT", "SELECT 1")), 1 / 0])
+        self.expect("500", "409 outcome_unknown", writes=1)
 
     def test_failure_outside_the_view_rolls_back(self) -> None:
         self.serve(lambda request: HttpResponse(), outer=lambda view: lambda request: view(request) and 1 / 0)

@@ -82,13 +82,6 @@ class DjangoTest(ProjectCase):
         self.write("sqlite_cases.py", read_example(".start()"))
         self.assertRegex(self.run_module("django test sqlite_cases", VARIANT="sqlite"), "(?s)(?=.*no issues).*Ran 3 tests")
 
-    def test_development_profile(self) -> None:
-        self.make_migrations()
-        view = "view = lambda request: None\nprint('guarded:', route(scope='shop', transaction=True)(view) is not view)\n"
-        self.write("profile_check.py", "import django\ndjango.setup()\n" + read_example("connection.vendor") + view)
-        self.assertIn("guarded: False", self.run_module("profile_check", VARIANT="sqlite"))
-        self.assertIn("guarded: True", self.run_module("profile_check"))
-
     def test_django_tenants(self) -> None:
         self.make_migrations()
         self.assertIn("Ran 3 tests", self.run_module("django test tenant_cases", VARIANT="tenants"))

@@ -131,6 +131,23 @@ class Psycopg2Test(AppTest):
             self.serve(before, commit_and_go_on, read, lambda session: 1 / 0)
             await self.expect("500", "409 outcome_unknown", writes=1)
 
+    async def test_commit_as_sql_on_a_raw_cursor_leaves_an_error_in_doubt(self) -> None:
+        def send(*statements: str) -> Callable[[Session], None]:
+            def step(session: Session) -> None:
+                pooled = session.connection().connection
+                for statement in statements:
+                    is_native = self.driver == "asyncpg"
+                    await_only(pooled.driver_connection.execute(statement)) if is_native else pooled.cursor().execute(statement)
+
+            return step
+
+        scripts = (("COMMIT", "SELECT 1"), ("COMMIT", "SELECT 1/0"), ("end", "BEGIN"), ("SELECT 1; /* a */ COMMIT; BEGIN",))
+        for statements in (*scripts, ("COMMIT AND CHAIN",)):
+            self.serve(self.write, send(*statements), lambda session: 1 / 0)
+            await self.expect("500", "409 outcome_unknown", writes=1)
+        self.serve(self.write, send("SELECT 1 AS commit", "DO $$ BEGIN BEGIN NULL; END; END; $$"), lambda session: 1 / 0)
+        await self.expect("500", "500", writes=0)
+
     async def test_handler_starts_over_and_keeps_its_claim(self) -> None:
         def fail_commit(session: Session) -> None:
             session.execute(text("CREATE TEMPORARY TABLE twins (id int UNIQUE INITIALLY DEFERRED)"))

@@ -5,6 +5,7 @@ import subprocess
 import sys
 import uuid
 from collections.abc import Iterator
+from importlib.util import find_spec
 from typing import Any
 
 import payonce
@@ -112,19 +113,44 @@ class ResetTest(AppTest):
                     await self.expect("201", "201 replay")
                 await reset_async(self.guard)
 
-    async def test_real_database_is_refused(self) -> None:
-        with create_database(prefix="latest_") as url:
-            with psycopg.connect(url) as connection:
-                connection.execute(payonce.sql())
+    async def test_real_database_loses_only_the_keys_of_this_process(self) -> None:
+        with create_database(prefix="latest_") as url, psycopg.connect(url, autocommit=True) as other:
+            other.execute(payonce.sql())
+            other.execute("SELECT guard.once('shop', 'real'), guard.once('shop', 'copied')")
+            other.execute("UPDATE guard.idempotency_keys SET created_at = '2020-01-01' WHERE key = 'copied'")
+            with psycopg.connect(URL) as elsewhere, elsewhere.transaction(force_rollback=True):
+                self.assertTrue(payonce.once_sync(elsewhere, "shop", "copied"))
             self.start(url)
             self.route()(handle)
-            await self.expect("201")
-            for options in ({}, {"install": True}, {"database": "test_shop"}):
-                self.assertRaisesRegex(payonce.SetupError, "refuses", reset, self.guard, **options)
-            await self.expect("201 replay")
-            reset(self.guard, database=conninfo_to_dict(url)["dbname"])
-            await self.expect("201")
-            await self.guard.close()
+            with self.assertLogs("payonce") as logs:
+                for options in ({}, {"install": True}, {"database": "test_shop"}):
+                    await self.expect("201", "201 replay")
+                    with other.transaction():
+                        self.assertEqual([payonce.once_sync(other, "shop", key) for key in ("é'$$%", "real")], [True, False])
+                    reset(self.guard, **options)
+                    self.assertEqual(set(other.execute("SELECT key FROM guard.idempotency_keys")), {("copied",), ("real",)})
+            self.assertEqual(len(logs.output), 1)
+            await reset_async(self.guard, database=conninfo_to_dict(url)["dbname"])
+            self.assertEqual(other.execute("SELECT FROM guard.idempotency_keys").rowcount, 0)
+
+    def test_next_run_starts_clean(self) -> None:
+        program = """
+import sys, payonce.testing
+if sys.argv[1] == "django":
+    import django.conf, payonce.django, psycopg
+    options = psycopg.conninfo.conninfo_to_dict(sys.argv[2])
+    database = {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}
+    django.conf.settings.configure(DATABASES={"default": database})
+    django.setup()
+guard = payonce.django.Guard(claim_timeout=120) if sys.argv[1] == "django" else payonce.Guard(sys.argv[2], claim_timeout=120)
+payonce.testing.reset(guard, install=True)
+assert not guard.run_sync("shop", "1", None, lambda claim: 1).replayed"""
+        with create_database(prefix="latest_") as url:
+            url = url.replace("127.0.0.1", "localhost")
+            runs = [("psycopg", url), ("asyncpg", with_driver("asyncpg", url)), *([("django", url)] if find_spec("django") else [])]
+            for arguments in (*runs, runs[0]):
+                result = subprocess.run([sys.executable, "-c", program, *arguments], capture_output=True, text=True)
+                self.assertRegex(result.stderr, r"\Athe database .* may not be the test's.*\n\Z")
 
     async def test_pool_of_the_application(self) -> None:
         async with AsyncConnectionPool(URL, open=False, min_size=1) as pool:

@@ -6,8 +6,10 @@ import os
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from importlib import import_module
 from typing import Any
 
+import django
 from django.conf import settings
 from django.core.asgi import get_asgi_application
 from django.db import IntegrityError, OperationalError, connection, connections, models, transaction
@@ -20,14 +22,15 @@ from psycopg.conninfo import conninfo_to_dict
 options = conninfo_to_dict(os.environ["DATABASE_URL"])
 database = {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}
 settings.configure(
-    DATABASES={"default": database, "audit": dict(database)}, MIDDLEWARE=["payonce.django.Middleware"], ROOT_URLCONF=__name__,
+    DATABASES={"default": database, "audit": dict(database)}, ROOT_URLCONF=__name__, SECRET_KEY="only for tests", SESSION_ENGINE="sessions",
+    MIDDLEWARE=[__name__ + ".record_session", "django.contrib.sessions.middleware.SessionMiddleware", "payonce.django.Middleware"],
 )
 logging.basicConfig()
 guard = Guard(claim_timeout=60)
 patterns: dict[str, Callable[[str], Any]] = {}
 urlpatterns = [path("patterns", lambda request: JsonResponse(list(patterns), safe=False))]
 urlpatterns += [path("drain", lambda request: HttpResponse(status=204))]
-app = get_asgi_application()
+django.setup()
 ordered = Signal()
 
 
@@ -53,9 +56,22 @@ def handle_error(request: HttpRequest) -> HttpResponse:
 handler500 = handle_error
 
 
-def pattern(work: Callable[[str], Any], outer: Callable[[Any], Any] = lambda view: view) -> None:
+def record_session(get_response: Any) -> Any:
+    """Adds a row with what the cookie of a new session leads to."""
+
+    def call(request: HttpRequest) -> Any:
+        response = get_response(request)
+        if cookie := response.cookies.get("sessionid"):
+            add(import_module("sessions").SessionStore(cookie.value)["order"], "session")
+        return response
+
+    return call
+
+
+def pattern(work: Callable[..., Any], outer: Callable[[Any], Any] = lambda view: view) -> None:
     def view(request: HttpRequest) -> HttpResponseBase:
-        result = work(json.loads(request.body)["order_id"])
+        order = json.loads(request.FILES["file"].read() if request.FILES else request.body)["order_id"]
+        result = work(order, request) if "request" in work.__annotations__ else work(order)
         return result if isinstance(result, HttpResponseBase) else JsonResponse(result, safe=False, status=201)
 
     patterns[work.__name__] = work
@@ -250,6 +266,24 @@ def masked_object(order: str) -> str:
     return row.name
 
 
+@pattern
+def new_session(order: str, request: HttpRequest) -> None:
+    request.session["order"] = order
+    request.session.create()  # as a login does
+
+
+@pattern
+def new_session_and_decline(order: str, request: HttpRequest) -> HttpResponse:
+    request.session["order"] = order
+    request.session.create()
+    return HttpResponse(status=402)
+
+
+@pattern
+def upload(order: str, request: HttpRequest) -> Any:
+    return request.FILES["file"].size, add(order, request.FILES["file"].name).name
+
+
 def deadlock_once(order: str) -> None:
     with transaction.atomic():
         add(order, "a")
@@ -274,3 +308,22 @@ def wrapped_response(order: str) -> str:
 failed: set[str] = set()
 pattern(deadlock_once, retry)
 pattern(wrapped_response, lambda view: lambda request: JsonResponse({"code": 0, "data": json.loads(view(request).content)}))
+api = get_asgi_application()
+
+
+async def app(scope: Any, receive: Any, send: Any) -> None:
+    """The twin test sends JSON. For the upload patterns, this makes it the file of a form."""
+
+    async def receive_form() -> Any:
+        message = await receive()
+        if message["type"] == "http.request":
+            message["body"] = (parts.pop() if parts else b"") + message["body"] + (b"" if message["more_body"] else end)
+        return message
+
+    if "upload" not in scope.get("path", ""):
+        return await api(scope, receive, send)
+    parts, end = [b'--x\r\nContent-Disposition: form-data; name="file"; filename="order.json"\r\n\r\n'], b"\r\n--x--\r\n"
+    headers = dict(scope["headers"])
+    length = int(headers[b"content-length"]) + len(parts[0] + end)
+    headers |= {b"content-type": b"multipart/form-data; boundary=x", b"content-length": b"%d" % length}
+    await api({**scope, "headers": list(headers.items())}, receive_form, send)

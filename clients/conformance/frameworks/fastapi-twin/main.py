@@ -1,6 +1,7 @@
 """Patterns of real services with a SQLAlchemy session, with and without the guard. twin_test.go describes the routes."""
 
 import functools
+import json
 import os
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -8,20 +9,20 @@ from contextlib import suppress
 from typing import Any
 
 import payonce
-from fastapi import Body, Depends, FastAPI, HTTPException, Response
+from fastapi import Body, Depends, FastAPI, HTTPException, Response, UploadFile
 from fastapi.responses import StreamingResponse
 from sqlalchemy import create_engine, event, func, select, text
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
 engine = create_engine("postgresql+psycopg:" + os.environ["DATABASE_URL"].split(":", 1)[1])
-app, guard = FastAPI(), payonce.Guard(engine, claim_timeout=60)
-guard.attach(app)
+api, guard = FastAPI(), payonce.Guard(engine, claim_timeout=60)
+guard.attach(api)
 patterns: list[str] = []
 queue = ThreadPoolExecutor(1)
-app.post("/patterns")(lambda: patterns)
-app.post("/drain", status_code=204)(lambda: queue.submit(int).result() or None)
-app.exception_handler(Exception)(lambda request, error: Response(status_code=500))
+api.post("/patterns")(lambda: patterns)
+api.post("/drain", status_code=204)(lambda: queue.submit(int).result() or None)
+api.exception_handler(Exception)(lambda request, error: Response(status_code=500))
 
 
 class Base(DeclarativeBase):
@@ -51,9 +52,13 @@ def pattern(work: Callable[[Session, str], Any]) -> None:
     def handle(order_id: str = Body(embed=True), db: Session = Depends(get_db)) -> Any:
         return work(db, order_id)
 
-    patterns.append(work.__name__)
-    app.post("/plain/" + work.__name__, status_code=201)(functools.partial(handle))  # the guard refuses the bare function
-    app.post("/guarded/" + work.__name__, status_code=201)(guard.route(scope="shop", transaction=Depends(get_db))(handle))
+    serve(handle, work.__name__)
+
+
+def serve(handle: Callable[..., Any], name: str = "") -> None:
+    patterns.append(name := name or handle.__name__)
+    api.post("/plain/" + name, status_code=201)(functools.partial(handle))  # the guard refuses the bare function
+    api.post("/guarded/" + name, status_code=201)(guard.route(scope="shop", transaction=Depends(get_db))(handle))
 
 
 def add(db: Session, order: str, name: str, **fields: Any) -> Row:
@@ -217,3 +222,40 @@ def masked_object(db: Session, order: str) -> str:
     row = save(db, order, "4242")
     row.name = "****"
     return row.name
+
+
+def open_web_session(db: Session = Depends(get_db)) -> Iterator[dict[str, str]]:
+    """A visitor's session, which is saved when the handler has returned."""
+    values: dict[str, str] = {}
+    yield values
+    save(db, values["order"], "session")
+
+
+@serve
+def web_session(
+    order_id: str = Body(embed=True), db: Session = Depends(get_db), values: Any = Depends(open_web_session, scope="function"),
+) -> None:
+    values["order"] = add(db, order_id, "a").order_id
+
+
+@serve
+def upload(file: UploadFile, db: Session = Depends(get_db)) -> Any:
+    return file.size, save(db, json.load(file.file)["order_id"], str(file.filename)).name
+
+
+async def app(scope: Any, receive: Any, send: Any) -> None:
+    """The twin test sends JSON. For the upload patterns, this makes it the file of a form."""
+
+    async def receive_form() -> Any:
+        message = await receive()
+        if message["type"] == "http.request":
+            message["body"] = (parts.pop() if parts else b"") + message["body"] + (b"" if message["more_body"] else end)
+        return message
+
+    if "upload" not in scope.get("path", ""):
+        return await api(scope, receive, send)
+    parts, end = [b'--x\r\nContent-Disposition: form-data; name="file"; filename="order.json"\r\n\r\n'], b"\r\n--x--\r\n"
+    headers = dict(scope["headers"])
+    length = int(headers[b"content-length"]) + len(parts[0] + end)
+    headers |= {b"content-type": b"multipart/form-data; boundary=x", b"content-length": b"%d" % length}
+    await api({**scope, "headers": list(headers.items())}, receive_form, send)

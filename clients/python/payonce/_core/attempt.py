@@ -11,6 +11,7 @@ from typing import Any, get_args
 from .._postgres.database import Database
 from .._postgres.statements import Call
 from .._transactions.base import Ending, Transaction
+from . import switch
 from .claim import Claim
 from .contract import CONTRACT
 from .errors import is_sql_missing, log, report_failure
@@ -85,7 +86,7 @@ class Attempt:
     async def begin(self, parts: Sequence[str], name: str, request: Request) -> Response | None:
         """Claims the key in the scope with these parts, or returns what to send instead of running the handler. It may be repeated."""
         claim, transaction, self._accept_encoding = self.claim, self.transaction, request.accept_encoding
-        key = Key(self._options, join_scope(parts), name, request, bool(transaction))
+        key = Key(self._options, scope := join_scope(parts), name, request, bool(transaction))
         try:
             row = await key.claim((lambda: transaction.claim(key)) if transaction else key.claim_apart)
         except Exception as error:
@@ -95,6 +96,7 @@ class Attempt:
             warn_about_tenants(transaction.tenant_evidence)
         if row[0] != "claimed":
             return build_response(row, self._accept_encoding)
+        switch.note_claim(scope, name)
         self.key, claim.key, claim.recovered, claim.downstream_key = key, name, key.recovered, key.downstream_key
         claim._hold, claim._record_commit = key.build_record(False), key.build_record(True)
         return await self._start_transaction()

@@ -185,12 +185,12 @@ class Database:
             self._diagnosis = (monotonic() if problem else float("-inf"), problem)
         return problem
 
-    async def reset(self, install: bool) -> None:
-        if install and await self.find_problem():
-            await self.install()
+    async def delete_keys(self, condition: str) -> None:
         # An open transaction of the test may have locked a key, and would never let the DELETE finish.
+        statement = f"SET LOCAL lock_timeout = '{FINISH_TIMEOUT:g}s'; {self.statements['reset']} WHERE {condition}"
         try:
-            await self._fetch_alone(f"DO $$ BEGIN SET LOCAL lock_timeout = '{FINISH_TIMEOUT:g}s'; {self.statements['reset']}; END $$")
+            await self._fetch_alone(f"DO $$ BEGIN {statement}; END $$")
         except Exception:
-            await self.check()
+            if is_in_loop():
+                await self.check()
             raise

@@ -26,11 +26,11 @@ _NO_SNAPSHOT = re.compile(r"\s*(?:/\*[^*]*\*/\s*)?(?:SET|SHOW|LOCK|SAVEPOINT|REL
 class _PendingCheck:
     """A coroutine would be true if its await were forgotten, and every duplicate would pass."""
 
-    def __init__(self, *args: Any) -> None:
-        self._args = args
+    def __init__(self, tx: Any, call: Call) -> None:
+        self._tx, self._call = tx, call
 
     def __await__(self) -> Generator[Any, None, bool]:
-        return check(*self._args).__await__()
+        return _note_once(self._call, (yield from check(self._tx, *self._call).__await__()))
 
     def __bool__(self) -> bool:
         raise TypeError("await payonce.once(...), or use once_sync")
@@ -42,12 +42,19 @@ def once(tx: Any, scope: Name, key: Name, ttl: float | timedelta = timedelta(day
     It covers only writes to this database. For work that calls another service, use Guard.run.
     tx is a psycopg or asyncpg connection, or a SQLAlchemy session or connection.
     """
-    return _PendingCheck(tx, *_build_once(scope, key, ttl, schema))
+    return _PendingCheck(tx, _build_once(scope, key, ttl, schema))
 
 
 def once_sync(tx: Any, scope: Name, key: Name, ttl: float | timedelta = timedelta(days=30), *, schema: str = "guard") -> bool:
     """Like once, for synchronous psycopg, SQLAlchemy and Django connections."""
-    return check_sync(tx, *_build_once(scope, key, ttl, schema))
+    call = _build_once(scope, key, ttl, schema)
+    return _note_once(call, check_sync(tx, *call))
+
+
+def _note_once(call: Call, is_first: bool) -> bool:
+    if is_first and not switch.is_on:
+        switch.note_claim(*call[1][:2])
+    return is_first
 
 
 def _build_once(scope: object, key: object, ttl: float | timedelta, schema: str) -> Call:

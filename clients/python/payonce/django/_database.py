@@ -8,6 +8,7 @@ from typing import Any
 from django.db import connections
 
 from .._core.errors import require_postgresql
+from .._core.threads import is_in_loop
 from .._postgres.connect import Connector, check_direct, connect_with
 from .._postgres.database import Database
 from .._postgres.drivers import Link, quote_name
@@ -66,4 +67,4 @@ class DjangoDatabase(Database):
             finally:
                 database.close()
 
-        return await asyncio.to_thread(fetch)
+        return await asyncio.to_thread(fetch) if is_in_loop() else fetch()
