@@ -9,7 +9,7 @@ import subprocess
 import sys
 import uuid
 from collections.abc import Iterator
-from datetime import date
+from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from typing import Any
 from unittest.mock import Mock
@@ -22,6 +22,9 @@ from sqlalchemy import create_engine, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 from support import DATABASE, URL, AppTest, admin, count_keys, count_writes, create_database, take_over, with_driver
+
+
+async def wait(claim: payonce.Claim) -> None: ...
 
 
 class JobTest(AppTest):
@@ -46,24 +49,23 @@ class JobTest(AppTest):
 
     def test_arguments_have_one_form(self) -> None:
         self.run_job(lambda claim: 1, {"b": [1.0, 1e16, 2**63 + 1], "\uff00": Decimal("5.00"), "😀": None})
-        form = '{"b":[1,10000000000000000,9223372036854775809],"😀":null,"\uff00":"5.00"}'
+        form = '{"b":[1,10000000000000000,9223372036854775809],"😀":null,"\uff00":"5"}'
         self.assertEqual(self.read("request_hash"), hashlib.sha256(form.encode()).digest())
         self.assertRaises(payonce.MismatchError, self.run_job, lambda claim: 1, json.loads(form.replace("809", "808")))
 
     async def test_bad_input_claims_nothing(self) -> None:
-        async def wait(claim: payonce.Claim) -> None: ...
-
         def generate(claim: payonce.Claim) -> Iterator[int]:
             yield 1
 
         loop: list[Any] = []
         loop.append(loop)
         run, sessions = Mock(), sessionmaker(create_async_engine(with_driver("asyncpg")), class_=AsyncSession)
-        for arguments in ({1: "a", "1": "b"}, {1}, b"1", [float("inf")], "\ud800", loop, object()):
+        for arguments in ({1: "a", "1": "b"}, {1}, b"1", [float("inf")], Decimal("NaN"), "\ud800", loop, object()):
             self.assertRaisesRegex((TypeError, ValueError), "arguments must be", self.run_job, run, arguments)
         for function in (None, wait, functools.partial(wait), generate, lambda: 1):
             self.assertRaises(TypeError, self.run_job, function)
-        for transaction in ("yes", Depends(int), sessions(), sessions.begin, admin):
+        slips = (self.engine.connect, sessionmaker(self.engine), sessionmaker(self.engine).begin())
+        for transaction in ("yes", Depends(int), sessions(), sessions.begin, admin, *slips):
             self.assertRaises(TypeError, self.run_job, run, transaction=transaction)
         for options in ({"limit": 0}, {"ttl": 1}, {"wait": float("nan")}):
             self.assertRaises(ValueError, self.run_job, run, **options)
@@ -72,7 +74,22 @@ class JobTest(AppTest):
         for function, transaction in ((run, False), (wait, Session(self.engine)), (wait, self.engine.begin)):
             with self.assertRaises(TypeError):
                 await self.guard.run("shop", self.key, None, function, transaction=transaction)
-        self.assertEqual((run.call_count, count_keys(self.key)), (0, 0))
+        with Session(self.engine) as session, session.begin():
+            if hasattr(session.get_transaction(), "origin"):  # SQLAlchemy 2
+                self.assertRaisesRegex(TypeError, "begin block", self.run_job, run, transaction=session)
+        self.assertRaises(TypeError, self.run_job, run, recovers="no")
+        self.assertEqual((run.call_count, count_keys(self.key), self.engine.pool.checkedout()), (0, 0, 0))
+
+    def test_amounts_and_instants_are_compared_by_value(self) -> None:
+        instant = datetime(2026, 1, 1, tzinfo=timezone.utc)
+        self.assertEqual(self.run_job(lambda claim: instant, [Decimal("10.00"), instant]), ("2026-01-01T00:00:00+00:00", False))
+        self.assertTrue(self.run_job(Mock(), [Decimal("1E+1"), instant.astimezone(timezone(timedelta(hours=8)))])[1])
+        self.assertRaises(payonce.MismatchError, self.run_job, Mock(), [Decimal("1"), instant])
+
+    def test_status_of_a_resolved_key_is_named(self) -> None:
+        self.run_job(lambda claim: 1)
+        admin.execute("UPDATE guard.idempotency_keys SET response_status = 402 WHERE key = %s", [self.key])
+        self.assertRaisesRegex(payonce.ResultNotStoredError, "status 402", self.run_job, Mock())
 
     def test_returned_coroutine_is_no_result(self) -> None:
         self.assertRaisesRegex(TypeError, "coroutine", self.run_job, lambda claim: asyncio.sleep(0))
@@ -98,6 +115,8 @@ class JobTest(AppTest):
         self.addAsyncCleanup(engine.dispose)
         async with AsyncSession(engine) as session:
             results = [await self.guard.run(("acme", 7), self.key, None, write, transaction=session) for _ in "12"]
+            parallel = [self.guard.run("shop", self.key + name, None, wait, transaction=session) for name in "ab"]
+            self.assertEqual([*map(type, await asyncio.gather(*parallel, return_exceptions=True))], [payonce.RunResult, TypeError])
         self.assertEqual([result.replayed for result in results], [False, True])
         self.assertEqual((count_writes(self.key), self.read("scope")), (1, '["acme","7"]'))
 

@@ -148,6 +148,13 @@ class Psycopg2Test(AppTest):
         self.serve(self.write, send("SELECT 1 AS commit", "DO $$ BEGIN BEGIN NULL; END; END; $$"), lambda session: 1 / 0)
         await self.expect("500", "500", writes=0)
 
+    async def test_function_that_does_not_commit_is_no_success(self) -> None:
+        insert = text("INSERT INTO writes (key) VALUES (:key)")
+        for function in (self.engine.connect, self.sessions):
+            self.serve(lambda tx: getattr(tx, "sync_connection", tx).execute(insert, {"key": self.key}) and None, transaction=function)
+            if IS_VERSION_2:  # SQLAlchemy 1.4 would commit each statement
+                await self.expect_alone("500 internal_error", writes=0)
+
     async def test_handler_starts_over_and_keeps_its_claim(self) -> None:
         def fail_commit(session: Session) -> None:
             session.execute(text("CREATE TEMPORARY TABLE twins (id int UNIQUE INITIALLY DEFERRED)"))

@@ -119,6 +119,10 @@ class Attempt:
         except Exception as error:
             problem = build_problem(report_failure(error), error)
             return (await self._record(self.key, problem, "no_effect", "ended") if self.key else None) or problem
+        except BaseException:  # the caller was cancelled
+            if self.key:
+                await self._record(self.key, _ERROR, "no_effect", "ended")
+            raise
         self._is_open = True
         return None
 

@@ -5,9 +5,9 @@ import json
 import math
 import re
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
-from datetime import date, time
+from datetime import date, datetime, time, timezone
 from decimal import Decimal
 from typing import Any, NoReturn
 from uuid import UUID
@@ -70,6 +70,7 @@ def _write_value(value: Any, depth: int) -> str:
 
 
 _write_json = json.JSONEncoder(ensure_ascii=False, sort_keys=True, separators=(",", ":")).encode
+_write_exact_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, sort_keys=True, separators=(",", ":")).encode
 
 
 def _write_number(number: float) -> str:
@@ -97,7 +98,7 @@ def serialize_fingerprint(value: object) -> bytes | None:
 def hash_arguments(arguments: object) -> bytes:
     """Hashes a job's arguments as the fingerprint "json" hashes a body. It refuses what JSON would change."""
     try:
-        text = json.dumps(_to_json(arguments), ensure_ascii=False, allow_nan=False, sort_keys=True, separators=(",", ":")).encode()
+        text = _write_exact_json(_to_json(arguments, _normalize)).encode()
     except (TypeError, ValueError, RecursionError) as error:
         raise (TypeError if isinstance(error, TypeError) else ValueError)(f"arguments must be a JSON value: {error}") from None
     with suppress(ValueError):  # long integers stay exact, and the rest is spelled as the other languages spell it
@@ -105,19 +106,27 @@ def hash_arguments(arguments: object) -> bytes:
     return hashlib.sha256(text).digest()
 
 
+def _normalize(value: object) -> str:
+    """An amount or an instant is the same whether it comes from a message or from a column."""
+    if isinstance(value, Decimal):
+        whole, _, fraction = format(value if value.is_finite() else _refuse(), "f").partition(".")
+        return f"{whole}.{fraction.rstrip('0')}".removesuffix(".")
+    return write_as_text(value.astimezone(timezone.utc) if isinstance(value, datetime) and value.tzinfo else value)
+
+
 def write_as_text(value: object) -> str:
-    if isinstance(value, _TEXT_TYPES):
-        return str(value)
-    raise TypeError(f"JSON cannot hold a {type(value).__name__}")
+    if not isinstance(value, _TEXT_TYPES):
+        raise TypeError(f"JSON cannot hold a {type(value).__name__}")
+    return value.isoformat() if isinstance(value, date | time) else str(value)
 
 
-def _to_json(value: Any) -> object:
+def _to_json(value: Any, write: Callable[[object], str] = str) -> object:
     if isinstance(value, Mapping):
         if not all(isinstance(name, str) for name in value):
             raise TypeError("the names of an object must be text")
         # The forms and query strings of Django and Starlette show only the last value of a repeated name.
         read = getattr(value, "getlist", value.__getitem__)
-        return {name: _to_json(read(name)) for name in value}
+        return {name: _to_json(read(name), write) for name in value}
     if isinstance(value, list | tuple):
-        return [_to_json(item) for item in value]
-    return str(value) if isinstance(value, _TEXT_TYPES) else value
+        return [_to_json(item, write) for item in value]
+    return write(value) if isinstance(value, _TEXT_TYPES) else value

@@ -54,6 +54,4 @@ class Guard(Runner):
             raise TypeError("transaction must be a SQLAlchemy session, a function such as Session.begin, or True")
         if option is True and not (is_async or switch.is_on or (self._database.can_lend() and find_spec("psycopg"))):
             raise TypeError("transaction=True in run_sync needs a guard with synchronous psycopg 3; pass a session or a function instead")
-        chosen = join_session(option, is_dependency=False) if is_session else open_transaction(option, self._database)
-        chosen.check_for_job(is_async)
-        return chosen
+        return join_session(option, is_dependency=False) if is_session else open_transaction(option, self._database)

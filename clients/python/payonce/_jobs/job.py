@@ -57,7 +57,7 @@ class Job:
         _check_name("scope", join_scope(self._parts))
         self._key, self._request = _check_name("key", key), Request(CONTRACT["run_target"], (hash_arguments(arguments), None), "")
         self._options, self._attempt = options, Attempt(options, transaction, name)
-        self.claim = self._attempt.claim
+        self.claim, self.transaction = self._attempt.claim, transaction
 
     async def begin(self) -> RunResult | None:
         options, attempt = self._options, self._attempt
@@ -101,8 +101,9 @@ class Job:
     def _read(self, answer: Response) -> RunResult:
         if isinstance(answer, Problem):
             raise self._build_error(answer)
-        if answer.status != 200:
-            raise ResultNotStoredError(_NOT_STORED)
+        if answer.status >= 300:
+            is_resolved = b"answer_not_stored" not in answer.body
+            raise ResultNotStoredError(f"the key was resolved with status {answer.status}, not with a result" if is_resolved else _NOT_STORED)
         try:
             return RunResult(json.loads(answer.body), replayed=True)
         except (ValueError, RecursionError) as error:

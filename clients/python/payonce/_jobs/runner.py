@@ -28,8 +28,10 @@ class Runner(ABC):
     def _choose_job_transaction(self, option: Any, is_async: bool) -> Transaction | None:
         """Raises TypeError for an option that this kind of call cannot use."""
 
-    def _end_job(self) -> None:  # noqa: B027
+    def _end_job(self, job: Job) -> None:
         """Runs after each call, whatever its outcome."""
+        if job.transaction:
+            job.transaction.end_job()
 
     async def _build_job(
         self, request: tuple[object, object, object], function: Callable[..., Any], is_async: bool, transaction: Any,
@@ -38,12 +40,17 @@ class Runner(ABC):
         name, (lease, ttl, wait) = check_function(function, is_async), map(to_seconds, durations)
         if not (isinstance(limit, int) and limit > 0):
             raise ValueError("limit must be a positive number of bytes")
+        if not (isinstance(recovers, bool) and isinstance(durable_claim, bool)):
+            raise TypeError("recovers and durable_claim must be True or False")
         self._database.require_progress()
         options = Options(
-            self._database, bool(recovers), lease, ttl, limit, (), durable_claim=bool(durable_claim), wait=wait, waiters=self._waiters,
+            self._database, recovers, lease, ttl, limit, (), durable_claim=durable_claim, wait=wait, waiters=self._waiters,
             reported=self._reported_jobs,
         )
-        return Job(options, self._choose_job_transaction(transaction, is_async), name, *request)
+        job = Job(options, self._choose_job_transaction(transaction, is_async), name, *request)
+        if job.transaction:
+            job.transaction.reserve_for_job(is_async)
+        return job
 
     async def run(
         self, scope: Any, key: Any, arguments: Any, function: Callable[[Claim], Awaitable[Any]], *, transaction: Any = False,
@@ -55,6 +62,7 @@ class Runner(ABC):
         scope is a str, int or UUID, or a tuple of them. key names the job within it, such as a withdrawal's ID.
         arguments is a JSON value with everything that must not change for this key. The options mean what they mean for a route.
         transaction is a SQLAlchemy session, a function whose context manager commits on exit, or True. In Django it can only be True.
+        A session is committed with all of its pending work.
 
         An outcome without a result raises a RunError. The function's own exception passes unchanged, and leaves the key in doubt
         unless the function called claim.release() or the transaction rolled back.
@@ -70,7 +78,7 @@ class Runner(ABC):
                 raise
             return await job.finish(value)
         finally:
-            self._end_job()
+            self._end_job(job)
 
     def run_sync(
         self, scope: Any, key: Any, arguments: Any, function: Callable[[Claim], Any], *, transaction: Any = False,
@@ -92,4 +100,4 @@ class Runner(ABC):
                 raise
             return drive(job.finish(value))
         finally:
-            self._end_job()
+            self._end_job(job)

@@ -39,8 +39,10 @@ class Transaction(ABC):
         """If so, an event loop hands each step of the attempt to one thread."""
         return False
 
-    def check_for_job(self, is_async: bool) -> None:  # noqa: B027
-        """Raises TypeError unless run, or run_sync, can use this transaction."""
+    def reserve_for_job(self, is_async: bool) -> None:  # noqa: B027
+        """Raises TypeError unless run, or run_sync, can use this transaction. Otherwise call end_job afterwards."""
+
+    def end_job(self) -> None: ...  # noqa: B027
 
     def _require_kind(self, is_async: bool) -> None:
         if self.is_blocking() == is_async:

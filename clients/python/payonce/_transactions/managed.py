@@ -56,10 +56,10 @@ class ManagedTransaction(Transaction):
         self._manager: Any = None  # made, and not entered yet
         self._provided: Provided | None = None
         self._is_blocking: bool | None = None
-        self._is_trusted = inspect.ismethod(function) and (
+        self._is_trusted = inspect.ismethod(function) and function.__name__ in ("begin", "connection") and (
             isinstance(function.__self__, SuppliedPool) or function.__module__.startswith(("psycopg_pool.", "sqlalchemy."))
         )
-        """A function of the application's own could hide a rollback."""
+        """Another function could hide a rollback, or not commit at all."""
 
     def is_blocking(self) -> bool:
         if self._is_blocking is None:
@@ -68,8 +68,13 @@ class ManagedTransaction(Transaction):
             self._is_blocking = not hasattr(self._manager, "__aenter__")
         return self._is_blocking
 
-    def check_for_job(self, is_async: bool) -> None:
-        self.is_blocking()
+    def reserve_for_job(self, is_async: bool) -> None:
+        if hasattr(self._function, "__enter__") or hasattr(self._function, "__aenter__"):
+            raise TypeError("transaction takes a function such as Session.begin, not the result of calling it")
+        if self.is_blocking() and hasattr(self._manager, "scalar"):
+            self._manager.close()
+        if hasattr(self._manager, "scalar"):
+            raise TypeError("the function given as transaction must commit on exit, as Session.begin and engine.begin do")
         if self._manager is not None:
             self._require_kind(is_async)
 

@@ -49,11 +49,18 @@ class SessionTransaction(Transaction, Watcher):
     def is_blocking(self) -> bool:
         return not self._is_async
 
-    def check_for_job(self, is_async: bool) -> None:
+    def reserve_for_job(self, is_async: bool) -> None:
         self._require_session()
         self._require_kind(is_async)
-        if "_payonce" in vars(self._session):
+        session = self._session
+        is_explicit = getattr(getattr(session.get_transaction(), "origin", None), "name", "") == "BEGIN"  # SQLAlchemy 2
+        if (is_explicit or session.in_nested_transaction()) and not is_nested(session):
+            raise TypeError("a job commits its session, so it cannot run inside that session's begin block")
+        if "_payonce" in vars(session) or vars(session).setdefault("_payonce_job", self) is not self:
             raise TypeError("this session is the transaction of another guarded route or job, whose work this job would commit")
+
+    def end_job(self) -> None:
+        del self._session._payonce_job
 
     def count_places(self) -> int | None:
         bind = self._session.get_bind()

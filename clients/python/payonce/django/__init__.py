@@ -28,6 +28,7 @@ from .._core.private import unwrap_rest_request
 from .._core.scope import check_scope, list_parts, report_option_errors, require_scope, warn_about_tenants
 from .._core.threads import drive, run_apart
 from .._core.wait import count_share
+from .._jobs.job import Job
 from .._jobs.runner import Runner
 from .._postgres.database import Database
 from .._postgres.deadline import CLAIM_TIMEOUT
@@ -227,7 +228,7 @@ class Guard(Runner):
             return None
         return AtomicTransaction(self._using, _is_in_transaction(connections[self._using]), None)
 
-    def _end_job(self) -> None:
+    def _end_job(self, job: Job) -> None:
         if _is_under_test():
             self.close()  # or the test runner could not drop its database
 
