@@ -2,7 +2,7 @@ package adoption;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.github.payonce.spring.SkippedCall;
+import io.github.payonce.spring.SkippedCallException;
 import jakarta.servlet.http.HttpServletResponse;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,20 +17,20 @@ import org.junit.jupiter.api.Test;
 import org.springframework.http.ResponseEntity;
 import org.springframework.mock.web.MockHttpServletResponse;
 
-/** An application's aspects run before a replay or a refusal, but see neither a failure nor a second success. */
+/** An application's aspects run before a replay or a refusal, and clean up after it. They cannot change it. */
 class AspectsTest {
     private static final String CREATE = "execution(* adoption.OrdersController.create(..))";
     private static final List<String> SEEN = new ArrayList<>();
 
     @Test
-    void showsNoFailureAndNoSuccess() {
+    void cleansUpAndLogsOnlyRealFailures() {
         Application.prepare(OrdersInTable.class, Database.createWithGuard().listProperties("spring.datasource")).withBean(Audit.class).run(context -> {
             Client client = new Client(context);
             expect(client, "k", "tea", "201", "before", "returned", "after", "continued");
-            expect(client, "k", "tea", "201 replay", "before", "after");
-            expect(client, "k", "coffee", "422 key_reused", "before", "after");
-            expect(client, null, "tea", "400 idempotency_key_missing", "before", "after");
-            expect(client, "other", "throw", "502", "before", "threw", "after", "caught");
+            expect(client, "k", "tea", "201 replay", "before", "threw", "after", "caught");
+            expect(client, "k", "coffee", "422 key_reused", "before", "threw", "after", "caught");
+            expect(client, null, "tea", "400 idempotency_key_missing", "before", "threw", "after", "caught");
+            expect(client, "other", "throw", "502", "before", "threw", "logged", "after", "caught");
             client.expect("/orders", "k", "forbidden", "403");
         });
     }
@@ -84,6 +84,9 @@ class AspectsTest {
         @AfterThrowing(pointcut = CREATE, throwing = "error")
         public void logFailure(Throwable error) {
             SEEN.add("threw");
+            if (!(error instanceof SkippedCallException)) {
+                SEEN.add("logged");
+            }
         }
 
         @After(CREATE)
@@ -106,7 +109,7 @@ class AspectsTest {
                 try {
                     return call.proceed();
                 } catch (Throwable e) {
-                    assertThat(e).isInstanceOf(SkippedCall.class);
+                    assertThat(e).isInstanceOf(SkippedCallException.class);
                     response.setHeader("Failure", e.toString());
                 }
             }

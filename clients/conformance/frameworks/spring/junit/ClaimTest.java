@@ -73,6 +73,7 @@ abstract class ClaimTest {
         DATABASE.jdbc().execute("CREATE TABLE IF NOT EXISTS ledger (amount int); DELETE FROM ledger; INSERT INTO ledger VALUES (100);"
             + " DELETE FROM orders; DELETE FROM guard.idempotency_keys");
         charges.set(0);
+        Logs.take();
     }
 
     @ParameterizedTest
@@ -96,6 +97,7 @@ abstract class ClaimTest {
         }
         assertThat(withdrawals.stream().map(CompletableFuture::join)).containsExactlyInAnyOrder("201", "402", "402", "402");
         assertThat(readBalance()).isZero();
+        assertThat(Logs.take()).doesNotContain("its snapshot is older");
     }
 
     @ParameterizedTest
@@ -276,7 +278,7 @@ abstract class ClaimTest {
         }
     }
 
-    /** Hibernate has its connection before the guard can watch it. These tests use the remedies that the README gives. */
+    /** Hibernate has its connection before the guard can watch it. These tests use the remedies that docs/spring.md gives. */
     @TestPropertySource(properties = "spring.autoconfigure.exclude=")
     static class WithJpa extends ClaimTest {
         @Override
@@ -288,6 +290,19 @@ abstract class ClaimTest {
         void useAtRepeatableRead(Layer layer, Scripted.Script script) throws Exception {
             super.useAtRepeatableRead(layer, script);
             route.choose("read-committed");
+        }
+
+        @Test
+        void warnsOfALockAfterItsSnapshot() throws Exception {
+            setDefault(REPEATABLE_READ);
+            use(Layer.JPA, (sql, claim) -> {
+                sql.run("LOCK TABLE ledger IN SHARE ROW EXCLUSIVE MODE");
+                return 201;
+            });
+            Logs.take();
+            route.choose("locking");
+            assertThat(List.of(route.send("1", "{}"), route.send("2", "{}"))).containsOnly("201");
+            assertThat(Logs.take()).containsOnlyOnce("its snapshot is older than that lock");
         }
 
         @Test

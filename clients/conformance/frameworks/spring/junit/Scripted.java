@@ -138,6 +138,13 @@ class Scripted {
         return run(claim);
     }
 
+    /** Only one test uses this route, because the guard checks a route's first success. */
+    @PostMapping("/locking")
+    @Idempotent(transaction = true)
+    public ResponseEntity<Void> runWithLock(Claim claim) {
+        return run(claim);
+    }
+
     @PostMapping("/filter")
     public ResponseEntity<Void> runBehindFilter(HttpServletRequest request) {
         return run(Claim.of(request));

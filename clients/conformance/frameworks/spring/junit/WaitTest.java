@@ -7,6 +7,7 @@ import io.github.payonce.spring.Idempotent;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.Id;
+import jakarta.persistence.PersistenceContext;
 import jakarta.persistence.Table;
 import java.net.URI;
 import java.time.Duration;
@@ -115,11 +116,8 @@ class WaitTest {
 
     @RestController
     static class WithEntities {
-        private final EntityManager entities;
-
-        WithEntities(EntityManager entities) {
-            this.entities = entities;
-        }
+        @PersistenceContext
+        private EntityManager entities;
 
         @ModelAttribute
         public Invoice load() {

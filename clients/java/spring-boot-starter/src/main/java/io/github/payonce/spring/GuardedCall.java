@@ -44,7 +44,7 @@ final class GuardedCall {
             return invocation.proceed(); // One guarded method calls another, under the same claim.
         }
         if (isSkipped()) {
-            throw new SkippedCall(); // An aspect retries the call.
+            throw new SkippedCallException(); // An aspect retries the call.
         }
         if (reached) {
             throw new IllegalStateException("an @Idempotent method cannot run twice in one request");
@@ -58,7 +58,7 @@ final class GuardedCall {
         claimed = exchange.open(route.setup().newGuard(pool), scope, route.findKey(request, arguments), route.findFingerprint(arguments), transaction);
         reached = true;
         if (!claimed) {
-            throw new SkippedCall();
+            throw new SkippedCallException();
         }
         Class<?>[] types = invocation.getMethod().getParameterTypes();
         for (int i = 0; i < types.length; i++) {

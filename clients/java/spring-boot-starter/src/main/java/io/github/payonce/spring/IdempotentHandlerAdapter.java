@@ -107,8 +107,6 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
                 throw new IllegalStateException("an @Idempotent method returned a view, which cannot be stored");
             }
             return null;
-        } catch (SkippedCall e) {
-            return null;
         } catch (Exception e) {
             if (call.isSkipped()) {
                 return null;

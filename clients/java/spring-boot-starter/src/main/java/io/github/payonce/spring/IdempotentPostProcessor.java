@@ -7,10 +7,6 @@ import java.util.List;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.LogFactory;
-import org.springframework.aop.Advisor;
-import org.springframework.aop.Pointcut;
-import org.springframework.aop.ThrowsAdvice;
-import org.springframework.aop.aspectj.AspectJAfterThrowingAdvice;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.autoproxy.AbstractBeanFactoryAwareAdvisingPostProcessor;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
@@ -19,10 +15,9 @@ import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
 /** Appends the guard to a controller's advice, so that it runs after method security and the application's aspects, whatever their order. */
 final class IdempotentPostProcessor extends AbstractBeanFactoryAwareAdvisingPostProcessor {
     private static final long serialVersionUID = 1;
-    private static final Pointcut GUARDED = new AnnotationMatchingPointcut(null, Idempotent.class, true);
 
     IdempotentPostProcessor(Advice advice) {
-        advisor = new DefaultPointcutAdvisor(GUARDED, advice);
+        advisor = new DefaultPointcutAdvisor(new AnnotationMatchingPointcut(null, Idempotent.class, true), advice);
         setProxyTargetClass(true);
     }
 
@@ -31,37 +26,8 @@ final class IdempotentPostProcessor extends AbstractBeanFactoryAwareAdvisingPost
         Object result = super.postProcessAfterInitialization(bean, name);
         if (result instanceof Advised proxy && !proxy.isFrozen()) {
             ServiceAdvice.adapt(proxy);
-            if (proxy.indexOf(advisor) >= 0) {
-                hideSkippedCalls(proxy);
-            }
         }
         return result;
-    }
-
-    /** Carries a {@link SkippedCall} past each advice that only watches exceptions: it ends just inside, and begins again just outside. */
-    private static void hideSkippedCalls(Advised proxy) {
-        MethodInterceptor end = invocation -> {
-            try {
-                return invocation.proceed();
-            } catch (SkippedCall e) {
-                return null;
-            }
-        };
-        MethodInterceptor beginAgain = invocation -> {
-            Object result = invocation.proceed();
-            GuardedCall call = GuardedCall.findCurrent();
-            if (call != null && call.isSkipped()) {
-                throw new SkippedCall();
-            }
-            return result;
-        };
-        Advisor[] advisors = proxy.getAdvisors();
-        for (int i = advisors.length - 1; i >= 0; i--) {
-            if (advisors[i].getAdvice() instanceof AspectJAfterThrowingAdvice || advisors[i].getAdvice() instanceof ThrowsAdvice) {
-                proxy.addAdvisor(i + 1, new DefaultPointcutAdvisor(GUARDED, end));
-                proxy.addAdvisor(i, new DefaultPointcutAdvisor(GUARDED, beginAgain));
-            }
-        }
     }
 
     /** The handler adapter, as a type that an application without Spring MVC can load. */

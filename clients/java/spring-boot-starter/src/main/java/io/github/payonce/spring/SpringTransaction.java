@@ -29,6 +29,9 @@ class SpringTransaction implements Transaction {
     /** A transaction keeps a lock on every table that it has read or written. The catalog does not count. */
     private static final String HAS_USED_TABLES = "SELECT EXISTS (SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_class AS c ON c.oid = relation"
         + " WHERE pid = pg_catalog.pg_backend_pid() AND relation >= 16384 AND relnamespace <> 'pg_catalog'::regnamespace)";
+    private static final String HAS_LATE_LOCK = "SELECT pg_catalog.current_setting('transaction_isolation') <> 'read committed' AND EXISTS (SELECT"
+        + " FROM pg_catalog.pg_locks WHERE pid = pg_catalog.pg_backend_pid() AND locktype = 'relation'"
+        + " AND mode ~ '^(Share|ShareRowExclusive|Exclusive|AccessExclusive)Lock')";
     private static final Map<Integer, String> LEVELS = Map.of(
         TransactionDefinition.ISOLATION_REPEATABLE_READ, "repeatable read", TransactionDefinition.ISOLATION_SERIALIZABLE, "serializable");
     private static final ThreadLocal<SpringTransaction> CURRENT = new ThreadLocal<>();
@@ -145,11 +148,11 @@ class SpringTransaction implements Transaction {
     @Override
     public boolean isUsed() {
         try {
-            if (status.isCompleted() || hasUsedTables()) {
+            if (status.isCompleted() || ask(HAS_USED_TABLES)) {
                 return true;
             }
             status.flush(); // JPA may not have sent its first statement yet.
-            return hasUsedTables();
+            return ask(HAS_USED_TABLES);
         } catch (SQLException | RuntimeException e) {
             return true; // One of its statements has failed, or its connection is lost, as in a crash.
         }
@@ -170,6 +173,11 @@ class SpringTransaction implements Transaction {
 
     /** Reports a difference that the transaction makes to the application's code. */
     void warn(String message) {
+    }
+
+    /** Returns whether the handler has locked a table after the guard took its snapshot, so that the lock did not make its reads current. */
+    boolean hasLockedAfterSnapshot() throws SQLException {
+        return lent == null && ask(HAS_LATE_LOCK);
     }
 
     boolean isRollbackOnly() {
@@ -233,8 +241,8 @@ class SpringTransaction implements Transaction {
         }
     }
 
-    private boolean hasUsedTables() throws SQLException {
-        try (Statement statement = connection.createStatement(); ResultSet row = statement.executeQuery(HAS_USED_TABLES)) {
+    private boolean ask(String question) throws SQLException {
+        try (Statement statement = connection.createStatement(); ResultSet row = statement.executeQuery(question)) {
             return row.next() && row.getBoolean(1);
         }
     }

@@ -84,8 +84,13 @@ final class WorkSetup {
             @Override
             public void flush() throws SQLException {
                 super.flush();
-                if (pool != null && !hasSucceeded.getAndSet(true) && !isUsed()) {
+                if (pool == null || hasSucceeded.getAndSet(true)) {
+                    return;
+                }
+                if (!isUsed()) {
                     warnOnce("it succeeded without using its transaction; a retry may repeat every write on another thread or DataSource");
+                } else if (hasLockedAfterSnapshot()) {
+                    warnOnce("it locked a table, but with JPA its snapshot is older than that lock, so it may have read stale rows; use READ COMMITTED");
                 }
             }
         };
