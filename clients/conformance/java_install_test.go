@@ -50,9 +50,17 @@ class Bank implements Purchases.Provider {
     public Optional<String> findCharge(String key) { return ledger.queryForList("SELECT id FROM bank WHERE id = ?", String.class, key).stream().findAny(); }
 }`
 
+// invoiceQueue delivers a message to the example of a job.
+const invoiceQueue = `package shop;
+@org.springframework.web.bind.annotation.RestController
+record Queue(Billing billing) {
+    @org.springframework.web.bind.annotation.PostMapping("/invoices")
+    public String deliver() { return billing.collect(new Billing.Invoice("i1", 5)); }
+}`
+
 func TestJavaReadme(t *testing.T) {
 	t.Parallel()
-	const page = "clients/java/README.md"
+	const page, spring = "clients/java/README.md", "clients/java/docs/spring.md"
 	p := newProject(t)
 	cache, err := clientapps.FindMavenCache(t.Context(), findRoot(t))
 	require.NoError(t, err)
@@ -72,9 +80,11 @@ func TestJavaReadme(t *testing.T) {
 	p.write("src/main/java/shop/Bank.java", timingOutProvider)
 	p.write("src/main/java/shop/Purchases.java", p.readBlock(page, "class Purchases"))
 	p.write("src/main/java/shop/Orders.java", p.readBlock(page, "class Orders"))
-	p.write("src/main/java/shop/Guests.java", p.readBlock(page, "class Guests"))
-	p.write("src/main/java/shop/Development.java", p.readBlock(page, "class Development"))
-	p.write("target/classes/db/changelog/db.changelog-master.yaml", p.readBlock(page, "databaseChangeLog"))
+	p.write("src/main/java/shop/Guests.java", p.readBlock(spring, "class Guests"))
+	p.write("src/main/java/shop/Development.java", p.readBlock("clients/java/docs/testing.md", "class Development"))
+	p.write("src/main/java/shop/Billing.java", p.readBlock("clients/java/docs/jobs.md", "record Billing"))
+	p.write("src/main/java/shop/Queue.java", invoiceQueue)
+	p.write("target/classes/db/changelog/db.changelog-master.yaml", p.readBlock(spring, "databaseChangeLog"))
 	boot := p.run(`grep -o 'spring-boot/[^/]*' "` + cache + `/boot4-jpa.classpath" | cut -d / -f 2`)
 	p.write("pom.xml", fmt.Sprintf(springProject, boot, p.readBlock(page, "<dependency>")))
 	p.run(p.readBlock(page, "CREATE TABLE charges"))
@@ -107,6 +117,9 @@ func TestJavaReadme(t *testing.T) {
 	charge := s.expect(t, r.withPath("/purchases").with("Idempotency-Key", "5"), "500", "200", "200 replay").body
 	require.Equal(t, charge+"|1\npasted|0", p.run(`psql -XAtc 'SELECT id, count(o) FROM public.bank LEFT JOIN public.orders AS o USING (id)
 		GROUP BY id, bank.ctid ORDER BY id' "$DATABASE_URL"`))
+
+	charge = s.expect(t, newRequest("/invoices"), "500", "200", "200").body
+	require.Equal(t, "1", p.run(`psql -XAtc "SELECT count(*) FROM public.bank WHERE id = '`+charge+`'" "$DATABASE_URL"`))
 
 	signup := newRequest("/signups").with("Cookie", "basket=b1").withBody(`{"email": "a@example.com", "password": "first"}`)
 	s.expect(t, signup, "409")

@@ -19,7 +19,7 @@ class Cors implements org.springframework.web.servlet.config.annotation.WebMvcCo
     public void addCorsMappings(org.springframework.web.servlet.config.annotation.CorsRegistry registry) { RECIPE }
 }`
 
-// TestSpringAdoption runs the JUnit tests in frameworks/spring/junit, with the README's recipes on their class path.
+// TestSpringAdoption runs the JUnit tests in frameworks/spring/junit, with the Spring page's recipes on their class path.
 func TestSpringAdoption(t *testing.T) {
 	t.Parallel()
 	stacks, classes := []string{"boot4", "boot3"}, ""
@@ -28,7 +28,7 @@ func TestSpringAdoption(t *testing.T) {
 	}
 	for _, stack := range stacks {
 		t.Run(stack, func(t *testing.T) {
-			const page, tests = "clients/java/README.md", "clients/conformance/frameworks/spring/junit"
+			const page, tests = "clients/java/docs/spring.md", "clients/conformance/frameworks/spring/junit"
 			root, p := findRoot(t), &project{t: t, dir: t.TempDir()}
 			p.write("META-INF/payonce/guard.sql", readFile(t, "../guard.sql"))
 			p.write("V2__Install_payonce.java", p.readBlock(page, "BaseJavaMigration"))
