@@ -48,6 +48,7 @@ import java.sql.SQLWarning;
 import java.sql.Statement;
 import java.time.Duration;
 import java.time.temporal.Temporal;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
@@ -1627,6 +1628,7 @@ public class IdempotencyGuard implements Filter {
         final long claimTimeoutMs;
         private final DataSource pool;
         private final String schema;
+        /** Null for the default schema, whose statements need no change. */
         private final String qualifier;
 
         /** The pool must be reserved for the guard: a request that holds one of its connections could wait for a second. */
@@ -1642,7 +1644,7 @@ public class IdempotencyGuard implements Filter {
             }
             this.pool = pool;
             this.schema = schema;
-            qualifier = " \"" + schema.replace("\"", "\"\"") + "\".";
+            qualifier = schema.equals("guard") ? null : " \"" + schema.replace("\"", "\"\"") + "\".";
         }
 
         /** Returns true the first time a key is seen within keep. It covers only writes in the same transaction; for other work, use {@link Jobs#run}. */
@@ -1710,7 +1712,7 @@ public class IdempotencyGuard implements Filter {
         /** Sends one or more statements in one round trip, and returns the columns of their first rows. */
         Row query(Connection db, String sql, Object... arguments) throws SQLException {
             PgDriver.requirePostgres(db);
-            try (PreparedStatement statement = db.prepareStatement(sql.replace(" guard.", qualifier))) {
+            try (PreparedStatement statement = db.prepareStatement(qualifier == null ? sql : sql.replace(" guard.", qualifier))) {
                 PgDriver.prepareIfDirect(db, statement, arguments.length > 0);
                 for (int i = 0; i < arguments.length; i++) {
                     if (arguments[i] == null) {
@@ -3184,6 +3186,8 @@ public class IdempotencyGuard implements Filter {
 
     /** Turns an application's values into what the guard stores, for adapters. Stored keys depend on these forms. */
     public static final class Values {
+        private static final MessageDigest SHA_256 = findSha256();
+
         private Values() {
         }
 
@@ -3197,17 +3201,23 @@ public class IdempotencyGuard implements Filter {
 
         /** Returns the parts of a list or an array as text. Any other value is one part. */
         public static List<String> listParts(Object value) {
-            if (value instanceof List<?> parts) {
-                return parts.stream().map(Values::formatText).toList();
+            List<String> parts = new ArrayList<>();
+            if (value instanceof List<?> list) {
+                list.forEach(part -> parts.add(formatText(part)));
+            } else if (value != null && value.getClass().isArray() && !(value instanceof byte[])) {
+                for (int i = 0; i < Array.getLength(value); i++) {
+                    parts.add(formatText(Array.get(value, i)));
+                }
+            } else {
+                parts.add(formatText(value));
             }
-            boolean isArray = value != null && value.getClass().isArray() && !(value instanceof byte[]);
-            return IntStream.range(0, isArray ? Array.getLength(value) : 1).mapToObj(i -> formatText(isArray ? Array.get(value, i) : value)).toList();
+            return parts;
         }
 
         /** Returns one part as it is, several as a JSON array, and "" if a part is missing. */
         public static String formatScope(Object scope) {
             List<String> parts = listParts(scope);
-            if (parts.isEmpty() || parts.stream().anyMatch(part -> part == null || part.isEmpty())) {
+            if (parts.isEmpty() || parts.contains(null) || parts.contains("")) {
                 return "";
             }
             return parts.size() == 1 ? parts.get(0) : formatArray(parts);
@@ -3222,15 +3232,23 @@ public class IdempotencyGuard implements Filter {
 
         static byte[] sha256(byte[] bytes) {
             try {
-                return MessageDigest.getInstance("SHA-256").digest(bytes);
-            } catch (NoSuchAlgorithmException e) {
-                throw new IllegalStateException("every Java runtime has SHA-256", e);
+                return ((MessageDigest) SHA_256.clone()).digest(bytes); // A look-up among the providers takes longer than the hash.
+            } catch (CloneNotSupportedException e) {
+                return findSha256().digest(bytes);
             }
         }
 
         static void require(boolean condition, String message) {
             if (!condition) {
                 throw new IllegalArgumentException(message);
+            }
+        }
+
+        private static MessageDigest findSha256() {
+            try {
+                return MessageDigest.getInstance("SHA-256");
+            } catch (NoSuchAlgorithmException e) {
+                throw new IllegalStateException("every Java runtime has SHA-256", e);
             }
         }
 

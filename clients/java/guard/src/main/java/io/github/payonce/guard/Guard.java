@@ -28,6 +28,7 @@ public final class Guard {
     final long claimTimeoutMs;
     private final DataSource pool;
     private final String schema;
+    /** Null for the default schema, whose statements need no change. */
     private final String qualifier;
 
     /** The pool must be reserved for the guard: a request that holds one of its connections could wait for a second. */
@@ -43,7 +44,7 @@ public final class Guard {
         }
         this.pool = pool;
         this.schema = schema;
-        qualifier = " \"" + schema.replace("\"", "\"\"") + "\".";
+        qualifier = schema.equals("guard") ? null : " \"" + schema.replace("\"", "\"\"") + "\".";
     }
 
     /** Returns true the first time a key is seen within keep. It covers only writes in the same transaction; for other work, use {@link Jobs#run}. */
@@ -111,7 +112,7 @@ public final class Guard {
     /** Sends one or more statements in one round trip, and returns the columns of their first rows. */
     Row query(Connection db, String sql, Object... arguments) throws SQLException {
         PgDriver.requirePostgres(db);
-        try (PreparedStatement statement = db.prepareStatement(sql.replace(" guard.", qualifier))) {
+        try (PreparedStatement statement = db.prepareStatement(qualifier == null ? sql : sql.replace(" guard.", qualifier))) {
             PgDriver.prepareIfDirect(db, statement, arguments.length > 0);
             for (int i = 0; i < arguments.length; i++) {
                 if (arguments[i] == null) {

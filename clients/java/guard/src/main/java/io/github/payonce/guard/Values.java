@@ -4,13 +4,15 @@ import java.lang.reflect.Array;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 /** Turns an application's values into what the guard stores, for adapters. Stored keys depend on these forms. */
 public final class Values {
+    private static final MessageDigest SHA_256 = findSha256();
+
     private Values() {
     }
 
@@ -24,17 +26,23 @@ public final class Values {
 
     /** Returns the parts of a list or an array as text. Any other value is one part. */
     public static List<String> listParts(Object value) {
-        if (value instanceof List<?> parts) {
-            return parts.stream().map(Values::formatText).toList();
+        List<String> parts = new ArrayList<>();
+        if (value instanceof List<?> list) {
+            list.forEach(part -> parts.add(formatText(part)));
+        } else if (value != null && value.getClass().isArray() && !(value instanceof byte[])) {
+            for (int i = 0; i < Array.getLength(value); i++) {
+                parts.add(formatText(Array.get(value, i)));
+            }
+        } else {
+            parts.add(formatText(value));
         }
-        boolean isArray = value != null && value.getClass().isArray() && !(value instanceof byte[]);
-        return IntStream.range(0, isArray ? Array.getLength(value) : 1).mapToObj(i -> formatText(isArray ? Array.get(value, i) : value)).toList();
+        return parts;
     }
 
     /** Returns one part as it is, several as a JSON array, and "" if a part is missing. */
     public static String formatScope(Object scope) {
         List<String> parts = listParts(scope);
-        if (parts.isEmpty() || parts.stream().anyMatch(part -> part == null || part.isEmpty())) {
+        if (parts.isEmpty() || parts.contains(null) || parts.contains("")) {
             return "";
         }
         return parts.size() == 1 ? parts.get(0) : formatArray(parts);
@@ -49,15 +57,23 @@ public final class Values {
 
     static byte[] sha256(byte[] bytes) {
         try {
-            return MessageDigest.getInstance("SHA-256").digest(bytes);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every Java runtime has SHA-256", e);
+            return ((MessageDigest) SHA_256.clone()).digest(bytes); // A look-up among the providers takes longer than the hash.
+        } catch (CloneNotSupportedException e) {
+            return findSha256().digest(bytes);
         }
     }
 
     static void require(boolean condition, String message) {
         if (!condition) {
             throw new IllegalArgumentException(message);
+        }
+    }
+
+    private static MessageDigest findSha256() {
+        try {
+            return MessageDigest.getInstance("SHA-256");
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every Java runtime has SHA-256", e);
         }
     }
 

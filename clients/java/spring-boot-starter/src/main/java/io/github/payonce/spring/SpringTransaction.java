@@ -47,6 +47,7 @@ class SpringTransaction implements Transaction {
     /** Replaces the manager's own holder of the connection, or is null. */
     private ConnectionHolder lent;
     private boolean hadSession;
+    private boolean flushed;
     private boolean ending;
     private boolean committing;
     private boolean hasCommitted;
@@ -187,6 +188,7 @@ class SpringTransaction implements Transaction {
     void flushEntities() {
         if (!isRollbackOnly()) {
             status.flush();
+            flushed = true;
         }
     }
 
@@ -196,7 +198,9 @@ class SpringTransaction implements Transaction {
             if (isRollbackOnly()) {
                 throw new SQLException("the handler reported a success, but its transaction is marked as rollback-only", "40000");
             }
-            status.flush();
+            if (!flushed) { // Each flush compares every entity, and the commit sends any later change.
+                status.flush();
+            }
         } catch (RuntimeException e) {
             throw toSqlException(e);
         }
