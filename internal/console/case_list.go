@@ -55,17 +55,17 @@ func (c *Console) resolveCase(v *visit) error {
 		return refusal{http.StatusUnprocessableEntity, "end_need_reason"}
 	}
 	notice := "cases_resolved"
-	for _, id := range ids {
-		outcome, err := c.desk.ResolveCase(v.r.Context(), id, v.person, reason)
-		if err != nil {
-			return err
-		}
-		c.Log.InfoContext(v.r.Context(), "resolved a case manually", "operator", v.person, "case_id", id, "outcome", outcome)
+	outcomes, err := c.desk.ResolveCases(v.r.Context(), ids, v.person, reason)
+	for n, outcome := range outcomes {
+		c.Log.InfoContext(v.r.Context(), "resolved a case manually", "operator", v.person, "case_id", ids[n], "outcome", outcome)
 		if len(ids) == 1 {
 			notice = "case_" + string(outcome)
 		} else if outcome != operator.CaseResolved {
 			notice = "cases_partly"
 		}
+	}
+	if err != nil {
+		return err
 	}
 	switch back := v.form.Get("back"); {
 	case back != "":

@@ -110,11 +110,26 @@ const (
 // ResolveCase marks a case as resolved and moves no money. It journals the actor (1 to 255 characters) and the reason (1 to
 // 1000).
 func (d *Desk) ResolveCase(ctx context.Context, id int64, actor, reason string) (Resolved, error) {
-	var resolved Resolved
-	err := d.db.QueryRow(ctx, `
-		SELECT payments.operator_resolve_case(p_case_id => $1::bigint, p_actor => $2::text, p_reason => $3::text)`,
-		id, actor, reason).Scan(&resolved)
-	return resolved, wrapError(fmt.Sprintf("resolve case %d", id), err)
+	outcomes, err := d.ResolveCases(ctx, []int64{id}, actor, reason)
+	if err != nil {
+		return "", err
+	}
+	return outcomes[0], nil
+}
+
+// ResolveCases is ResolveCase for each ID in turn. After an error, it also returns the results so far.
+func (d *Desk) ResolveCases(ctx context.Context, ids []int64, actor, reason string) (outcomes []Resolved, err error) {
+	for _, id := range ids {
+		var resolved Resolved
+		err := d.db.QueryRow(ctx, `
+			SELECT payments.operator_resolve_case(p_case_id => $1::bigint, p_actor => $2::text, p_reason => $3::text)`,
+			id, actor, reason).Scan(&resolved)
+		if err != nil {
+			return outcomes, wrapError(fmt.Sprintf("resolve case %d", id), err)
+		}
+		outcomes = append(outcomes, resolved)
+	}
+	return outcomes, wrapError("confirm the resolution", d.awaitWitness(ctx))
 }
 
 // NoteRefund journals the actor and reason of a manual refund before it is made. It is idempotent.

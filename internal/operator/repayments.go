@@ -34,6 +34,9 @@ func (d *Desk) RecordRepayment(ctx context.Context, order Order, r Repayment) (r
 		SELECT payments.operator_record_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
 		       p_amount => $4::bigint, p_actor => $5::text, p_reason => $6::text)`,
 		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason).Scan(&result)
+	if err == nil {
+		err = d.awaitWitness(ctx)
+	}
 	return result, wrapError("record the repayment", err)
 }
 
@@ -43,5 +46,8 @@ func (d *Desk) ReverseRepayment(ctx context.Context, order Order, r Repayment) (
 		SELECT payments.operator_reverse_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
 		       p_actor => $4::text, p_reason => $5::text)`,
 		order.Merchant, order.ID, r.Reference, r.Actor, r.Reason).Scan(&result)
+	if err == nil {
+		err = d.awaitWitness(ctx)
+	}
 	return result, wrapError("reverse the repayment", err)
 }

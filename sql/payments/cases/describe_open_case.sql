@@ -13,13 +13,18 @@ DECLARE
     v_state    jsonb := payments.describe_case_state(p_merchant => p_merchant, p_case_id => p_case_id);
     v_case     payments.cases;
     v_charge   payments.movements;
+    v_window   payments.recovery;
 BEGIN
+    -- An operator may read a case before any server has noticed the loss, or while the window is provisional and so not listed.
+    IF current_setting('transaction_read_only') = 'off' THEN -- The console may read from a replica.
+        v_window := payments.get_recovery();
+    END IF;
     SELECT * INTO v_case FROM payments.cases AS c WHERE c.merchant = p_merchant AND c.case_id = p_case_id;
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_case.charge_id AND m.kind = 'charge';
     PERFORM 1 FROM payments.list_recoveries() AS r
       WHERE r.verdict IS DISTINCT FROM 'harmless' AND v_case.opened_at < r.detected_at + c_recovery
         AND coalesce(v_charge.created_at < r.ended_at, true);
-    RETURN v_state || jsonb_build_object('after_loss', FOUND);
+    RETURN v_state || jsonb_build_object('after_loss', FOUND OR v_window.awaited IS NOT NULL);
 END;
 $function$;
 

@@ -65,8 +65,10 @@ BEGIN
         WHEN v_sums.running THEN 'refund_in_progress'
         -- Neither a dispute nor a pending refund blocks the record, because the money has already been paid out. The record
         -- changes the dispute's advice, and opens a case if the refund succeeds.
-        WHEN p_amount > v_charge.amount - v_sums.refunded + v_pending THEN 'exceeds_payment'
-        ELSE 'recorded' END;
+        WHEN p_amount <= v_charge.amount - v_sums.refunded + v_pending THEN 'recorded'
+        -- Refunds may have used up the payment while the first record of this repayment was lost. The excess opens a case.
+        WHEN p_amount <= v_charge.amount AND (payments.weigh_loss(p_charge => v_charge, p_refund => NULL)).in_flight_until IS NOT NULL THEN 'recorded'
+        ELSE 'exceeds_payment' END;
     IF v_outcome <> 'recorded' THEN
         PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> ''; -- see guard.claim
         RETURN jsonb_build_object('outcome', v_outcome, 'refund_id', coalesce(v_row.retry_of, v_row.movement_id));
@@ -101,6 +103,7 @@ transfer. It moves no money, and is journalled as operator_record_repayment. Onl
   exists              it was recorded before.
   reference_used      the reference has another amount, or its repayment was reversed.
   refund_in_progress  a refund of the order is being sent, or is in doubt.
-  exceeds_payment     with the successful refunds, it would exceed the payment.
+  exceeds_payment     with the successful refunds, it would exceed the payment. If commits were lost since the payment, that is
+                      recorded instead, and opens refunded_twice.
   order_not_paid      the order is unpaid, or does not exist.
 Raises IK014 for arguments out of range.';

@@ -1,0 +1,17 @@
+-- A server proves a crash harmless by its own commits, so it cannot miss an operator's. PostgreSQL loses commits only from the
+-- end, however: once a server has checked in after such a commit, a loss of that commit takes the check-in with it.
+CREATE OR REPLACE FUNCTION payments.check_witness(p_since timestamptz, OUT since timestamptz, OUT is_witnessed boolean)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    since := coalesce(p_since, clock_timestamp());
+    SELECT bool_or(s.can_prove) IS NOT TRUE OR max(s.beat_at) > since INTO is_witnessed FROM payments.servers AS s WHERE s.server_id > '';
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.check_witness(timestamptz) IS
+'Internal: whether a crash that lost a commit from before p_since would open a recovery window. It would if a server has checked in
+since then, or if no server can prove a crash harmless. Pass null the first time, which means now, and then the result''s since.';
