@@ -35,6 +35,13 @@ BEGIN
          LIMIT p_limit
            FOR UPDATE SKIP LOCKED
     LOOP
+        IF payments.is_event_in_doubt(p_event => v_event) THEN
+            UPDATE payments.outbox AS e
+               SET due_at = v_now + c_lease
+             WHERE e.merchant = p_merchant AND e.order_id = v_event.order_id AND e.kind = v_event.kind AND e.reference = v_event.reference
+               AND e.occurrence = v_event.occurrence;
+            CONTINUE;
+        END IF;
         v_due_at := v_now + least(c_lease * pow(2, least(v_event.attempts, 20)), interval '1 hour');
         UPDATE payments.outbox AS e
            SET attempts = e.attempts + 1, due_at = v_due_at, first_attempt_at = coalesce(e.first_attempt_at, v_now),
@@ -49,4 +56,5 @@ $function$;
 
 COMMENT ON FUNCTION payments.claim_events(text, boolean, int) IS
 'Returns up to p_limit events as a JSON array; call record_delivery for each. An undelivered event is due again after 10 seconds,
-doubling up to an hour. p_listed = false leaves out the events that belong to a listed merchant''s own endpoint.';
+doubling up to an hour. p_listed = false leaves out the events that belong to a listed merchant''s own endpoint. An event
+whose refund reads in_doubt after lost commits is postponed, which does not count as an attempt.';

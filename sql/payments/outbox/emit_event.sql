@@ -18,8 +18,6 @@ DECLARE
     v_snapshot   jsonb;
     v_refund     payments.movements;
     v_outdated   boolean := false;
-    v_charge     payments.movements;
-    v_due_at     timestamptz := v_now;
 BEGIN
     SELECT greatest(v_now, max(e.created_at) + interval '1 microsecond'),
            (count(*) FILTER (WHERE e.reference = p_reference AND e.kind = p_kind))::int,
@@ -35,13 +33,12 @@ BEGIN
 
     IF p_kind IN ('refund_notice', 'refund_failed') THEN
         SELECT * INTO STRICT v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_reference;
-        -- If a later attempt has replaced this one, its failure is stored as withdrawn. Sending it could make the shop refund
-        -- again.
-        v_outdated := p_kind = 'refund_failed' AND v_refund.superseded;
-        IF p_kind = 'refund_failed' THEN
-            -- After a loss of commits, the event waits until a lost retry would have been found, which then withdraws it.
-            SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_refund.of_id;
-            v_due_at := greatest(v_now, (payments.weigh_loss(p_charge => v_charge, p_refund => NULL)).in_flight_until);
+        -- While another attempt stands, this one's failure is stored as withdrawn. Sending it could make the shop refund again.
+        -- If all have failed, it is sent even for an older attempt, whose late success the shop may have booked.
+        IF p_kind = 'refund_failed' AND v_refund.superseded THEN
+            SELECT bool_or(m.status <> 'failed') INTO v_outdated
+              FROM payments.movements AS m
+             WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND coalesce(m.retry_of, m.movement_id) = coalesce(v_refund.retry_of, p_reference);
         END IF;
         -- Withdraw the events that this one supersedes. Another attempt's refund_notice is kept, because that money did move.
         UPDATE payments.outbox AS e
@@ -57,7 +54,7 @@ BEGIN
     v_snapshot := payments.build_payload(p_merchant => p_merchant, p_order_id => p_order_id, p_kind => p_kind, p_reference => p_reference)
                   || jsonb_strip_nulls(p_facts);
     INSERT INTO payments.outbox (merchant, order_id, kind, reference, occurrence, order_status, snapshot, created_at, due_at, withdrawn_at)
-    VALUES (p_merchant, p_order_id, p_kind, p_reference, v_earlier + 1, v_status, v_snapshot, v_created_at, v_due_at,
+    VALUES (p_merchant, p_order_id, p_kind, p_reference, v_earlier + 1, v_status, v_snapshot, v_created_at, v_now,
             CASE WHEN v_outdated THEN v_now END);
 END;
 $function$;

@@ -21,6 +21,8 @@ DECLARE
     v_clock    bigint := (extract(epoch FROM clock_timestamp()) * 1000000)::bigint;
     v_after    bigint := p_after;
     v_position bigint;
+    v_is_last  boolean;
+    v_held     payments.outbox[] := ARRAY[]::payments.outbox[];
     v_event    payments.outbox;
     v_events   jsonb[] := ARRAY[]::jsonb[];
 BEGIN
@@ -38,26 +40,48 @@ BEGIN
 
     SELECT greatest(v_clock, max(e.feed_position)) INTO v_position FROM payments.outbox AS e
      WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant;
-    FOR v_event IN
-        SELECT n.* FROM payments.outbox AS n
-         WHERE n.merchant = p_merchant AND n.merchant COLLATE "POSIX" = p_merchant AND n.feed_position IS NULL
-         ORDER BY n.feed_position, n.created_at
-         LIMIT p_limit
+    -- A round is the last one unless it has met an event that is in doubt, which leaves room in the page.
     LOOP
+        FOR v_event IN
+            SELECT n.* FROM payments.outbox AS n
+             WHERE n.merchant = p_merchant AND n.merchant COLLATE "POSIX" = p_merchant AND n.feed_position IS NULL
+             ORDER BY n.feed_position, n.created_at
+             LIMIT p_limit
+        LOOP
+            v_position := v_position + 1;
+            UPDATE payments.outbox AS e
+               SET feed_position = v_position
+             WHERE e.merchant = p_merchant AND e.order_id = v_event.order_id AND e.kind = v_event.kind AND e.reference = v_event.reference
+               AND e.occurrence = v_event.occurrence;
+        END LOOP;
+
+        v_is_last := true;
+        FOR v_event IN
+            SELECT e.* FROM payments.outbox AS e
+             WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant AND e.feed_position > v_after
+             ORDER BY e.feed_position
+             LIMIT p_limit - cardinality(v_events)
+        LOOP
+            v_after := v_event.feed_position;
+            IF payments.is_event_in_doubt(p_event => v_event) THEN
+                v_held := v_held || v_event;
+                v_is_last := false;
+            ELSE
+                v_events := v_events || payments.describe_event(p_event => v_event);
+            END IF;
+        END LOOP;
+        EXIT WHEN v_is_last;
+    END LOOP;
+
+    -- Those events move behind all others, so that they neither block the feed nor stay behind the reader's cursor.
+    FOREACH v_event IN ARRAY v_held LOOP
         v_position := v_position + 1;
         UPDATE payments.outbox AS e
            SET feed_position = v_position
          WHERE e.merchant = p_merchant AND e.order_id = v_event.order_id AND e.kind = v_event.kind AND e.reference = v_event.reference
            AND e.occurrence = v_event.occurrence;
     END LOOP;
-
-    FOR v_event IN
-        SELECT e.* FROM payments.outbox AS e
-         WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant AND e.feed_position > v_after ORDER BY e.feed_position LIMIT p_limit
-    LOOP
-        v_events := v_events || payments.describe_event(p_event => v_event);
-    END LOOP;
-    IF FOUND AND current_setting('synchronous_standby_names') <> '' THEN -- Waits for the standby, as guard.claim does.
+    IF cardinality(v_events) > 0 AND current_setting('synchronous_standby_names') <> '' THEN -- Waits for the standby, as guard.claim does.
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
     RETURN to_jsonb(v_events);
@@ -65,4 +89,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.list_events(text, bigint, int) IS
-'Returns up to p_limit events after the feed position p_after, as a JSON array; 0 is the start. After a restore it may repeat events.';
+'Returns up to p_limit events after the feed position p_after, as a JSON array; 0 is the start. After a restore it may repeat events.
+An event whose refund reads in_doubt after lost commits is returned only when that doubt has ended.';

@@ -67,6 +67,14 @@ BEGIN
            SET resolved_at = v_now
          WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.resolved_at IS NULL AND c.detail ->> 'refund_id' = v_id
            AND (c.kind = 'refund_failed' OR c.kind = 'refund_undelivered' AND p_refund.status = 'succeeded');
+        -- After lost commits, the event of that failure may have been held back for this very retry (is_event_in_doubt).
+        IF p_refund.status = 'pending' AND (payments.weigh_loss(p_charge => NULL, p_refund => NULL)).lost_at IS NOT NULL THEN
+            UPDATE payments.outbox AS e
+               SET withdrawn_at = v_now
+              FROM payments.movements AS m
+             WHERE e.merchant = p_refund.merchant AND e.order_id = p_refund.order_id AND e.kind = 'refund_failed' AND e.withdrawn_at IS NULL
+               AND m.merchant = e.merchant AND m.movement_id = e.reference AND coalesce(m.retry_of, m.movement_id) = v_id;
+        END IF;
         -- The refund of an excess payment does not change the order, and payment_not_taken has announced it.
         IF p_refund.status = 'succeeded' AND p_refund.of_id = v_order.paid_charge_id THEN
             PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id, p_kind => 'refund_notice',
