@@ -3,6 +3,8 @@ package api_test
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +15,46 @@ import (
 )
 
 const slowCard = "pm_card_indiaRecurringMandateSetupAndRenewalsSuccess"
+
+var (
+	// debitMethods debit the buyer without a page.
+	debitMethods = []payMethod{stripeVisa, alipayCode, codeWithoutPassword}
+	everyMethod  = slices.Concat(linkMethods, []payMethod{stripeVisa, alipayCode, codeWithPassword})
+	// providerMethods has each provider's page and direct debit, which is all that a refund or a case can depend on.
+	providerMethods = slices.Concat(buyerMethods, []payMethod{stripeVisa, alipayCode, codeWithPassword})
+)
+
+// methodFilter selects the methods at which a long table runs.
+type methodFilter func([]payMethod) []payMethod
+
+// firstOfEachProvider is for the fast tests. The slow ones have the other methods.
+func firstOfEachProvider(methods []payMethod) []payMethod {
+	return slices.DeleteFunc(slices.Clone(methods), func(m payMethod) bool {
+		return m != methods[slices.IndexFunc(methods, func(first payMethod) bool { return first.provider == m.provider })]
+	})
+}
+
+// startAndOpen is start, after which the buyer opens a signed link of Alipay. Only that creates its trade.
+func (p *purchase) startAndOpen() {
+	p.t.Helper()
+	next, _ := p.start().field(p.t, "next_action").(map[string]any)
+	for _, value := range next {
+		if text, _ := value.(string); p.provider == "alipay" && strings.Contains(text, "sign=") {
+			query := text[strings.Index(text, "?")+1:] // An app gets only the query.
+			p.simulator.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(p.t.Context(), http.MethodGet, "/gateway.do?"+query, nil))
+		}
+	}
+}
+
+func withoutProvider(methods []payMethod, provider string) []payMethod {
+	return slices.DeleteFunc(slices.Clone(methods), func(m payMethod) bool { return m.provider == provider })
+}
+
+// tapAmount is tap for any amount.
+func (p *purchase) tapAmount(idempotencyKey string, amount int) answer {
+	p.t.Helper()
+	return p.charge(idempotencyKey, strings.Replace(way(p.provider, p.method, "order1", p.fields), `"amount":1000`, fmt.Sprint(`"amount":`, amount), 1))
+}
 
 // chargeAmount charges a card that is debited at once.
 func (p *purchase) chargeAmount(idempotencyKey, orderID string, amount int) answer {
@@ -44,11 +86,16 @@ func (p *purchase) obey(refusal answer) {
 }
 
 // Each row leaves the order in one state, at each method that can reach it. The shop then makes every request that could be
-// refused, and obeys each refusal. In the end the buyer pays whatever can still be paid.
+// refused, by that method and by card, and obeys each refusal. In the end the buyer pays whatever can still be paid.
 func TestObeyingARefusalNeverChargesTwice(t *testing.T) {
 	t.Parallel()
+	checkChargeRefusals(t, firstOfEachProvider)
+}
+
+func checkChargeRefusals(t *testing.T, filter methodFilter) {
+	t.Helper()
 	const closed, mismatch, inProgress, paid = "order_closed", "order_mismatch", "charge_in_progress", "order_paid"
-	pages := []payMethod{alipayQR, wechatQR, stripeElement, stripeCheckout, twoctwopHosted}
+	pages := linkMethods
 	debit := func(p *purchase) { p.start(); p.actAndReport("debit") }
 	renew := func(p *purchase) {
 		customer, method, err := p.simulator.SaveStripeCard(slowCard)
@@ -70,19 +117,22 @@ func TestObeyingARefusalNeverChargesTwice(t *testing.T) {
 	create := func(p *purchase) {
 		p.expect(p.post("/v1/orders", "order", `{"order_id":"order1","amount":1000,"currency":"CNY"}`), http.StatusCreated)
 	}
-	open := func(p *purchase) { p.start() }
-	payUnreported := func(p *purchase) { p.start(); p.act("pay"); p.age(time.Minute) }
-	refund := func(p *purchase) { p.complete(); p.expect(p.refundAmount("all", "R1", 1000), http.StatusCreated) }
-	card, debits := []payMethod{stripeVisa}, []payMethod{stripeVisa, alipayCode, codeWithoutPassword}
+	open := (*purchase).startAndOpen
+	payUnreported := func(p *purchase) { p.startAndOpen(); p.act("pay"); p.age(time.Minute) }
+	refund := func(p *purchase) {
+		p.completeByAnyMethod()
+		p.expect(p.refundAmount("all", "R1", 1000), http.StatusCreated)
+	}
+	card, debits := []payMethod{stripeVisa}, debitMethods
 	for state, test := range map[string]struct {
 		methods []payMethod
 		reach   func(*purchase)
 		// These are the codes for a charge of the order's amount, and of another. Without a code, that charge is not refused.
 		same, other string
 	}{
-		"new":                           {card, create, "", mismatch},
-		"new and expired":               {card, expired(create), closed, closed},
-		"new and cancelled":             {card, cancelled(create), closed, closed},
+		"new":                           {everyMethod, create, "", mismatch},
+		"new and expired":               {everyMethod, expired(create), closed, closed},
+		"new and cancelled":             {everyMethod, cancelled(create), closed, closed},
 		"open":                          {pages, open, "", mismatch},
 		"paid unreported":               {pages, payUnreported, "", mismatch},
 		"paid unreported and expired":   {pages, expired(payUnreported), inProgress, inProgress},
@@ -95,16 +145,17 @@ func TestObeyingARefusalNeverChargesTwice(t *testing.T) {
 		"being debited and cancelled":   {bankDebitMethods, cancelled(debit), inProgress, inProgress},
 		"renewing slowly":               {card, renew, inProgress, inProgress},
 		"renewing slowly and expired":   {card, expired(renew), inProgress, inProgress},
-		"paid":                          {append(pages, stripeVisa, alipayCode, codeWithPassword), (*purchase).completeByAnyMethod, paid, paid},
-		"refunded":                      {buyerMethods, refund, paid, paid},
+		"paid":                          {everyMethod, (*purchase).completeByAnyMethod, paid, paid},
+		"refunded":                      {everyMethod, refund, paid, paid},
 	} {
 		t.Run(state, func(t *testing.T) {
 			t.Parallel()
-			forEachMethod(t, test.methods, func(t *testing.T, p *purchase) {
+			forEachMethod(t, filter(test.methods), func(t *testing.T, p *purchase) {
 				test.reach(p)
 				refusals := []answer{
 					p.expect(p.post("/v1/orders", "again", `{"order_id":"order1","amount":1200,"currency":"CNY"}`), http.StatusConflict, "code", "order_taken"),
 					p.expect(p.chargeAmount("other", "order1", 1200), http.StatusConflict, "code", test.other),
+					p.expect(p.tapAmount("other by the method", 1200), http.StatusConflict, "code", test.other),
 				}
 				if test.other == paid {
 					p.expect(refusals[1], http.StatusConflict, "amount", 1000, "currency", "CNY")
@@ -113,6 +164,9 @@ func TestObeyingARefusalNeverChargesTwice(t *testing.T) {
 				}
 				if test.same != "" {
 					refusals = append(refusals, p.expect(p.chargeAmount("same", "order1", 1000), http.StatusConflict, "code", test.same))
+				}
+				if test.same == closed || test.same == paid { // In the other states, the method may get its own charge again.
+					refusals = append(refusals, p.expect(p.tap("same by the method"), http.StatusConflict, "code", test.same))
 				}
 				for _, refusal := range refusals {
 					p.obey(refusal)
@@ -135,10 +189,80 @@ func TestObeyingARefusalNeverChargesTwice(t *testing.T) {
 	}
 }
 
+// The title of charge_declined says "for good". That is true of the charge, which nobody can pay any more, and not of its order.
+func TestDeclineEndsItsChargeAndNotItsOrder(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, slices.Concat(debitMethods, buyerMethods), func(t *testing.T, p *purchase) {
+		p.fail("charge", "decline", 1)
+		refusal := p.expect(p.tap("k1"), http.StatusPaymentRequired, "code", "charge_declined", "retry", "new_key")
+		p.obey(refusal)
+		p.runLateWork()
+		require.NotContains(t, refusal.body, "_secret") // Without it, nobody can confirm the PaymentIntent of a declined card.
+		for _, trade := range p.simulator.Trades() {
+			if trade.Provider != "stripe" {
+				require.Error(t, p.simulator.Act(trade.Provider, trade.TradeNo, "pay"))
+			}
+		}
+		p.deliver(p.takeWebhooks())
+		p.advance(2 * time.Minute)
+		p.expectLedger()
+		p.expect(p.tap("k1"), http.StatusPaymentRequired, "code", "charge_declined")
+		p.expect(p.chargeAmount("k2", "order1", 1000), http.StatusCreated, "status", "succeeded")
+		p.expectLedger("charge 1000")
+	})
+}
+
+// The buyer's browser has the client secret of such a charge, so its decline would not be for good.
+func TestFailedAuthenticationIsNoDeclineWhileItCanBePaid(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, payMethod{"", "stripe", "", `,"payment_method":"pm_card_threeDSecure2Required","return_url":"https://shop.example/"`})
+	charge := p.start().header.Get("Location")
+	p.actAndReport("decline")
+	p.advance(2 * time.Minute)
+	p.expect(p.get(charge), http.StatusOK, "status", "pending")
+	p.actAndReport("pay")
+	p.expectOrder("status", "paid")
+}
+
+// These refusals ask for the same key, and one of them offers another method. A shop that does both is paid once.
+func TestObeyingAProvidersFailureNeverChargesTwice(t *testing.T) {
+	t.Parallel()
+	for _, fault := range []string{"rate_limit", "error_before", "drop_then_apply"} {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			forEachMethod(t, slices.Concat(debitMethods, buyerMethods), func(t *testing.T, p *purchase) {
+				require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: "charge", Fault: fault, RetryAfter: 1}))
+				refusal := p.tap("k1")
+				require.Equal(t, "same_key", refusal.field(t, "retry"), refusal.body)
+				p.obey(refusal)
+				if detail, _ := refusal.field(t, "detail").(string); strings.Contains(detail, "another payment method") {
+					p.chargeAmount("card", "order1", 1000)
+				}
+				p.runLateWork()
+				var last answer
+				require.Eventually(t, func() bool {
+					p.advance(20 * time.Second)
+					last = p.tap("k1")
+					return last.field(t, "retry") != "same_key"
+				}, time.Minute, 50*time.Millisecond)
+				if last.field(t, "status") == "pending" {
+					p.act("pay")
+				}
+				p.advance(2 * time.Minute)
+				if last.field(t, "retry") == "new_key" {
+					p.chargeAmount("card", "order1", 1000)
+				}
+				p.expectLedger("charge 1000")
+				p.expectOrder("status", "paid")
+			})
+		})
+	}
+}
+
 // completeByAnyMethod is complete for methods without a webhook too.
 func (p *purchase) completeByAnyMethod() {
 	p.t.Helper()
-	p.start()
+	p.startAndOpen()
 	p.act("pay")
 	p.advance(10 * time.Second)
 	p.expectOrder("status", "paid")
@@ -172,12 +296,12 @@ func TestOrderIsNotCalledClosedWhileALostPaymentMayExist(t *testing.T) {
 
 func TestRenewalLeavesTheBuyersOwnPaymentOpen(t *testing.T) {
 	t.Parallel()
-	forEachMethod(t, append([]payMethod{stripeCheckout, stripeVisa}, buyerMethods...), func(t *testing.T, p *purchase) {
+	forEachMethod(t, append(slices.Clone(linkMethods), stripeVisa), func(t *testing.T, p *purchase) {
 		customer, method, err := p.simulator.SaveStripeCard("pm_card_chargeDeclinedInsufficientFunds")
 		require.NoError(t, err)
 		renewal := payMethod{"", "stripe", "", offSessionFields(customer, method)}
 		p.expect(p.chargeBy("job1", renewal), http.StatusPaymentRequired)
-		p.start()
+		p.startAndOpen()
 		p.expect(p.chargeBy("job2", renewal), http.StatusConflict, "code", "charge_in_progress")
 		p.actAndReport("pay")
 		p.expect(p.chargeBy("job2", renewal), http.StatusConflict, "code", "order_paid")

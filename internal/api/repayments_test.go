@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -9,7 +10,6 @@ import (
 
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
-	"github.com/payonce/payonce/internal/pspsim"
 )
 
 // completeHangingRefund is the counterpart of failHangingRefund.
@@ -22,6 +22,25 @@ func (p *purchase) completeHangingRefund() {
 	}
 	p.deliver(p.takeWebhooks())
 	p.advance(2 * time.Minute)
+}
+
+// failWithoutClient makes refund r1 of 300 fail after its client has left, which opens refund_failed. Alipay has no refunds that
+// hang, so there the reconciler's request is declined.
+func (p *purchase) failWithoutClient() {
+	p.t.Helper()
+	if p.provider != "alipay" {
+		p.startHangingRefund(300)
+		p.failHangingRefund()
+		return
+	}
+	p.fail("refund", "error_before", 1)
+	p.expect(p.refund("hanging", "r1"), http.StatusGatewayTimeout)
+	p.fail("refund", "low_balance", 50)
+	for range 8 {
+		p.advance(2 * time.Minute)
+	}
+	p.simulator.Disarm()
+	p.expect(p.get("/v1/refunds/r1"), http.StatusOK, "status", "failed")
 }
 
 func TestRepaymentBesideAPendingRefund(t *testing.T) {
@@ -39,8 +58,8 @@ func TestRepaymentBesideAPendingRefund(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			forEachMethod(t, delayedRefundMethods, func(t *testing.T, p *purchase) {
-				p.complete()
+			forEachMethod(t, withoutProvider(providerMethods, "alipay"), func(t *testing.T, p *purchase) {
+				p.completeByAnyMethod()
 				p.startHangingRefund(test.refund)
 				result := p.recordRepayment("transfer-1", int64(test.repaid))
 				require.Equal(t, "recorded", result.Outcome)
@@ -72,8 +91,8 @@ func TestRefundAndRepaymentOfOneAmountOpenACaseInEitherOrder(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
-				p.complete()
+			forEachMethod(t, providerMethods, func(t *testing.T, p *purchase) {
+				p.completeByAnyMethod()
 				if test.refundFirst {
 					refund(p)
 				}
@@ -89,80 +108,48 @@ func TestRefundAndRepaymentOfOneAmountOpenACaseInEitherOrder(t *testing.T) {
 
 func TestAdviceAfterALossAsksForTheTransferFirst(t *testing.T) {
 	t.Parallel()
-	forEachMethod(t, delayedRefundMethods, func(t *testing.T, p *purchase) {
-		p.complete()
-		p.startHangingRefund(300)
-		p.failHangingRefund()
+	forEachMethod(t, providerMethods, func(t *testing.T, p *purchase) {
+		p.completeByAnyMethod()
+		p.failWithoutClient()
 		p.loseRetry(func() { p.recordRepayment("transfer-1", 300) })
+		require.Equal(t, casetext.CheckTransfers, p.readOrder().Cases[0].Describe(i18n.Locale{}).Action)
+		p.endDoubt()
 		require.Contains(t, p.expectActions("refund_failed check_transfers"), "1. Check your own bank transfers")
-		p.exec("SELECT payments.end_recovery()")
-		p.expectActions("refund_failed check_transfers")
 		require.Equal(t, "r1", p.recordRepayment("transfer-1", 300).RefundID)
 		p.expectActions()
 	})
 }
 
-func TestFailedRefundIsInDoubtWhileItsRetryMayBeLost(t *testing.T) {
+func TestLostRepaymentOpensACaseIfRefundsHaveUsedUpThePayment(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
-		expectStatus := func(status string) {
-			t.Helper()
-			p.expect(p.get("/v1/refunds/R1"), http.StatusOK, "status", status)
-			require.Contains(t, p.get("/v1/refunds?order_id=order1").body, `"status":"`+status+`"`)
-		}
 		p.complete()
-		p.fail("refund", "decline", 1)
-		p.expect(p.refund("k1", "R1"), http.StatusPaymentRequired)
-		expectStatus("failed")
-
+		p.expect(p.refundAmount("k1", "r1", 1000), http.StatusCreated)
+		p.deliver(p.takeWebhooks())
+		p.advance(2 * time.Minute)
+		require.Equal(t, "exceeds_payment", p.recordRepayment("transfer-1", 300).Outcome)
 		p.exec("SELECT payments.open_recovery(now())")
-		expectStatus("in_doubt")
-		require.Equal(t, 1, p.sum("SELECT count(*) FROM payments.order_lookups WHERE due_at IS NOT NULL"), "reading it asks for the look-up")
-		p.exec("SELECT payments.end_recovery()")
-		expectStatus("in_doubt")
-		p.ageLoss(11 * time.Minute)
-		expectStatus("failed")
-
-		p.exec("SELECT payments.open_recovery(now())")
-		expectStatus("in_doubt")
-		p.exec("SELECT payments.judge_loss(false)")
-		expectStatus("failed")
-	})
-}
-
-func TestFailureWebhookWaitsWhileARetryMayBeLost(t *testing.T) {
-	t.Parallel()
-	forEachMethod(t, delayedRefundMethods, func(t *testing.T, p *purchase) {
-		p.complete()
-		p.startHangingRefund(300)
-		p.exec("SELECT payments.open_recovery(now())")
-		p.failHangingRefund()
-		require.Equal(t, 1, p.sum(`SELECT count(*) FROM payments.outbox
-			WHERE kind = 'refund_failed' AND due_at >= (SELECT max(detected_at) FROM payments.list_recoveries()) + interval '10 minutes'`))
+		require.Equal(t, "exceeds_payment", p.recordRepayment("transfer-1", 1001).Outcome)
+		require.Equal(t, "recorded", p.recordRepayment("transfer-1", 300).Outcome)
+		p.expectCases("refunded_twice")
+		p.expectOrder("refunded", 1000)
 	})
 }
 
 func TestAdviceDependsOnWhetherTheLatestFailureIsFinal(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct {
-		method     payMethod
-		code, want string
-	}{
-		{wechatQR, "TRADE_OVERDUE", "repay_outside"},
-		{stripeElement, "charge_not_refundable", "repay_outside"},
-		{stripeElement, "charge_already_refunded", "investigate"},
-		{stripeElement, "balance_insufficient", "refund_again"},
-	} {
-		t.Run(test.code, func(t *testing.T) {
+	for want, codes := range map[string]map[string]string{"repay_outside": lateRefundCodes, "investigate": repaidCodes, "refund_again": lowBalanceCodes} {
+		t.Run(want, func(t *testing.T) {
 			t.Parallel()
-			p := newPurchase(t, test.method)
-			p.complete()
-			p.startHangingRefund(300)
-			p.failHangingRefund()
-			p.expectActions("refund_failed refund_again")
-			require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: "refund", Fault: "decline", Code: test.code}))
-			p.expect(p.refund("retry", "r1"), http.StatusPaymentRequired, "provider_code", test.code)
-			p.expectActions("refund_failed " + test.want)
+			methods := slices.DeleteFunc(slices.Clone(providerMethods), func(m payMethod) bool { return codes[m.provider] == "" })
+			forEachMethod(t, methods, func(_ *testing.T, p *purchase) {
+				p.completeByAnyMethod()
+				p.failWithoutClient()
+				p.expectActions("refund_failed refund_again")
+				p.declineRefund(codes[p.provider])
+				p.expect(p.refund("retry", "r1"), http.StatusPaymentRequired, "provider_code", codes[p.provider])
+				p.expectActions("refund_failed " + want)
+			})
 		})
 	}
 }
@@ -193,13 +180,14 @@ func TestInquiryHasItsOwnAdviceUntilStripeEndsIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := newPurchase(t, stripeElement)
-			p.complete()
-			p.actAndReport("inquiry")
-			require.Regexp(t, `Reason given: .* 1\. Respond in Stripe's dashboard by \d`, p.expectActions(open))
-			require.False(t, p.readOrder().Cases[0].Describe(i18n.Locale{}).Due.IsZero())
-			test.end(p)
-			p.expectActions(test.want...)
+			forEachMethod(t, stripeMethods, func(t *testing.T, p *purchase) {
+				p.completeByAnyMethod()
+				p.actAndReport("inquiry")
+				require.Regexp(t, `Reason given: .* 1\. Respond in Stripe's dashboard by \d`, p.expectActions(open))
+				require.False(t, p.readOrder().Cases[0].Describe(i18n.Locale{}).Due.IsZero())
+				test.end(p)
+				p.expectActions(test.want...)
+			})
 		})
 	}
 }
@@ -207,17 +195,28 @@ func TestInquiryHasItsOwnAdviceUntilStripeEndsIt(t *testing.T) {
 // A case of every kind is about the order's payment, in every state of that payment. A kind without a row must only investigate.
 func TestAdviceOfEveryKindInEveryState(t *testing.T) {
 	t.Parallel()
+	checkAdviceOfEveryKind(t, firstOfEachProvider)
+}
+
+func checkAdviceOfEveryKind(t *testing.T, filter methodFilter) {
+	t.Helper()
 	states := []struct {
-		name  string
-		reach func(*purchase)
+		name    string
+		methods []payMethod
+		reach   func(*purchase)
 	}{
-		{"paid", func(*purchase) {}},
-		{"being refunded", func(p *purchase) { p.startHangingRefund(1000) }},
-		{"refunded", func(p *purchase) { p.refundAmount("k1", "r1", 1000) }},
-		{"repaid", func(p *purchase) { p.recordRepayment("transfer-1", 1000) }},
-		{"disputed", func(p *purchase) { p.actAndReport("dispute") }},
-		{"charged back", func(p *purchase) { p.actAndReport("dispute dispute_lost") }},
-		{"after a loss", func(p *purchase) { p.exec("SELECT payments.open_recovery(now())") }},
+		{"paid", providerMethods, func(*purchase) {}},
+		{"being refunded", withoutProvider(providerMethods, "alipay"), func(p *purchase) { p.startHangingRefund(1000) }},
+		{"refunded", providerMethods, func(p *purchase) {
+			p.refundAmount("k1", "r1", 1000)
+			p.deliver(p.takeWebhooks())
+			p.advance(2 * time.Minute)
+		}},
+		{"repaid", providerMethods, func(p *purchase) { p.recordRepayment("transfer-1", 1000) }},
+		// Only Stripe reports disputes to payonce. Those of 2C2P appear in a statement, and change no state.
+		{"disputed", stripeMethods, func(p *purchase) { p.actAndReport("dispute") }},
+		{"charged back", stripeMethods, func(p *purchase) { p.actAndReport("dispute dispute_lost") }},
+		{"after a loss", providerMethods, func(p *purchase) { p.exec("SELECT payments.open_recovery(now())") }},
 	}
 	type row [7]casetext.Action
 	const deliver, compare, respond, accept = casetext.DeliverOrRefund, casetext.ComparePayments, casetext.RespondToInquiry, casetext.ContestOrAccept
@@ -236,29 +235,30 @@ func TestAdviceOfEveryKindInEveryState(t *testing.T) {
 	for n, state := range states {
 		t.Run(state.name, func(t *testing.T) {
 			t.Parallel()
-			p := newPurchase(t, stripeElement)
-			p.complete()
-			state.reach(p)
-			merchant, chargeID := p.findOnlyCharge()
-			for _, kind := range casetext.Kinds() {
-				p.exec("SELECT payments.open_case($1, $2, 'order1', $3, 'table', '{}')", merchant, kind, chargeID)
-			}
-			seen := map[string]bool{}
-			for _, c := range p.readOrder().Cases {
-				if c.ResolvedAt != nil {
-					continue
+			forEachMethod(t, filter(state.methods), func(t *testing.T, p *purchase) {
+				p.completeByAnyMethod()
+				state.reach(p)
+				merchant, chargeID := p.findOnlyCharge()
+				for _, kind := range casetext.Kinds() {
+					p.exec("SELECT payments.open_case($1, $2, 'order1', $3, 'table', '{}')", merchant, kind, chargeID)
 				}
-				advice, expected := c.Describe(i18n.Locale{}), look
-				if actions, ok := want[c.Kind]; ok {
-					expected = actions[n]
+				seen := map[string]bool{}
+				for _, c := range p.readOrder().Cases {
+					if c.ResolvedAt != nil {
+						continue
+					}
+					advice, expected := c.Describe(i18n.Locale{}), look
+					if actions, ok := want[c.Kind]; ok {
+						expected = actions[n]
+					}
+					seen[c.Kind] = true
+					require.Equal(t, expected, advice.Action, c.Kind)
+					if state.name == "after a loss" && expected != look && expected != end {
+						require.Contains(t, advice.Steps[0], "bank transfers", c.Kind)
+					}
 				}
-				seen[c.Kind] = true
-				require.Equal(t, expected, advice.Action, c.Kind)
-				if state.name == "after a loss" && expected != look && expected != end {
-					require.Contains(t, advice.Steps[0], "bank transfers", c.Kind)
-				}
-			}
-			require.Len(t, seen, len(casetext.Kinds()))
+				require.Len(t, seen, len(casetext.Kinds()))
+			})
 		})
 	}
 }
