@@ -71,7 +71,7 @@ func (w *world) replaceRefund(i *intent, t *trade, hangs bool) {
 	case hangs:
 		i.handedOver = w.startRefundInDashboard(t, i.amount) || i.handedOver
 	case w.refundInDashboard(t, i.amount):
-		i.handedOver, i.moved = true, i.moved+1
+		i.handedOver, i.moved, i.movedOn = true, i.moved+1, append(i.movedOn, t)
 	}
 }
 

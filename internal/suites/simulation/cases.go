@@ -127,12 +127,18 @@ func (w *world) isTrueExcess(c ledger.Case) bool {
 	return isSumOfSome(c.Detail.Excess, t.repayments)
 }
 
+func isSumOfSome(total int64, amounts []int64) bool {
+	return total == 0 || len(amounts) > 0 && (isSumOfSome(total, amounts[1:]) || isSumOfSome(total-amounts[0], amounts[1:]))
+}
+
 // resolveBlockingCases resolves the cases whose attempt waits for a person.
 func (w *world) resolveBlockingCases(in *installation) {
 	for _, c := range listCases(in) {
 		if c.Kind == "earlier_payment" && c.ResolvedAt == nil {
 			w.logf("support resolves case %s", c.Kind)
+			stop := w.checkInMeanwhile(in)
 			_, err := in.db.desk.ResolveCase(w.t.Context(), c.ID, "support", "checked")
+			stop()
 			require.NoError(w.t, err)
 			w.wait(2 * day)
 		}

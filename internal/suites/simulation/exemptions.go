@@ -19,6 +19,16 @@ var exemptions = []struct {
 	{"shared Alipay reference without mark", func(signature string) bool { return !promisedUnmarked.MatchString(signature) }, (*world).hasUnmarkedCollision},
 	// A close can name an unscanned code only by its reference, which another installation may take before the request arrives.
 	{"shared Alipay reference", func(signature string) bool { return signature == "foreign_trade_closed_late/alipay" }, (*world).sharesAlipayReference},
+	{"a late second payout failed", func(signature string) bool { return signature == failedRepeat }, (*world).hasOverdueRefund},
+}
+
+// failedRepeat means that a shop's total is too high by exactly the second payouts of refunds that have failed since their
+// case. No event reports such a failure, because the refund itself still stands.
+const failedRepeat = "shop_state/failed_repeat"
+
+// hasOverdueRefund reports whether the provider has applied a refund of the order after its in-flight window.
+func (w *world) hasOverdueRefund(o *order) bool {
+	return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.op == opRefund && i.overdue > 0 })
 }
 
 // notPromisedAfterLoss are the violations that docs/failover.md allows after lost commits, because no

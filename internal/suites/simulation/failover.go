@@ -60,6 +60,7 @@ func (w *world) failOver(restartsServer bool) {
 	w.failover.at = clock.Now()
 	w.noteFault("failover")
 	if restartsServer {
+		w.notef("its server restarts")
 		w.startServer(in)
 	}
 	w.checkIn(in)

@@ -188,7 +188,7 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		case i.order != o || i.op != opRefund:
 		case i.moved > 1 && i.overdue > 0 && lacksCase("refunded_twice", "unknown_refund"):
 			add("late_double_refund/"+t.Provider, "%s was paid out %d times", i.name, i.moved)
-		case i.moved > 1 && i.repaidEarly && lacksCase("refunded_twice") && !t.hasRefusedRecord:
+		case i.moved > 1 && i.repaidEarly && lacksCase("refunded_twice"):
 			add("double_refund/transfer", "%s was paid out and repaid by transfer", i.name)
 		case i.moved == 0 && i.wasAccepted() && t.left() >= i.amount &&
 			lacksCase("missing_refund") && (lacksCase("refund_failed") && !wonUnreported || !o.view.failed[i.amount]):

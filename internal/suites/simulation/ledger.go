@@ -26,6 +26,8 @@ type order struct {
 	debitUnknown bool
 	// debitUnwritten means that only its server's memory may hold that result.
 	debitUnwritten bool
+	// claimUnwritten means that only its server's memory can end the claim of a request before its lease does.
+	claimUnwritten bool
 	touchedAt      []time.Time
 	hadVoucher     bool
 	// replacement is the order that the shop made for the same purchase, and isReplacement marks that one.
@@ -61,8 +63,8 @@ type trade struct {
 	// transferred is what the operator has repaid outside the provider.
 	transferred int64
 	// repaidEarly means that a transfer was recorded while payonce could not link it to a refund: that was pending, or
-	// commits were lost. hasRefusedRecord means that staff could not record a lost transfer again.
-	repaidEarly, hasRefusedRecord bool
+	// commits were lost.
+	repaidEarly bool
 	// reportedAt is when payonce last got a new webhook about it.
 	reportedAt time.Time
 	// repayments has the amount of every transfer and successful refund, also of those that failed later.

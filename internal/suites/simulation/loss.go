@@ -42,8 +42,9 @@ func (w *world) addLossActions(a actions) {
 		if chance(r, 0.5) {
 			w.startServer(in)
 		}
-		if w.transfersFreely { // Staff wait for the window, as the runbook says, and then see the cases that are open again.
+		if w.transfersFreely { // Staff see the cases that are open again, at once and after the window has become final.
 			in.shops[0].inbox = slices.Clone(in.shops[0].announced)
+			w.checkOpenAdvice()
 			w.checkIn(in)
 			w.advance(11 * time.Second)
 			w.checkIn(in)
@@ -70,6 +71,16 @@ func (w *world) checkIn(in *installation) {
 	require.NoError(w.t, in.recovery.CheckIn(w.t.Context()))
 }
 
+// checkInMeanwhile lets the server check in while an operator's command waits, which takes less than a step.
+func (w *world) checkInMeanwhile(in *installation) (stop func()) {
+	clock.OnSleep = func(time.Duration) { w.checkIn(in) }
+	return func() { clock.OnSleep = w.sleep }
+}
+
+func (w *world) countWindows(in *installation) int {
+	return queryAll[int](in.db, "SELECT count(*) FROM payments.recoveries")[0]
+}
+
 // crashHarmlessly sometimes restarts a database that keeps all its commits, which must open no window. It has
 // dice of its own, so that it does not change the steps of a seed.
 func (w *world) crashHarmlessly(r *rand.Rand) {
@@ -78,14 +89,13 @@ func (w *world) crashHarmlessly(r *rand.Rand) {
 	if !chance(r, 0.08) || clock.Now().Sub(in.restartedAt) < time.Minute || clock.Now().Sub(w.lostAt) < time.Minute || clock.Now().Sub(w.failover.at) < time.Minute {
 		return
 	}
-	const windowsSQL = "SELECT count(*) FROM payments.recoveries"
 	w.logf("the database of %s crashes and loses nothing", in.name)
 	w.count("harmless crash, continuity logged:", strconv.FormatBool(in.db.logged))
 	w.checkIn(in)
-	before := queryAll[int](in.db, windowsSQL)
+	before := w.countWindows(in)
 	in.db.crash()
 	w.checkIn(in)
-	if after := queryAll[int](in.db, windowsSQL); after[0] != before[0] {
+	if w.countWindows(in) != before {
 		w.violatef("needless_window", "a harmless crash of %s opened a recovery window", in.name)
 	}
 }

@@ -115,6 +115,9 @@ func TestBrokenRulesOfMessagesAreFound(t *testing.T) {
 		"advice after a loss asks for transfers", "describe_open_case", "'after_loss', FOUND", "'after_loss', false", "harmful_advice/lost_transfer", 203,
 	}, func(s setup) bool { return s.transfersFreely && s.losses > 0 })
 	l.requireFound(t, mutation{
+		"a server witnesses an operator's commit", "check_witness", "max(s.beat_at) > since", "true", "loss_undetected/transfer", 70000792,
+	}, func(s setup) bool { return s.transfersFreely && s.losses > 0 })
+	l.requireFound(t, mutation{
 		"a failure is final only if no retry is lost", "may_have_lost_retry", "BEGIN", "BEGIN RETURN false;", "double_refund/stripe", 68287342,
 	}, func(s setup) bool { return s.losses > 0 })
 }

@@ -110,6 +110,7 @@ func (w *world) readOrder(k task) operator.Order {
 
 func (w *world) closeCase(k task) {
 	w.notef("the operator closes the case")
+	defer w.checkInMeanwhile(k.shop.installation)()
 	_, err := k.desk().ResolveCase(w.t.Context(), k.ID, "operator", "as advised")
 	require.NoError(w.t, err)
 }

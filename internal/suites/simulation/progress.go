@@ -61,26 +61,28 @@ func (w *world) noteFault(fault string) {
 	w.leased = w.leased || isCrash(fault) || fault == "rate_limit" || inDatabase && sent == nil
 	if sent != nil && inDatabase {
 		sent.intent.order.mayBlock = true // Its claim may stand until the reconciler's next round.
+		sent.intent.order.claimUnwritten = true
 		sent.intent.order.debitUnwritten = sent.intent.order.debitUnwritten || sent.intent.method.direct
 	}
 	if sent != nil && sent.intent.method.direct && (!inDatabase || isCrash(fault)) && fault != responseLost {
 		sent.intent.order.debitUnknown = true
 	}
 	// Only the reconciler's confirmed reversal ends an unpaid WeChat Pay payment code, and it backs off after a fault.
-	// That must have struck the database, or a call about this very payment. WeChat Pay's rate limit pauses all calls.
-	isGeneral := inDatabase || fault == "failover" || fault == "rate_limit" && strings.Contains(w.calling, "/v3/")
+	// That must have struck a call to WeChat Pay about this very payment, or be its rate limit, which pauses all calls.
+	isPaused := fault == "rate_limit" && strings.Contains(w.calling, "/v3/")
 	for _, t := range w.trades {
-		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 && (isGeneral || strings.Contains(w.calling, t.OutTradeNo)) {
+		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 && (isPaused || strings.Contains(w.calling, t.OutTradeNo)) {
 			t.order.debitUnknown = true
 		}
 	}
 }
 
-// endLeftovers notes that a server has written what it remembered of interrupted debits, or has died with it.
+// endLeftovers notes that a server has written what it remembered of interrupted requests, or has died with it.
 func (w *world) endLeftovers(in *installation, died bool) {
 	for _, o := range w.orders {
-		if o.shop.installation == in && o.debitUnwritten {
-			o.debitUnwritten, o.debitUnknown = false, o.debitUnknown || died
+		if o.shop.installation == in && o.claimUnwritten {
+			w.leased, o.debitUnknown = w.leased || died, o.debitUnknown || died && o.debitUnwritten
+			o.claimUnwritten, o.debitUnwritten = false, false
 		}
 	}
 }

@@ -226,12 +226,17 @@ func (w *world) checkShop(o *order, recorded response) {
 	for _, amount := range o.view.repeated {
 		booked += amount
 	}
-	// If the provider has failed one of two successful attempts since, their case counts one too many.
-	isOutdated := t != nil && t.Bounced && isSumOfSome(booked-recorded.Refunded, o.view.repeated)
-	if t != nil && booked-t.transferred <= price {
-		booked = min(booked, price) // The provider knows of no transfer and may refund that money too, but the order's total is capped.
+	agrees := func(booked int64) bool {
+		if t != nil && booked-t.transferred <= price {
+			booked = min(booked, price) // The provider knows of no transfer and may refund that money too, but the order's total is capped.
+		}
+		return recorded.Refunded == booked
 	}
-	if recorded.Refunded != booked && !isOutdated {
+	switch {
+	case agrees(booked):
+	case t != nil && agrees(booked-t.sumFailedRepeats(o.view.repeated)):
+		w.violateOrderf(o, failedRepeat, "%s has refunded %d; the shop has booked %d", o, recorded.Refunded, booked)
+	default:
 		w.violateOrderf(o, "shop_state/refund", "%s has refunded %d; the shop has booked %d", o, recorded.Refunded, booked)
 	}
 	if booked := sum(o.view.disputes); booked != recorded.Disputed {
@@ -239,8 +244,25 @@ func (w *world) checkShop(o *order, recorded response) {
 	}
 }
 
-func isSumOfSome(total int64, amounts []int64) bool {
-	return total == 0 || len(amounts) > 0 && (isSumOfSome(total, amounts[1:]) || isSumOfSome(total-amounts[0], amounts[1:]))
+// sumFailedRepeats adds up the second payouts that cases have reported and that, by the provider's ledger, have failed since.
+func (t *trade) sumFailedRepeats(reported []int64) (total int64) {
+	cases, payouts, failures := map[int64]int64{}, map[int64]int64{}, map[int64]int64{}
+	for _, amount := range reported {
+		cases[amount]++
+	}
+	for _, amount := range t.repayments {
+		payouts[amount]++
+	}
+	for _, entry := range t.Entries {
+		if entry.Kind == "refund_failed" {
+			failures[entry.Amount]++
+		}
+	}
+	for amount, count := range cases {
+		standing := max(payouts[amount]-failures[amount]-1, 0)
+		total += amount * min(max(count-standing, 0), failures[amount])
+	}
+	return total
 }
 
 func sum(amounts map[string]int64) (total int64) {

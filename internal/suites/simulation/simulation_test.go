@@ -64,10 +64,11 @@ func (l *lab) runIsolated(h history) result {
 	return got
 }
 
-// Each of these seeds once moved money twice, although its shop and staff did as they were told.
+// These seeds have themes. All but the last once moved money twice, or would have, although shop and staff did as they were
+// told. In the last, a server dies before it can withdraw a claim.
 func TestRegressionSeedsOfAdvice(t *testing.T) {
 	l := newLab(t)
-	for _, seed := range []uint64{68245421, 68268994, 68287342} {
+	for _, seed := range []uint64{68245421, 68268994, 68287342, 70000792, 70000882, 70001204, 70008334, 70007322} {
 		h := newHistory(seed)
 		got := l.run(h)
 		for signature := range got.violations {

@@ -67,6 +67,7 @@ func (w *world) transfer(t *trade, amount int64, i *intent) {
 	t.repayments = append(t.repayments, amount)
 	if i != nil {
 		// Where the record can be lost, only the shop's stopping its retries is safe.
+		i.movedOn = append(i.movedOn, t)
 		i.moved, i.transferred, i.handedOver = i.moved+1, true, i.handedOver || w.losses > 0 || w.isSeparateRefund(i, result.RefundID)
 	}
 	w.recordTransitions(t.order.shop.installation)
@@ -76,6 +77,7 @@ func (w *world) recordTransfer(made *bankTransfer) operator.RepaymentResult {
 	o := made.trade.order
 	db := o.shop.installation.db
 	db.syncClock()
+	defer w.checkInMeanwhile(o.shop.installation)()
 	result, err := db.desk.RecordRepayment(w.t.Context(), operator.Order{Merchant: o.shop.name, ID: o.id}, made.Repayment)
 	require.NoError(w.t, err)
 	w.count("repayment", result.Outcome)
@@ -94,16 +96,14 @@ func (w *world) listLostTransfers(t *trade) []*bankTransfer {
 }
 
 // recordLostTransfers is the step of the runbook, and of a case's advice, that records the bank's transfers again.
-// A nil payment means the last call, for all payments.
+// A nil payment means all payments.
 func (w *world) recordLostTransfers(t *trade) {
 	for _, made := range w.listLostTransfers(t) {
+		if w.countWindows(made.trade.order.shop.installation) == 0 {
+			w.violatef("loss_undetected/transfer", "the record of %s is lost, and nothing tells staff to repeat it", made.Reference)
+		}
 		result := w.recordTransfer(made)
 		w.logf("staff record %s again: %s", made.Reference, result.Outcome)
 		made.trade.repaidEarly = true
-		if t == nil && result.Outcome == "exceeds_payment" {
-			// The money has gone back in another way since. The refusal tells staff so, and the order's total cannot include it.
-			w.exempted["lost transfer: its record exceeds the payment"] = true
-			made.trade.transferred, made.trade.hasRefusedRecord = made.trade.transferred-made.Amount, true
-		}
 	}
 }

@@ -1,0 +1,60 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+// Random histories seldom get this far: Stripe applies a refund after its window and its retry, and the bank then fails it.
+func TestLateRefundFails(t *testing.T) {
+	l := newLab(t)
+	for name, test := range map[string]struct {
+		retryFails bool
+		exempted   []string
+	}{
+		"beside its retry":       {false, []string{"a late second payout failed: " + failedRepeat}},
+		"after its retry failed": {true, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSetup(1)
+			s.providers, s.neighbor, s.listed, s.losses, s.plans = []string{stripe}, false, nil, 0, []orderPlan{{}}
+			w := l.newWorld(1, s)
+			defer w.close()
+			o := w.orders[0]
+			w.chargeBy(o, listMethods(stripe, methods)[0])
+			w.wait(time.Second)
+			failNewest := func() {
+				require.True(t, w.act("bank", o.view.payment, "refund_fails"))
+				w.wait(time.Second)
+			}
+
+			w.trouble = trouble{lateness: 2}
+			require.NoError(t, w.psp.Arm(pspsim.Fault{Provider: stripe, Op: opRefund, Fault: "error_then_apply"}))
+			i := &intent{name: opRefund, op: opRefund, order: o, amount: 300, body: map[string]any{"order_id": o.id, "amount": 300, "refund_id": "r1"}}
+			w.begin(i)
+			w.retry(i, false)
+			w.wait(day + time.Hour)
+			w.retry(i, false)
+			if w.wait(time.Second); test.retryFails {
+				failNewest()
+			}
+			w.wait(day + time.Hour)
+			failNewest()
+			w.settle()
+
+			timeline := strings.Join(w.timeline, "\n")
+			require.Equal(t, 1, i.overdue, timeline)
+			require.Empty(t, w.violations, timeline)
+			require.Equal(t, test.exempted, slices.Sorted(maps.Keys(w.exempted)), timeline)
+		})
+	}
+}
