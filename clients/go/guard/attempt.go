@@ -7,6 +7,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
 // attempt takes one key from its claim to its stored result, for a route or for Run.
@@ -16,6 +20,9 @@ type attempt struct {
 	request request
 	claim   Claim
 	tx      *transaction
+	// server is the connection of tx, if that belongs to pgx. outer is the attempt whose context this one was given.
+	server *pgconn.PgConn
+	outer  *attempt
 	// label names the route or the job in the log.
 	label slog.Attr
 
@@ -33,12 +40,22 @@ type attempt struct {
 
 // perform calls the application's code with a context that carries the claim.
 func (a *attempt) perform(ctx context.Context, work func(context.Context)) {
-	ctx = context.WithValue(ctx, contextKey{}, &a.claim)
-	if around := a.route.around; around != nil {
-		around(&a.claim, func() { work(ctx) })
-	} else {
-		work(ctx)
+	outer := FromContext(ctx)
+	if outer != nil {
+		a.outer = outer.attempt
 	}
+	if a.tx != nil {
+		a.server = findServer(a.tx.conn)
+		defer watchSelfWait(outer.listHolders(), a.server)()
+	}
+	ctx = context.WithValue(ctx, contextKey{}, &a.claim)
+	goroutine.Mark(func() {
+		if around := a.route.around; around != nil {
+			around(&a.claim, func() { work(ctx) })
+		} else {
+			work(ctx)
+		}
+	})
 }
 
 // readDeclared returns the result that the application has declared through its claim, or ByStatus.

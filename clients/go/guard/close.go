@@ -63,7 +63,7 @@ func (a *attempt) closeTransaction(ctx context.Context, response record, result 
 		}
 		err := a.tx.commit(ctx, last...)
 		if err == nil || errors.Is(err, errUnconfirmed) && !hasKey && !a.route.ownsPool { // Without a key, the pool's own rules apply.
-			return !a.usesGuardPool || isPgx(a.tx.conn)
+			return !a.usesGuardPool || a.server != nil
 		}
 		if !errors.Is(err, errUnconfirmed) && !hasState(err, claimLost) {
 			got.cause = err

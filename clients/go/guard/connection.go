@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
@@ -28,7 +29,14 @@ type connection interface {
 	release(isIdle bool)
 }
 
-func isPgx(conn connection) bool { return conn.withPgx(func(*pgx.Conn) error { return nil }) == nil }
+// findServer returns nil unless the connection belongs to pgx.
+func findServer(conn connection) (server *pgconn.PgConn) {
+	_ = conn.withPgx(func(conn *pgx.Conn) error {
+		server = conn.PgConn()
+		return nil
+	})
+	return server
+}
 
 type connectFunc func(context.Context) (connection, error)
 

@@ -8,11 +8,11 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// pgxRunner is what a *pgx.Conn and a pgx.Tx have in common.
-type pgxRunner interface {
+// pgxTarget is what a pool, a connection and a transaction have in common.
+type pgxTarget interface {
 	CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource) (int64, error)
 	SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
-	Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error)
+	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
@@ -24,10 +24,11 @@ func (t failedTx) CopyFrom(context.Context, pgx.Identifier, []string, pgx.CopyFr
 	return 0, t.batch.err
 }
 
-func (t failedTx) Prepare(context.Context, string, string) (*pgconn.StatementDescription, error) {
-	return nil, t.batch.err
+func (t failedTx) Exec(context.Context, string, ...any) (pgconn.CommandTag, error) {
+	return t.batch.Exec()
 }
 
+func (t failedTx) BeginTx(context.Context, pgx.TxOptions) (pgx.Tx, error)  { return nil, t.batch.err }
 func (t failedTx) SendBatch(context.Context, *pgx.Batch) pgx.BatchResults  { return t.batch }
 func (t failedTx) Query(context.Context, string, ...any) (pgx.Rows, error) { return t.batch.Query() }
 func (t failedTx) QueryRow(context.Context, string, ...any) pgx.Row        { return t.batch.QueryRow() }

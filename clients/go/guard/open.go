@@ -93,7 +93,7 @@ func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome)
 		a.schema = schema
 		if hasState(err, insufficientPrivilege) && !s.inTest {
 			err = a.openForRole(ctx, tx, query, err)
-		} else if a.usesGuardPool = hasStandby && !s.inTest && !isPgx(tx.conn); a.usesGuardPool && err == nil {
+		} else if a.usesGuardPool = hasStandby && !s.inTest && findServer(tx.conn) == nil; a.usesGuardPool && err == nil {
 			err = a.confirm(ctx, got)
 		}
 		if keep = err == nil && got.name == "claimed"; keep && !s.inTest {

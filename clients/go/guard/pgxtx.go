@@ -15,7 +15,7 @@ type pgxTx struct {
 	conn  *pgx.Conn
 }
 
-func (t *pgxTx) use(ctx context.Context, text string) pgxRunner {
+func (t *pgxTx) use(ctx context.Context, text string) pgxTarget {
 	if err := t.level.use(ctx, text, func() error { return nil }); err != nil {
 		return failedTx{failedBatch{err: err}}
 	}
@@ -83,7 +83,10 @@ func (t *pgxTx) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResult
 }
 
 func (t *pgxTx) Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error) {
-	return t.use(ctx, sql).Prepare(ctx, name, sql)
+	if err := t.level.use(ctx, sql, func() error { return nil }); err != nil {
+		return nil, err
+	}
+	return t.conn.Prepare(ctx, name, sql)
 }
 
 func (t *pgxTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {

@@ -2,6 +2,7 @@ package guard
 
 import (
 	"context"
+	"sync"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -21,13 +22,10 @@ type outsideKey struct{}
 // such as an audit record that must survive a rollback. A retry repeats them.
 func Outside(ctx context.Context) context.Context { return context.WithValue(ctx, outsideKey{}, true) }
 
-// pgxTarget is what a pool and a transaction have in common.
-type pgxTarget interface {
-	CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource) (int64, error)
-	SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
-	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+// outsideTarget is a pool or one of its connections.
+type outsideTarget interface {
+	pgxTarget
+	BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error)
 }
 
 // findJoined returns the transaction of a request that is still running.
@@ -37,28 +35,38 @@ func (p *Pool) findJoined(ctx context.Context) *pgxTx {
 		return nil
 	}
 	tx, ok := claim.Tx.(*pgxTx)
-	if s := claim.attempt.route; !ok || s.pool != p.pool && !s.inTest {
-		return nil
-	}
-	tx.level.tx.mu.Lock()
-	defer tx.level.tx.mu.Unlock()
-	if tx.level.tx.detached {
+	if s := claim.attempt.route; !ok || s.pool != p.pool && !s.inTest || tx.level.tx.isDetached() {
 		return nil
 	}
 	return tx
 }
 
-// choose returns where a call runs. The caller ends its turn when it has read the result.
+// choose returns where a call runs. The caller calls end when it has read the result.
 func (p *Pool) choose(ctx context.Context) (target pgxTarget, end func()) {
-	tx := p.findJoined(ctx)
-	if tx == nil {
+	if tx := p.findJoined(ctx); tx != nil {
+		if end = tx.level.tx.turns.take(ctx); p.findJoined(ctx) != nil { // The request may have ended meanwhile.
+			return tx, end
+		}
+		end()
+	}
+	return p.borrow(ctx)
+}
+
+// borrow returns the pool. Where a call could wait for its own request, it returns a connection that is watched until end.
+func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
+	holders := FromContext(ctx).listHolders()
+	if holders == nil {
 		return p.pool, func() {}
 	}
-	if end = tx.level.tx.turns.take(ctx); p.findJoined(ctx) == nil { // The request has ended meanwhile.
-		end()
-		return p.pool, end
+	conn, err := p.pool.Acquire(ctx)
+	if err != nil {
+		return failedTx{failedBatch{err: err}}, func() {}
 	}
-	return tx, end
+	stop := watchSelfWait(holders, conn.Conn().PgConn())
+	return conn, sync.OnceFunc(func() {
+		stop()
+		conn.Release()
+	})
 }
 
 // Begin begins a transaction, which in a joined request is a nested one.
@@ -72,7 +80,13 @@ func (p *Pool) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, erro
 			return inner, err
 		}
 	}
-	return p.pool.BeginTx(ctx, options)
+	target, end := p.borrow(ctx)
+	tx, err := target.BeginTx(ctx, options)
+	if err != nil {
+		end()
+		return nil, err
+	}
+	return endingTx{tx, end}, nil
 }
 
 // Exec runs a statement that returns no rows.
@@ -96,33 +110,33 @@ func (p *Pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, er
 	if err != nil {
 		end()
 	}
-	return turnRows{rows, end}, err
+	return endingRows{rows, end}, err
 }
 
 // QueryRow runs a query that returns at most one row.
 func (p *Pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	target, end := p.choose(ctx)
-	return turnRow{target.QueryRow(ctx, sql, args...), end}
+	return endingRow{target.QueryRow(ctx, sql, args...), end}
 }
 
 // SendBatch sends several statements at once.
 func (p *Pool) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
 	target, end := p.choose(ctx)
-	return turnBatch{target.SendBatch(ctx, batch), end}
+	return endingBatch{target.SendBatch(ctx, batch), end}
 }
 
-// turnRows, turnRow and turnBatch end a turn when their result has been read.
-type turnRows struct {
+// endingRows, endingRow, endingBatch and endingTx end a turn, or return a connection, when they are finished.
+type endingRows struct {
 	pgx.Rows
 	end func()
 }
 
-func (r turnRows) Close() {
+func (r endingRows) Close() {
 	r.Rows.Close()
 	r.end()
 }
 
-func (r turnRows) Next() bool {
+func (r endingRows) Next() bool {
 	if r.Rows.Next() {
 		return true
 	}
@@ -130,22 +144,46 @@ func (r turnRows) Next() bool {
 	return false
 }
 
-type turnRow struct {
+// Scan closes the rows after an error, as pgx does.
+func (r endingRows) Scan(into ...any) error {
+	err := r.Rows.Scan(into...)
+	if err != nil {
+		r.Close()
+	}
+	return err
+}
+
+type endingRow struct {
 	pgx.Row
 	end func()
 }
 
-func (r turnRow) Scan(into ...any) error {
+func (r endingRow) Scan(into ...any) error {
 	defer r.end()
 	return r.Row.Scan(into...)
 }
 
-type turnBatch struct {
+type endingBatch struct {
 	pgx.BatchResults
 	end func()
 }
 
-func (b turnBatch) Close() error {
+func (b endingBatch) Close() error {
 	defer b.end()
 	return b.BatchResults.Close()
+}
+
+type endingTx struct {
+	pgx.Tx
+	end func()
+}
+
+func (t endingTx) Commit(ctx context.Context) error {
+	defer t.end()
+	return t.Tx.Commit(ctx)
+}
+
+func (t endingTx) Rollback(ctx context.Context) error {
+	defer t.end()
+	return t.Tx.Rollback(ctx)
 }

@@ -151,6 +151,12 @@ func (t *transaction) detach(ctx context.Context) (used bool) {
 	return t.used
 }
 
+func (t *transaction) isDetached() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.detached
+}
+
 // isOver reports whether the handler can no longer use the transaction.
 func (t *transaction) isOver() bool { return t.detached || t.rolledBack }
 

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"regexp"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -17,7 +16,7 @@ import (
 
 // handler is a guarded handler that is running. A statement without its context finds it by its goroutine.
 type handler struct {
-	tx       *guard.SQLTx
+	claim    *guard.Claim
 	joinsAll bool
 	// outer is a handler of another guard, further up on the same goroutine.
 	outer *handler
@@ -43,37 +42,21 @@ func watchHandler(running *handler, run func()) {
 	}
 	handlerCount.Add(1)
 	defer handlerCount.Add(-1)
-	markStack(run)
+	run()
 }
 
 // findHandler returns the handler that is running on this goroutine with a transaction of db, if there is one.
 func findHandler(db *sql.DB) *handler {
 	// The ID is slow to read, so the statements of other requests stop at the two cheaper tests.
-	if handlerCount.Load() == 0 || !isStackMarked() {
+	if handlerCount.Load() == 0 || goroutine.CountMarks() == 0 {
 		return nil
 	}
 	value, _ := handlers.Load(goroutine.ReadID())
 	running, _ := value.(*handler)
-	for running != nil && (running.tx == nil || running.tx.DB() != db) {
+	for running != nil && (running.claim.SQL == nil || running.claim.SQL.DB() != db) {
 		running = running.outer
 	}
 	return running
-}
-
-//go:noinline
-func markStack(run func()) { run() }
-
-// mark is the return address that markStack leaves on the stack.
-var mark = func() uintptr {
-	var caller [1]uintptr
-	markStack(func() { runtime.Callers(2, caller[:]) })
-	return caller[0]
-}()
-
-func isStackMarked() bool {
-	var callers [128]uintptr
-	count := runtime.Callers(2, callers[:])
-	return count == len(callers) || slices.Contains(callers[:count], mark)
 }
 
 // reportStatement names the application's line that runs a statement outside its request's transaction.

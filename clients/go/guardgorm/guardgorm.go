@@ -54,7 +54,7 @@ func join(db *gorm.DB, joinsAll bool) guard.Option {
 	}
 	return func(route *guard.Route) {
 		guard.JoinDB(base)(route)
-		route.Surround(func(claim *guard.Claim, run func()) { watchHandler(&handler{tx: claim.SQL, joinsAll: joinsAll}, run) })
+		route.Surround(func(claim *guard.Claim, run func()) { watchHandler(&handler{claim: claim, joinsAll: joinsAll}, run) })
 	}
 }
 
@@ -79,7 +79,9 @@ func OnceIn(tx *gorm.DB, g *guard.Guard, scope, key string, ttl time.Duration) (
 func findTransaction(tx *gorm.DB) (guard.SQLTransaction, error) {
 	pool := findPool(tx)
 	if r, ok := pool.(*router); ok {
-		pool = r.choose(tx.Statement.Context)
+		if joined := r.findJoined(tx.Statement.Context); joined != nil {
+			return joined, nil
+		}
 	}
 	if inner, ok := pool.(guard.SQLTransaction); ok {
 		return inner, nil
@@ -159,41 +161,67 @@ func (r *router) findJoined(ctx context.Context) *guard.SQLTx {
 	case running == nil:
 		return nil
 	case running.joinsAll:
-		return running.tx
+		return running.claim.SQL
 	}
 	reportStatement("without the request's context", "use db.WithContext, guardgorm.JoinAll or guardgorm.Outside")
 	return nil
 }
 
-func (r *router) choose(ctx context.Context) gorm.ConnPool {
+// choose returns where a call runs. The caller calls end at once, also if it has rows or a transaction open.
+func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) {
 	if tx := r.findJoined(ctx); tx != nil {
-		return tx
+		return tx, func() {}
 	}
-	return r.ConnPool
+	running := findHandler(r.base)
+	if running == nil || !r.isViewOfPool(r.ConnPool) {
+		return r.ConnPool, func() {}
+	}
+	// The call could wait for its own request, so it gets a connection that the guard can watch.
+	conn, err := r.base.Conn(ctx)
+	if err != nil {
+		return r.ConnPool, func() {} // The call reports its own error.
+	}
+	stop := running.claim.WatchConn(conn)
+	return conn, func() {
+		go func() {
+			defer stop()
+			_ = conn.Close() // This waits for the rows or the transaction.
+		}()
+	}
 }
 
 func (r *router) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
-	return r.choose(ctx).ExecContext(ctx, query, args...)
+	target, end := r.choose(ctx)
+	defer end()
+	return target.ExecContext(ctx, query, args...)
 }
 
 func (r *router) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
-	return r.choose(ctx).QueryContext(ctx, query, args...)
+	target, end := r.choose(ctx)
+	defer end()
+	return target.QueryContext(ctx, query, args...)
 }
 
 func (r *router) QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row {
-	return r.choose(ctx).QueryRowContext(ctx, query, args...)
+	target, end := r.choose(ctx)
+	defer end()
+	return target.QueryRowContext(ctx, query, args...)
 }
 
 func (r *router) BeginTx(ctx context.Context, options *sql.TxOptions) (gorm.ConnPool, error) {
-	if tx := r.findJoined(ctx); tx != nil {
-		nested, err := tx.BeginTx(ctx, options)
+	target, end := r.choose(ctx)
+	defer end()
+	switch target := target.(type) {
+	case *guard.SQLTx:
+		nested, err := target.BeginTx(ctx, options)
 		if err != nil {
 			return nil, err
 		}
 		return &savepoint{nested, nested}, nil
-	}
-	if prepared, ok := r.ConnPool.(gorm.ConnPoolBeginner); ok {
-		return prepared.BeginTx(ctx, options)
+	case gorm.ConnPoolBeginner:
+		return target.BeginTx(ctx, options)
+	case *sql.Conn:
+		return target.BeginTx(ctx, options)
 	}
 	return r.base.BeginTx(ctx, options)
 }

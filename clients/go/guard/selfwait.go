@@ -1,0 +1,83 @@
+package guard
+
+import (
+	"context"
+	"database/sql"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/payonce/payonce/clients/go/internal/goroutine"
+)
+
+// selfWaitInterval is PostgreSQL's default deadlock_timeout. The server cannot see this kind of deadlock.
+const selfWaitInterval = time.Second
+
+// isBlockedBy tells whether one backend waits for another, directly or through others.
+const isBlockedBy = `WITH RECURSIVE blockers (pid) AS (
+	SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids($1::int))
+	UNION SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) FROM blockers
+) SELECT EXISTS (SELECT FROM blockers WHERE pid = $2::int)`
+
+// WatchConn cancels a statement on another connection if it waits for a lock of the claim's transaction,
+// which would never end. It works on the handler's goroutine, with pgx's driver. Call stop when you release conn.
+// Package guardgorm and Pool do this for their calls outside the transaction.
+func (c *Claim) WatchConn(conn *sql.Conn) (stop func()) {
+	return watchSelfWait(c.listHolders(), findServer(&sqlConnection{pooled: conn}))
+}
+
+// listHolders returns the attempts whose transactions cannot end before the caller returns: those whose
+// handlers are further up on its goroutine. Another goroutine may wait for them, because it may outlive them.
+func (c *Claim) listHolders() (holders []*attempt) {
+	if c == nil {
+		return nil
+	}
+	for a, marks := c.attempt, goroutine.CountMarks(); a != nil && marks > 0; a, marks = a.outer, marks-1 {
+		if a.server != nil {
+			holders = append(holders, a)
+		}
+	}
+	return holders
+}
+
+// watchSelfWait cancels each statement on waiter that waits for a holder's transaction, until stop is called.
+// A pooler makes up process IDs, so behind one it finds nothing.
+func watchSelfWait(holders []*attempt, waiter *pgconn.PgConn) (stop func()) {
+	if holders == nil || waiter == nil {
+		return func() {}
+	}
+	watching, end := context.WithCancel(context.Background())
+	var cancelling sync.Mutex // keeps a cancellation from reaching the connection's next user
+	check := func(a *attempt) {
+		var isBlocked bool
+		query := statement{text: isBlockedBy, args: []any{waiter.PID(), a.server.PID()}, into: []any{&isBlocked}}
+		if _, err := a.route.guard.call(watching, finishTimeout, query); err != nil || !isBlocked || a.tx.isDetached() {
+			return
+		}
+		cancelling.Lock()
+		defer cancelling.Unlock()
+		if watching.Err() == nil {
+			slog.Error("payonce: a statement on another connection waits for a lock of its own request, so it is cancelled; "+
+				"run it in the route's transaction, or after the response", a.label)
+			ctx, cancel := context.WithTimeout(watching, finishTimeout)
+			defer cancel()
+			_ = waiter.CancelRequest(ctx) // The next check repeats it.
+		}
+	}
+	timer := time.AfterFunc(selfWaitInterval, func() {
+		for watching.Err() == nil {
+			for _, a := range holders {
+				check(a)
+			}
+			time.Sleep(selfWaitInterval)
+		}
+	})
+	return func() {
+		timer.Stop()
+		cancelling.Lock()
+		defer cancelling.Unlock()
+		end()
+	}
+}
