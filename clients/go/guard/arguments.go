@@ -18,9 +18,9 @@ var (
 	errInvalidText = errors.New("a text is not valid Unicode; pass binary data as []byte")
 )
 
-// encodeJobArguments returns the RFC 8785 form of the arguments of Run, except that a long number keeps all its digits.
+// encodeArguments returns the RFC 8785 form of the arguments of Run, except that a long number keeps all its digits.
 // It fails where encoding/json would drop or change a value, because two jobs could then share one form.
-func encodeJobArguments(arguments any) (form []byte, err error) {
+func encodeArguments(arguments any) (form []byte, err error) {
 	defer recoverCodec(&err)
 	encoded, err := json.Marshal(arguments)
 	if err == nil { // The value has no cycle.

@@ -30,7 +30,7 @@ func TestArgumentForms(t *testing.T) {
 			Trace chan int `json:"-"`
 		}{At: time.Unix(0, 0).UTC(), payee: payee{"a"}},
 	} {
-		if got, err := encodeJobArguments(arguments); string(got) != want {
+		if got, err := encodeArguments(arguments); string(got) != want {
 			t.Errorf("got %s and %v, want %s", got, err, want)
 		}
 	}
@@ -59,7 +59,7 @@ func TestArgumentsThatJSONWouldChangeAreRefused(t *testing.T) {
 			Amount int
 		}{},
 	} {
-		if form, err := encodeJobArguments(arguments); err == nil {
+		if form, err := encodeArguments(arguments); err == nil {
 			t.Errorf("%s became %s", name, form)
 		}
 	}

@@ -20,9 +20,8 @@ type attempt struct {
 	request request
 	claim   Claim
 	tx      *transaction
-	// server is the connection of tx, if that belongs to pgx. outer is the attempt whose context this one was given.
+	// server is the connection of tx, if that belongs to pgx.
 	server *pgconn.PgConn
-	outer  *attempt
 	// label names the route or the job in the log.
 	label slog.Attr
 
@@ -40,16 +39,12 @@ type attempt struct {
 
 // perform calls the application's code with a context that carries the claim.
 func (a *attempt) perform(ctx context.Context, work func(context.Context)) {
-	outer := FromContext(ctx)
-	if outer != nil {
-		a.outer = outer.attempt
-	}
 	if a.tx != nil {
 		a.server = findServer(a.tx.conn)
-		defer watchSelfWait(outer.listHolders(), a.server)()
+		defer watchSelfWait(listHolders(), a.server)()
 	}
 	ctx = context.WithValue(ctx, contextKey{}, &a.claim)
-	goroutine.Mark(func() {
+	goroutine.Mark(a, func() {
 		if around := a.route.around; around != nil {
 			around(&a.claim, func() { work(ctx) })
 		} else {

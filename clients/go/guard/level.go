@@ -141,8 +141,6 @@ func (l *level) end(ctx context.Context, call func(context.Context) error) error
 		return l.errDone
 	}
 	l.ended = true
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
-	defer cancel()
 	return call(ctx)
 }
 
@@ -150,9 +148,9 @@ func (l *level) end(ctx context.Context, call func(context.Context) error) error
 func (l *level) keepWrites(ctx context.Context) error {
 	switch {
 	case l.savepoint != "":
-		return l.tx.conn.exec(ctx, "RELEASE "+l.savepoint)
+		return l.tx.command(ctx, "RELEASE "+l.savepoint)
 	case l.nested && !l.tx.isHealthy():
-		return l.tx.conn.exec(ctx, checkHealth)
+		return l.tx.command(ctx, checkHealth)
 	}
 	return nil
 }
@@ -160,7 +158,7 @@ func (l *level) keepWrites(ctx context.Context) error {
 func (l *level) undoWrites(ctx context.Context) error {
 	if l.savepoint != "" {
 		l.tx.isSealed = l.wasSealed
-		return cmp.Or(l.tx.conn.exec(ctx, "ROLLBACK TO "+l.savepoint+"; RELEASE "+l.savepoint), l.tx.sealIfExposed(ctx))
+		return cmp.Or(l.tx.command(ctx, "ROLLBACK TO "+l.savepoint+"; RELEASE "+l.savepoint), l.tx.sealIfExposed(ctx))
 	}
 	if !l.nested {
 		l.tx.closeResults()

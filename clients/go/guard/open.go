@@ -97,8 +97,8 @@ func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome)
 			err = a.confirm(ctx, got)
 		}
 		if keep = err == nil && got.name == "claimed"; keep && !s.inTest {
-			if s.beginsLate.Store(isLate); isLate {
-				err = tx.restart(ctx)
+			if s.beginsLate.Store(isLate); isLate && tx.isOpen {
+				err = tx.send(ctx, false, statement{text: tx.commands.rollback})
 			}
 		}
 		return keep, err

@@ -35,12 +35,16 @@ func sendPipeline(ctx context.Context, conn *pgx.Conn, batch []statement) error 
 			names[i] = prepared.Name
 		}
 	}
-	out := server.Frontend()
+	const mostArguments = 15
+	out, bind := server.Frontend(), &pgproto3.Bind{
+		Parameters: make([][]byte, 0, mostArguments), ParameterFormatCodes: make([]int16, 0, mostArguments), ResultFormatCodes: []int16{pgx.BinaryFormatCode},
+	}
 	for i, s := range batch {
 		if names[i] == "" {
 			out.SendParse(&pgproto3.Parse{Query: s.text})
 		}
-		out.SendBind(encodeArguments(names[i], s.args))
+		bind.PreparedStatement = names[i]
+		bindArguments(out, bind, s.args)
 		out.SendExecute(&pgproto3.Execute{})
 	}
 	out.SendSync(&pgproto3.Sync{})
@@ -57,19 +61,23 @@ func sendPipeline(ctx context.Context, conn *pgx.Conn, batch []statement) error 
 	return cmp.Or(ctx.Err(), err)
 }
 
-func encodeArguments(name string, args []any) *pgproto3.Bind {
-	bind := &pgproto3.Bind{
-		PreparedStatement: name, ResultFormatCodes: []int16{pgx.BinaryFormatCode},
-		Parameters: make([][]byte, len(args)), ParameterFormatCodes: make([]int16, len(args)),
+// bindArguments sends bytes in binary format, and anything else as text. It reuses the memory of bind.
+func bindArguments(out *pgproto3.Frontend, bind *pgproto3.Bind, args []any) {
+	bind.Parameters, bind.ParameterFormatCodes = bind.Parameters[:0], bind.ParameterFormatCodes[:0]
+	var texts []byte
+	if args != nil {
+		texts = make([]byte, 0, 256)
 	}
-	for i, arg := range args {
-		if raw, ok := arg.([]byte); ok {
-			bind.Parameters[i], bind.ParameterFormatCodes[i] = raw, pgx.BinaryFormatCode
-		} else if arg != nil {
-			bind.Parameters[i] = fmt.Append([]byte{}, arg)
+	for _, arg := range args {
+		value, isBinary := arg.([]byte)
+		format, start := int16(pgx.BinaryFormatCode), len(texts)
+		if !isBinary && arg != nil {
+			texts = fmt.Append(texts, arg)
+			value, format = texts[start:], pgx.TextFormatCode
 		}
+		bind.Parameters, bind.ParameterFormatCodes = append(bind.Parameters, value), append(bind.ParameterFormatCodes, format)
 	}
-	return bind
+	out.SendBind(bind)
 }
 
 // exchange sends the queued messages and reads their results. isReady means that the connection can be used again.

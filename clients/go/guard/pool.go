@@ -54,8 +54,8 @@ func (p *Pool) choose(ctx context.Context) (target pgxTarget, end func()) {
 
 // borrow returns the pool. Where a call could wait for its own request, it returns a connection that is watched until end.
 func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
-	holders := FromContext(ctx).listHolders()
-	if holders == nil {
+	holders := listHolders()
+	if len(holders) == 0 {
 		return p.pool, func() {}
 	}
 	conn, err := p.pool.Acquire(ctx)

@@ -76,7 +76,7 @@ func (g *Guard) newJob(scope, key string, arguments any, options []Option) (*att
 	case !isStorable(scope) || !isStorable(key):
 		return nil, errors.New("the scope and the key must each be 1 to 255 characters of UTF-8, without U+0000")
 	}
-	form, err := encodeJobArguments(arguments)
+	form, err := encodeArguments(arguments)
 	if err != nil {
 		return nil, fmt.Errorf("JSON cannot hold the arguments: %w", err)
 	}

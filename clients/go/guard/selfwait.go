@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,31 +22,23 @@ const isBlockedBy = `WITH RECURSIVE blockers (pid) AS (
 	UNION SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) FROM blockers
 ) SELECT EXISTS (SELECT FROM blockers WHERE pid = $2::int)`
 
-// WatchConn cancels a statement on another connection if it waits for a lock of the claim's transaction,
-// which would never end. It works on the handler's goroutine, with pgx's driver. Call stop when you release conn.
+// WatchConn cancels a statement on another connection if it waits for a lock of the route's transaction,
+// which would never end. Call it on the handler's goroutine; it needs pgx's driver. Call stop when you release conn.
 // Package guardgorm and Pool do this for their calls outside the transaction.
-func (c *Claim) WatchConn(conn *sql.Conn) (stop func()) {
-	return watchSelfWait(c.listHolders(), findServer(&sqlConnection{pooled: conn}))
+func WatchConn(conn *sql.Conn) (stop func()) {
+	return watchSelfWait(listHolders(), findServer(&sqlConnection{pooled: conn}))
 }
 
 // listHolders returns the attempts whose transactions cannot end before the caller returns: those whose
 // handlers are further up on its goroutine. Another goroutine may wait for them, because it may outlive them.
-func (c *Claim) listHolders() (holders []*attempt) {
-	if c == nil {
-		return nil
-	}
-	for a, marks := c.attempt, goroutine.CountMarks(); a != nil && marks > 0; a, marks = a.outer, marks-1 {
-		if a.server != nil {
-			holders = append(holders, a)
-		}
-	}
-	return holders
+func listHolders() []*attempt {
+	return slices.DeleteFunc(goroutine.ListMarks[*attempt](), func(a *attempt) bool { return a.server == nil })
 }
 
 // watchSelfWait cancels each statement on waiter that waits for a holder's transaction, until stop is called.
 // A pooler makes up process IDs, so behind one it finds nothing.
 func watchSelfWait(holders []*attempt, waiter *pgconn.PgConn) (stop func()) {
-	if holders == nil || waiter == nil {
+	if len(holders) == 0 || waiter == nil {
 		return func() {}
 	}
 	watching, end := context.WithCancel(context.Background())

@@ -72,6 +72,13 @@ func (t *transaction) send(ctx context.Context, staysOpen bool, batch ...stateme
 	return err
 }
 
+// command runs commands that the end of the handler's context must not interrupt.
+func (t *transaction) command(ctx context.Context, text string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
+	defer cancel()
+	return t.conn.exec(ctx, text)
+}
+
 // listBegin returns the statements that begin the handler's transaction.
 func (t *transaction) listBegin(tenant string) []statement {
 	return slices.Concat([]statement{{text: t.commands.begin}}, t.selectTenant(tenant), []statement{seal})
@@ -107,9 +114,7 @@ func (t *transaction) prepareFor(ctx context.Context, text string) error {
 	if commands == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
-	defer cancel()
-	err := t.conn.exec(ctx, strings.Join(commands, "; "))
+	err := t.command(ctx, strings.Join(commands, "; "))
 	if err != nil {
 		t.isSealed, t.rolledBack = false, t.rolledBack || begins
 	}
@@ -120,7 +125,7 @@ func (t *transaction) prepareFor(ctx context.Context, text string) error {
 func (t *transaction) restart(ctx context.Context) error {
 	t.restarts++
 	if t.isOpen {
-		if err := t.conn.exec(ctx, t.commands.rollback); err != nil {
+		if err := t.command(ctx, t.commands.rollback); err != nil {
 			t.rolledBack = true
 			return err
 		}

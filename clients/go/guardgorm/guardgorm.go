@@ -13,6 +13,7 @@ import (
 	"gorm.io/gorm"
 
 	"github.com/payonce/payonce/clients/go/guard"
+	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
 // Join is guard.JoinDB for GORM: whatever runs on db.WithContext with the request's context is part of
@@ -54,7 +55,7 @@ func join(db *gorm.DB, joinsAll bool) guard.Option {
 	}
 	return func(route *guard.Route) {
 		guard.JoinDB(base)(route)
-		route.Surround(func(claim *guard.Claim, run func()) { watchHandler(&handler{claim: claim, joinsAll: joinsAll}, run) })
+		route.Surround(func(claim *guard.Claim, run func()) { goroutine.Mark(&handler{tx: claim.SQL, joinsAll: joinsAll}, run) })
 	}
 }
 
@@ -161,7 +162,7 @@ func (r *router) findJoined(ctx context.Context) *guard.SQLTx {
 	case running == nil:
 		return nil
 	case running.joinsAll:
-		return running.claim.SQL
+		return running.tx
 	}
 	reportStatement("without the request's context", "use db.WithContext, guardgorm.JoinAll or guardgorm.Outside")
 	return nil
@@ -172,8 +173,7 @@ func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) 
 	if tx := r.findJoined(ctx); tx != nil {
 		return tx, func() {}
 	}
-	running := findHandler(r.base)
-	if running == nil || !r.isViewOfPool(r.ConnPool) {
+	if findHandler(r.base) == nil || !r.isViewOfPool(r.ConnPool) {
 		return r.ConnPool, func() {}
 	}
 	// The call could wait for its own request, so it gets a connection that the guard can watch.
@@ -181,7 +181,7 @@ func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) 
 	if err != nil {
 		return r.ConnPool, func() {} // The call reports its own error.
 	}
-	stop := running.claim.WatchConn(conn)
+	stop := guard.WatchConn(conn)
 	return conn, func() {
 		go func() {
 			defer stop()

@@ -1,0 +1,42 @@
+package goroutine
+
+import (
+	"slices"
+	"sync"
+	"testing"
+)
+
+func descend(depth int, bottom func()) {
+	if depth == 0 {
+		bottom()
+		return
+	}
+	descend(depth-1, bottom)
+}
+
+func TestEachGoroutineFindsItsOwnMarks(t *testing.T) {
+	const count = 300
+	var marked, ended sync.WaitGroup
+	marked.Add(count)
+	ended.Add(count)
+	for depth := range count {
+		go func() {
+			defer ended.Done()
+			outer, inner, unmarked := new(int), new(int), Identify()
+			check := func() {
+				marked.Done()
+				marked.Wait()
+				own, isShared := Identify(), make(chan bool)
+				go func() { isShared <- IsCurrent(own) || IsCurrent(unmarked) || ListMarks[any]() != nil }()
+				if <-isShared || !IsCurrent(own) || !IsCurrent(unmarked) || !slices.Equal(ListMarks[*int](), []*int{inner, outer}) {
+					t.Errorf("the goroutine with %d more frames was not recognized", depth)
+				}
+			}
+			Mark(outer, func() { Mark(new(string), func() { Mark(inner, func() { descend(depth, check) }) }) })
+		}()
+	}
+	ended.Wait()
+	if len(free) != len(values)-1 {
+		t.Errorf("%d of %d numbers are free", len(free), len(values)-1)
+	}
+}
