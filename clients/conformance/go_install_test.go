@@ -31,8 +31,8 @@ func TestInstallGo(t *testing.T) {
 	p.run(`mkdir earlier; cd earlier; go mod init earlier
 		go get github.com/payonce/payonce/examples/middleware/nethttp; go build github.com/payonce/payonce/examples/middleware/nethttp`)
 
-	// The README's Gin app, with the versions of the tutorial apps.
-	source := p.readBlock("clients/go/README.md", "gin.Default()")
+	// The Gin page's app, with the versions of the tutorial apps.
+	source := p.readBlock("clients/go/docs/gin.md", "gin.Default()")
 	p.write("gin/main.go", source)
 	p.run(`cd gin; cp "$ROOT"/clients/conformance/frameworks/go/go.* .
 		go mod edit -module shop -dropreplace github.com/payonce/payonce/clients/go -droprequire github.com/payonce/payonce/clients/go
@@ -103,13 +103,26 @@ func checkGoExamples(t *testing.T, p *project) {
 	require.Equal(t, "2", p.run(`psql -XAtqc 'SELECT count(*) FROM orders' -c 'DROP TABLE orders' "$DATABASE_URL"`))
 }
 
-// goRecipesApp serves the README's recipes. Each key loses a race once.
+// goRecipesApp serves the documented recipes. Each key loses a race once.
 const goRecipesApp = `package main
 
-import ("context"; "crypto/sha256"; "encoding/json"; "fmt"; "net/http"; "os"; "strings"; "sync")
+import ("context"; "crypto/sha256"; "encoding/json"; "errors"; "fmt"; "net/http"; "os"; "strings"; "sync"; "time")
 import "github.com/payonce/payonce/clients/go/guard"
 
+type Withdrawal struct{ ID string }
+
+var transfers int
+
+func transfer(context.Context, Withdrawal, string) (string, error) { transfers++; return "tr_1", nil }
+
 func main() {
+	g := guard.Must(guard.New(context.Background(), os.Getenv("DATABASE_URL")))
+	g.SetClaimTimeout(time.Minute)
+	http.HandleFunc("POST /job", func(w http.ResponseWriter, r *http.Request) {
+		if acknowledge, _ := payOut(r.Context(), g, Withdrawal{"1"}); !acknowledge || transfers != 1 {
+			w.WriteHeader(500)
+		}
+	})
 	var seen sync.Map
 	create := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, again := seen.LoadOrStore(r.Header.Get("Idempotency-Key"), true); !again && r.URL.Path == "/race" {
@@ -123,9 +136,9 @@ func main() {
 `
 
 func checkGoRouteRecipes(t *testing.T, p *project) {
-	source := goRecipesApp
+	source := goRecipesApp + p.readBlock("clients/go/docs/jobs.md", "func payOut")
 	for _, text := range []string{"func basketOwner", "var withoutPassword", "var retryLostRaces", "func newMiddleware"} {
-		source += p.readBlock("clients/go/README.md", text)
+		source += p.readBlock("clients/go/docs/options.md", text)
 	}
 	p.write("recipes/main.go", source)
 	p.run("cd recipes; go build")
@@ -140,10 +153,11 @@ func checkGoRouteRecipes(t *testing.T, p *project) {
 	s.expect(t, signup.with("Cookie", "basket=1; session=alice").withBody(`{"email":"a","password":"2"}`), "200 replay")
 	s.expect(t, signup.withBody(`{"email":"b","password":"1"}`), "422 key_reused")
 	s.expect(t, newRequest("/race").with("Cookie", "basket=1"), "409", "200", "200 replay")
+	s.expect(t, newRequest("/job"), "200", "200")
 	s.expect(t, newRequest("/sqlite"), "200", "200")
 }
 
-// TestGoRecipes runs the README's recipes with the real tools, as an owner who cannot create roles.
+// TestGoRecipes runs the documented recipes with the real tools, as an owner who cannot create roles.
 func TestGoRecipes(t *testing.T) {
 	t.Parallel()
 	// Only a server without the role payonce_app shows that the install does not need it.

@@ -1,8 +1,8 @@
-// Package recipes tests the Go package and its README with libraries that the package must not require.
+// Package recipes tests the Go package and its pages with libraries that the package must not require.
 // The conformance suite runs it with the ADMIN_URL of a superuser, on a server without the role payonce_app.
 package recipes
 
-// The README's recipes run these packages in a workspace that has this module's versions.
+// The documented recipes run these packages in a workspace that has this module's versions.
 import (
 	_ "github.com/gin-contrib/cors" // CORS
 )

@@ -60,9 +60,9 @@ func TestMigrations(t *testing.T) {
 		recipe string
 		run    migrator
 	}{
-		"goose":                               {readBlock("+goose"), runGoose},
-		"golang-migrate":                      {readBlock(".up.sql"), runMigrate(false)},
-		"golang-migrate with many statements": {readBlock(".up.sql"), runMigrate(true)},
+		"goose":                               {readBlock("migrations.md", "+goose"), runGoose},
+		"golang-migrate":                      {readBlock("migrations.md", ".up.sql"), runMigrate(false)},
+		"golang-migrate with many statements": {readBlock("migrations.md", ".up.sql"), runMigrate(true)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newProject(t)

@@ -60,14 +60,14 @@ func writeFile(t *testing.T, dir, name, content string) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 }
 
-// readBlock returns the first code block of the README that contains text.
-func readBlock(text string) string {
-	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(string(must(os.ReadFile("../../../go/README.md"))), -1) {
+// readBlock returns the first code block of a page of the Go package that contains text.
+func readBlock(page, text string) string {
+	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(string(must(os.ReadFile("../../../go/docs/"+page))), -1) {
 		if strings.Contains(block[1], text) {
 			return block[1]
 		}
 	}
-	panic("the README has no code block with " + text)
+	panic(page + " has no code block with " + text)
 }
 
 func post(t *testing.T, handler http.Handler, key, body string) *httptest.ResponseRecorder {
