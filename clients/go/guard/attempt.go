@@ -41,7 +41,7 @@ type attempt struct {
 func (a *attempt) perform(ctx context.Context, work func(context.Context)) {
 	if a.tx != nil {
 		a.server = findServer(a.tx.conn)
-		defer watchSelfWait(listHolders(), a.server)()
+		defer watchSelfWait(ctx, listHolders(), a.server)()
 	}
 	ctx = context.WithValue(ctx, contextKey{}, &a.claim)
 	goroutine.Mark(a, func() {

@@ -52,7 +52,7 @@ func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, 
 	}
 	defer tx.release(ctx)
 	defer tx.detach(ctx) // in case work panics
-	defer watchSelfWait(listHolders(), findServer(tx.conn))()
+	defer watchSelfWait(ctx, listHolders(), findServer(tx.conn))()
 	var lent Claim
 	tx.conn.lend(tx, &lent)
 	first, err := g.OnceIn(ctx, lent.Tx, scope, key, ttl)

@@ -62,7 +62,7 @@ func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
 	if err != nil {
 		return failedTx{failedBatch{err: err}}, func() {}
 	}
-	stop := watchSelfWait(holders, conn.Conn().PgConn())
+	stop := watchSelfWait(ctx, holders, conn.Conn().PgConn())
 	return conn, sync.OnceFunc(func() {
 		stop()
 		conn.Release()

@@ -25,8 +25,8 @@ const isBlockedBy = `WITH RECURSIVE blockers (pid) AS (
 // WatchConn cancels a statement on another connection if it waits for a lock of the route's transaction,
 // which would never end. Call it on the handler's goroutine; it needs pgx's driver. Call stop when you release conn.
 // Package guardgorm and Pool do this for their calls outside the transaction.
-func WatchConn(conn *sql.Conn) (stop func()) {
-	return watchSelfWait(listHolders(), findServer(&sqlConnection{pooled: conn}))
+func WatchConn(ctx context.Context, conn *sql.Conn) (stop func()) {
+	return watchSelfWait(ctx, listHolders(), findServer(&sqlConnection{pooled: conn}))
 }
 
 // listHolders returns the attempts whose transactions cannot end before the caller returns: those whose
@@ -37,11 +37,11 @@ func listHolders() []*attempt {
 
 // watchSelfWait cancels each statement on waiter that waits for a holder's transaction, until stop is called.
 // A pooler makes up process IDs, so behind one it finds nothing.
-func watchSelfWait(holders []*attempt, waiter *pgconn.PgConn) (stop func()) {
+func watchSelfWait(ctx context.Context, holders []*attempt, waiter *pgconn.PgConn) (stop func()) {
 	if len(holders) == 0 || waiter == nil {
 		return func() {}
 	}
-	watching, end := context.WithCancel(context.Background())
+	watching, end := context.WithCancel(context.WithoutCancel(ctx))
 	var cancelling sync.Mutex // keeps a cancellation from reaching the connection's next user
 	check := func(a *attempt) {
 		var isBlocked bool
@@ -52,7 +52,7 @@ func watchSelfWait(holders []*attempt, waiter *pgconn.PgConn) (stop func()) {
 		cancelling.Lock()
 		defer cancelling.Unlock()
 		if watching.Err() == nil {
-			slog.Error("payonce: a statement on another connection waits for a lock of its own request, so it is cancelled; "+
+			slog.ErrorContext(ctx, "payonce: a statement on another connection waits for a lock of its own request, so it is cancelled; "+
 				"run it in the route's transaction, or after the response", a.label)
 			ctx, cancel := context.WithTimeout(watching, finishTimeout)
 			defer cancel()

@@ -181,7 +181,7 @@ func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) 
 	if err != nil {
 		return r.ConnPool, func() {} // The call reports its own error.
 	}
-	stop := guard.WatchConn(conn)
+	stop := guard.WatchConn(ctx, conn)
 	return conn, func() {
 		go func() {
 			defer stop()
@@ -199,7 +199,7 @@ func (r *router) ExecContext(ctx context.Context, query string, args ...any) (sq
 func (r *router) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
 	target, end := r.choose(ctx)
 	defer end()
-	return target.QueryContext(ctx, query, args...)
+	return target.QueryContext(ctx, query, args...) //nolint:sqlclosecheck // GORM closes them
 }
 
 func (r *router) QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row {

@@ -18,8 +18,8 @@ type job struct {
 	Scope, Key            string
 	Arguments             json.RawMessage
 	Recovers, Transaction bool
-	LeaseMS               time.Duration `json:"lease_ms"`
-	WaitMS                time.Duration `json:"wait_ms"`
+	LeaseMS               int `json:"lease_ms"`
+	WaitMS                int `json:"wait_ms"`
 }
 
 var jobOutcomes = map[error]string{
@@ -31,7 +31,7 @@ var jobOutcomes = map[error]string{
 func serveJob(g *guard.Guard, w http.ResponseWriter, r *http.Request) {
 	var j job
 	check(json.NewDecoder(r.Body).Decode(&j))
-	options := []guard.Option{guard.Lease(j.LeaseMS * time.Millisecond), guard.Wait(j.WaitMS * time.Millisecond)}
+	options := []guard.Option{guard.Lease(time.Duration(j.LeaseMS) * time.Millisecond), guard.Wait(time.Duration(j.WaitMS) * time.Millisecond)}
 	if j.Recovers {
 		options = append(options, guard.Recovers())
 	}
