@@ -9,12 +9,17 @@ import (
 	"regexp"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
 // checkHealth fails whenever the release of a savepoint would.
 const checkHealth = "SAVEPOINT payonce_check; RELEASE payonce_check"
 
 var rollbackStatement = regexp.MustCompile(`(?i)^\s*(ROLLBACK|ABORT)(\s+(WORK|TRANSACTION))?[\s;]*$`)
+
+var errOuterTransaction = errors.New("payonce: the function of Run cannot use a transaction that began before it, " +
+	"whose rollback would lose rows that the stored result reports; use the function's own context and claim")
 
 // level is the handler's side of a transaction, or of a transaction that is nested in it.
 type level struct {
@@ -31,6 +36,9 @@ type level struct {
 
 // use runs one call of the handler, unless the transaction is over. text is its statement, or "" if that is not known.
 func (l *level) use(ctx context.Context, text string, call func() error) error {
+	if goroutine.IsInJobSince(l.tx.began) {
+		return errOuterTransaction
+	}
 	l.tx.mu.Lock()
 	if !l.nested && len(l.tx.openLevels) > 0 { // The statement must not land in another goroutine's savepoint.
 		l.tx.mu.Unlock()

@@ -10,8 +10,9 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
-	"time"
 	"unicode/utf8"
+
+	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
 const (
@@ -26,6 +27,7 @@ const (
 // The key is a business ID of 1 to 255 characters. arguments are the values that a later call must repeat.
 // The options are Recovers, Lease, TTL (30 days by default), Limit, Wait and those that join a transaction.
 // The first call also returns the value that is decoded from the JSON, so all callers get the same.
+// Inside a route or a job that has a transaction, work runs outside that transaction, and cannot use it.
 //
 // An error or a panic of work reaches the caller unchanged, and counts as a route's 500: the key is in doubt,
 // unless work has called Claim.Release or its transaction has rolled back. If ctx has ended by then, it counts as a 504.
@@ -42,20 +44,26 @@ func Run[T any](
 	case ctx.Err() != nil:
 		return value, false, ctx.Err()
 	}
+	began := goroutine.Now()
 	got := a.open(ctx)
 	if got == nil {
-		if value, got, err = performJob(ctx, a, work); got == nil {
+		if goroutine.MarkJob(began, func() { value, got, err = performJob(ctx, a, work) }); got == nil {
 			return value, false, err
 		}
+	} else if got.name == "failed" {
+		return value, false, &RunError{Kind: ErrSetup, cause: got.cause}
 	}
 	var zero T
 	if got.name != "replay" {
 		return zero, false, got.describeError(ctx, a.route.lease)
 	}
-	if got.status < http.StatusMultipleChoices {
-		if value, err = decodeResult[T](got.body); err == nil {
-			return value, true, nil
+	if got.status >= http.StatusMultipleChoices {
+		err = fmt.Errorf("the key was completed with status %d", got.status)
+		if bytes.Contains(got.body, []byte(`"answer_not_stored"`)) {
+			err = errors.New("it was too large, or JSON could not hold it")
 		}
+	} else if value, err = decodeResult[T](got.body); err == nil {
+		return value, true, nil
 	}
 	return zero, true, &RunError{Kind: ErrResultNotStored, cause: err}
 }
@@ -156,60 +164,4 @@ func recoverCodec(err *error) {
 	if reason := recover(); reason != nil {
 		*err = fmt.Errorf("a JSON method panicked: %v", reason)
 	}
-}
-
-// The kinds of a RunError. Test for them with errors.Is.
-var (
-	// ErrInProgress means that the work runs elsewhere, or that this attempt has lost its lease. Retry later.
-	ErrInProgress = errors.New("another attempt has this key")
-	// ErrUnavailable means that the database did not answer, or did not confirm the result or the commit. Retry later.
-	ErrUnavailable = errors.New("the database did not confirm the claim or the result")
-	// ErrInDoubt means that an attempt did not finish, and may have done the work. Park the job and alert someone.
-	ErrInDoubt = errors.New("whether the work was done is not known")
-	// ErrMismatch means that the key was used with other arguments, or under another schema. No retry can succeed.
-	ErrMismatch = errors.New("this key was used with other arguments")
-	// ErrResultNotStored means that the work is done, but its result was too large or did not survive JSON. Acknowledge the job.
-	ErrResultNotStored = errors.New("the work is done, but its result is not available")
-)
-
-// ErrInvalidArgument means that Run has rejected its input. Nothing was claimed or run.
-var ErrInvalidArgument = errors.New("payonce: invalid argument")
-
-// RunError says why Run has no value to return.
-type RunError struct {
-	// Kind is ErrInProgress, ErrUnavailable, ErrInDoubt, ErrMismatch or ErrResultNotStored.
-	Kind error
-	// RetryAfter is how long to wait before a retry. It is zero unless Kind is ErrInProgress or ErrUnavailable.
-	RetryAfter time.Duration
-	cause      error
-}
-
-func (e *RunError) Error() string {
-	if e.cause == nil {
-		return fmt.Sprintf("payonce: %v", e.Kind)
-	}
-	return fmt.Sprintf("payonce: %v: %v", e.Kind, e.cause)
-}
-
-// Is reports whether target is the error's Kind.
-func (e *RunError) Is(target error) bool { return target == e.Kind }
-
-// Unwrap returns the cause, such as the database's error, if there is one.
-func (e *RunError) Unwrap() error { return e.cause }
-
-// describeError returns the error of Run for an outcome other than a replay.
-func (o *outcome) describeError(ctx context.Context, lease time.Duration) error {
-	switch o.name {
-	case "conflict":
-		return &RunError{Kind: ErrInProgress, RetryAfter: lease, cause: ctx.Err()}
-	case "in_doubt":
-		return &RunError{Kind: ErrInDoubt}
-	case "mismatch":
-		return &RunError{Kind: ErrMismatch}
-	case "other_schema":
-		return &RunError{Kind: ErrMismatch, cause: setupError(contract.Messages[o.name])}
-	case "not_stored":
-		return &RunError{Kind: ErrResultNotStored, cause: o.cause}
-	}
-	return &RunError{Kind: ErrUnavailable, RetryAfter: time.Duration(contract.Problems["unavailable"].RetryAfter) * time.Second, cause: o.cause}
 }

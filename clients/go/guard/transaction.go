@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
 // boundaries are the commands that begin and end the guard's transactions. beginCall begins one for
@@ -38,6 +40,7 @@ var (
 type transaction struct {
 	conn     connection
 	commands boundaries
+	began    goroutine.Moment
 	// searchPath is the tenant's, if the route has TenantSchema.
 	searchPath string
 	turns      turns
@@ -59,10 +62,11 @@ type transaction struct {
 }
 
 func newTransaction(conn connection, inTest bool) *transaction {
+	t := &transaction{conn: conn, commands: ownTransaction, began: goroutine.Now(), openLevels: map[*level]func(){}}
 	if inTest { // The handler may write through the test's transaction.
-		return &transaction{conn: conn, commands: inTestTransaction, isExposed: true, hasWork: true, used: true, openLevels: map[*level]func(){}}
+		t.commands, t.isExposed, t.hasWork, t.used = inTestTransaction, true, true, true
 	}
-	return &transaction{conn: conn, commands: ownTransaction, openLevels: map[*level]func(){}}
+	return t
 }
 
 // send runs a batch, after which the connection has a sealed transaction or none.

@@ -28,9 +28,14 @@ var (
 
 // findHandler returns the handler that is running on this goroutine with a transaction of db, if there is one.
 func findHandler(db *sql.DB) *handler {
-	for _, running := range goroutine.ListMarks[*handler]() {
-		if running.tx != nil && running.tx.DB() == db {
-			return running
+	for _, mark := range goroutine.ListMarks[any]() {
+		switch running := mark.(type) {
+		case *goroutine.Job:
+			return nil
+		case *handler:
+			if running.tx != nil && running.tx.DB() == db {
+				return running
+			}
 		}
 	}
 	return nil

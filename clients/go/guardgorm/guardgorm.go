@@ -173,7 +173,7 @@ func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) 
 	if tx := r.findJoined(ctx); tx != nil {
 		return tx, func() {}
 	}
-	if findHandler(r.base) == nil || !r.isViewOfPool(r.ConnPool) {
+	if goroutine.ListMarks[*handler]() == nil || !r.isViewOfPool(r.ConnPool) {
 		return r.ConnPool, func() {}
 	}
 	// The call could wait for its own request, so it gets a connection that the guard can watch.

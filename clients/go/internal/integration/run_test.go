@@ -10,7 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"gorm.io/driver/postgres"
+	"gorm.io/gorm"
+
 	"github.com/payonce/payonce/clients/go/guard"
+	"github.com/payonce/payonce/clients/go/guardgorm"
 	"github.com/payonce/payonce/clients/go/guardtest"
 )
 
@@ -51,6 +55,12 @@ func TestJobResults(t *testing.T) {
 	run(t, "panic in the encoder", func(f *fixture) {
 		expectJob(f, guard.ErrResultNotStored, give(panicky{}))
 		expectJob(f, guard.ErrResultNotStored, give(panicky{}))
+	})
+	run(t, "resolved as a failure", func(f *fixture) {
+		f.administer(`SELECT guard.complete('jobs', $1, fence, 402, NULL, '1') FROM guard.claim('jobs', $1, 'RUN', sha256('null'))`, f.key)
+		expectJob(f, guard.ErrResultNotStored, give(1))
+		_, _, err := guard.Run(f.t.Context(), f.guard, "jobs", f.key, nil, give(1))
+		f.expectError(err, "status 402")
 	})
 	run(t, "at the limit", func(f *fixture) { expectJob(f, "<> false", give("<>"), guard.Limit(4)) })
 	run(t, "released", func(f *fixture) {
@@ -121,12 +131,40 @@ func TestJobJoinsEachLayer(t *testing.T) {
 	})
 }
 
+// The job's result commits at once, so its row must survive the rollback of the route around it.
+func TestJobStaysOutOfTheRoutesTransaction(t *testing.T) {
+	for _, name := range []string{"WrapPool", "JoinAll", "JoinAll with a transaction"} {
+		run(t, name, func(f *fixture) {
+			pool, db := f.openPool("2"), must(gorm.Open(postgres.New(postgres.Config{Conn: f.db})))
+			join, options := guardgorm.JoinAll(db), []guard.Option(nil)
+			write := func(ctx context.Context) error { return db.WithContext(ctx).Exec(f.writeOrder()).Error }
+			switch name {
+			case "WrapPool":
+				join = guard.JoinPool(pool)
+				write = func(ctx context.Context) error { _, err := guard.WrapPool(pool).Exec(ctx, f.writeOrder()); return err }
+			case "JoinAll with a transaction":
+				options = append(options, join)
+			}
+			f.guard.SetClaimTimeout(time.Minute)
+			f.expect(f.serve(func(outer context.Context) error {
+				_, _, err := guard.Run(outer, f.guard, "jobs", f.key, nil, func(ctx context.Context, _ *guard.Claim) (any, error) {
+					f.expectError(write(outer), "a transaction that began before it")
+					return nil, errors.Join(write(ctx), write(context.Background()))
+				}, options...)
+				f.check(errors.Join(err, write(outer)))
+				return errDeclined
+			}, join), 2, "402")
+		})
+	}
+}
+
 func TestJobWithoutTheSQLNamesTheCause(t *testing.T) {
 	f := newFixture(t)
 	f.useSchema("not_installed")
 	f.guard.SetClaimTimeout(time.Minute)
 	_, _, err := guard.Run(t.Context(), f.guard, "jobs", f.key, nil, give(1))
 	f.expectError(err, "does not have the guard's SQL")
+	expectJob(f, guard.ErrSetup, give(1))
 }
 
 func TestInvalidJobsDoNotRun(t *testing.T) {

@@ -1,0 +1,66 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// The kinds of a RunError. Test for them with errors.Is.
+var (
+	// ErrInProgress means that the work runs elsewhere, or that this attempt has lost its lease. Retry later.
+	ErrInProgress = errors.New("another attempt has this key")
+	// ErrUnavailable means that the database did not answer, or did not confirm the result or the commit. Retry later.
+	ErrUnavailable = errors.New("the database did not confirm the claim or the result")
+	// ErrInDoubt means that an attempt did not finish, and may have done the work. Park the job and alert someone.
+	ErrInDoubt = errors.New("whether the work was done is not known")
+	// ErrMismatch means that the key was used with other arguments, or under another schema. No retry can succeed.
+	ErrMismatch = errors.New("this key was used with other arguments")
+	// ErrResultNotStored means that the work is done, but its result was too large or did not survive JSON. Acknowledge the job.
+	ErrResultNotStored = errors.New("the job has finished, but its result is not available")
+	// ErrSetup means that the work did not run because of a fault that no retry repairs, such as missing SQL or privileges.
+	ErrSetup = errors.New("the guard's setup is wrong")
+)
+
+// ErrInvalidArgument means that Run has rejected its input. Nothing was claimed or run.
+var ErrInvalidArgument = errors.New("payonce: invalid argument")
+
+// RunError says why Run has no value to return.
+type RunError struct {
+	// Kind is ErrInProgress, ErrUnavailable, ErrInDoubt, ErrMismatch, ErrResultNotStored or ErrSetup.
+	Kind error
+	// RetryAfter is how long to wait before a retry. It is zero unless Kind is ErrInProgress or ErrUnavailable.
+	RetryAfter time.Duration
+	cause      error
+}
+
+func (e *RunError) Error() string {
+	if e.cause == nil {
+		return fmt.Sprintf("payonce: %v", e.Kind)
+	}
+	return fmt.Sprintf("payonce: %v: %v", e.Kind, e.cause)
+}
+
+// Is reports whether target is the error's Kind.
+func (e *RunError) Is(target error) bool { return target == e.Kind }
+
+// Unwrap returns the cause, such as the database's error, if there is one.
+func (e *RunError) Unwrap() error { return e.cause }
+
+// describeError returns the error of Run for an outcome other than a replay.
+func (o *outcome) describeError(ctx context.Context, lease time.Duration) error {
+	switch o.name {
+	case "conflict":
+		return &RunError{Kind: ErrInProgress, RetryAfter: lease, cause: ctx.Err()}
+	case "in_doubt":
+		return &RunError{Kind: ErrInDoubt}
+	case "mismatch":
+		return &RunError{Kind: ErrMismatch}
+	case "other_schema":
+		return &RunError{Kind: ErrMismatch, cause: setupError(contract.Messages[o.name])}
+	case "not_stored":
+		return &RunError{Kind: ErrResultNotStored, cause: o.cause}
+	}
+	return &RunError{Kind: ErrUnavailable, RetryAfter: time.Duration(contract.Problems["unavailable"].RetryAfter) * time.Second, cause: o.cause}
+}
