@@ -6,8 +6,21 @@ import "testing"
 
 func TestNodeTwins(t *testing.T) {
 	t.Parallel()
+	for _, layer := range []string{"pg", "knex", "prisma", "drizzle", "typeorm"} {
+		if testing.Short() && layer != "pg" && layer != "knex" {
+			continue
+		}
+		s := &target{name: "express-twins-" + layer, runtime: "node/twin", env: []string{"LAYER=" + layer}}
+		if layer == "prisma" {
+			s.runtime = "node/twin-prisma"
+		}
+		t.Run(layer, func(t *testing.T) { runTwinTest(t, s, listNodeDifferences(layer)) })
+	}
+}
+
+func listNodeDifferences(layer string) map[string]difference {
 	const refused = "500 internal_error rows= balance=100"
-	runTwinTest(t, &target{name: "express-twins", runtime: "node/twin"}, map[string]difference{
+	differences := map[string]difference{
 		"decline-keeps-row":       {listed: onlySuccessCommits, guarded: `402 "error" rows= balance=100`},
 		"background-reader":       {listed: rowsAppearAtTheEnd, guarded: `201 "0" rows=a balance=100`},
 		"local-setting":           {listed: locksAndSettingsLast, guarded: `201 "acme" rows= balance=100`},
@@ -17,5 +30,10 @@ func TestNodeTwins(t *testing.T) {
 		"second-pool":             {listed: otherConnectionsStayOutside, guarded: `201 "0" rows=a balance=100`},
 		"late-sibling":            {logged: "transactions of a handler overlapped", guarded: refused},
 		"write-beside-rollback":   {logged: "also undid statements", guarded: refused},
-	})
+	}
+	// Only a callback shows that a later transaction is not inside the open one.
+	if layer == "pg" {
+		differences["late-debit"] = difference{logged: "transactions of a handler overlapped", guarded: "201 2 rows= balance=-60"}
+	}
+	return differences
 }

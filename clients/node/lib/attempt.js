@@ -35,7 +35,7 @@ const { FINISH_TIMEOUT, PoolFullError, isKeyLocked, isTransient } = require('./c
 const contract = require('./contract.json')
 const { describeOutcome } = require('./database')
 const { LeaseLostError } = require('./errors')
-const { checkInTransaction } = require('./layers/once')
+const { queryInTransaction } = require('./layers/once')
 const { SetupError, testing } = require('./setup')
 const { explainFailure } = require('./version')
 
@@ -149,7 +149,7 @@ class Attempt {
       abandon: () => { this.#declared = 'unknown' },
       hold: async (tx) => {
         const call = this.#claim?.bindHold()
-        if (call) this.#lost ||= !await checkInTransaction(tx, call.text, call.values)
+        if (call) this.#lost ||= !(await queryInTransaction(tx, call.text, call.values)).ok
         if (this.#lost) throw new LeaseLostError('another attempt has taken over this idempotency key')
       }
     }

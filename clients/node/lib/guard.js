@@ -4,7 +4,7 @@
 /** @import { GuardPool } from './pool' */
 /** @import * as api from './types' */
 
-const { CLAIM_TIMEOUT, Connection, FINISH_TIMEOUT, commitCall, withDeadline } = require('./connection')
+const { CLAIM_TIMEOUT, Connection, withDeadline } = require('./connection')
 const { Database } = require('./database')
 const { createMiddleware } = require('./express')
 const { runJob } = require('./job')
@@ -14,9 +14,7 @@ const { OwnPool, adoptPool } = require('./pool')
 const { Route } = require('./route')
 const { SetupError, createWarner, refuse, refuseDatabase, testing } = require('./setup')
 const { once, sql } = require('./sql')
-const { checkVersion, explainFailure } = require('./version')
-
-const FIND_DATABASE = { name: '', text: 'SELECT pg_catalog.current_database() AS name', values: [] }
+const { checkVersion } = require('./version')
 
 /**
  * Returns a function that makes one of the guard's pools.
@@ -76,18 +74,10 @@ class Guard {
 
   /**
    * For the testing module; not public.
-   * @param {Guard} guard @param {(name: string) => void} checkDatabase
+   * @param {Guard} guard @param {(database: Database, source: Source) => Promise<unknown>} work
    */
-  static async reset (guard, checkDatabase) {
-    if (!testing.standIn) {
-      await guard.#useOnce(async (source) => {
-        checkDatabase((await commitCall(source, FIND_DATABASE, FINISH_TIMEOUT)).name)
-        await commitCall(source, guard.#database.bind('reset', []), FINISH_TIMEOUT).catch(async (error) => {
-          throw await explainFailure(error, guard.#database, source)
-        })
-      })
-    }
-    await guard.close()
+  static useDatabase (guard, work) {
+    return guard.#useOnce((source) => work(guard.#database, source))
   }
 
   /** @type {api.Guard['run']} */
@@ -140,7 +130,7 @@ class Guard {
   }
 
   async close () {
-    await Promise.all([this.#claims.close?.(), this.#transactions.close?.()])
+    await Promise.all([this.#claims.close?.(), this.#transactions.close?.(), testing.onClose?.(this)])
   }
 
   /** NestJS calls this. It only logs, because an application may start before its database or its migration. */

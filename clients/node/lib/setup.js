@@ -1,5 +1,6 @@
 'use strict'
 // Errors of an application that cannot work as it is set up, and the switch of the testing module's stand-in.
+/** @import { ClaimedKeys } from './claimed' */
 /** @import { Source } from './connection' */
 /** @import { StandIn } from './testing' */
 
@@ -7,7 +8,7 @@ const contract = require('./contract.json')
 
 const STAND_IN_HINT = "In a test without the database, call useStandIn() of 'payonce/testing' first"
 
-/** @type {{ standIn?: StandIn }} Only testing.js sets this. */
+/** @type {{ standIn?: StandIn, claimed?: ClaimedKeys, onClose?: (guard: object) => Promise<void> }} Only testing.js sets this. */
 const testing = {}
 
 /** As a TypeError, it is never retried. */

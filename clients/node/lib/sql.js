@@ -3,7 +3,7 @@
 /** @import * as api from './types' */
 
 const contract = require('./contract.json')
-const { checkInTransaction } = require('./layers/once')
+const { queryInTransaction } = require('./layers/once')
 const { JOB_TTL } = require('./options')
 const { testing } = require('./setup')
 
@@ -24,7 +24,9 @@ function sql (schema) {
 /** @type {typeof api.once} */
 async function once (tx, { scope, key, ttl = JOB_TTL, schema }) {
   if (testing.standIn) return true
-  return checkInTransaction(tx, renameSchema(contract.statements.once, schema), [scope, key, ttl])
+  const statement = renameSchema(contract.statements.once, schema)
+  const send = (/** @type {string} */ text) => queryInTransaction(tx, text, [scope, key, ttl])
+  return (await (testing.claimed?.watchOnce(scope, key, statement, send) ?? send(statement))).ok
 }
 
 module.exports = { once, renameSchema, sql }

@@ -9,7 +9,8 @@ export function useStandIn (options?: { tx?: unknown }): () => void
 /** Returns a claim for calling a handler directly. */
 export function createClaim<Tx = Claim['tx']> (values?: Partial<Claim<Tx>>): Claim<Tx>
 /**
- * Deletes every key and closes the guard's connections. The guard must connect as the owner of its schema.
- * It throws unless the guard's database is `database`. Without that option, the name must have the word `test`, as `shop_test` does.
+ * Deletes the test's keys and closes the guard's connections. The guard must connect as the owner of its schema.
+ * It deletes every key if the guard's database is `database`, or without that option, if its name has the word `test`, as `shop_test` does.
+ * Elsewhere it warns once and deletes only the keys that this process has claimed, and does so again when the guard closes or the process ends.
  */
 export function reset (guard: Guard, options?: { database?: string }): Promise<void>

@@ -4,15 +4,14 @@
 /** @import { Layer } from './transaction' */
 
 const { randomUUID } = require('node:crypto')
-const { Guard } = require('./guard')
 const { findLayer, findOtherDatabase } = require('./layers')
 const { isFixture } = require('./layers/fixture')
 const { isPool } = require('./layers/pg')
 const { joinPortably } = require('./layers/portable')
 const { isDataSource } = require('./layers/typeorm')
+const { reset } = require('./reset')
 const { testing } = require('./setup')
 
-const TEST_DATABASE = /(?:^|[^a-z])test(?:s|ing|db)?(?:[^a-z]|$)/i
 const NO_TX = { query () { throw new Error('this stand-in claim has no transaction; pass tx to useStandIn or createClaim') } }
 
 /** @type {typeof api.createClaim} */
@@ -78,15 +77,6 @@ function useStandIn ({ tx } = {}) {
     active.delete(standIn)
     testing.standIn = [...active].at(-1)
   }
-}
-
-/** @type {typeof api.reset} */
-async function reset (guard, { database } = {}) {
-  if (!(guard instanceof Guard)) throw new TypeError('reset needs the Guard; in NestJS, pass app.get(Guard)')
-  await Guard.reset(guard, (name) => {
-    if (database === undefined ? TEST_DATABASE.test(name) : database === name) return
-    throw new Error(`reset would delete every key of the database ${name}; if only tests use it, call reset(guard, { database: '${name}' })`)
-  })
 }
 
 module.exports = { StandIn, createClaim, reset, useStandIn }

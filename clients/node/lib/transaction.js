@@ -21,6 +21,7 @@
  * A transaction of the handler.
  * @typedef {object} Nested
  * @property {Nested | null} parent
+ * @property {symbol[]} calls Those of the context in which it was requested.
  * @property {string | null} savepoint
  * @property {boolean} mixed A statement from outside it has run after its start.
  * @property {boolean} isNew Its BEGIN has not returned, so a transaction that is requested now cannot be inside it.
@@ -28,7 +29,7 @@
  * @property {(() => Nested)[]} siblings Each opens a transaction that waits for this one.
  * @property {NodeJS.Timeout} [timer] Ends their wait.
  */
-/** @typedef {{ transaction: Transaction, nested: Nested | null }} Context */
+/** @typedef {{ transaction: Transaction, nested: Nested | null, calls: symbol[] }} Context calls has a mark for each enclosing call of markCall. */
 /**
  * A data layer. lifetime is the longest that a transaction may last, in milliseconds.
  * @typedef {object} Layer
@@ -49,6 +50,8 @@ const OVERLAP = 'transactions of a handler overlapped on its one connection, whe
 
 /** @type {AsyncLocalStorage<Context | undefined>} */
 const storage = new AsyncLocalStorage()
+/** @type {WeakSet<object>} */
+const marked = new WeakSet()
 
 class TransactionEndedError extends Error {
   message = "the guard's transaction has ended: write before you respond, and do not send a COMMIT or ROLLBACK without a BEGIN of your own"
@@ -70,6 +73,25 @@ function leaveTransaction (work) {
   if (!transaction || !(result instanceof Promise)) return result
   transaction.outside++
   return /** @type {any} */ (result.finally(() => { transaction.outside-- }))
+}
+
+/**
+ * Runs a data layer's transaction that has a callback. The context then tells a transaction inside that callback from one beside it.
+ * @type {<T>(work: () => T) => T}
+ */
+function markCall (work) {
+  const context = storage.getStore()
+  return context ? storage.run({ ...context, calls: [...context.calls, Symbol('call')] }, work) : work()
+}
+
+/** @param {any} owner Its method transaction is marked whenever it gets a callback. */
+function markTransactions (owner) {
+  if (marked.has(owner)) return
+  marked.add(owner)
+  const { transaction } = owner
+  owner.transaction = function (/** @type {unknown[]} */ ...args) {
+    return args.some((argument) => typeof argument === 'function') ? markCall(() => transaction.apply(this, args)) : transaction.apply(this, args)
+  }
 }
 
 /** @type {(nested: Nested | null, ancestor: Nested) => boolean} */
@@ -115,7 +137,7 @@ class Transaction {
 
   /** @template T @param {() => T} handler @param {Nested | null} nested */
   enter (handler, nested = null) {
-    return this.client ? storage.run({ transaction: this, nested }, handler) : handler()
+    return this.client ? storage.run({ transaction: this, nested, calls: nested?.calls ?? [] }, handler) : handler()
   }
 
   /** Whether a call on the application's client belongs to this transaction, or comes after the response. */
@@ -170,9 +192,9 @@ class Transaction {
   beginNested (parent, modes = '') {
     if (this.ended) throw new TransactionEndedError()
     /** @type {Nested} */
-    const nested = { parent, savepoint: null, mixed: false, isNew: true, siblings: [] }
-    const current = this.#open.at(-1)
-    if (!current?.isNew || current.parent !== parent) return [nested, this.#openNested(nested, modes)]
+    const nested = { parent, calls: storage.getStore()?.calls ?? [], savepoint: null, mixed: false, isNew: true, siblings: [] }
+    const current = this.#findSibling(nested)
+    if (!current) return [nested, this.#openNested(nested, modes)]
     /** @type {(begun: Promise<unknown>) => void} */
     let start = () => {}
     const begun = new Promise((resolve) => { start = resolve })
@@ -183,6 +205,12 @@ class Transaction {
       return nested
     }]))
     return [nested, begun]
+  }
+
+  /** @param {Nested} nested Returns an open transaction that this one cannot be inside. Without a callback, only a new one is known to be. */
+  #findSibling ({ parent, calls }) {
+    const last = this.#open.at(-1)
+    return this.#open.find((other) => !isWithin(parent, other) && other.calls.some((call) => !calls.includes(call))) ?? (last?.isNew && last.parent === parent ? last : undefined)
   }
 
   /** @param {Nested} current It may be waiting for one of them. @param {Nested['siblings']} siblings */
@@ -290,4 +318,4 @@ function findContext (client) {
   return context?.transaction.client === client ? context : undefined
 }
 
-module.exports = { Transaction, TransactionEndedError, findContext, leaveTransaction, outsideTransaction }
+module.exports = { Transaction, TransactionEndedError, findContext, leaveTransaction, markCall, markTransactions, outsideTransaction }

@@ -40,15 +40,24 @@ function testLayer ({ open, close, insert, raw, transact }, isDirect) {
     assert.equal(count(/overlapped/), 0)
   })
 
-  test('a transaction that starts while another is open is logged once', async (t) => {
-    const [db, count] = [await connect(t), captureLog(t)]
-    const send = await route(t, { transaction: db }, async ({ key }) => {
-      const [begun, finished] = [createGate(), createGate()]
-      await Promise.all([transact(db, (tx) => insert(tx, key).then(begun.open).then(() => finished)), begun.then(() => transact(db, (tx) => insert(tx, key))).then(finished.open)])
+  if (transact !== layers.pg.transact) {
+    test('a transaction that starts beside an open callback waits for it, and one inside the callback does not', async (t) => {
+      const [db, wallet, read] = [await connect(t), createName('wallet'), createGate()]
+      captureLog(t)
+      await admin.query(`CREATE TABLE ${wallet} AS SELECT 100 AS balance`)
+      t.mock.timers.enable({ apis: ['setInterval'] }) // no deadline ends a wrong wait
+      const debit = (between) => transact(db, async (tx) => {
+        await raw(tx, `SELECT 1 / (balance >= 80)::int FROM ${wallet} FOR UPDATE`)
+        await between?.()
+        await raw(tx, `UPDATE ${wallet} SET balance = balance - 80`)
+      })
+      const pause = () => read.open() ?? sleep(100).then(() => transact(db, (tx) => raw(tx, 'SELECT 1')))
+      let results
+      const send = await route(t, { transaction: db }, async () => { results = await Promise.allSettled([debit(pause), read.then(() => debit())]) })
+      assert.deepEqual([await send(createKey()), (await admin.query(`TABLE ${wallet}`)).rows], ['201', [{ balance: 20 }]])
+      assert.deepEqual(results.map(({ status }) => status), ['fulfilled', 'rejected'])
     })
-    for (const key of [createKey(), createKey()]) assert.deepEqual([await send(key), await countRows(key)], ['201', 2])
-    assert.equal(count(/POST \/: transactions of a handler overlapped/), 1)
-  })
+  }
 
   test("a write on a shared queue joins another request's transaction only if the route is ambient, and that is logged", async (t) => {
     const [db, count] = [await connect(t, 3), captureLog(t)]
@@ -91,6 +100,18 @@ function testLayer ({ open, close, insert, raw, transact }, isDirect) {
 
 for (const name of ['pg', 'knex', 'drizzle', 'prisma', 'typeorm']) describe(name, () => testLayer(layers[name], true))
 describe('another Prisma adapter', () => testLayer(subclassedPrisma, false))
+
+test('without a callback, a transaction that starts while another is open is logged once', async (t) => {
+  const { open, transact, insert } = layers.pg
+  const [db, count] = [open(2), captureLog(t)]
+  t.after(() => db.end())
+  const send = await route(t, { transaction: db }, async ({ key }) => {
+    const [begun, finished] = [createGate(), createGate()]
+    await Promise.all([transact(db, (tx) => insert(tx, key).then(begun.open).then(() => finished)), begun.then(() => transact(db, (tx) => insert(tx, key))).then(finished.open)])
+  })
+  for (const key of [createKey(), createKey()]) assert.deepEqual([await send(key), await countRows(key)], ['201', 2])
+  assert.equal(count(/POST \/: transactions of a handler overlapped/), 1)
+})
 
 test('parallel transactions that wait for each other go on after a deadline', async (t) => {
   const [db, key, count, second] = [layers.pg.open(1), createKey(), captureLog(t), createGate()]

@@ -2,7 +2,9 @@
 // The testing module.
 
 const assert = require('node:assert/strict')
+const { execFile } = require('node:child_process')
 const { describe, test } = require('node:test')
+const { promisify } = require('node:util')
 const { Post } = require('@nestjs/common')
 const { PrismaBetterSqlite3 } = require('@prisma/adapter-better-sqlite3')
 const { drizzle } = require('drizzle-orm/better-sqlite3')
@@ -156,17 +158,49 @@ test('reset lets a key run again', async (t) => {
   }
 })
 
-test("reset deletes nothing in a database that may not be the test's", async (t) => {
-  for (const [database, options, after] of [[createName('latest'), undefined, '201 replay'], [createName('test'), { database: 'other' }, '201 replay'], [createName('shop_test'), undefined, '201']]) {
-    await admin.query(`CREATE DATABASE ${database}`)
-    const guard = new Guard({ connectionString: Object.assign(new URL(connectionString), { pathname: database }).href })
-    t.after(() => guard.close())
-    await guard.install()
+/** Returns a guard on a new database that has somebody else's keys, and a function that lists its keys. */
+async function createSharedDatabase (t, name) {
+  await admin.query(`CREATE DATABASE ${name}`)
+  const url = Object.assign(new URL(connectionString), { pathname: name }).href
+  const [guard, db] = [new Guard({ connectionString: url, claimTimeout: 60 }), layers.pg.open(1, { connectionString: url })]
+  t.after(() => Promise.all([guard.close(), db.end()]))
+  await guard.install()
+  await db.query("SELECT guard.once('queue', 'theirs'), guard.open_request('jobs', 'crashed', 'RUN', sha256('null'), p_lease_seconds => 0.001)")
+  return { guard, url, listKeys: async () => (await db.query('SELECT key FROM guard.idempotency_keys ORDER BY key')).rows.map(({ key }) => key) }
+}
+
+test("in a database that may not be the test's, reset deletes only the keys of this process", async (t) => {
+  const count = captureLog(t)
+  // The same key in another database does not make theirs the test's.
+  await layers.pg.transact(admin, (tx) => once(tx, { scope: 'queue', key: 'theirs' }))
+  for (const [name, options, kept] of [[createName('latest'), undefined, true], [createName('test'), { database: 'other' }, true], [createName('shop_test'), undefined, false]]) {
+    const { guard, listKeys } = await createSharedDatabase(t, name)
     const send = await serve(t, guard.express({ scope: 'shop' }), create)
-    await send('same')
-    await (after === '201' ? reset(guard, options) : assert.rejects(reset(guard, options), /would delete every key/))
-    assert.equal(await send('same'), after)
+    await guard.run('jobs', 'crashed', null, () => {}, { recovers: true })
+    for (let round = 0; round < 2; round++) {
+      assert.deepEqual([await send('route'), await send('route'), await guard.once({ scope: 'queue', key: 'once' }, () => {})], ['201', '201 replay', true])
+      await assert.rejects(guard.run('jobs', 'job', null, (claim) => claim.abandon()))
+      assert.equal((await guard.run('jobs', 'job', null, (claim) => claim.recovered, { recovers: true })).value, true)
+      await reset(guard, options)
+      assert.deepEqual(await listKeys(), kept ? ['crashed', 'theirs'] : [])
+    }
+    assert.equal(count(new RegExp(`${name} may not be`)), Number(kept))
   }
+})
+
+test("the last test's keys are deleted when the guard closes or the process ends, but only after a reset", async (t) => {
+  const { url, listKeys } = await createSharedDatabase(t, createName('shop'))
+  const run = (steps) => promisify(execFile)(process.execPath, ['--eval', `
+    const [{ Guard }, { reset }] = [require('..'), require('../lib/testing')]
+    const guard = new Guard({ connectionString: process.argv[1], claimTimeout: 60 })
+    const claim = () => guard.run('jobs', 'last', null, () => {})
+    ${steps}`, url], { cwd: __dirname })
+  for (const steps of ['reset(guard).then(claim)', 'reset(guard).then(claim).then(() => guard.close()).then(() => process.exit())']) {
+    await run(steps)
+    assert.deepEqual(await listKeys(), ['crashed', 'theirs'])
+  }
+  await run('claim().then(() => guard.close())')
+  assert.deepEqual(await listKeys(), ['crashed', 'last', 'theirs'])
 })
 
 test('the stand-in reports a broken scope once, and runs the handler', async (t) => {

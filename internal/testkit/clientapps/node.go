@@ -21,15 +21,18 @@ func buildNode(ctx context.Context, root, dir, runtime string) ([]string, error)
 	if err != nil {
 		return nil, err
 	}
-	script := root + "/clients/conformance/apps/app.js"
+	script, twin := root+"/clients/conformance/apps/app.js", root+"/clients/conformance/frameworks/express/twin.js"
 	command := []string{"env", "NODE_PATH=" + dir + ":" + modules}
 	switch runtime {
-	case "node/nestjs":
+	case "node/nestjs", "node/twin-prisma":
 		// clients/node/lint.sh checks the types.
 		_, err = Run(ctx, root, "clients/conformance/frameworks/nestjs/build.sh", dir, "--noCheck")
-		return []string{"env", "NODE_PATH=" + dir + "/app:" + modules, programs + "/node", dir + "/app/main.js"}, err
+		if script = dir + "/app/main.js"; runtime != "node/nestjs" {
+			script = twin
+		}
+		return []string{"env", "NODE_PATH=" + dir + "/app:" + dir + "/app/node_modules:" + modules, programs + "/node", script}, err
 	case "node/twin":
-		script = root + "/clients/conformance/frameworks/express/twin.js"
+		script = twin
 	case "node/express-typeorm":
 		layer := "typeorm"
 		if _, err := os.Stat(root + "/clients/node/lib/layers/typeorm.js"); err != nil {

@@ -6,6 +6,7 @@
 
 const { randomUUID } = require('node:crypto')
 const { isKeyLocked, isTransient } = require('../connection')
+const { testing } = require('../setup')
 
 const CANCEL_TIMEOUT = 60000
 const DENIED = '42501'
@@ -45,6 +46,7 @@ class RowClaim {
     })
     if (row.outcome !== 'claimed') return row
     this.#row = row
+    testing.claimed?.addClaim(this.#identity.scope, this.#identity.key, row.fence, row.recovered)
     this.#schema ??= row.schema ?? null
     this.downstreamKey = row.downstream_key
     this.recovered = row.check_first

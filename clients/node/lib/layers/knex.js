@@ -3,7 +3,7 @@
 /** @import { Source } from '../connection' */
 /** @import { Layer } from '../transaction' */
 
-const { findContext, outsideTransaction } = require('../transaction')
+const { findContext, markTransactions, outsideTransaction } = require('../transaction')
 const { borrowClient, lendClient } = require('./client')
 const { createLayer } = require('./pg')
 
@@ -71,7 +71,9 @@ function interceptDialect (dialect) {
 }
 
 /** @type {(knex: any) => Layer} */
-const joinKnex = (knex) => createLayer(interceptDialect(knex.client), () => identify(knex.client),
-  (transaction) => knex.transaction({ connection: lendClient(transaction, true) }))
+function joinKnex (knex) {
+  markTransactions(knex.context ?? knex) // the instance's own methods are read-only, and call these
+  return createLayer(interceptDialect(knex.client), () => identify(knex.client), (transaction) => knex.transaction({ connection: lendClient(transaction, true) }))
+}
 
 module.exports = { joinKnex }

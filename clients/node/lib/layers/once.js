@@ -17,14 +17,14 @@ function findRunner (tx) {
 }
 
 /**
- * Runs a statement that returns the column ok.
- * @type {(tx: any, statement: string, values: unknown[]) => Promise<boolean>}
+ * Runs a statement, and returns its row.
+ * @type {(tx: any, statement: string, values: unknown[]) => Promise<{ ok: boolean }>}
  */
-async function checkInTransaction (tx, statement, values) {
+async function queryInTransaction (tx, statement, values) {
   const run = findRunner(tx)
   await run(PROBE, [])
   const result = await run(statement, values)
-  return (result.rows ?? result)[0].ok
+  return (result.rows ?? result)[0]
 }
 
-module.exports = { checkInTransaction }
+module.exports = { queryInTransaction }

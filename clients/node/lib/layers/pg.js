@@ -5,7 +5,7 @@
 /** @import { Layer } from '../transaction' */
 
 const { describePool } = require('../connection')
-const { Transaction, findContext, outsideTransaction } = require('../transaction')
+const { Transaction, findContext, markTransactions, outsideTransaction } = require('../transaction')
 const { borrowClient, createClient, lendClient } = require('./client')
 const { PgSession } = require('./session')
 
@@ -53,9 +53,12 @@ const createLayer = (source, findClient, createTx = createClient) => ({
 const joinPool = (pool) => createLayer(interceptPool(pool), () => pool)
 
 /** @type {(db: { $client: Pool, transaction: (work: (tx: unknown) => Promise<void>) => Promise<void> }) => Layer} */
-const joinDrizzle = (db) => createLayer(interceptPool(db.$client), () => db.$client, (transaction) => new Promise((resolve, reject) => {
-  // The guard ends the transaction, so Drizzle's callback never returns.
-  transaction.enter(() => db.transaction((tx) => new Promise(() => resolve(tx)))).catch(reject)
-}))
+function joinDrizzle (db) {
+  markTransactions(db)
+  return createLayer(interceptPool(db.$client), () => db.$client, (transaction) => new Promise((resolve, reject) => {
+    // The guard ends the transaction, so Drizzle's callback never returns.
+    transaction.enter(() => db.transaction((tx) => new Promise(() => resolve(tx)))).catch(reject)
+  }))
+}
 
 module.exports = { createLayer, interceptPool, isPool, joinDrizzle, joinPool }

@@ -6,7 +6,7 @@
 
 const { nameStatement } = require('../batch')
 const { isPoolFull } = require('../connection')
-const { Transaction, findContext, outsideTransaction } = require('../transaction')
+const { Transaction, findContext, markTransactions, outsideTransaction } = require('../transaction')
 const { lendClient } = require('./client')
 const { createLayer, interceptPool, isPool } = require('./pg')
 const { PgSession } = require('./session')
@@ -80,6 +80,7 @@ function createManager (dataSource, transaction) {
 /** @type {(dataSource: any) => Layer} */
 function joinTypeOrm (dataSource) {
   interceptReplicas(dataSource.driver)
+  markTransactions(dataSource.manager)
   const source = describeDataSource(dataSource)
   const { isolationLevel } = dataSource.options
   const begin = isolationLevel && nameStatement(`BEGIN ISOLATION LEVEL ${isolationLevel}`)

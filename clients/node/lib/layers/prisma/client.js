@@ -5,7 +5,7 @@
 /** @typedef {{ tx: unknown, descriptor: object, finish: (commit: boolean) => Promise<void> }} Held An open interactive transaction. */
 
 const { FINISH_TIMEOUT, PoolFullError } = require('../../connection')
-const { findContext, outsideTransaction } = require('../../transaction')
+const { findContext, markCall, outsideTransaction } = require('../../transaction')
 
 const ENDS_TRANSACTION = /^\s*(?:commit|end|abort|rollback(?!\s+(?:work\s+|transaction\s+)?to\b))\b/i
 const UNSUPPORTED = 'this version of Prisma is not supported'
@@ -57,7 +57,7 @@ function intercept (base) {
       await transaction.admitLateCall()
       return outsideTransaction(() => transact.call(this, work, options))
     }
-    const [nested, begun] = transaction.beginNested(context.nested, describeIsolation(options))
+    const [nested, begun] = markCall(() => transaction.beginNested(context.nested, describeIsolation(options)))
     await begun
     try {
       const result = await transaction.enter(async () => typeof work === 'function' ? await work(this) : runInOrder(work), nested)

@@ -1,0 +1,53 @@
+'use strict'
+// For the testing module only: the keys that this process has claimed, which reset may delete from any database.
+/** @import { Source } from './connection' */
+/** @import { Database } from './database' */
+/** @typedef {{ scope: unknown, key: string, first: string, last: string }} Entry The row has a fencing token from first to last. */
+
+const { commitCall } = require('./connection')
+const { renameSchema } = require('./sql')
+
+// A fencing token is the time of its claim, so it tells this process's key from one with the same name in another database.
+const DELETE = `WITH deleted AS (
+  DELETE FROM guard.idempotency_keys AS k USING unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) WITH ORDINALITY AS own (scope, key, first, last, place)
+  WHERE k.scope = own.scope AND k.key = own.key AND k.fence BETWEEN own.first AND own.last RETURNING own.place::int)
+SELECT coalesce(array_agg(place), '{}') AS places FROM deleted`
+
+/** @type {(time: string) => string} */
+const toFence = (time) => `(date_part('epoch', ${time}) * 1000000)::bigint::text`
+
+class ClaimedKeys {
+  /** @type {Set<Entry>} */
+  #entries = new Set()
+
+  /** @param {unknown} scope @param {string} key @param {string} fence @param {boolean} recovered It is this process's key only if the earlier attempt was. */
+  addClaim (scope, key, fence, recovered) {
+    const previous = String(BigInt(fence) - 1n)
+    if (recovered && ![...this.#entries].some((entry) => entry.key === key && entry.last === previous)) return
+    this.#entries.add({ scope, key, first: fence, last: fence })
+  }
+
+  /**
+   * Runs the statement of once, which does not return its fencing token, and notes when it ran.
+   * @param {string} scope @param {string} key @param {string} statement @param {(statement: string) => Promise<any>} send
+   */
+  async watchOnce (scope, key, statement, send) {
+    const row = await send(`SELECT ok, ${toFence('statement_timestamp()')} AS first, ${toFence('clock_timestamp()')} AS last FROM (${statement}) AS once`)
+    if (row.ok) this.#entries.add({ scope, key, first: row.first, last: row.last })
+    return row
+  }
+
+  /** @param {Database} database @param {Source} source @param {number} timeout */
+  async delete (database, source, timeout) {
+    const entries = [...this.#entries]
+    const values = /** @type {const} */ (['scope', 'key', 'first', 'last']).map((column) => entries.map((entry) => entry[column]))
+    const { places } = await commitCall(source, { name: '', text: renameSchema(DELETE, database.schema), values }, timeout)
+    for (const place of places) this.#entries.delete(entries[place - 1])
+  }
+
+  get size () {
+    return this.#entries.size
+  }
+}
+
+module.exports = { ClaimedKeys }
