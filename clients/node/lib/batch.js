@@ -2,7 +2,9 @@
 // Sends several statements in one round trip. PostgreSQL skips the rest of a batch after an error.
 /** @import { PoolClient } from 'pg' */
 /** @typedef {{ name: string, text: string }} Statement */
-/** @typedef {Statement & { values?: unknown[] }} Step A step with values returns a row. */
+/** @typedef {Statement & { values?: unknown[] }} Step A step with values returns a row. A batch has at most one. */
+/** @typedef {{ name: string, dataTypeID: number }[]} Columns */
+/** @typedef {Map<string, Columns>} Prepared The statements that a connection has prepared, by name. */
 
 const { createHash } = require('node:crypto')
 const { types } = require('pg')
@@ -22,17 +24,18 @@ const encodeValue = (value) => value === null || Buffer.isBuffer(value) ? value 
  */
 const hasObject = ({ values = [] }) => values.some((value) => typeof value === 'object' && value !== null && !Buffer.isBuffer(value))
 
-/** @param {any} wire The connection that pg passes to a custom query. @param {Step[]} steps @param {Set<string> | undefined} prepared */
+/** @param {any} wire The connection that pg passes to a custom query. @param {Step[]} steps @param {Prepared | undefined} prepared */
 function writeSteps (wire, steps, prepared) {
   wire.stream.cork?.()
   for (const step of steps) {
     const name = prepared ? step.name : ''
-    if (!name || !prepared?.has(name)) {
+    const isNew = !name || !prepared?.has(name)
+    if (isNew) {
       if (name) wire.close({ type: 'S', name }) // a batch that failed may have prepared it
       wire.parse({ name, text: step.text })
     }
     wire.bind({ statement: name, values: step.values?.map(encodeValue) })
-    if (step.values) wire.describe({ type: 'P' })
+    if (step.values && isNew) wire.describe({ type: 'P' })
     wire.execute()
   }
   wire.sync()
@@ -48,29 +51,30 @@ async function sendInTurn (client, steps) {
 
 /**
  * Returns the batch's row. Tracers see the text of its statements, but never their values.
- * @type {(client: PoolClient, steps: Step[], prepared?: Set<string>) => Promise<any>}
+ * @type {(client: PoolClient, steps: Step[], prepared?: Prepared) => Promise<any>}
  */
 function sendBatch (client, steps, prepared) {
   const Query = Reflect.get(client.constructor, 'Query')
   if (!client.connection || !Query || steps.some(hasObject)) return sendInTurn(client, steps) // pg-native does not expose the protocol
   return new Promise((resolve, reject) => {
-    /** @type {{ name: string, dataTypeID: number }[]} */
-    let columns = []
+    let columns = prepared?.get(steps.find(({ values }) => values)?.name ?? '') ?? []
     /** @type {Record<string, unknown> | undefined} */
     let row
     // pg's pipeline mode accepts only its own class. A wrapper may copy the query, so every method is an own property.
-    const query = Object.assign(new Query({ name: '', text: steps.map(({ text }) => text).join('; ') }), {
+    const query = Object.assign(new Query(steps.map(({ text }) => text).join('; ')), {
+      name: '',
       submit: (/** @type {unknown} */ wire) => writeSteps(wire, steps, prepared),
       handleRowDescription: (/** @type {any} */ { fields }) => { columns = fields },
       handleDataRow (/** @type {{ fields: (string | null)[] }} */ { fields }) {
-        row = Object.fromEntries(columns.map(({ name, dataTypeID }, i) => [name, fields[i] === null ? null : types.getTypeParser(dataTypeID)(fields[i])]))
+        row = {}
+        for (const [i, { name, dataTypeID }] of columns.entries()) row[name] = fields[i] === null ? null : types.getTypeParser(dataTypeID)(fields[i])
       },
       handleCommandComplete () {},
       /** @this {any} */
       handleError (/** @type {unknown} */ error) { this.callback(error) },
       /** @this {any} */
       handleReadyForQuery () {
-        for (const { name } of steps) prepared?.add(name)
+        for (const { name, values } of steps) prepared?.set(name, values ? columns : [])
         this.callback(null, { rows: [], fields: [] })
       }
     })

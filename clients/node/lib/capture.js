@@ -12,6 +12,9 @@ function readHead (res) {
   return { status: res.statusCode, message: res.statusMessage, headers: new Map(names.map((name) => [name, res.getHeader(name) ?? ''])) }
 }
 
+/** @type {(res: Response, headers: Head['headers']) => boolean} */
+const hasHeaders = (res, headers) => res.getHeaderNames().length === headers.size && [...headers].every(([name, value]) => res.getHeader(name) === value)
+
 /**
  * Applies writeHead's headers: an object, a flat list or a list of pairs.
  * @type {(res: Response, headers: any) => void}
@@ -108,8 +111,10 @@ class Capture {
     try {
       Reflect.deleteProperty(res, 'writableEnded')
       Reflect.deleteProperty(res, 'headersSent')
-      for (const name of res.getHeaderNames()) res.removeHeader(name)
-      for (const [name, value] of headers) res.setHeader(name, value)
+      if (!hasHeaders(res, headers)) {
+        for (const name of res.getHeaderNames()) res.removeHeader(name)
+        for (const [name, value] of headers) res.setHeader(name, value)
+      }
       Object.assign(res, { statusCode: status, statusMessage: message })
       if (this.#closing) res.setHeader('Connection', 'close')
       send()

@@ -1,7 +1,7 @@
 'use strict'
 // A pg connection on loan from a pool: deadlines, retries, prepared statements and standby confirmation.
 /** @import { Pool, PoolClient } from 'pg' */
-/** @import { Step } from './batch' */
+/** @import { Prepared, Step } from './batch' */
 /**
  * A pool of pg connections.
  * @typedef {object} Source
@@ -49,7 +49,7 @@ const withDeadline = (work, deadline, describe = describeTimeout) => new Promise
 
 const describeTimeout = () => new Error('the database did not respond in time')
 
-/** @type {WeakMap<PoolClient, { prepared?: Set<string>, status?: string }>} Behind a pooler, nothing is prepared. */
+/** @type {WeakMap<PoolClient, { prepared?: Prepared, status?: string }>} Behind a pooler, nothing is prepared. */
 const clients = new WeakMap()
 
 class Connection {
@@ -80,8 +80,8 @@ class Connection {
    */
   async detectPooler (deadline) {
     const { pid } = await this.run([FIND_BACKEND], deadline)
-    /** @type {{ prepared?: Set<string>, status?: string }} */
-    const state = { prepared: Number(pid) === Reflect.get(this.client, 'processID') ? new Set() : undefined }
+    /** @type {{ prepared?: Prepared, status?: string }} */
+    const state = { prepared: Number(pid) === Reflect.get(this.client, 'processID') ? new Map() : undefined }
     clients.set(this.client, state)
     if (!Reflect.get(this.client, 'getTransactionStatus')) this.client.connection?.on('readyForQuery', ({ status }) => { state.status = status }) // older pg
   }

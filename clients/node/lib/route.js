@@ -164,7 +164,7 @@ class Route {
     run(handler)
     const response = await capture.response
     this.#running.delete(req)
-    if (joined) req.emit = emit
+    if (joined && req.emit !== emit) req.emit = emit
     const replacement = await attempt.finish(response, hasFailed())
     if (replacement && (response || attempt.waitedForItself)) capture.flush(null, () => sendOutcome(res, replacement))
     else capture.flush(response, () => response ? res.end(response.body) : res.destroy())

@@ -1,6 +1,6 @@
 'use strict'
 // The guard's transaction on a pg connection, which all data layers share.
-// It takes its connection and begins when the handler would have done so itself.
+// It begins in the claim's round trip. If the handler does not use it at once, it ends, and begins again with the first statement.
 /** @import { PoolClient } from 'pg' */
 /** @import { Statement, Step } from '../batch' */
 /** @import { Connection, Source } from '../connection' */
@@ -27,6 +27,8 @@ const FIND_SEAL = 'MOVE 0 IN payonce_transaction'
 const LOWER_LEVEL = /^\s*set\s+transaction\b[^;]*\b(?:(repeatable)|(?:un)?committed)\b/i
 // Once the handler runs it may have called a provider, so a full pool should delay the request and not fail it.
 const HANDLER_PATIENCE = 60000
+// A handler that has sent nothing after these milliseconds may be calling a provider, which must not hold a connection.
+const EARLY_BEGIN = 2
 
 const isUnderTest = () => process.env.NODE_ENV === 'test' || Boolean(process.env.NODE_TEST_CONTEXT)
 
@@ -51,6 +53,12 @@ class PgSession {
   /** The guard does not see the handler's statements, so it cannot wait for the first. */
   #eager = false
   #begun = false
+  /** The transaction began with the claim, and the handler has not used it. */
+  #early = false
+  /** @type {NodeJS.Timeout | undefined} Ends that transaction. */
+  #timer
+  /** The handler has asked its pool for the connection. */
+  #borrowed = false
   #sealed = false
   #writable = true
   /** @type {Promise<unknown>} */
@@ -109,21 +117,45 @@ class PgSession {
     return this.isNested ? [call] : [BEGIN_CALL, call, COMMIT]
   }
 
-  /** @param {Step} call @param {number} [timeout] @param {() => void} [onSend] */
+  /** @param {Step} call @param {number} [timeout] @param {() => void} [onSend] Only a claim has it. */
   async call (call, timeout, onSend) {
     const left = this.#claimDeadline - performance.now()
     const row = await this.#use((connection, deadline) => {
       onSend?.()
-      return connection.run(this.#wrap(call), deadline)
+      return connection.run([...this.#wrap(call), ...onSend && !this.#eager ? [this.#beginning] : []], deadline)
     }, timeout ?? left, timeout ? this.#patience : left)
-    if (!this.#eager || !this.#writable) this.#release()
+    if (onSend && !this.#eager) {
+      this.#begun = this.#early = true
+      if (row.outcome !== 'claimed') this.#undoEarlyBegin() // a replay does not wait for it
+    } else if (!this.#eager || !this.#writable) {
+      this.#release()
+    }
     return row
   }
 
   async start () {
     this.#patience = Math.max(HANDLER_PATIENCE, this.#patience)
     if (this.#eager) await this.#begin(true)
-    else this.#release()
+    else if (!this.#early) this.#release()
+    else this.#timer = setTimeout(() => this.#enqueue(() => this.#await(this.#undoEarlyBegin())).catch(() => {}), EARLY_BEGIN)
+  }
+
+  /** Returns whether the transaction was still unused. */
+  #takeEarlyBegin () {
+    const early = this.#early
+    clearTimeout(this.#timer)
+    this.#early = false
+    return early
+  }
+
+  async #undoEarlyBegin () {
+    if (!this.#takeEarlyBegin()) return
+    const connection = /** @type {Connection} */ (this.#connection)
+    this.#begun = false
+    this.#connection = undefined
+    await this.#abort(connection)
+    if (this.#borrowed) this.#connection = connection
+    else connection.release()
   }
 
   /** @param {boolean} seal */
@@ -135,6 +167,7 @@ class PgSession {
 
   /** Takes the connection that the handler has asked its pool for. */
   async connect () {
+    this.#borrowed = true
     if (!this.#connection) await this.#enqueue(async () => this.#connection ?? this.#await(this.#use(async () => {})))
   }
 
@@ -171,6 +204,7 @@ class PgSession {
    */
   send (text, send) {
     return this.#enqueue(async () => {
+      if (this.#takeEarlyBegin() && this.#connection?.broken) this.#begun = false
       if (!this.#begun) await this.#await(this.#begin(needsSeal(text)))
       if (!this.#sealed && (needsSeal(text) || (LOWER_LEVEL.test(String(text)) && await this.#lowersLevel(String(text))))) {
         await this.#getConnection().run([SEAL])
@@ -208,7 +242,7 @@ class PgSession {
   }
 
   async #restart () {
-    if (!this.#begun) return
+    if (!this.#begun || this.#early) return
     await this.#getConnection().run(this.#undoing)
     this.#begun = this.#sealed = false
     if (this.#eager) await this.#begin(true)
@@ -233,10 +267,11 @@ class PgSession {
     this.#writable = false
     await this.#connecting?.catch(() => {})
     const connection = this.#connection
+    const isUnused = this.#takeEarlyBegin()
     let kept = false
     try {
       if (keep && !intact) throw new Error('payonce_transaction was rolled back or never began, so it cannot commit')
-      const steps = keep && this.#begun
+      const steps = keep && this.#begun && !isUnused
         ? [...this.#sealed ? [UNSEAL] : [], call ?? CHECK, this.isNested ? RELEASE : COMMIT]
         : [...this.#begun ? this.#undoing : [], ...call ? this.#wrap(call) : []]
       const row = steps.length > 0 ? await connection?.run(steps) : undefined
