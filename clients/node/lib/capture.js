@@ -54,6 +54,10 @@ class Capture {
       this.#closing = this.#ended && !error
       return this.#closing
     })
+    // Express gives each response a shape of its own, which V8 copies for every new property, until one is deleted.
+    const { req } = res
+    Reflect.deleteProperty(res, 'req')
+    res.req = req
     Object.defineProperties(res, {
       headersSent: { configurable: true, get: () => Boolean(this.#head) },
       writableEnded: { configurable: true, get: () => this.#ended }

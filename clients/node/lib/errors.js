@@ -48,7 +48,7 @@ class ResultNotStoredError extends RunError {
 
   /** @param {ErrorOptions} [options] */
   constructor (options) {
-    super('the work is done, but its result was too large or was not JSON, so it was not stored', options)
+    super('this key is finished, but has no result: that was too large or was not JSON, or an operator resolved the key without one', options)
   }
 }
 

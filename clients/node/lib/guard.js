@@ -14,6 +14,7 @@ const { OwnPool, adoptPool } = require('./pool')
 const { Route } = require('./route')
 const { SetupError, createWarner, refuse, refuseDatabase, testing } = require('./setup')
 const { once, sql } = require('./sql')
+const { isInTestTransaction, leaveTransaction } = require('./transaction')
 const { checkVersion } = require('./version')
 
 /**
@@ -82,7 +83,9 @@ class Guard {
 
   /** @type {api.Guard['run']} */
   run (scope, key, args, work, options) {
-    return runJob(this.#base, (message) => this.#warnOnce(message, 'run: '), scope, key, args, /** @type {(claim: api.Claim<any>) => unknown} */ (work), options)
+    const run = () => runJob(this.#base, (message) => this.#warnOnce(message, 'run: '), scope, key, args, /** @type {(claim: api.Claim<any>) => unknown} */ (work), options)
+    // The result commits by itself, so the function's rows must not roll back with a caller's transaction.
+    return testing.standIn || isInTestTransaction() ? run() : leaveTransaction(run)
   }
 
   /** @type {api.Guard['once']} */

@@ -88,6 +88,7 @@ async function runJob (base, warn, scope, key, args, work, given) {
     if (!refusal) await attempt.cancel()
     throw signal.reason
   }
+  if (refusal?.cause instanceof TypeError) throw refusal.cause // no retry repairs the setup
   if (refusal) return readOutcome(refusal, options.lease)
 
   const { transaction } = attempt

@@ -167,15 +167,15 @@ class Transaction {
   /**
    * Runs one of the handler's statements.
    * @template T
-   * @param {Nested | null} nested @param {() => Promise<T>} send
+   * @param {Nested | null} nested @param {() => Promise<T>} send @param {boolean} isRead No rollback can lose its effect.
    * @returns {Promise<T>}
    */
-  submit (nested, send) {
+  submit (nested, send, isRead = false) {
     if (this.ended) throw new TransactionEndedError()
-    if (nested?.turn) return nested.turn.then(() => this.submit(nested, send))
+    if (nested?.turn) return nested.turn.then(() => this.submit(nested, send, isRead))
     this.used = true
     this.#undone = false
-    for (const other of this.#open) other.mixed ||= !isWithin(nested, other)
+    for (const other of this.#open) other.mixed ||= !isRead && !isWithin(nested, other)
     const statement = { nested }
     this.#running.add(statement)
     return send().finally(() => {
@@ -309,6 +309,9 @@ class Transaction {
   }
 }
 
+/** Whether the running handler's transaction is inside a test's, which has the only connection. */
+const isInTestTransaction = () => storage.getStore()?.transaction.session.isNested === true
+
 /**
  * Returns the running handler's context if its transaction is on this client.
  * @param {object} client
@@ -318,4 +321,4 @@ function findContext (client) {
   return context?.transaction.client === client ? context : undefined
 }
 
-module.exports = { Transaction, TransactionEndedError, findContext, leaveTransaction, markCall, markTransactions, outsideTransaction }
+module.exports = { Transaction, TransactionEndedError, findContext, isInTestTransaction, leaveTransaction, markCall, markTransactions, outsideTransaction }

@@ -139,7 +139,7 @@ export class Guard {
   express (options: RouteOptions): Middleware
   /**
    * Runs work once per key, and replays its result. `args` are the values that must not change, as JSON.
-   * It rejects with work's own exception, with a RunError, or for bad input with a TypeError or RangeError.
+   * It rejects with work's own exception, with a RunError, or for bad input or missing SQL with a TypeError or RangeError.
    */
   run<T, Tx = Claim['tx']> (scope: Scope, key: string, args: unknown, work: (claim: Claim<Tx>) => T, options?: RunOptions): Promise<RunResult<Awaited<T>>>
   /** Runs work in a new transaction unless the key was seen before. Returns whether it ran. It covers only writes to this database; see `run`. */

@@ -123,6 +123,30 @@ test('parallel transactions that wait for each other go on after a deadline', as
   assert.deepEqual([await send(key), await countRows(key), count(/overlapped/)], ['201', 2, 1])
 })
 
+test("in a callback of Prisma, a call on the client itself is no part of the callback's transaction", async (t) => {
+  const { open, insert, transact } = layers.prisma
+  const [db, count] = [open(2), captureLog(t)]
+  t.after(() => db.$disconnect())
+  for (const [beside, summary] of [
+    [() => db.purchase.count().then(() => db.$queryRaw`SELECT 1`), '201'],
+    [(key) => insert(db, key), '500 internal_error'],
+    [(key) => transact(db, (tx) => insert(tx, key)), '500 internal_error']
+  ]) {
+    const send = await route(t, { transaction: db }, ({ key }) => assert.rejects(transact(db, () => beside(key).then(() => Promise.reject(new Error('undo')))), /undo/))
+    assert.equal(await send(createKey()), summary)
+  }
+  assert.equal(count(/also undid statements/), 2)
+})
+
+test("a transaction that outlasts Prisma's timeout is logged", async (t) => {
+  const [db, key, count] = [layers.prisma.open(1), createKey(), captureLog(t)]
+  t.after(() => db.$disconnect())
+  for (const [timeout, logged] of [[600000, 0], [1, 1]]) {
+    const send = await route(t, { transaction: db }, () => db.$transaction((tx) => sleep(10).then(() => layers.prisma.insert(tx, key)), { timeout }))
+    assert.deepEqual([await send(createKey()), count(/outlasted its timeout/)], ['201', logged])
+  }
+})
+
 test('statements that do not await their BEGIN wait for its turn', async (t) => {
   const [db, key] = [layers.pg.open(1), createKey()]
   t.after(() => db.end())

@@ -9,7 +9,7 @@ const express = require('express')
 const { Guard, InDoubtError, InProgressError, MismatchError, ResultNotStoredError, RunError, UnavailableError, outsideTransaction } = require('..')
 const { useStandIn } = require('../lib/testing')
 const { layers } = require('./layers')
-const { admin, captureLog, connectionString, countKeys, countRows, createGate, createKey, createName, guard: sharedGuard, serve, waitUntil } = require('./support')
+const { admin, captureLog, connectionString, countKeys, countRows, createGate, createKey, createName, guard: sharedGuard, serve, setEnvironment, waitUntil } = require('./support')
 
 const guard = new Guard({ settingsFrom: admin, claimTimeout: 60 })
 const never = () => assert.fail('the function ran')
@@ -92,10 +92,10 @@ test('whatever the function throws reaches the caller, and a release stores noth
   assert.equal(await countKeys(key), 0)
 })
 
-test('missing SQL and a failed commit are errors to retry, with their causes', async (t) => {
+test('missing SQL is a wrong setup, and a failed commit is an error to retry', async (t) => {
   captureLog(t)
   const isUnavailable = (cause) => (error) => error instanceof UnavailableError && error instanceof RunError && error.retryAfter === 1 && cause.test(error.cause.message)
-  await assert.rejects(new Guard({ connectionString, schema: createName('absent'), claimTimeout: 60 }).run('jobs', '1', null, never), isUnavailable(/does not have the guard's SQL/))
+  await assert.rejects(new Guard({ connectionString, schema: createName('absent'), claimTimeout: 60 }).run('jobs', '1', null, never), (error) => error instanceof TypeError && /does not have the guard's SQL/.test(error.message))
   const key = createKey()
   await assert.rejects(guard.run('jobs', key, null, ({ tx }) => tx.query('SELECT 1 / 0').catch(() => {}), { transaction: true }), isUnavailable(/aborted/))
   assert.equal(await countKeys(key), 0)
@@ -130,6 +130,18 @@ for (const name of ['pg', 'knex', 'drizzle', 'prisma', 'typeorm']) {
     await assert.rejects(run(() => Promise.reject(new Error('expected'))), /expected/)
     assert.equal(await countRows(key), 0)
     assert.deepEqual([await run(() => 1), await run(never), await countRows(key)], [{ value: 1, replayed: false }, { value: 1, replayed: true }, 2])
+  })
+
+  test(`with ${name}, a job keeps its rows when its caller's transaction rolls back, and refuses an open transaction`, async (t) => {
+    const { open, close, insert, transact } = layers[name]
+    const [db, key] = [open(2), createKey()]
+    t.after(() => close(db))
+    await db.ready
+    const run = (end) => guard.run('outer', key, null, ({ tx }) => insert(tx, key).then(() => guard.run('inner', key, null, () => insert(db, key).then(() => {}))).then(end), { transaction: db })
+    await assert.rejects(run(() => Promise.reject(new Error('expected'))), /expected/)
+    assert.deepEqual([(await run(({ replayed }) => replayed)).value, await countRows(key)], [true, 2])
+    setEnvironment(t, { NODE_ENV: 'production' })
+    await transact(db, (tx) => assert.rejects(guard.run('jobs', key, null, never, { transaction: tx }), { name: 'TypeError', message: /transaction must be/ }))
   })
 }
 

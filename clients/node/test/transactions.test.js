@@ -208,6 +208,7 @@ test('a handler that gets no connection releases its key, and cannot succeed wit
     const checkOut = t.mock.method(db, 'connect')
     let runs = 0
     const send = await route(t, { transaction: db }, async () => {
+      await waitUntil(() => db.idleCount === 1) // the claim's connection
       if (++runs === 1) checkOut.mock.mockImplementationOnce(() => Promise.reject(new TypeError('refused')))
       return layers.pg.insert(db, key).then(() => 201, end)
     })
@@ -222,6 +223,21 @@ test('a write that the handler does not await commits with the response', async 
     res.sendStatus(201)
   })
   assert.deepEqual([await send(key), await countRows(key)], ['201', 1])
+})
+
+test('a transaction that began with the claim and was never used leaves none open in the pool', async (t) => {
+  const db = connect(t, layers.pg, 1)
+  const { rows: [{ pid }] } = await db.query('SELECT pg_backend_pid() AS pid')
+  const isIdle = async () => (await admin.query("SELECT FROM pg_stat_activity WHERE pid = $1 AND state = 'idle'", [pid])).rowCount === 1
+  captureLog(t)
+  for (const [handler, status] of [[() => 201, 201], [() => 402, 402], [() => db.connect().then((client) => waitUntil(isIdle).then(client.release)), 201]]) {
+    const [send, key] = [await route(t, { transaction: db }, handler), createKey()]
+    for (const [body, summary] of [[1, `${status}`], [1, `${status} replay`], [2, '422 key_reused']]) {
+      assert.equal(await send(key, { body: { body } }), summary)
+      await waitUntil(() => db.idleCount === 1)
+      assert.ok(await isIdle())
+    }
+  }
 })
 
 test('a connection that is lost before the first statement is replaced', async (t) => {
@@ -249,5 +265,5 @@ test("the guard's queries survive a wrapper's shallow copy, and pg without getTr
   assert.deepEqual([await send(key), await send(key), await countRows(key)], ['201', '201 replay', 1])
   texts.length = 0
   await send(createKey())
-  assert.equal(texts.length, 4, 'the claim, BEGIN, the INSERT, and the response with COMMIT')
+  assert.equal(texts.length, 3, 'the claim with BEGIN, the INSERT, and the response with COMMIT')
 })

@@ -39,11 +39,14 @@ function findConnection (value) {
   return typeof client?.connectionParameters?.port === 'number' ? async () => client : undefined
 }
 
+/** @type {(value: unknown) => boolean} */
+const isSingleConnection = (value) => findConnection(value) !== undefined
+
 /**
  * Outside a test, requests must not share a connection.
  * @type {(value: unknown) => boolean}
  */
-const isFixture = (value) => isUnderTest() && findConnection(value) !== undefined
+const isFixture = (value) => isUnderTest() && isSingleConnection(value)
 
 /** @type {(value: any) => Layer} */
 function joinFixture (value) {
@@ -55,4 +58,4 @@ function joinFixture (value) {
   }
 }
 
-module.exports = { isFixture, joinFixture }
+module.exports = { isFixture, isSingleConnection, joinFixture }

@@ -5,7 +5,7 @@
 /** @import { Layer } from '../transaction' */
 
 const { STAND_IN_HINT, refuseDatabase } = require('../setup')
-const { isFixture, joinFixture } = require('./fixture')
+const { isFixture, isSingleConnection, joinFixture } = require('./fixture')
 const { joinKnex } = require('./knex')
 const { createLayer, isPool, joinDrizzle, joinPool } = require('./pg')
 const { joinPrisma } = require('./prisma')
@@ -17,9 +17,9 @@ const OTHER_URL = /^(mysql|mariadb|sqlite|libsql|mssql|sqlserver|oracle|mongodb)
 
 /** @type {(value: any) => ((client: any) => Layer) | undefined} */
 function findLayer (value) {
-  if (isFixture(value)) return joinFixture
+  if (isSingleConnection(value)) return isFixture(value) ? joinFixture : undefined
   if (typeof value?.$queryRawUnsafe === 'function') return joinPrisma
-  if (value?.client?.driverName === 'pg' && !value.isTransaction) return joinKnex
+  if (value?.client?.driverName === 'pg') return joinKnex
   if (isDataSource(value) && value.options.type === 'postgres') return joinTypeOrm
   if (isPool(value?.$client)) return joinDrizzle
   return isPool(value) ? joinPool : undefined
@@ -48,8 +48,9 @@ const isChooser = (value) => typeof value === 'function' && Object.keys(value).l
 
 /** @type {(value: any) => string} */
 function describeValue (value) {
+  if (isSingleConnection(value)) return 'an open transaction or a single connection'
   if (value?.sequelize) return 'an object of Sequelize'
-  return Object(value) === value ? `an object of the class ${value.constructor?.name}` : value === null ? 'null' : typeof value
+  return Object(value) === value ? `an object of the class ${value.constructor?.name || 'Object'}` : value === null ? 'null' : typeof value
 }
 
 /**

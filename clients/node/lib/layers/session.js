@@ -28,7 +28,7 @@ const LOWER_LEVEL = /^\s*set\s+transaction\b[^;]*\b(?:(repeatable)|(?:un)?commit
 // Once the handler runs it may have called a provider, so a full pool should delay the request and not fail it.
 const HANDLER_PATIENCE = 60000
 // A handler that has sent nothing after these milliseconds may be calling a provider, which must not hold a connection.
-const EARLY_BEGIN = 2
+const EARLY_BEGIN = 5
 
 const isUnderTest = () => process.env.NODE_ENV === 'test' || Boolean(process.env.NODE_TEST_CONTEXT)
 
@@ -137,7 +137,8 @@ class PgSession {
     this.#patience = Math.max(HANDLER_PATIENCE, this.#patience)
     if (this.#eager) await this.#begin(true)
     else if (!this.#early) this.#release()
-    else this.#timer = setTimeout(() => this.#enqueue(() => this.#await(this.#undoEarlyBegin())).catch(() => {}), EARLY_BEGIN)
+    // A busy event loop runs the timer before a statement that is ready, so that gets one more turn.
+    else this.#timer = setTimeout(setImmediate, EARLY_BEGIN, () => this.#early && this.#enqueue(() => this.#await(this.#undoEarlyBegin())).catch(() => {}))
   }
 
   /** Returns whether the transaction was still unused. */

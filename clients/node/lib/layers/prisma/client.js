@@ -1,14 +1,16 @@
 'use strict'
 // Moves a Prisma client's calls into an interactive transaction. Prisma batches the calls of different requests
 // before they reach its pool, so they are redirected earlier, in _request, which every call passes.
-/** @import { Transaction } from '../../transaction' */
-/** @typedef {{ tx: unknown, descriptor: object, finish: (commit: boolean) => Promise<void> }} Held An open interactive transaction. */
+/** @import { Nested, Transaction } from '../../transaction' */
+/** @typedef {{ prisma: object, tx: unknown, descriptor: object, finish: (commit: boolean) => Promise<void> }} Held An open interactive transaction. */
 
 const { FINISH_TIMEOUT, PoolFullError } = require('../../connection')
 const { findContext, markCall, outsideTransaction } = require('../../transaction')
 
 const ENDS_TRANSACTION = /^\s*(?:commit|end|abort|rollback(?!\s+(?:work\s+|transaction\s+)?to\b))\b/i
+const READ = /^(?:find|count|aggregate|groupBy)/
 const UNSUPPORTED = 'this version of Prisma is not supported'
+const TIMEOUT = "a $transaction outlasted its timeout and still succeeded, because it is part of the guard's transaction"
 const ROLLBACK = new Error('rollback')
 /** @type {Record<string, string>} */
 const ISOLATION_LEVELS = { ReadUncommitted: 'READ UNCOMMITTED', ReadCommitted: 'READ COMMITTED', RepeatableRead: 'REPEATABLE READ', Serializable: 'SERIALIZABLE' }
@@ -17,8 +19,13 @@ const ISOLATION_LEVELS = { ReadUncommitted: 'READ UNCOMMITTED', ReadCommitted: '
 const originals = new WeakMap()
 /** @type {WeakMap<object, Transaction>} By the descriptor that Prisma passes with each call on claim.tx. */
 const transactions = new WeakMap()
-/** @type {WeakMap<Transaction, object>} */
-const descriptors = new WeakMap()
+/** @type {WeakMap<Transaction, Held>} */
+const holds = new WeakMap()
+/** @type {WeakSet<object>} The transactions whose callback got claim.tx. A call on the client itself is no part of them. */
+const exclusive = new WeakSet()
+
+/** @type {(nested: Nested | null, isOnTx: boolean) => Nested | null} */
+const findOwner = (nested, isOnTx) => nested && !isOnTx && exclusive.has(nested) ? null : nested
 
 /** @type {(options?: { isolationLevel?: string }) => string} */
 const describeIsolation = (options) => options?.isolationLevel ? `ISOLATION LEVEL ${ISOLATION_LEVELS[options.isolationLevel]}` : ''
@@ -37,19 +44,19 @@ function intercept (base) {
       await transaction.admitLateCall()
       return outsideTransaction(() => request.call(this, params))
     }
-    return transaction.submit(context?.transaction === transaction ? context.nested : null, async () => {
+    const [sql] = params.model ? [] : [params.args].flat()
+    const text = sql?.strings?.join('?') ?? sql
+    return transaction.submit(context?.transaction === transaction ? findOwner(context.nested, Boolean(params.transaction)) : null, async () => {
       if (!params.model) {
-        const [sql] = [params.args].flat()
-        const text = sql?.strings?.join('?') ?? sql
         transaction.noteStatement(text)
         if (ENDS_TRANSACTION.test(text)) throw new Error('use $transaction instead of a raw COMMIT or ROLLBACK')
         await transaction.session.seal?.(text)
       }
-      return request.call(this, { ...params, transaction: descriptors.get(transaction) })
-    })
+      return request.call(this, { ...params, transaction: holds.get(transaction)?.descriptor })
+    }, params.model ? READ.test(params.action) : /^\s*select\b/i.test(text))
   }
 
-  base.$transaction = async function (/** @type {any} */ work, /** @type {{ isolationLevel?: string } | undefined} */ options) {
+  base.$transaction = async function (/** @type {any} */ work, /** @type {{ isolationLevel?: string, timeout?: number } | undefined} */ options) {
     const context = findContext(base)
     if (!context) return transact.call(this, work, options)
     const { transaction } = context
@@ -57,11 +64,16 @@ function intercept (base) {
       await transaction.admitLateCall()
       return outsideTransaction(() => transact.call(this, work, options))
     }
-    const [nested, begun] = markCall(() => transaction.beginNested(context.nested, describeIsolation(options)))
+    const [nested, begun] = markCall(() => transaction.beginNested(findOwner(context.nested, this === transaction.tx), describeIsolation(options)))
+    // claim.tx has only the extensions of the route's client.
+    const tx = this === holds.get(transaction)?.prisma ? transaction.tx : this
+    if (typeof work === 'function' && tx === transaction.tx) exclusive.add(nested)
     await begun
+    const deadline = performance.now() + (options?.timeout ?? base._engineConfig.transactionOptions?.timeout)
     try {
-      const result = await transaction.enter(async () => typeof work === 'function' ? await work(this) : runInOrder(work), nested)
+      const result = await transaction.enter(async () => typeof work === 'function' ? await work(tx) : runInOrder(work), nested)
       await transaction.commitNested(nested)
+      if (typeof work === 'function' && performance.now() > deadline) transaction.warn(TIMEOUT)
       return result
     } catch (error) {
       await transaction.rollBackNested(nested).catch(() => {}) // a failure prevents the guard's commit
@@ -86,6 +98,7 @@ const holdTransaction = (prisma, lifetime) => new Promise((resolve, reject) => {
     const descriptor = await tx._createPrismaPromise(async (/** @type {unknown} */ found) => found)
     if (descriptor?.kind !== 'itx') throw new TypeError(UNSUPPORTED)
     const commit = await new Promise((decide) => resolve({
+      prisma,
       tx,
       descriptor,
       finish (outcome) {
@@ -104,10 +117,10 @@ const holdTransaction = (prisma, lifetime) => new Promise((resolve, reject) => {
 })
 
 /** @type {(transaction: Transaction, held: Held) => Transaction} */
-function attach (transaction, { tx, descriptor }) {
-  transactions.set(descriptor, transaction)
-  descriptors.set(transaction, descriptor)
-  transaction.tx = tx
+function attach (transaction, held) {
+  transactions.set(held.descriptor, transaction)
+  holds.set(transaction, held)
+  transaction.tx = held.tx
   return transaction
 }
 
