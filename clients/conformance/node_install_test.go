@@ -11,9 +11,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
-// checkNestQuickStart compiles the README's app against the installed archive, with type checks.
+// checkNestQuickStart compiles the NestJS page's app against the installed archive, with type checks.
 func checkNestQuickStart(t *testing.T, p *project) {
-	source := p.readBlock("clients/node/README.md", "NestFactory")
+	source := p.readBlock(nodeDocs+"nestjs.md", "NestFactory")
 	require.LessOrEqual(t, strings.Count(source, " added\n"), 5)
 	p.write("nest/app/main.ts", source)
 	p.run(`ln -s "$MODULES" nest/node_modules; mkdir nest/app/node_modules; cp -R node_modules/payonce nest/app/node_modules
@@ -30,7 +30,7 @@ func TestInstallNode(t *testing.T) {
 	t.Parallel()
 	p := newNodeProject(t)
 	p.run(`echo {} >package.json; npm install express@5.3.0 pg`)
-	p.run(p.readBlock("clients/node/README.md", "CREATE TABLE"))
+	p.run(p.readBlock(nodeReadme, "CREATE TABLE"))
 	p.followReadme("node", "main.mjs", "exec node main.mjs")
 	const countCharges = `psql -XAtc 'SELECT count(*) FROM public.charges' "$DATABASE_URL"`
 	require.Equal(t, "2", p.run(countCharges))
@@ -38,7 +38,7 @@ func TestInstallNode(t *testing.T) {
 	checkNestQuickStart(t, p)
 	require.Equal(t, "4", p.run(countCharges))
 	p.run(`psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"`)
-	p.write("once.mjs", p.readBlock("clients/node/README.md", "await once(")+`
+	p.write("once.mjs", p.readBlock(nodeDocs+"jobs.md", "await once(")+`
 		for (const id of ['1', '1']) await handle({ id, order: 'once' })
 		console.log((await knex('orders').where({ id: 'once' })).length)
 		await knex.destroy()`)

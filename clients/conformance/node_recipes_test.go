@@ -10,7 +10,10 @@ import (
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
-const nodeReadme = "clients/node/README.md"
+const (
+	nodeReadme = "clients/node/README.md"
+	nodeDocs   = "clients/node/docs/"
+)
 
 // newLinkedProject has the package's archive installed, and links to the npm packages that a folder of the repository declares.
 func newLinkedProject(t *testing.T, folder string) *project {
@@ -35,7 +38,7 @@ func (p *project) checkMigration(up, upgrade, down string) {
 func TestNodeKnexRecipe(t *testing.T) {
 	t.Parallel()
 	p := newLinkedProject(t, "clients/conformance")
-	p.write("migrations/1.js", p.readBlock(nodeReadme, "// Knex"))
+	p.write("migrations/1.js", p.readBlock(nodeDocs+"migrations.md", "// Knex"))
 	p.write("knexfile.js", `module.exports = {
 		development: { client: 'pg', connection: process.env.DATABASE_URL },
 		test: { client: 'better-sqlite3', connection: { filename: 'test.db' }, useNullAsDefault: true }
@@ -51,7 +54,7 @@ func TestNodeTypeORMRecipe(t *testing.T) {
 	for _, name := range []string{"typeorm", "typeorm0.3"} {
 		t.Run(name, func(t *testing.T) {
 			p := newLinkedProject(t, "clients/conformance")
-			p.write("migrations/1.ts", p.readBlock(nodeReadme, "// TypeORM"))
+			p.write("migrations/1.ts", p.readBlock(nodeDocs+"migrations.md", "// TypeORM"))
 			p.run(`ln -sfn "$MODULES/` + name + `" node_modules/typeorm
 				node_modules/.bin/tsc --strict --skipLibCheck --module nodenext --target es2022 --types node migrations/1.ts`)
 			for file, options := range map[string]string{"postgres.js": "type: 'postgres', url: process.env.DATABASE_URL", "sqlite.js": "type: 'better-sqlite3', database: 'test.db'"} {
@@ -80,17 +83,17 @@ func TestNodePrismaRecipe(t *testing.T) {
 		}
 		export default { experimental: { adapter: true }, engine: 'js', adapter: async () => new WholeScripts({ connectionString: process.env.DATABASE_URL }) }`)
 	p.write("prisma/schema.prisma", "datasource db {\n  provider = \"postgresql\"\n  url = env(\"DATABASE_URL\")\n}\n")
-	recipe := p.readBlock(nodeReadme, "# Prisma")
+	recipe := p.readBlock(nodeDocs+"migrations.md", "# Prisma")
 	const deploy = "npx --no prisma migrate deploy\n"
 	p.checkMigration(recipe+deploy, "sleep 1\n"+recipe,
 		`mkdir prisma/migrations/9_remove; echo 'DROP SCHEMA guard CASCADE' >prisma/migrations/9_remove/migration.sql; `+deploy)
 }
 
-// TestNodeJestRecipe runs an existing suite, which sends no key and has no database, with only the README's setup file added.
+// TestNodeJestRecipe runs an existing suite, which sends no key and has no database, with only the guide's setup file added.
 func TestNodeJestRecipe(t *testing.T) {
 	t.Parallel()
 	p := newLinkedProject(t, "clients/conformance")
-	p.write("setup.js", p.readBlock(nodeReadme, "useStandIn"))
+	p.write("setup.js", p.readBlock(nodeDocs+"testing.md", "useStandIn"))
 	p.write("charges.test.js", `
 		jest.mock('pg')
 		const pool = new (require('pg').Pool)()
@@ -123,7 +126,7 @@ func TestNodeRouteRecipes(t *testing.T) {
 		let edits = 0
 		`
 	for _, name := range []string{"forGuests", "forSignUp", "forEdits", "guardOnPostgres"} {
-		source += p.readBlock(nodeReadme, "const "+name)
+		source += p.readBlock(nodeDocs+"express.md", "const "+name)
 	}
 	p.write("main.js", source+`
 		const create = (req, res) => res.sendStatus(201)
@@ -150,6 +153,24 @@ func TestNodeRouteRecipes(t *testing.T) {
 	s.expect(t, newRequest("/postgres"), "201", "201 replay")
 }
 
+// TestNodeJobRecipe runs the payout in a worker that has no web framework, with a provider whose first response is lost.
+func TestNodeJobRecipe(t *testing.T) {
+	t.Parallel()
+	p := newLinkedProject(t, "clients/conformance")
+	p.write("worker.mjs", `import { Guard } from 'payonce'
+		const guard = new Guard({ connectionString: process.env.DATABASE_URL, claimTimeout: 60 })
+		const sent = []
+		const provider = {
+			find: async (key) => sent.find((transfer) => transfer.key === key),
+			async send (amount, key) { sent.push({ amount, key }); throw new Error('lost') }
+		}
+		`+p.readBlock(nodeDocs+"jobs.md", "guard.run(")+`
+		for (const amount of [5, 5, 5, 6]) console.log(await pay({ id: 'p1', amount }).then((r) => r.value.amount + ' ' + r.replayed, (error) => error.name))
+		console.log(sent.length)`)
+	p.run(`rm node_modules/express* node_modules/@nestjs; npx --no payonce-guard install`)
+	require.Equal(t, "Error\n5 false\n5 true\nMismatchError\n1", p.run(`node worker.mjs`))
+}
+
 func TestNodeBrowserRecipes(t *testing.T) {
 	t.Parallel()
 	p := newLinkedProject(t, "clients/conformance")
@@ -166,7 +187,7 @@ func TestNodeBrowserRecipes(t *testing.T) {
 		class App {}
 		NestFactory.create(App).then((app) => {
 			const config = new DocumentBuilder().build()
-			`+p.readBlock(nodeReadme, "addGuardResponses")+p.readBlock(nodeReadme, "cors({")+`
+			`+p.readBlock(nodeDocs+"nestjs.md", "addGuardResponses")+p.readBlock(nodeDocs+"express.md", "cors({")+`
 			return app.listen(process.env.PORT!, '127.0.0.1')
 		})`)
 	p.run(`npx --no payonce-guard install; cp "$ROOT/clients/conformance/frameworks/nestjs/tsconfig.json" .; node_modules/.bin/tsc`)
