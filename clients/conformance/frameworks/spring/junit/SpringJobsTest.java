@@ -8,14 +8,18 @@ import io.github.payonce.guard.RunResult;
 import io.github.payonce.spring.GuardTemplate;
 import io.github.payonce.spring.WithFreshKeys;
 import io.github.payonce.spring.WithStandInClaim;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.test.context.transaction.AfterTransaction;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** GuardTemplate.run, with Spring's transactions and the application's mapper. */
@@ -46,6 +50,27 @@ class SpringJobsTest extends OnPostgres {
                 });
                 assertThat(database.count("orders")).isOne();
                 assertThat(database.count("guard.idempotency_keys WHERE response_body = '{\"transfer_id\":\"job\"}'")).isOne();
+            });
+    }
+
+    @Test
+    void keepsTheCallersEntitiesAfterAReplay() {
+        Database database = Database.createWithGuard();
+        database.jdbc().execute("INSERT INTO orders VALUES (1, 'unpaid')");
+        Application.prepare(OrdersInTable.class, database.listProperties("spring.datasource")).withPropertyValues("spring.autoconfigure.exclude=")
+            .run(context -> {
+                EntityManagerFactory factory = context.getBean(EntityManagerFactory.class);
+                try (EntityManager inView = factory.createEntityManager()) {
+                    TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(inView));
+                    WaitTest.Invoice invoice = inView.find(WaitTest.Invoice.class, 1);
+                    for (boolean replayed : List.of(false, true)) {
+                        assertThat(context.getBean(GuardTemplate.class).run("s", "k", null, Void.class, IN_TRANSACTION, claim -> null).replayed())
+                            .isEqualTo(replayed);
+                        assertThat(inView.contains(invoice)).isTrue();
+                    }
+                } finally {
+                    TransactionSynchronizationManager.unbindResource(factory);
+                }
             });
     }
 

@@ -71,7 +71,7 @@ final class GuardedRoute {
     }
 
     Route options() {
-        return setup.needsDurableClaim(waitFor) ? options.withDurableClaim() : options;
+        return setup.needsDurableClaim(!waitFor.isZero()) ? options.withDurableClaim() : options;
     }
 
     WorkSetup setup() {

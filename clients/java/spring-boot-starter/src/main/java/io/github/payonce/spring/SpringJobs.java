@@ -50,8 +50,7 @@ final class SpringJobs extends Jobs {
                 + "a rollback loses them for good, so give it the option transaction");
         }
         DataSource pool = GuardTesting.isStandInActive() ? null : setup.findPool();
-        return new Setup(setup.newGuard(pool), setup.newTransaction(pool), setup.needsDurableClaim(options.waitTime()),
-            template.waiters().allowJob(options.waitTime()));
+        return new Setup(setup.newGuard(pool), setup.newTransaction(pool), setup.needsDurableClaim(true), template.waiters().allowJob(options.waitTime()));
     }
 
     /** Returns null if the application has no single mapper of Jackson 3 or 2. */

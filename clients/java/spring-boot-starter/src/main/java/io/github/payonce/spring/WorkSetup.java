@@ -3,7 +3,6 @@ package io.github.payonce.spring;
 import io.github.payonce.guard.Guard;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -42,11 +41,11 @@ final class WorkSetup {
     }
 
     /**
-     * In a transactional test, the claim comes before the call's savepoint, so that it outlives a failure. A duplicate that waits
-     * may still run, and with open-in-view, the rollback after a refused claim would have detached its entities.
+     * In a transactional test, the claim comes before the call's savepoint, so that it outlives a failure. With open-in-view, the rollback
+     * after a refused claim would detach the request's entities. That matters if the caller goes on, as a waiter or a job's caller does.
      */
-    boolean needsDurableClaim(Duration waitFor) {
-        return isInTest() || hasTransaction() && !waitFor.isZero() && SpringTransaction.hasSession();
+    boolean needsDurableClaim(boolean goesOn) {
+        return isInTest() || hasTransaction() && goesOn && SpringTransaction.hasSession();
     }
 
     /** Returns the guard's pool for the current call. */
