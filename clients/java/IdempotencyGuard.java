@@ -316,6 +316,8 @@ public class IdempotencyGuard implements Filter {
         /** The result of the claim. */
         Row opened;
         Claim claim;
+        /** Why the transaction did not commit, or null. */
+        Exception commitError;
         /** The transaction's connection, or null while none is open. */
         volatile Connection connection;
         private boolean unused;
@@ -378,7 +380,7 @@ public class IdempotencyGuard implements Filter {
         }
 
         /** See {@link Guard#watchForSelfWait}. */
-        Runnable watchForSelfWait(Connection separate) throws SQLException {
+        Runnable watchForSelfWait(Connection waiter, Connection holder) throws SQLException {
             return () -> { };
         }
 
@@ -449,6 +451,7 @@ public class IdempotencyGuard implements Filter {
                 return true;
             } catch (SQLException | RuntimeException e) {
                 Guard.LOG.log(Level.SEVERE, "could not commit the handler's transaction", e);
+                commitError = e;
                 return false;
             }
         }
@@ -1166,11 +1169,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         @Override
-        Runnable watchForSelfWait(Connection separate) throws SQLException {
-            if (connection == null) {
-                return () -> { };
-            }
-            Object[] backends = {PgDriver.readBackend(separate), PgDriver.readBackend(connection)};
+        Runnable watchForSelfWait(Connection waiter, Connection holder) throws SQLException {
+            Object[] backends = {PgDriver.readBackend(waiter), PgDriver.readBackend(holder)};
             Future<?> watch = TIMERS.scheduleWithFixedDelay(() -> Pools.WORKERS.execute(() -> endSelfWait(backends)), 2, 2, TimeUnit.SECONDS);
             return () -> watch.cancel(false);
         }
@@ -1673,9 +1673,9 @@ public class IdempotencyGuard implements Filter {
             return claim.attempt.raiseIsolation(level);
         }
 
-        /** For adapters: until the result is run, cancels a statement of a separate connection that waits for the claim's transaction. */
-        public static Runnable watchForSelfWait(Claim claim, Connection separate) throws SQLException {
-            return claim.attempt.watchForSelfWait(separate);
+        /** For adapters: until the result is run, cancels a statement on one connection of a claim's thread that waits for a lock of another. */
+        public static Runnable watchForSelfWait(Claim claim, Connection waiter, Connection holder) throws SQLException {
+            return claim.attempt.watchForSelfWait(waiter, holder);
         }
 
         Row call(long timeoutMs, String sql, Object... arguments) throws SQLException {
@@ -1818,7 +1818,7 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        private static boolean isTransient(SQLException e) {
+        static boolean isTransient(SQLException e) {
             if (e.getSQLState() == null) {
                 return !(e.getCause() instanceof SQLException cause) || isTransient(cause);
             }
@@ -2367,7 +2367,9 @@ public class IdempotencyGuard implements Filter {
             }
             Row closed = attempt.close(new Attempt.Ending(200, HEADERS, body, null));
             if (closed.outcome().equals("failed")) {
-                throw newUnavailable(closed);
+                Exception cause = attempt.commitError;
+                throw cause == null || cause instanceof SQLException sql && Guard.isTransient(sql) ? newUnavailable(cause)
+                    : new RunException("the job's transaction could not commit: " + cause, cause);
             }
             if (!closed.outcome().equals("completed")) {
                 return replayOrThrow(closed);
@@ -2397,18 +2399,21 @@ public class IdempotencyGuard implements Filter {
                 case "conflict" -> throw new InProgressException(route.lease());
                 case "in_doubt" -> throw new InDoubtException();
                 case "mismatch", "other_schema" -> throw new MismatchException();
-                case "busy", "unavailable", "unconfirmed" -> throw newUnavailable(row);
-                default -> throw new RunException("the job did not run; check that the guard's SQL is installed: " + row.error(), row.error());
+                case "busy", "unavailable", "unconfirmed" -> throw newUnavailable(row.error());
+                default -> throw new RunException("the job did not run; check the connection's settings, and that guard.sql has run: " + row.error(), row.error());
             };
         }
 
-        /** PostgreSQL stores a problem with another status in place of a result that it did not get. */
+        /** PostgreSQL stores the problem answer_not_stored in place of a result that it did not get. */
         private RunResult<T> replay(Row row) {
-            if (!row.columns().get("status").equals(200)) {
-                throw new ResultNotStoredException(null);
+            int status = (Integer) row.columns().get("status");
+            byte[] body = row.columns().get("body") instanceof byte[] stored && stored.length > 0 ? stored : NULL;
+            if (status / 100 != 2) {
+                throw new String(body, StandardCharsets.UTF_8).contains("answer_not_stored") ? new ResultNotStoredException(null)
+                    : new ResultNotStoredException(status);
             }
             try {
-                return new RunResult<>(decode((byte[]) row.columns().get("body")), true);
+                return new RunResult<>(decode(body), true);
             } catch (Exception e) {
                 throw new ResultNotStoredException(e);
             }
@@ -2422,8 +2427,8 @@ public class IdempotencyGuard implements Filter {
             return type == Void.class || type == void.class;
         }
 
-        private static UnavailableException newUnavailable(Row row) {
-            return new UnavailableException(Duration.ofSeconds(Contract.PROBLEMS.get("unavailable").retryAfter()), row.error());
+        private static UnavailableException newUnavailable(Exception cause) {
+            return new UnavailableException(Duration.ofSeconds(Contract.PROBLEMS.get("unavailable").retryAfter()), cause);
         }
 
         private static String formatScope(Object scope) {
@@ -2906,6 +2911,11 @@ public class IdempotencyGuard implements Filter {
         public ResultNotStoredException(Throwable cause) {
             super("the job is done, but its result is not available: it is too large, or could not be encoded or decoded", cause);
         }
+
+        /** Reports a key that an operator has completed with a status other than 2xx. */
+        public ResultNotStoredException(int status) {
+            super("this job's key was resolved with the status " + status + ", so the job has no result and will not run again", null);
+        }
     }
 
     /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
@@ -2955,7 +2965,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** {@link Jobs#run} has no result. A subclass tells a worker what to do, and this class itself reports a wrong setup, such as missing SQL. */
+    /** {@link Jobs#run} has no result. A subclass tells a worker what to do, and this class itself reports a lasting fault, such as missing SQL. */
     public static class RunException extends RuntimeException {
         private static final long serialVersionUID = 1;
 

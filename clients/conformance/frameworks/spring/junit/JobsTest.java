@@ -110,6 +110,15 @@ class JobsTest {
     }
 
     @Test
+    void reportsHowAnOperatorResolvedAKey() {
+        jobs.run("s", "k", 1, Void.class, NOTHING);
+        DATABASE.jdbc().execute("UPDATE guard.idempotency_keys SET response_status = 204, response_body = ''");
+        assertThat(jobs.run("s", "k", 1, String.class, claim -> "ran")).isEqualTo(new RunResult<>(null, true));
+        DATABASE.jdbc().execute("UPDATE guard.idempotency_keys SET response_status = 402, response_body = '{}'");
+        assertThatThrownBy(() -> jobs.run("s", "k", 1, Void.class, NEVER)).isInstanceOf(ResultNotStoredException.class).hasMessageContaining("402");
+    }
+
+    @Test
     void storesNothingAfterARelease() {
         assertThat(jobs.run("s", "k", 1, String.class, claim -> {
             claim.release();
@@ -160,7 +169,12 @@ class JobsTest {
         RunOptions inTransaction = DEFAULTS.transaction(true);
         assertThatThrownBy(() -> jobs.run("s", "k", 1, Boolean.class, inTransaction, claim -> claim.tx().createStatement()
             .execute("CREATE TABLE late (id int UNIQUE DEFERRABLE INITIALLY DEFERRED); INSERT INTO late VALUES (1), (1)")))
-            .isInstanceOf(UnavailableException.class);
+            .isExactlyInstanceOf(RunException.class).hasMessageContaining("late_id_key");
+        assertThatThrownBy(() -> jobs.run("s", "k", 1, Integer.class, inTransaction, claim -> {
+            claim.tx().createStatement().execute("LOCK orders");
+            return DATABASE.count("pg_locks WHERE CASE WHEN relation = 'orders'::regclass AND mode = 'AccessExclusiveLock'"
+                + " AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) THEN pg_terminate_backend(pid, 60000) END");
+        })).isInstanceOf(UnavailableException.class);
         assertThat(jobs.run("s", "k", 1, Boolean.class, inTransaction, claim -> claim.tx().isValid(0)).replayed()).isFalse();
         assertThatThrownBy(() -> newJobs(Database.createEmpty()).run("s", "k", 1, Void.class, NEVER))
             .isExactlyInstanceOf(RunException.class).hasCauseInstanceOf(SQLException.class);

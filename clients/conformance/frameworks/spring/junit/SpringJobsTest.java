@@ -16,9 +16,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.test.context.transaction.AfterTransaction;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -31,6 +33,8 @@ class SpringJobsTest extends OnPostgres {
     private GuardTemplate guard;
     @Autowired
     private Orders orders;
+    @Autowired
+    private TransactionTemplate transactions;
 
     record Receipt(String transferId) { }
 
@@ -43,14 +47,39 @@ class SpringJobsTest extends OnPostgres {
                 GuardTemplate own = context.getBean(GuardTemplate.class);
                 context.getBean(TransactionTemplate.class).executeWithoutResult(listener -> {
                     checkJob(own, context.getBean(Orders.class), "job", true);
-                    assertThat(Logs.take()).doesNotContain("called inside a transaction");
-                    own.run("s", "without", null, Void.class, claim -> null);
-                    assertThat(Logs.take()).contains("called inside a transaction");
+                    assertThatThrownBy(() -> own.run("s", "without", null, Void.class, claim -> null)).hasMessageContaining("inside a transaction");
                     listener.setRollbackOnly();
                 });
-                assertThat(database.count("orders")).isOne();
+                assertThat(List.of(database.count("orders"), database.count("guard.idempotency_keys"))).containsOnly(1);
                 assertThat(database.count("guard.idempotency_keys WHERE response_body = '{\"transfer_id\":\"job\"}'")).isOne();
             });
+    }
+
+    @Test
+    void endsAJobThatWaitsForItsCaller() {
+        Database database = Database.createWithGuard();
+        Application.prepare(OrdersInTable.class, database.listProperties("spring.datasource")).run(context ->
+            context.getBean(TransactionTemplate.class).executeWithoutResult(listener -> {
+                context.getBean(JdbcTemplate.class).execute("LOCK orders");
+                assertThatThrownBy(() -> context.getBean(GuardTemplate.class).run("s", "k", null, Void.class, IN_TRANSACTION, claim -> {
+                    context.getBean(Orders.class).add("tea");
+                    return null;
+                })).hasMessageContaining("canceling statement");
+                assertThat(database.count("guard.idempotency_keys")).isZero();
+            }));
+    }
+
+    @Test
+    void runsAfterACommitOutsideThatTransaction() {
+        TransactionTemplate outside = new TransactionTemplate(transactions.getTransactionManager());
+        outside.setPropagationBehavior(TransactionTemplate.PROPAGATION_NOT_SUPPORTED);
+        transactions.executeWithoutResult(service -> TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void afterCompletion(int status) {
+                outside.execute(listener -> guard.run("s", "after", null, Void.class, claim -> null));
+            }
+        }));
+        assertThat(DATABASE.count("guard.idempotency_keys WHERE key = 'after' AND response_status = 200")).isOne();
     }
 
     @Test
@@ -79,6 +108,8 @@ class SpringJobsTest extends OnPostgres {
     void rollsBackWithTheTest() {
         checkJob(guard, orders, "rolled-back job", true);
         assertThat(countOrders("rolled-back job")).isOne();
+        assertThatThrownBy(() -> guard.run("s", "outer", null, Object.class, IN_TRANSACTION, outer -> guard.run("s", "inner", null, Void.class, claim -> null)))
+            .hasMessageContaining("inside a transaction");
     }
 
     @AfterTransaction

@@ -14,6 +14,8 @@ abstract class Attempt {
     /** The result of the claim. */
     Row opened;
     Claim claim;
+    /** Why the transaction did not commit, or null. */
+    Exception commitError;
     /** The transaction's connection, or null while none is open. */
     volatile Connection connection;
     private boolean unused;
@@ -76,7 +78,7 @@ abstract class Attempt {
     }
 
     /** See {@link Guard#watchForSelfWait}. */
-    Runnable watchForSelfWait(Connection separate) throws SQLException {
+    Runnable watchForSelfWait(Connection waiter, Connection holder) throws SQLException {
         return () -> { };
     }
 
@@ -147,6 +149,7 @@ abstract class Attempt {
             return true;
         } catch (SQLException | RuntimeException e) {
             Guard.LOG.log(Level.SEVERE, "could not commit the handler's transaction", e);
+            commitError = e;
             return false;
         }
     }

@@ -99,11 +99,8 @@ final class DatabaseAttempt extends Attempt {
     }
 
     @Override
-    Runnable watchForSelfWait(Connection separate) throws SQLException {
-        if (connection == null) {
-            return () -> { };
-        }
-        Object[] backends = {PgDriver.readBackend(separate), PgDriver.readBackend(connection)};
+    Runnable watchForSelfWait(Connection waiter, Connection holder) throws SQLException {
+        Object[] backends = {PgDriver.readBackend(waiter), PgDriver.readBackend(holder)};
         Future<?> watch = TIMERS.scheduleWithFixedDelay(() -> Pools.WORKERS.execute(() -> endSelfWait(backends)), 2, 2, TimeUnit.SECONDS);
         return () -> watch.cancel(false);
     }

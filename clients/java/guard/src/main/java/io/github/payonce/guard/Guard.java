@@ -73,9 +73,9 @@ public final class Guard {
         return claim.attempt.raiseIsolation(level);
     }
 
-    /** For adapters: until the result is run, cancels a statement of a separate connection that waits for the claim's transaction. */
-    public static Runnable watchForSelfWait(Claim claim, Connection separate) throws SQLException {
-        return claim.attempt.watchForSelfWait(separate);
+    /** For adapters: until the result is run, cancels a statement on one connection of a claim's thread that waits for a lock of another. */
+    public static Runnable watchForSelfWait(Claim claim, Connection waiter, Connection holder) throws SQLException {
+        return claim.attempt.watchForSelfWait(waiter, holder);
     }
 
     Row call(long timeoutMs, String sql, Object... arguments) throws SQLException {
@@ -218,7 +218,7 @@ public final class Guard {
         }
     }
 
-    private static boolean isTransient(SQLException e) {
+    static boolean isTransient(SQLException e) {
         if (e.getSQLState() == null) {
             return !(e.getCause() instanceof SQLException cause) || isTransient(cause);
         }

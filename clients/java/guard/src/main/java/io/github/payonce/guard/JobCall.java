@@ -1,6 +1,7 @@
 package io.github.payonce.guard;
 
 import java.nio.charset.StandardCharsets;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Set;
@@ -64,7 +65,9 @@ final class JobCall<T> {
         }
         Row closed = attempt.close(new Attempt.Ending(200, HEADERS, body, null));
         if (closed.outcome().equals("failed")) {
-            throw newUnavailable(closed);
+            Exception cause = attempt.commitError;
+            throw cause == null || cause instanceof SQLException sql && Guard.isTransient(sql) ? newUnavailable(cause)
+                : new RunException("the job's transaction could not commit: " + cause, cause);
         }
         if (!closed.outcome().equals("completed")) {
             return replayOrThrow(closed);
@@ -94,18 +97,21 @@ final class JobCall<T> {
             case "conflict" -> throw new InProgressException(route.lease());
             case "in_doubt" -> throw new InDoubtException();
             case "mismatch", "other_schema" -> throw new MismatchException();
-            case "busy", "unavailable", "unconfirmed" -> throw newUnavailable(row);
-            default -> throw new RunException("the job did not run; check that the guard's SQL is installed: " + row.error(), row.error());
+            case "busy", "unavailable", "unconfirmed" -> throw newUnavailable(row.error());
+            default -> throw new RunException("the job did not run; check the connection's settings, and that guard.sql has run: " + row.error(), row.error());
         };
     }
 
-    /** PostgreSQL stores a problem with another status in place of a result that it did not get. */
+    /** PostgreSQL stores the problem answer_not_stored in place of a result that it did not get. */
     private RunResult<T> replay(Row row) {
-        if (!row.columns().get("status").equals(200)) {
-            throw new ResultNotStoredException(null);
+        int status = (Integer) row.columns().get("status");
+        byte[] body = row.columns().get("body") instanceof byte[] stored && stored.length > 0 ? stored : NULL;
+        if (status / 100 != 2) {
+            throw new String(body, StandardCharsets.UTF_8).contains("answer_not_stored") ? new ResultNotStoredException(null)
+                : new ResultNotStoredException(status);
         }
         try {
-            return new RunResult<>(decode((byte[]) row.columns().get("body")), true);
+            return new RunResult<>(decode(body), true);
         } catch (Exception e) {
             throw new ResultNotStoredException(e);
         }
@@ -119,8 +125,8 @@ final class JobCall<T> {
         return type == Void.class || type == void.class;
     }
 
-    private static UnavailableException newUnavailable(Row row) {
-        return new UnavailableException(Duration.ofSeconds(Contract.PROBLEMS.get("unavailable").retryAfter()), row.error());
+    private static UnavailableException newUnavailable(Exception cause) {
+        return new UnavailableException(Duration.ofSeconds(Contract.PROBLEMS.get("unavailable").retryAfter()), cause);
     }
 
     private static String formatScope(Object scope) {

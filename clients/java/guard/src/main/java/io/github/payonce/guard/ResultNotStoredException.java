@@ -7,4 +7,9 @@ public final class ResultNotStoredException extends RunException {
     public ResultNotStoredException(Throwable cause) {
         super("the job is done, but its result is not available: it is too large, or could not be encoded or decoded", cause);
     }
+
+    /** Reports a key that an operator has completed with a status other than 2xx. */
+    public ResultNotStoredException(int status) {
+        super("this job's key was resolved with the status " + status + ", so the job has no result and will not run again", null);
+    }
 }

@@ -1,6 +1,6 @@
 package io.github.payonce.guard;
 
-/** {@link Jobs#run} has no result. A subclass tells a worker what to do, and this class itself reports a wrong setup, such as missing SQL. */
+/** {@link Jobs#run} has no result. A subclass tells a worker what to do, and this class itself reports a lasting fault, such as missing SQL. */
 public class RunException extends RuntimeException {
     private static final long serialVersionUID = 1;
 

@@ -54,6 +54,7 @@ public class GuardTemplate implements DisposableBean {
     /**
      * Runs a job once per key, or returns its stored result, as {@link Jobs#run(Object, String, Object, Class, RunOptions, Job)} describes.
      * With the option transaction, the job runs in a new Spring transaction that commits with its result.
+     * Without it, a call inside a transaction is refused.
      */
     public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
             throws E {

@@ -6,12 +6,15 @@ import io.github.payonce.guard.Jobs;
 import io.github.payonce.guard.Json;
 import io.github.payonce.guard.RunOptions;
 import io.github.payonce.guard.RunResult;
+import java.sql.Connection;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.springframework.context.ApplicationContext;
+import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
@@ -31,13 +34,12 @@ final class SpringJobs extends Jobs {
     @Override
     public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
             throws E {
-        return super.run(scope, key, arguments, type, options, job == null ? null : claim -> {
-            T result = job.run(claim);
-            if (options.hasTransaction() && template.dataSource() != null) {
-                SpringTransaction.findCurrent().flushEntities(); // A violated constraint is the job's own exception.
-            }
-            return result;
-        });
+        if (options == null || job == null || !options.hasTransaction() || template.dataSource() == null) {
+            return super.run(scope, key, arguments, type, options, job);
+        }
+        Connection outer = TransactionSynchronizationManager.getResource(template.dataSource()) instanceof ConnectionHolder holder
+            && holder.getConnectionHandle() != null && TransactionSynchronizationManager.isActualTransactionActive() ? holder.getConnection() : null;
+        return super.run(scope, key, arguments, type, options, claim -> SpringTransaction.findCurrent().runJob(job, outer));
     }
 
     @Override
@@ -45,9 +47,9 @@ final class SpringJobs extends Jobs {
         WorkSetup setup = setups.computeIfAbsent(options.hasTransaction(),
             transaction -> new WorkSetup(template, "GuardTemplate.run", transaction, Isolation.DEFAULT));
         if (!options.hasTransaction() && TransactionSynchronizationManager.isActualTransactionActive()
-                && !NestedTestTransaction.isInTest(template.dataSource())) {
-            setup.warnOnce("it was called inside a transaction, and stores its result before that commits; if the job writes rows, "
-                + "a rollback loses them for good, so give it the option transaction");
+                && (SpringTransaction.findCurrent() != null || !NestedTestTransaction.isInTest(template.dataSource()))) {
+            throw new IllegalTransactionStateException("run was called inside a transaction, whose rollback would lose the job's rows but not its result; "
+                + "give the job the option transaction, or call it outside, as with @Transactional(propagation = NOT_SUPPORTED)");
         }
         DataSource pool = GuardTesting.isStandInActive() ? null : setup.findPool();
         return new Setup(setup.newGuard(pool), setup.newTransaction(pool), setup.needsDurableClaim(true), template.waiters().allowJob(options.waitTime()));

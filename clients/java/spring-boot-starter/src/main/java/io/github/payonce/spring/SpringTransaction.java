@@ -2,6 +2,7 @@ package io.github.payonce.spring;
 
 import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.Guard;
+import io.github.payonce.guard.Job;
 import io.github.payonce.guard.Transaction;
 import java.lang.reflect.Method;
 import java.sql.Connection;
@@ -169,7 +170,25 @@ class SpringTransaction implements Transaction {
                 + ", but joins a weaker transaction that has begun; set the route's option isolation");
         }
         return suspended && TransactionSynchronizationManager.getResource(dataSource) instanceof ConnectionHolder separate && separate != lent
-            && separate.getConnectionHandle() != null ? Guard.watchForSelfWait(claim, separate.getConnection()) : () -> { };
+            && separate.getConnectionHandle() != null ? Guard.watchForSelfWait(claim, separate.getConnection(), connection) : () -> { };
+    }
+
+    /** Runs a job in this transaction. outerConnection is that of the transaction which this one has suspended, or null. */
+    <T, E extends Exception> T runJob(Job<T, E> job, Connection outerConnection) throws E {
+        Runnable stop;
+        try {
+            stop = outerConnection == null || !status.isNewTransaction() ? () -> { } : Guard.watchForSelfWait(claim, connection, outerConnection);
+        } catch (SQLException e) {
+            claim.release();
+            throw new CannotCreateTransactionException("could not read the connection of the outer transaction", e);
+        }
+        try {
+            T result = job.run(claim);
+            flushEntities(); // A violated constraint is the job's own exception.
+            return result;
+        } finally {
+            stop.run();
+        }
     }
 
     /** Reports a difference that the transaction makes to the application's code. */
@@ -196,7 +215,7 @@ class SpringTransaction implements Transaction {
     public void flush() throws SQLException {
         try {
             if (isRollbackOnly()) {
-                throw new SQLException("the handler reported a success, but its transaction is marked as rollback-only", "40000");
+                throw new SQLException("the handler reported a success, but its transaction is marked as rollback-only", "25000");
             }
             if (!flushed) { // Each flush compares every entity, and the commit sends any later change.
                 status.flush();

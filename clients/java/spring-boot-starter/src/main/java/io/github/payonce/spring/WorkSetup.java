@@ -95,7 +95,7 @@ final class WorkSetup {
         };
     }
 
-    void warnOnce(String message) {
+    private void warnOnce(String message) {
         if (warnings.add(message)) {
             LogFactory.getLog(Idempotent.class).warn(definition.getName() + ": " + message);
         }
