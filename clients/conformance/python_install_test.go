@@ -17,7 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const pythonReadme = "clients/python/README.md"
+const (
+	pythonReadme = "clients/python/README.md"
+	pythonPages  = "clients/python/docs/"
+)
 
 func TestInstallPython(t *testing.T) {
 	t.Parallel()
@@ -52,9 +55,19 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	}))
 	defer provider.Close()
 	var examples string
-	for _, name := range []string{"create_order", "check_out", "pay", "transfer", "create_account"} {
-		examples += p.readBlock(pythonReadme, "def "+name+"(")
+	for _, page := range []struct {
+		path      string
+		functions []string
+	}{
+		{pythonReadme, []string{"create_order", "check_out"}},
+		{pythonPages + "fastapi.md", []string{"pay", "transfer", "create_account"}},
+		{pythonPages + "jobs.md", []string{"pay_out", "receive_event"}},
+	} {
+		for _, name := range page.functions {
+			examples += p.readBlock(page.path, "def "+name+"(")
+		}
 	}
+	examples += `app.post("/payouts")(pay_out)`
 	p.write("main.py", readFile(t, p.dir+"/main.py")+examples)
 	s := p.serve("WEBHOOK_SECRET=secret PROVIDER_URL=" + provider.URL + " exec python -m uvicorn main:app")
 	defer s.Kill()
@@ -66,7 +79,9 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	s.expect(t, post("/checkouts", `{"status":200}`), "201", "201 replay")
 	s.expect(t, post("/checkouts", `{"status":402}`), "402", "402 replay")
 	s.expect(t, post("/checkouts", `{"status":500}`), "500", "500")
+	s.expect(t, post("/payouts", `{"id":"a","status":200}`), "200")
 	provider.Close()
+	s.expect(t, post("/payouts", `{"id":"a","status":200}`), "200")
 	s.expect(t, post("/payments", `{}`), "503", "503")
 
 	s.expect(t, post("/transfers", `{"request_no":"7"}`).with("Idempotency-Key"), "200", "200 replay")
@@ -94,7 +109,7 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 
 // checkDjangoExamples runs the README's views in a new project, under Django's test runner.
 func checkDjangoExamples(t *testing.T, p *project) {
-	views := p.readBlock(pythonReadme, "class OrderView")
+	views := p.readBlock(pythonPages+"django.md", "class OrderView")
 	require.LessOrEqual(t, strings.Count(views, " added\n")+1, 5, "with the line in MIDDLEWARE")
 	p.run(`mkdir web; python -m django startproject config web; cd web; python manage.py startapp shop
 		cat >>config/settings.py <<-'END'
@@ -107,7 +122,7 @@ func checkDjangoExamples(t *testing.T, p *project) {
 	p.write("web/shop/views.py", views)
 	p.write("web/shop/middleware.py", readFile(t, "../python/tests/project/shop/middleware.py"))
 	p.write("web/shop/models.py", "from django.db import models\nclass Order(models.Model):\n    reference = models.TextField()\n")
-	p.write("web/shop/migrations/0001_guard.py", p.readBlock(pythonReadme, "InstallGuard"))
+	p.write("web/shop/migrations/0001_guard.py", p.readBlock(pythonPages+"migrations.md", "InstallGuard"))
 	p.write("web/config/urls.py", `from django.urls import path
 from shop import views
 urlpatterns = [path("plain", views.create_order), path("rest", views.OrderView.as_view())]`)
@@ -134,7 +149,7 @@ class OrderTest(TransactionTestCase):
 
 // checkDevelopmentProfile sends one request twice, with the recipe for SQLite and on both databases.
 func checkDevelopmentProfile(t *testing.T, p *project) {
-	p.write("web/shop/development.py", p.readBlock(pythonReadme, "connection.vendor")+`
+	p.write("web/shop/development.py", p.readBlock(pythonPages+"django.md", "connection.vendor")+`
 from django.http import HttpResponse
 from django.urls import path
 from shop.models import Order
@@ -160,7 +175,7 @@ DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memor
 // checkPythonMigrations compares what the README's migrations install with the package's own command.
 func checkPythonMigrations(p *project) {
 	p.write("alembic.ini", "[alembic]\nscript_location = changes\n")
-	p.write("changes/versions/1.py", p.readBlock(pythonReadme, "install_guard")+"revision, down_revision = '1', None\n")
+	p.write("changes/versions/1.py", p.readBlock(pythonPages+"migrations.md", "install_guard")+"revision, down_revision = '1', None\n")
 	p.write("changes/env.py", `import os, sqlalchemy
 from alembic import context
 with sqlalchemy.create_engine("postgresql+psycopg:" + os.environ["DATABASE_URL"].split(":", 1)[1]).begin() as conn:

@@ -30,8 +30,10 @@ def with_driver(driver: str, url: str = URL) -> str:
 
 
 def read_example(text: str) -> str:
-    """Returns the first code block of the README that contains text."""
-    blocks = re.findall(r"```\w+\n(.*?)```", (Path(__file__).parent.parent / "README.md").read_text("utf-8"), re.DOTALL)
+    """Returns the first code block of the README or its pages that contains text."""
+    folder = Path(__file__).parent.parent
+    pages = "".join(page.read_text("utf-8") for page in (folder / "README.md", *sorted(folder.glob("docs/*.md"))))
+    blocks = re.findall(r"```\w+\n(.*?)```", pages, re.DOTALL)
     return next(block for block in blocks if text in block)
 
 
