@@ -448,12 +448,12 @@ class JobTest(ViewCase):
         self.assertRaises(ZeroDivisionError, self.run_job, lambda: 1 / 0, transaction=False)
         self.assertRaises(InDoubtError, self.run_job, transaction=False)
 
-    def test_failure_spares_the_block_of_the_caller(self) -> None:
-        with transaction.atomic():
-            self.write()
-            self.assertRaises(ZeroDivisionError, self.run_job, lambda: 1 / 0)
-            self.assertFalse(self.run_job())
-        self.assertEqual((self.run_job(), count_writes(self.key)), (True, 2))
+    def test_enclosing_transaction_is_refused(self) -> None:
+        for is_transactional in (False, True):
+            with transaction.atomic():
+                self.assertRaisesRegex(TypeError, "atomic block", self.run_job, transaction=is_transactional)
+        self.assertRaisesRegex(TypeError, "atomic block", self.run_job, self.run_job)
+        self.assertEqual((count_writes(self.key), count_keys(self.key)), (0, 0))
 
     def test_key_rolls_back_with_a_test_case(self) -> None:
         case = type("PayoutTest", (TestCase,), {"runTest": lambda _: self.assertEqual([self.run_job(), self.run_job()], [False, True])})

@@ -9,7 +9,7 @@ from unittest.mock import AsyncMock, patch
 import asyncpg
 import payonce
 import psycopg
-from fastapi import APIRouter, Depends, FastAPI, HTTPException
+from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, HTTPException
 from fastapi.responses import JSONResponse
 from payonce._postgres.statements import fetch
 from payonce.testing import stand_in
@@ -53,6 +53,22 @@ class APITest(AppTest):
         self.guard.attach(self.app)
         await self.expect("201", "201 replay", key="", body=body)
         self.assertEqual((self.body, mails), (body, [self.key]))
+
+    async def test_tasks_after_closed_dependencies_are_logged_once(self) -> None:
+        async def open_resource() -> Any:
+            yield
+
+        def charge(tasks: BackgroundTasks) -> None:
+            tasks.add_task(int)
+
+        self.route()(charge)
+        with self.assertLogs("payonce", "WARNING") as logs:
+            await self.expect("201")
+            self.start()
+            self.app.router.dependencies.append(Depends(open_resource))
+            self.route()(charge)
+            self.assertEqual([await self.post(self.key + name) for name in "ab"], ["201", "201"])
+        self.assertEqual(sum("background tasks of the handler" in line for line in logs.output), 1)
 
     async def test_bad_keys_in_the_body_never_run_unguarded(self) -> None:
         self.route(key=read_request_no, optional=True, limit=400)(fail)

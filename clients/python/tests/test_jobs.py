@@ -18,10 +18,11 @@ import anyio
 import payonce
 from fastapi import Depends
 from payonce.testing import reset, stand_in
+from psycopg.conninfo import make_conninfo
 from sqlalchemy import create_engine, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
-from support import DATABASE, URL, AppTest, admin, count_keys, count_writes, create_database, take_over, with_driver
+from support import DATABASE, URL, AppTest, admin, count_keys, count_writes, create_database, create_role, take_over, with_driver
 
 
 async def wait(claim: payonce.Claim) -> None: ...
@@ -136,6 +137,17 @@ class JobTest(AppTest):
             self.assertRaisesRegex(TypeError, "another guarded", self.run_job, nest, transaction=session)
         self.assertEqual(count_writes(self.key), 0)
 
+    async def test_job_without_a_transaction_is_refused_inside_one(self) -> None:
+        def nest(claim: payonce.Claim) -> None:
+            self.write(claim)
+            self.guard.run_sync("inner", self.key, None, lambda _: self.write(claim).scalar())
+
+        self.assertRaisesRegex(TypeError, "could roll back", self.run_job, nest, transaction=self.engine.begin)
+        self.route(transaction=self.engine.begin)(nest)
+        await self.expect("500", writes=0)
+        self.assertRegex(str(self.error), "could roll back")
+        self.assertEqual(self.run_job(lambda _: self.guard.run_sync("inner", self.key, None, lambda _: 1).value), (1, False))
+
     async def test_cancellation_keeps_the_lease_for_recovers(self) -> None:
         async def hang(claim: payonce.Claim) -> None:
             cancel()
@@ -169,6 +181,12 @@ class JobTest(AppTest):
         with self.assertRaises(payonce.UnavailableError) as caught:
             self.run_job(Mock())
         self.assertEqual((caught.exception.retry_after, caught.exception.__cause__ is not None), (1, True))
+
+    def test_missing_privilege_is_no_outage(self) -> None:
+        with create_role() as role:
+            admin.execute(f"REVOKE payonce_app FROM {role}")
+            self.guard = payonce.Guard(make_conninfo(URL, user=role, password=role), claim_timeout=120)
+            self.assertRaisesRegex(payonce.SetupError, "permission denied", self.run_job, Mock())
 
     def test_testing_module(self) -> None:
         self.run_job(lambda claim: 1)

@@ -148,6 +148,22 @@ class Psycopg2Test(AppTest):
         self.serve(self.write, send("SELECT 1 AS commit", "DO $$ BEGIN BEGIN NULL; END; END; $$"), lambda session: 1 / 0)
         await self.expect("500", "500", writes=0)
 
+    async def test_response_commits_only_after_all_listeners(self) -> None:
+        """With psycopg, the response and COMMIT travel together unless the session has more to send."""
+
+        def listen(target: Callable[[Session], Any], name: str, work: Callable[[Any], Any]) -> Callable[[Session], None]:
+            return lambda session: event.listen(target(session), name, work)
+
+        def break_constraint(session: Session) -> None:
+            session.execute(text("CREATE TEMPORARY TABLE twins (id int UNIQUE INITIALLY DEFERRED); INSERT INTO twins VALUES (1), (1)"))
+
+        failures = [listen(lambda db: db, "before_commit", lambda _: 1 / 0), *([] if self.driver == "asyncpg" else [break_constraint])]
+        for fail in failures:
+            self.serve(self.write, fail)
+            await self.expect_alone("500 internal_error", "500 internal_error", writes=0)
+        self.serve(self.write, listen(Session.connection, "commit", lambda _: self.assertEqual(count_writes(self.key), 0)))
+        await self.expect_alone("201", "201 replay", writes=1)
+
     async def test_function_that_does_not_commit_is_no_success(self) -> None:
         insert = text("INSERT INTO writes (key) VALUES (:key)")
         for function in (self.engine.connect, self.sessions):

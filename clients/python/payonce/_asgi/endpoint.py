@@ -14,15 +14,17 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from .._core import switch
-from .._core.attempt import Options
+from .._core.attempt import Options, enclosing
 from .._core.claim import Claim
 from .._core.decorators import Handler, check_handler, name_handler, read_signature
+from .._core.errors import log
 from .._core.http import SAFE_METHODS
 from .._core.scope import check_scope, report_option_errors
 from .._core.threads import drive, run_in_thread
 from .._transactions.base import Transaction
 from .._transactions.choice import join_session, open_transaction
 from .exchange import Exchange, call_with_request
+from .routes import has_yield
 from .stand_in import DirectCall
 
 _mark_as_async = getattr(inspect, "markcoroutinefunction", None)  # Python 3.12
@@ -69,6 +71,7 @@ class Endpoint:
         self._signature = read_signature(handler)
         self._claims = [name for name, parameter in self._signature.parameters.items() if parameter.annotation is Claim]
         self._injected: dict[str, str] = {}  # the parameter that has the value of each dependency
+        self._has_checked_tasks = False
         self.is_threaded = self._is_joined and not self._is_async
         """FastAPI then applies the response model in a thread, where loading an attribute may wait for a connection."""
         self.function = self._build_function()
@@ -133,6 +136,8 @@ class Endpoint:
         if refusal := await exchange.begin(self._options, request, owner, context, transaction, self._name):
             return refusal
         attempt = exchange.attempt
+        if transaction:
+            enclosing.set(attempt)
         try:
             result = await self._call(args, kwargs, request.scope["idempotency_claim"])
         except BaseException as error:
@@ -145,7 +150,16 @@ class Endpoint:
         if isinstance(result, Response) and result.background not in (None, tasks):
             tasks.tasks, result.background = [result.background], None
         exchange.background, tasks.tasks = list(tasks.tasks), []
+        if exchange.background and not self._has_checked_tasks:
+            self._check_tasks(request)
         return result
+
+    def _check_tasks(self, request: Request) -> None:
+        """FastAPI would run them before it closes these. The guard cannot: a dependency that commits may still fail the request."""
+        self._has_checked_tasks, dependant = True, getattr(request.scope.get("route"), "dependant", None)
+        if (dependant and has_yield(dependant)) or request.headers.get("content-type", "").startswith("multipart/"):
+            message = "the background tasks of %s run after its uploads and dependencies with yield have closed, so they must not use those"
+            log.warning(message, self._name)
 
     def _call(self, args: Sequence[Any], kwargs: dict[str, Any], claim: Claim | None) -> Any:
         call = functools.partial(self._handler, *args, **kwargs, **dict.fromkeys(self._claims, claim))

@@ -4,7 +4,7 @@ import asyncio
 import inspect
 from collections import deque
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
 from urllib.parse import quote
@@ -137,7 +137,8 @@ class Exchange:
 
     async def _read_key(self, options: Options, request: Request, injected: Mapping[str, object]) -> object:
         if options.key is None:
-            return parse_key_header(request.headers.getlist("idempotency-key"))
+            values = [value.decode("latin-1") for name, value in request.scope["headers"] if name == b"idempotency-key"]
+            return parse_key_header(values)
         if "key" in injected:
             return injected["key"]
         await self._read_body(request, options.limit)
@@ -145,7 +146,7 @@ class Exchange:
             return await call_with_request(options.key, request)
 
     async def _describe(self, options: Options, request: Request, injected: Mapping[str, object]) -> http.Request:
-        headers = join_headers((name.decode("latin-1"), value.decode("latin-1")) for name, value in request.scope["headers"])
+        headers = _decode_headers([header for header in request.scope["headers"] if header[0] in (b"content-type", b"accept-encoding")])
         body = await self._read_body(request, options.limit)
         if isinstance(options.fingerprint, str):
             form = canonicalize_json(body) if options.fingerprint == "json" else None
@@ -157,7 +158,7 @@ class Exchange:
         return http.Request(_read_target(request), hashes, headers.get("accept-encoding", ""))
 
     async def _read_body(self, request: Request, limit: int) -> bytes:
-        length = int(request.headers.get("content-length", 0))
+        length = int(dict(request.scope["headers"]).get(b"content-length", 0))
         if length > limit:
             raise RefusedError("body_too_large")
         await self.receive_body(limit)
@@ -174,7 +175,7 @@ class Exchange:
         while not (self._has_body or self._disconnected) and len(self._body) <= limit:
             self._unread.append(await run_in_loop(self._record()))
 
-    async def run(self, app: ASGIApp, can_respond_early: Callable[[], bool] = lambda: False) -> None:
+    async def run(self, app: ASGIApp, can_respond_early: Callable[[], bool] = bool, gate: asyncio.Semaphore | None = None) -> None:
         """Runs the app. The response normally leaves when it returns, after its sessions have committed."""
 
         async def send(message: Message) -> None:
@@ -185,7 +186,10 @@ class Exchange:
 
         is_watched = False
         try:
-            await app(self._scope, self._deliver, send)
+            if gate:
+                await self.receive_body(self._limit)  # first, or slow clients could occupy every place
+            async with gate or nullcontext():
+                await app(self._scope, self._deliver, send)
             if self._has_response() and not self._answer:
                 await self._respond(self._send)
         except Exception as error:
@@ -264,9 +268,9 @@ class Exchange:
         return None
 
     async def _respond(self, send: Send) -> None:
-        start, body = self._held[0], b"".join(part.get("body", b"") for part in self._held)
+        start, body = self._held[0], b"".join([part.get("body", b"") for part in self._held])
         start["headers"] = list(start.get("headers", ()))
-        headers = join_headers((name.decode("latin-1"), value.decode("latin-1")) for name, value in start["headers"])
+        headers = _decode_headers(start["headers"])
         if other := await self._finish(http.Response(int(start["status"]), headers, body)):
             self.background.clear()
             await _to_starlette(other)(self._scope, self._receive, send)
@@ -283,6 +287,10 @@ async def call_with_request(function: Any, request: Request) -> Any:
         return await value if inspect.isawaitable(value) else value
 
     return await run_in_loop(call()) if callable(function) else function
+
+
+def _decode_headers(headers: list[tuple[bytes, bytes]]) -> dict[str, str]:
+    return join_headers([(name.decode("latin-1"), value.decode("latin-1")) for name, value in headers])
 
 
 def _to_starlette(response: http.Response) -> Response:

@@ -71,24 +71,16 @@ class Guard(jobs.Guard):
             if problem := await database.find_problem():
                 log.error("%s", problem)
 
-    async def _serve(self, app: ASGIApp, threaded: list[re.Pattern[str]], scope: Scope, receive: Receive, send: Send) -> None:
+    def _serve(self, app: ASGIApp, threaded: list[re.Pattern[str]], scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
+        """It is no coroutine itself, because the event loop passes through each of those whenever the request resumes."""
         if scope["type"] == "lifespan":
             send = call_before(call_before(send, "lifespan.shutdown.", self.close), "lifespan.startup.complete", self._check_at_startup)
         if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
-            return await app(scope, receive, send)
+            return app(scope, receive, send)
         self._database.note_server_loop()
-        has_key = any(name == b"idempotency-key" for name, _ in scope["headers"])
-        limit = self._limit if has_key else self._limit_without_header
+        limit = self._limit if b"idempotency-key" in dict(scope["headers"]) else self._limit_without_header
         exchange = scope.setdefault("payonce", {})[self] = Exchange(scope, receive, send, limit, self._engine)
-        if not any(path.search(scope["path"]) for path in threaded):
-            return await exchange.run(app)
-
-        async def admit(scope: Scope, receive: Receive, send: Send) -> None:
-            await exchange.receive_body(limit)  # first, or slow clients could occupy every place
-            async with get_thread_gate():
-                await app(scope, receive, send)
-
-        return await exchange.run(admit)
+        return exchange.run(app, gate=get_thread_gate() if any(path.search(scope["path"]) for path in threaded) else None)
 
     def route(
         self, *, scope: Any, transaction: Any = False, recovers: bool = False, durable_claim: bool = False,

@@ -4,6 +4,7 @@ import inspect
 import json
 import uuid
 from collections.abc import Callable, Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, get_args
@@ -22,6 +23,8 @@ from .threads import T, Work, drive, is_in_loop, run_in_thread
 from .wait import Waiters
 
 _ERROR = Response(500, {}, b"")
+enclosing: ContextVar["Attempt | None"] = ContextVar("payonce_enclosing", default=None)
+"""The attempt in whose transaction the running handler or job works."""
 
 
 @dataclass(frozen=True)
@@ -69,7 +72,7 @@ class Attempt:
         self.transaction = transaction
         self.key: Key | None = None
         """It is set once the key is claimed."""
-        self.raised = self._is_open = False
+        self.raised = self.is_open = False
         self.omits_body = False
         """The key is completed as if the response were over the limit."""
         self._options, self._handler_name, self._accept_encoding = options, handler_name, ""
@@ -123,7 +126,7 @@ class Attempt:
             if self.key:
                 await self._record(self.key, _ERROR, "no_effect", "ended")
             raise
-        self._is_open = True
+        self.is_open = True
         return None
 
     async def resume(self, options: Options) -> None:
@@ -131,25 +134,25 @@ class Attempt:
         if options is not self._options or not self.raised:
             raise RuntimeError("this request is guarded twice")
         if self.transaction:
-            is_open, self._is_open = self._is_open, False
+            is_open, self.is_open = self.is_open, False
             await self.run(self.transaction.resume(self.claim, is_open))
-            self._is_open = True
+            self.is_open = True
         self.raised = self.claim.released = False
 
     def leave_handler(self, raised: BaseException | bool) -> None:
         self.raised |= bool(raised)
-        if self.transaction and self._is_open:
+        if self.transaction and self.is_open:
             self.transaction.leave(raised)
 
     async def abort(self, error: BaseException | None = None) -> None:
         """Rolls back after an exception, before error handlers run. Call finish with their response."""
         self.leave_handler(error or True)
-        if self._is_open:
+        if self.is_open:
             await self.run(self._roll_back())
 
     async def _roll_back(self) -> None:
-        if self.transaction and self._is_open:
-            self._is_open = False
+        if self.transaction and self.is_open:
+            self.is_open = False
             try:
                 await self.transaction.rollback()
             except Exception as error:
@@ -162,7 +165,7 @@ class Attempt:
         if self.raised and self._looks_successful(response, result):
             response, result = _ERROR, "by_status"
         is_success = result == "success" or (result == "by_status" and response.status < 400 and response.status not in (307, 308))
-        if self.transaction and self._is_open and is_success and not self.claim._lost:
+        if self.transaction and self.is_open and is_success and not self.claim._lost:
             return await self.run(self._commit(self.transaction, response, result))
         return await self.run(self._end_without_commit(response, result))
 
@@ -197,7 +200,7 @@ class Attempt:
         return result == "success" or (result == "by_status" and response.status < (400 if self.transaction else 300))
 
     async def _commit(self, transaction: Transaction, response: Response, result: str) -> Response | None:
-        self._is_open, key = False, self.key
+        self.is_open, key = False, self.key
         if key and not transaction.was_used() and self._handler_name not in self._options.reported:
             self._options.reported.add(self._handler_name)
             log.warning("%s succeeded without using its transaction, so a retry may repeat its work after a crash", self._handler_name)

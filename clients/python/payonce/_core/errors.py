@@ -2,8 +2,6 @@
 
 import logging
 import re
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import Any
 
 from .contract import CONTRACT
@@ -20,7 +18,7 @@ class BusyError(Exception):
 
 
 class SetupError(Exception):
-    """The database is not PostgreSQL, or its guard's SQL is missing or older than this package needs."""
+    """The database is not PostgreSQL, its guard's SQL is missing or too old, or a job's claim fails in a way that no retry mends."""
 
 
 def require_postgresql(vendor: str) -> None:
@@ -44,15 +42,10 @@ def is_sql_missing(error: BaseException) -> bool:
     return get_sqlstate(error) in ("3F000", "42883")
 
 
-@contextmanager
-def report_full_pool() -> Iterator[None]:
-    """Goes around taking a connection from the application's pool."""
-    try:
-        yield
-    except Exception as error:
-        if is_named(error, "TimeoutError", "PoolTimeout"):
-            raise BusyError("no connection for the handler's transaction became free in time") from error
-        raise
+def report_full_pool(error: BaseException) -> None:
+    """Takes an error from getting a connection of the application's pool."""
+    if is_named(error, "TimeoutError", "PoolTimeout"):
+        raise BusyError("no connection for the handler's transaction became free in time") from error
 
 
 def is_transient(error: BaseException) -> bool:

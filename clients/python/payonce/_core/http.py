@@ -18,6 +18,7 @@ SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
 _BODY_ERRORS = (ValueError, LookupError, TypeError, AttributeError)
 # A date in Expires also has a comma, but no cookie's name follows that one.
 _COOKIE_SEPARATOR = re.compile(r", (?=[^\s;,=]+=)")
+_KEY = re.compile(r"[ -~]{1,255}")
 _PROBLEMS = CONTRACT["problems"] | {
     "body_unexpected": CONTRACT["problems"]["body_malformed"] | {"detail": "The body lacks a field, or has one of another type."},
 }
@@ -127,7 +128,7 @@ def parse_key_header(values: Sequence[str]) -> str | None:
 def check_key(key: object) -> str:
     if key is None:
         raise RefusedError("key_missing")
-    if not is_identifier(key) or not re.fullmatch(r"[ -~]{1,255}", str(key)):
+    if not is_identifier(key) or not _KEY.fullmatch(str(key)):
         raise RefusedError("key_invalid")
     return str(key)
 
@@ -143,4 +144,4 @@ def refuse_body_errors(option: str) -> Iterator[None]:
 
 
 def is_identifier(value: object) -> bool:
-    return isinstance(value, str | int | UUID) and not isinstance(value, bool)
+    return isinstance(value, (str, int, UUID)) and not isinstance(value, bool)

@@ -36,9 +36,12 @@ def bind_asyncpg_pool(pool: Any, loop: object) -> None:
     pool._loop = loop
 
 
-def is_in_django_test_case(connection: object) -> bool:
-    """atomic_blocks and Atomic._from_testcase: nothing else tells the block of a TestCase from that of a middleware, which commits."""
-    return any(getattr(block, "_from_testcase", False) for block in getattr(connection, "atomic_blocks", ()))
+def list_django_blocks(connection: object) -> list[bool]:
+    """atomic_blocks and Atomic._from_testcase: nothing else tells the block of a TestCase from that of a middleware, which commits.
+
+    Each entry reports whether an open block is a TestCase's.
+    """
+    return [getattr(block, "_from_testcase", False) for block in getattr(connection, "atomic_blocks", ())]
 
 
 def unwrap_rest_request(request: Any) -> Any:

@@ -11,7 +11,7 @@ from .http import RefusedError, is_identifier
 
 
 def list_parts(scope: object) -> list[object]:
-    return list(scope) if isinstance(scope, list | tuple) else [scope]
+    return list(scope) if isinstance(scope, (list, tuple)) else [scope]
 
 
 def require_scope(scope: object) -> None:

@@ -8,18 +8,16 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, TypeVar
 
 import anyio
 import anyio.from_thread
 import anyio.to_thread
-from anyio.lowlevel import RunVar
 
 T = TypeVar("T")
 Work = Coroutine[Any, Any, T]
 _tasks: set[asyncio.Task[Any]] = set()
-_limiter: RunVar[anyio.CapacityLimiter] = RunVar("payonce_limiter")
 
 
 class _Driving(threading.local):
@@ -39,8 +37,10 @@ def find_loop() -> asyncio.AbstractEventLoop | None:
 
 def is_in_loop() -> bool:
     """It is false while drive runs the caller."""
-    loop = find_loop()
-    return loop is not None and loop is not _driving.blocked_loop
+    try:
+        return asyncio.get_running_loop() is not _driving.blocked_loop
+    except RuntimeError:
+        return False
 
 
 def drive(work: Work[T]) -> T:
@@ -84,10 +84,13 @@ async def run_in_loop(work: Awaitable[T]) -> T:
 async def run_in_thread(function: Callable[..., T], *args: object) -> T:
     if not is_in_loop():
         return function(*args)
-    # Not the shared limiter: threads that wait for a connection must not block the one that returns it.
-    if (limiter := _limiter.get(None)) is None:
-        _limiter.set(limiter := anyio.CapacityLimiter(math.inf))
-    return await anyio.to_thread.run_sync(function, *args, limiter=limiter)
+    return await anyio.to_thread.run_sync(function, *args, limiter=_get_limiter(asyncio.get_running_loop()))
+
+
+@lru_cache(maxsize=8)
+def _get_limiter(loop: object) -> anyio.CapacityLimiter:
+    """It is not the shared limiter: threads that wait for a connection must not block the one that returns it."""
+    return anyio.CapacityLimiter(math.inf)
 
 
 def run_apart(work: Work[T]) -> T:
@@ -121,16 +124,17 @@ class _Alarms:
     """Timers for blocking code. Setting and cancelling one wakes no thread unless it is the earliest."""
 
     def __init__(self) -> None:
-        self._changed, self._wake_at = threading.Condition(), math.inf
+        self._lock = threading.Lock()
+        self._changed, self._wake_at = threading.Condition(self._lock), math.inf
         self._pending: dict[object, tuple[float, Callable[[], object]]] = {}
         start_thread(self._ring)
 
     def set(self, at: float, function: Callable[[], object]) -> Callable[[], bool]:
         def cancel() -> bool:
-            with self._changed:
+            with self._lock:
                 return self._pending.pop(name, None) is not None
 
-        with self._changed:
+        with self._lock:
             self._pending[name := object()] = (at, function)
             if at < self._wake_at:
                 self._wake_at = at

@@ -2,11 +2,12 @@
 
 import inspect
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from .._core import switch
-from .._core.attempt import Attempt, Options
+from .._core.attempt import Attempt, Options, enclosing
 from .._core.claim import LeaseLostError
 from .._core.contract import CONTRACT
 from .._core.errors import SetupError
@@ -56,6 +57,11 @@ class Job:
         self._parts = [_check_name("scope", part) for part in list_parts(scope) or [""]]
         _check_name("scope", join_scope(self._parts))
         self._key, self._request = _check_name("key", key), Request(CONTRACT["run_target"], (hash_arguments(arguments), None), "")
+        if not transaction and (outer := enclosing.get()) and outer.is_open:
+            raise TypeError(
+                "a job cannot run in the transaction of a guarded route or job, which could roll back its rows after its result is stored;"
+                " give it a transaction of its own, or run it outside"
+            )
         self._options, self._attempt = options, Attempt(options, transaction, name)
         self.claim, self.transaction = self._attempt.claim, transaction
 
@@ -69,6 +75,15 @@ class Job:
         with shield():
             answer = await (attempt.begin_stand_in(self._key) if switch.is_on else attempt.begin(self._parts, self._key, self._request))
         return answer
+
+    @contextmanager
+    def enclose(self) -> Iterator[None]:
+        """Goes around the function."""
+        token = enclosing.set(self._attempt if self.transaction else None)
+        try:
+            yield
+        finally:
+            enclosing.reset(token)
 
     async def fail(self, error: BaseException) -> None:
         """A cancelled function may have left its work running, as behind a route's 504."""
@@ -102,8 +117,8 @@ class Job:
         if isinstance(answer, Problem):
             raise self._build_error(answer)
         if answer.status >= 300:
-            is_resolved = b"answer_not_stored" not in answer.body
-            raise ResultNotStoredError(f"the key was resolved with status {answer.status}, not with a result" if is_resolved else _NOT_STORED)
+            resolution = f"the key was resolved with status {answer.status}, not with a result"
+            raise ResultNotStoredError(_NOT_STORED if b"answer_not_stored" in answer.body else resolution)
         try:
             return RunResult(json.loads(answer.body), replayed=True)
         except (ValueError, RecursionError) as error:
@@ -116,10 +131,8 @@ class Job:
             return InDoubtError("an earlier attempt at this job did not finish, and may have done the work")
         if problem.name in ("mismatch", "other_schema"):
             return MismatchError("this key was used " + ("with other arguments" if problem.name == "mismatch" else "under another schema"))
-        if isinstance(problem.cause, SetupError):
-            return SetupError(*problem.cause.args)
         if not problem.cause:
             return UnavailableError("the database did not confirm the job's result or its commit; the logger payonce has the reason")
-        error = UnavailableError(f"the function did not run: {problem.cause}")
+        error = (SetupError if problem.name == "failed" else UnavailableError)(f"the function did not run: {problem.cause}")
         error.__cause__ = problem.cause
         return error

@@ -72,7 +72,8 @@ class Runner(ABC):
             if replay := await job.begin():
                 return replay
             try:
-                value = await function(job.claim)
+                with job.enclose():
+                    value = await function(job.claim)
             except BaseException as error:
                 await job.fail(error)
                 raise
@@ -92,7 +93,9 @@ class Runner(ABC):
             if replay := drive(job.begin()):
                 return replay
             try:
-                if inspect.iscoroutine(value := function(job.claim)):
+                with job.enclose():
+                    value = function(job.claim)
+                if inspect.iscoroutine(value):
                     value.close()
                     raise TypeError("the function returned a coroutine, which run_sync cannot await: await run")
             except BaseException as error:

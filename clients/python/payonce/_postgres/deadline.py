@@ -24,14 +24,8 @@ class Deadline:
         return self._end - monotonic()
 
     def set_remaining(self, seconds: float) -> None:
+        """The wait for a busy pool has a limit of its own, so callers restore the time that they had before it."""
         self._end = monotonic() + seconds
-
-    @contextmanager
-    def pause(self) -> Iterator[None]:
-        """Goes around the wait for a busy pool, which has a limit of its own."""
-        remaining = self.get_remaining()
-        yield
-        self.set_remaining(remaining)
 
     @contextmanager
     def forbid_repeat(self) -> Iterator[None]:

@@ -4,15 +4,15 @@ import asyncio
 import socket
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import cache, partial
 from importlib import import_module
 from typing import Any
 
 from .._core.contract import CONTRACT
 from .._core.errors import UnconfirmedError, get_sqlstate
-from .._core.threads import T, Work, drive, enter, is_in_loop, run_in_thread, set_alarm, start_thread
+from .._core.threads import T, Work, drive, is_in_loop, run_in_thread, set_alarm, start_thread
 from .deadline import GRACE, Deadline
 from .statements import Call, Row, to_placeholders
 
@@ -30,6 +30,8 @@ class Link(ABC):
         self.role: str | None = None
         """The role of each commit, where a pooler would lose SET ROLE."""
         self.idle_since = 0.0
+        self.commits: list[int] = []
+        """The counter of a CommitWatch."""
 
     @abstractmethod
     def is_idle(self) -> bool:
@@ -93,15 +95,9 @@ class Link(ABC):
             time.sleep(GRACE)
             twin.shutdown(socket.SHUT_RDWR)
 
-    @contextmanager
-    def watch_standby(self) -> Iterator[list[str]]:
+    def watch_standby(self) -> "_StandbyWatch":
         """Goes around a commit. Afterwards the list is empty unless the wait for a synchronous standby was cancelled."""
-        warnings: list[str] = []
-        stop = self._listen(lambda routine: warnings.extend({routine}.intersection(CONTRACT["standby_warnings"])))
-        try:
-            yield warnings
-        finally:
-            stop()
+        return _StandbyWatch(self._listen)
 
     async def commit(self, call: Call, deadline: Deadline, role: str | None = None) -> Row:
         """Runs and commits one call. If the owner has begun a transaction, that commits too, and an empty one takes its place."""
@@ -154,11 +150,29 @@ class Link(ABC):
             await self.execute(command)
 
 
+class _StandbyWatch:
+    def __init__(self, listen: Callable[[Callable[[str], object]], Callable[[], object]]) -> None:
+        self._listen = listen
+
+    def __enter__(self) -> list[str]:
+        warnings: list[str] = []
+        self._stop = self._listen(lambda routine: warnings.extend({routine}.intersection(CONTRACT["standby_warnings"])))
+        return warnings
+
+    def __exit__(self, *_: object) -> None:
+        self._stop()
+
+
 def quote_name(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
 
 
 _PID = "SELECT pg_catalog.pg_backend_pid()"
+
+
+@cache
+def _has_pipelines() -> bool:
+    return bool(import_module("psycopg").Pipeline.is_supported())
 
 
 class Psycopg(Link):
@@ -175,8 +189,13 @@ class Psycopg(Link):
         if not (cursor := self._cursors.get(name := statement if args else "")):
             kind = self._module.Cursor if self.is_blocking else self._module.AsyncCursor
             cursor = self._cursors[name] = kind(self.raw, row_factory=self._module.rows.tuple_row)
-        send = partial(cursor.execute, to_placeholders(statement) if args else statement, args, prepare=prepares and self._prepares)
-        await (run_in_thread(send) if self.is_blocking else send())
+        query, prepares = to_placeholders(statement) if args else statement, prepares and self._prepares
+        if not self.is_blocking:
+            await cursor.execute(query, args, prepare=prepares)
+        elif is_in_loop():
+            await run_in_thread(partial(cursor.execute, query, args, prepare=prepares))
+        else:
+            cursor.execute(query, args, prepare=prepares)
         return cursor
 
     async def fetch(self, call: Call) -> Row:
@@ -188,12 +207,21 @@ class Psycopg(Link):
 
     async def commit_with(self, call: Call, script: str) -> None:
         """In a pipeline, they all share one round trip."""
-        if not self._module.Pipeline.is_supported():
+        if not _has_pipelines():
             return await super().commit_with(call, script)
-        async with enter(self.raw.pipeline()):
-            await self._send(*call, prepares=True)
-            for statement in script.split("; "):
-                await self._send(statement, prepares=True)
+        if not self.is_blocking:
+            async with self.raw.pipeline():
+                await self._send_all(call, script)
+        elif is_in_loop():
+            await run_in_thread(drive, self.commit_with(call, script))
+        else:
+            with self.raw.pipeline():
+                await self._send_all(call, script)
+
+    async def _send_all(self, call: Call, script: str) -> None:
+        await self._send(*call, prepares=True)
+        for statement in script.split("; "):
+            await self._send(statement, prepares=True)
 
     def is_idle(self) -> bool:
         return bool(self.raw.pgconn.transaction_status == _IDLE)

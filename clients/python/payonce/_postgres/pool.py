@@ -53,8 +53,9 @@ class Pool(ABC):
 
     async def take(self, deadline: Deadline, serves_handlers: bool = False) -> Link:
         """Call put when done. Unless handlers keep the connections, it means a hanging database if none comes back in time."""
-        with deadline.pause():
-            await self._reserve(POOL_TIMEOUT if serves_handlers else min(deadline.seconds, POOL_TIMEOUT))
+        remaining = deadline.get_remaining()
+        await self._reserve(POOL_TIMEOUT if serves_handlers else min(deadline.seconds, POOL_TIMEOUT))
+        deadline.set_remaining(remaining)
         try:
             with suppress(IndexError):  # other threads may empty it at any time
                 while self._idle[0].idle_since < monotonic() - MAX_IDLE:

@@ -1,8 +1,8 @@
 """What a SQLAlchemy session is connected to."""
 
 import copy
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable
+from contextlib import ExitStack
 from typing import Any
 
 from sqlalchemy.engine import Connection
@@ -42,17 +42,17 @@ def protect_outer_transaction(session: Any, connection: Any) -> None:
         entries[connection] = entries[connection.engine] = (connection, connection.begin_nested(), True, False)
 
 
-@contextmanager
-def borrow_connection(session: Any, bind: Any, has_listeners: bool) -> Iterator[Any]:
-    """Yields a connection like the handler's, for a session that has none. Whatever it has not committed is rolled back.
+def borrow_connection(session: Any, bind: Any, has_listeners: bool) -> tuple[Any, Callable[[], object]]:
+    """Returns a connection like the handler's, for a session that has none, and a function that rolls it back and returns it.
 
     Applications set a tenant's search path or role in listeners, so those see a transaction begin. A copy of the session has it,
     because the handler may want to begin its own, and a rollback would expire the session's objects.
     """
-    with ExitStack() as stack, report_full_pool():
+    try:
         if not (has_listeners or isinstance(bind, Connection)):
-            connection = stack.enter_context(bind.connect())
-        else:
+            connection = bind.connect()
+            return connection, connection.close
+        with ExitStack() as stack:
             if isinstance(bind, Connection) and bind.in_transaction():  # it is a test's
                 savepoint = bind.begin_nested()
                 stack.callback(lambda: savepoint.rollback() if savepoint.is_active else None)
@@ -61,7 +61,7 @@ def borrow_connection(session: Any, bind: Any, has_listeners: bool) -> Iterator[
             vars(trial).update(dispatch=session.dispatch, info=dict(session.info))
             trial.execution_options = getattr(session, "execution_options", {})  # SQLAlchemy 2.1
             stack.callback(trial.close)
-            connection = trial.connection()
-        cleanup = stack.pop_all()
-    with cleanup:
-        yield connection
+            return trial.connection(), stack.pop_all().close
+    except Exception as error:
+        report_full_pool(error)
+        raise

@@ -1,9 +1,10 @@
 """Notices a commit that bypasses the data layer, as a call or as SQL. The driver's status shows one only until the next transaction."""
 
 import re
-from collections.abc import Callable
 from importlib import import_module
 from typing import Any
+
+from .._postgres.drivers import Link
 
 _COMMIT = re.compile(
     r"(?:\A|;)(?:\s|--[^\n]*\n|/\*[^*]*\*/)*"
@@ -12,53 +13,59 @@ _COMMIT = re.compile(
 )
 
 
-class _CountedCommit:
-    def __init__(self, commit: Callable[..., Any]) -> None:
-        self._commit, self._payonce_commits = commit, 0
-
-    def __call__(self, *args: Any, **kwargs: Any) -> Any:
-        self._payonce_commits += 1
-        return self._commit(*args, **kwargs)
-
-
-def _count_statements(base: Any) -> Any:
-    """Returns a subclass of a cursor or of asyncpg's connection, for one connection."""
+def _count_statements(base: Any, counter: list[int]) -> Any:
+    """Returns a subclass of a cursor or of asyncpg's connection."""
 
     def execute(self: Any, query: Any, *args: Any, **kwargs: Any) -> Any:
-        text = query.as_string(self) if hasattr(query, "as_string") else query.decode("latin-1") if isinstance(query, bytes) else query
-        if isinstance(text, str) and (_COMMIT.search if ";" in text else _COMMIT.match)(text):
-            counted._payonce_commits += 1
+        text = query
+        if not isinstance(text, str):
+            text = query.as_string(self) if hasattr(query, "as_string") else query.decode("latin-1") if isinstance(query, bytes) else ""
+        if (_COMMIT.search if ";" in text else _COMMIT.match)(text):
+            counter[0] += 1
         return base.execute(self, query, *args, **kwargs)
 
-    counted: Any = type(base)(base.__name__, (base,), {"__slots__": (), "execute": execute, "_payonce_commits": 0})
-    return counted
+    return type(base)(base.__name__, (base,), {"__slots__": (), "execute": execute, "_payonce_commits": counter})
 
 
-def _install_counters(connection: Any) -> list[Any]:
-    """psycopg2's connection takes no attributes, and a tracer's proxy would call itself, so their commit is left alone."""
-    counters, library = [], type(connection).__module__.partition(".")[0]
-    if library in ("psycopg", "sqlalchemy") and hasattr(connection, "__dict__"):
-        if not isinstance(connection.commit, _CountedCommit):
-            connection.commit = _CountedCommit(connection.commit)
-        counters.append(connection.commit)
-    if hasattr(connection, "_payonce_commits"):
-        counters.append(connection)
-    elif library == "asyncpg":
-        connection.__class__ = _count_statements(type(connection))
-        counters.append(connection)
-    elif library != "sqlalchemy" and hasattr(connection, "cursor_factory"):
-        if not hasattr(connection.cursor_factory, "_payonce_commits"):
-            connection.cursor_factory = _count_statements(connection.cursor_factory or import_module("psycopg2.extensions").cursor)
-        counters.append(connection.cursor_factory)
-    return counters
+def _count_calls(connection: Any, counter: list[int]) -> list[int]:
+    """psycopg2's connection takes no attributes, so only a pool's proxy around it counts. A tracer's proxy would call itself."""
+    if not (type(connection).__module__.partition(".")[0] in ("psycopg", "sqlalchemy") and hasattr(connection, "__dict__")):
+        return counter
+    commit = connection.commit
+
+    def counted(*args: Any, **kwargs: Any) -> Any:
+        counter[0] += 1
+        return commit(*args, **kwargs)
+
+    own = vars(connection)
+    if "_payonce_commits" not in own:
+        own.update(commit=counted, _payonce_commits=counter)
+    installed: list[int] = own["_payonce_commits"]
+    return installed
 
 
-def watch_commits(*connections: Any) -> Callable[[], bool]:
-    """The result reports whether one of these connections has since been told to commit."""
-    counters = [counter for connection in connections for counter in _install_counters(connection)]
+def _install_counter(raw: Any) -> list[int]:
+    counter: list[int] = getattr(getattr(raw, "cursor_factory", raw), "_payonce_commits", [])
+    if not counter:
+        counter = _count_calls(raw, [0])
+        if hasattr(raw, "cursor_factory"):
+            raw.cursor_factory = _count_statements(raw.cursor_factory or import_module("psycopg2.extensions").cursor, counter)
+        elif type(raw).__module__.startswith("asyncpg."):
+            raw.__class__ = _count_statements(type(raw), counter)
+    return counter
 
-    def count() -> list[int]:
-        return [counter._payonce_commits for counter in counters]
 
-    before = count()
-    return lambda: count() != before
+class CommitWatch:
+    """Watches one transaction. link is None for a driver that the guard does not know, and pooled is a pool's proxy, if there is one."""
+
+    def __init__(self, link: Link | None, pooled: Any = None) -> None:
+        if link and not link.commits:
+            link.commits = _install_counter(link.raw)
+        self._link, self._counter = link, _count_calls(pooled, link.commits if link else [0])
+        self._before = self._counter[0]
+        self.has_statement = False
+        """A statement has succeeded in it, so the driver must be in a transaction."""
+
+    def was_bypassed(self) -> bool:
+        """Reports whether it was committed or rolled back directly on the driver."""
+        return self._counter[0] != self._before or bool(self.has_statement and self._link and self._link.is_idle())

@@ -81,21 +81,23 @@ class ManagedTransaction(Transaction):
     def was_used(self) -> bool:
         return self._claim._took_tx
 
-    async def _open(self) -> Provided:
+    async def _open(self, deadline: Deadline | None = None) -> Provided:
         if not self._provided:
-            manager, self._manager = self._manager, None
+            manager, self._manager, remaining = self._manager, None, deadline.get_remaining() if deadline else 0
             try:
-                with report_full_pool():
-                    tx = await self._exit.enter_async_context(enter(self._function() if manager is None else manager))
-                    if hasattr(tx, "scalar"):
-                        from .provided import connect_provided
+                tx = await self._exit.enter_async_context(enter(self._function() if manager is None else manager))
+                if hasattr(tx, "scalar"):
+                    from .provided import connect_provided
 
-                        self._provided = await connect_provided(tx)
-                    else:
-                        self._provided = Provided(tx)
+                    self._provided = await connect_provided(tx)
+                else:
+                    self._provided = Provided(tx)
             except BaseException as error:
                 await self._leave(error)
+                report_full_pool(error)
                 raise
+            if deadline:
+                deadline.set_remaining(remaining)
         return self._provided
 
     async def _leave(self, error: BaseException | None) -> None:
@@ -108,8 +110,7 @@ class ManagedTransaction(Transaction):
                     raise RollbackError from error
 
     async def claim(self, key: Key) -> Row:
-        with key.deadline.pause():
-            provided, row = await self._open(), ("",)
+        provided, row = await self._open(key.deadline), ("",)
         try:
             provided.choose_database(key)
             suffix, link = self.note_translation(provided.suffix), provided.link
@@ -133,8 +134,7 @@ class ManagedTransaction(Transaction):
 
     async def _commit_call(self, call: Call, deadline: Deadline) -> Row:
         """Keeps the connection only if the function has not begun a transaction. A commit would end what it has set in one."""
-        with deadline.pause():
-            provided = await self._open()
+        provided = await self._open(deadline)
         link = provided.link
         assert link
 

@@ -1,7 +1,7 @@
 """Joins the SQLAlchemy session that the application already has for the request."""
 
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import nullcontext
 from typing import Any
 
 from sqlalchemy import event, exc
@@ -15,12 +15,12 @@ from .._core.key import Key
 from .._core.private import get_session_connections
 from .._core.threads import T, Work
 from .._core.wait import count_pool_share
-from .._postgres.drivers import Link
+from .._postgres.drivers import Link, Psycopg
 from .._postgres.engine import commit_on, find_link, find_sibling, run_sync, wait
 from .._postgres.statements import SEAL, Call, Row, fetch_sync, refuse_transaction_end, unwrap_session
 from .base import Ending, Transaction
 from .binds import borrow_connection, find_connection, has_plain_bind, is_nested, protect_outer_transaction
-from .commits import watch_commits
+from .commits import CommitWatch
 from .events import Watcher, has_snapshot, watch
 from .schema import claim_beside, describe_translation, read_surroundings
 
@@ -34,10 +34,9 @@ class SessionTransaction(Transaction, Watcher):
         self._given, self._is_dependency = unwrap_session(session), is_dependency
         self._session = getattr(self._given, "sync_session", self._given)
         self._is_async = self._given is not self._session
-        self._postponements = ExitStack()
+        self._postponed: list[tuple[Any, str]] = []
         self._watched: list[Any] = []
-        self._working: set[Any] = set()  # the connections whose current transaction has run a statement
-        self._has_committed: dict[Any, Callable[[], bool]] = {}  # by connection, for its current transaction
+        self._open: dict[Any, CommitWatch] = {}  # by connection, for its current transaction
         self._pending_before: set[int] = set()
         self._final: Any = None  # the transaction that was open when the handler returned
         self._is_connected = self._may_commit = self._must_close = self._has_left = False
@@ -85,20 +84,22 @@ class SessionTransaction(Transaction, Watcher):
         is_plain, is_in_test, held = has_plain_bind(session), is_nested(session), find_connection(session, bind)
         if is_plain:
             key.database = find_sibling(bind.engine, key.given_database)
-        with ExitStack() as stack:
-            with key.deadline.pause():
-                connection = held or stack.enter_context(borrow_connection(session, bind, self._has_begin_listeners(bind)))
+        remaining = key.deadline.get_remaining()
+        connection, give_back = (held, int) if held else borrow_connection(session, bind, self._has_begin_listeners(bind))
+        key.deadline.set_remaining(remaining)
+        try:
             suffix = self.note_translation(describe_translation(session, connection))
             link = find_link(connection) if is_plain and not is_in_test else None
             if link and (not held or link.is_idle()):
-                if held:
-                    stack.enter_context(key.deadline.forbid_repeat())
-                return self._wait(key.claim_here(lambda call, deadline: commit_on(connection, link, call, deadline), suffix))
+                with key.deadline.forbid_repeat() if held else nullcontext():
+                    return self._wait(key.claim_here(lambda call, deadline: commit_on(connection, link, call, deadline), suffix))
             is_snapshot_taken = has_snapshot(connection) if held else True
             fetch = link.fetch if link and is_snapshot_taken else self._build_fetch(connection)
             if held and not is_in_test:
                 return self._wait(claim_beside(key, fetch, suffix, is_snapshot_taken))
             self._wait(read_surroundings(key, fetch, suffix, is_in_test or bool(is_snapshot_taken)))
+        finally:
+            give_back()
         return self._wait(key.lock_inside(self._build_fetch(bind)) if is_in_test and key.may_lock else key.claim_apart())
 
     def _wait(self, work: Work[T]) -> T:
@@ -114,19 +115,20 @@ class SessionTransaction(Transaction, Watcher):
         self._require_session()
         session = self._session
         self._claim, claim.tx = claim, self._given
-        self._pending_before, self._is_nested, self._has_begun = self._list_pending(), is_nested(session), session.in_transaction()
+        self._is_nested, self._has_begun = is_nested(session), session.in_transaction()
+        self._pending_before = self._list_pending() if self._has_begun else set()
+        self.closing_state = "open" if self._is_nested else "committing"
         if self._has_begun and (connection := find_connection(session, session.get_bind())):
             if self._is_nested:
                 await self._run(lambda: self._note_connection(None, connection))
             else:
                 self._note_connection(None, connection)
-            if has_snapshot(connection) is not None:
-                self._working.add(connection)
+            self._open[connection].has_statement = has_snapshot(connection) is not None
         session._payonce = self
 
     async def resume(self, claim: Claim, is_open: bool) -> None:
         """Whether to roll back is the decorator's decision, as it is without the guard."""
-        self._postponements.close()
+        self._stop_postponing()
         self._has_left = self._must_close = False
 
     def _list_pending(self) -> set[int]:
@@ -137,12 +139,13 @@ class SessionTransaction(Transaction, Watcher):
         self._has_begun = True
 
     def _note_connection(self, transaction: Any, connection: Any) -> None:
-        if getattr(connection.connection, "autocommit", False) is True:  # SQLite's default is -1
+        pooled = connection.connection
+        if getattr(pooled, "autocommit", False) is True:  # SQLite's default is -1
             raise TypeError("transaction= needs a session with transactions, but its isolation level is AUTOCOMMIT")
         if self._is_nested:
             protect_outer_transaction(self._session, connection)
-        link = find_link(connection)
-        self._has_committed[connection] = watch_commits(link and link.raw, connection.connection)
+        if connection not in self._open:  # a savepoint also begins
+            self._open[connection] = CommitWatch(find_link(connection), pooled)
         watch(connection, self)
         self._watched.append(connection)
         if self._may_commit and not self._is_connected:  # a later before_commit listener has begun to work
@@ -156,22 +159,19 @@ class SessionTransaction(Transaction, Watcher):
         refuse_transaction_end(statement)
 
     def note_result(self, connection: Any) -> None:
-        if connection in self._watched:  # and not a copy, as SQLAlchemy 1.4 makes them
-            self._working.add(connection)
+        if commits := self._open.get(connection):  # and not a copy, as SQLAlchemy 1.4 makes them
+            commits.has_statement = True
 
     def note_end(self, connection: Any, is_commit: bool) -> None:
         self._check_driver(connection)
         # PostgreSQL then refuses a commit that bypasses the session. An exception here would skip the rollback.
         if is_commit and not self._may_commit and connection.dialect.name == "postgresql":
             connection.exec_driver_sql(SEAL)
-        self._working.discard(connection)
-        self._has_committed.pop(connection, None)
+        self._open.pop(connection, None)
 
     def _check_driver(self, connection: Any) -> None:
-        """A driver that is idle in the middle of SQLAlchemy's transaction was committed or rolled back directly."""
-        self.was_bypassed |= self._has_committed.get(connection, bool)()
-        if connection in self._working and not connection.invalidated and (link := find_link(connection)):
-            self.was_bypassed |= link.is_idle()
+        if commits := self._open.get(connection):
+            self.was_bypassed |= commits.was_bypassed()
 
     def _record_commit(self) -> None:
         if self._session.in_nested_transaction() or self._may_commit:
@@ -195,7 +195,8 @@ class SessionTransaction(Transaction, Watcher):
         if self._has_left:
             return
         self._has_left = True
-        self._is_used |= bool(self._list_pending() - self._pending_before) or (self._has_begun and _is_failed_checkout(error))
+        if not self._is_used:
+            self._is_used = bool(self._list_pending() - self._pending_before) or (self._has_begun and _is_failed_checkout(error))
         self._final = self._session.get_transaction()
         # FastAPI 0.106 to 0.117, and a dependency with scope="function", commit and close before the response exists.
         if self._final:
@@ -205,10 +206,14 @@ class SessionTransaction(Transaction, Watcher):
 
     def _postpone(self, target: Any, name: str, substitute: Callable[..., None]) -> None:
         setattr(target, name, substitute)
-        self._postponements.callback(delattr, target, name)
+        self._postponed.append((target, name))
+
+    def _stop_postponing(self) -> None:
+        while self._postponed:
+            delattr(*self._postponed.pop())
 
     async def commit(self, close: Call | None) -> Ending:
-        self._postponements.close()
+        self._stop_postponing()
         if not (self._final or self._is_nested or self._session.in_transaction() or self._list_pending()):
             self._detach()
             return Ending.NEEDLESS
@@ -221,14 +226,21 @@ class SessionTransaction(Transaction, Watcher):
                 return Ending.FAILED  # a dependency has rolled the handler's work back
             session.flush()
             link = self._find_final_link() if close else None
-            if close and (self._wait(link.fetch(close)) if link and not link.is_idle() else fetch_sync(session, *close))[0] != "completed":
-                return Ending.FAILED
+            is_direct = bool(link and not link.is_idle())
+            is_together = is_direct and isinstance(link, Psycopg) and self._has_plain_commit()
+            if close and not is_together:
+                row = self._wait(link.fetch(close)) if link and is_direct else fetch_sync(session, *close)
+                if row[0] != "completed":
+                    return Ending.FAILED
             self._may_commit, self._has_late_statement, self._is_committed = True, False, False
             if not link:
                 session.commit()
                 # Confirming would wait for the key's row, which a test's transaction keeps locked.
                 return Ending.CONFIRMED if self._is_nested else Ending.REPORTED
             with link.watch_standby() as warnings:
+                if close and is_together:
+                    self._open.clear()
+                    self._wait(link.commit_with(close, "COMMIT"))  # the session then finds nothing left to commit, and runs its hooks
                 session.commit()
             # If a listener's statement has failed, PostgreSQL took the commit for a rollback.
             return Ending.REPORTED if warnings or self._has_late_statement else Ending.CONFIRMED
@@ -241,6 +253,14 @@ class SessionTransaction(Transaction, Watcher):
         finally:
             self._end()
 
+    def _has_plain_commit(self) -> bool:
+        """Reports whether the session's commit would send COMMIT on one connection, and nothing before it."""
+        session, connections = self._session, list(self._open)
+        if len(connections) != 1 or session.in_nested_transaction() or self._list_pending():
+            return False
+        listeners = len(session.dispatch.before_commit) + len(connections[0].dispatch.commit)  # two of them are the guard's
+        return listeners == 2 and getattr(session.commit, "__func__", None) is Session.commit
+
     def _note_commit(self) -> None:
         self._is_committed = True
 
@@ -252,11 +272,11 @@ class SessionTransaction(Transaction, Watcher):
         return find_link(connection)
 
     async def rollback(self) -> None:
-        self._postponements.close()
+        self._stop_postponing()
         await self._run(self._end)
 
     def _end(self) -> None:
-        for connection in self._has_committed:
+        for connection in self._open:
             self._check_driver(connection)
         self._detach()
         if self._must_close:

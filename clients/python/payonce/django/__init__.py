@@ -24,7 +24,7 @@ from .._core.claim import Claim
 from .._core.decorators import Handler, check_handler, name_handler
 from .._core.errors import SetupError, log, require_postgresql
 from .._core.http import SAFE_METHODS, RefusedError, Response, Result, check_key
-from .._core.private import unwrap_rest_request
+from .._core.private import list_django_blocks, unwrap_rest_request
 from .._core.scope import check_scope, list_parts, report_option_errors, require_scope, warn_about_tenants
 from .._core.threads import drive, run_apart
 from .._core.wait import count_share
@@ -222,6 +222,9 @@ class Guard(Runner):
             raise TypeError("transaction must be True or False")
         if option and is_async:
             raise TypeError("Django's transactions are synchronous: call run_sync, through sync_to_async if you are in an event loop")
+        database = connections[self._using] if self._using in connections and not is_async else None
+        if database and _is_in_transaction(database) and list_django_blocks(database)[-1:] != [True]:
+            raise TypeError("a job cannot run in an atomic block, which could roll back its rows after it has returned; run it outside")
         if _is_under_test() and not (switch.is_on or is_async):
             self._database.require_access()
         if not option or (switch.is_on and not _has_database(self._using)):

@@ -10,12 +10,12 @@ from django.db import connections, transaction
 from .._core.claim import Claim
 from .._core.errors import log, require_postgresql
 from .._core.key import Key
-from .._core.private import is_in_django_test_case, unwrap_rest_request
+from .._core.private import list_django_blocks, unwrap_rest_request
 from .._postgres.deadline import Deadline
 from .._postgres.drivers import Link, open_link
 from .._postgres.statements import Call, Row, fetch_sync, refuse_transaction_end, takes_snapshot
 from .._transactions.base import Ending, Transaction
-from .._transactions.commits import watch_commits
+from .._transactions.commits import CommitWatch
 from .._transactions.schema import claim_beside, read_surroundings
 from ._waits import watch_own_waits
 
@@ -53,8 +53,7 @@ class AtomicTransaction(Transaction):
         self._using, self._is_nested, self._connection = using, is_nested, connections[using]
         self._key: Key | None = None
         self._request, self._block = request, ExitStack()
-        self._has_left = self._is_used = self._is_key_inside = self._is_committed = self._has_statement = False
-        self._has_committed: Callable[[], bool] = bool
+        self._has_left = self._is_used = self._is_key_inside = self._is_committed = False
 
     def is_blocking(self) -> bool:
         return True
@@ -76,7 +75,7 @@ class AtomicTransaction(Transaction):
         require_postgresql(connection.vendor)
         if connection.connection is None or has_tenants(connection):
             connection.cursor().close()  # django-tenants sets the search path only when a cursor opens
-        if self._is_nested and is_in_django_test_case(connection):
+        if self._is_nested and any(list_django_blocks(connection)):
             await read_surroundings(key, self._fetch, "", may_query=True)
             self._is_key_inside = key.may_lock
             return await (key.lock_inside(self._fetch) if key.may_lock else key.claim_apart())
@@ -105,7 +104,7 @@ class AtomicTransaction(Transaction):
         self._connection.execute_wrappers.insert(0, self._note_statement)  # Django removes its wrappers from the end
         self._block.callback(self._connection.execute_wrappers.remove, self._note_statement)
         self._claim, claim.tx, self._has_left = claim, self._connection, False
-        self._has_committed, self._has_statement = watch_commits(self._connection.connection), False
+        self._watch = CommitWatch(self._find_link())
         if not self._is_nested:  # a test may count the hooks
             transaction.on_commit(lambda: setattr(self, "_is_committed", True), self._using)
         if self._key and len(connections.settings) > 1:
@@ -116,13 +115,11 @@ class AtomicTransaction(Transaction):
         self._check_driver()
         refuse_transaction_end(statement)
         result = execute(statement, *args)
-        self._has_statement = True
+        self._watch.has_statement = True
         return result
 
     def _check_driver(self) -> None:
-        """A driver that is idle after a statement of the atomic block was committed or rolled back directly."""
-        link = self._find_link() if self._has_statement else None
-        self.was_bypassed |= self._has_committed() or bool(link and link.is_idle())
+        self.was_bypassed |= self._watch.was_bypassed()
 
     def leave(self, error: BaseException | bool) -> None:
         self._has_left = True
@@ -143,7 +140,7 @@ class AtomicTransaction(Transaction):
         link = self._find_link() if close and not self._is_nested else None
         with link.watch_standby() if link else nullcontext(["unknown"]) as warnings, self._block:
             is_failed = transaction.get_rollback(self._using)
-            if is_in_django_test_case(self._connection) and not (is_failed or self._is_key_inside or self._claim._was_held):
+            if any(list_django_blocks(self._connection)) and not (is_failed or self._is_key_inside or self._claim._was_held):
                 return Ending.NEEDLESS  # a retry looks on the guard's connection, which would not see a response in the test's transaction
             if is_failed:
                 return Ending.FAILED
