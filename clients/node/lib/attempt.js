@@ -158,7 +158,7 @@ class Attempt {
   /** @param {Transaction} transaction @param {() => void} onHung The handler goes on afterwards, so a retry must not run it again. */
   async #endSelfWait (transaction, onHung) {
     if (!await transaction.isWaitingForItself() || transaction.ended) return
-    console.error("payonce: ending a request that waits for itself: its work in outsideTransaction needs a lock of the route's transaction")
+    console.error("payonce: ending a request that waits for itself: its work in outsideTransaction or run needs a lock of its own transaction")
     this.#declared = 'unknown'
     this.waitedForItself = true
     onHung()

@@ -47,8 +47,8 @@ class ResultNotStoredError extends RunError {
   name = 'ResultNotStoredError'
 
   /** @param {ErrorOptions} [options] */
-  constructor (options) {
-    super('this key is finished, but has no result: that was too large or was not JSON, or an operator resolved the key without one', options)
+  constructor (message = 'the work is done, but its result was too large or was not JSON', options = undefined) {
+    super(message, options)
   }
 }
 

@@ -54,7 +54,8 @@ async function callFunction (work) {
 function readOutcome (row, lease) {
   switch (row.outcome) {
     case 'replay':
-      if (row.status !== RETURNED) throw new ResultNotStoredError()
+      if (row.status === 409 && row.body.includes('"answer_not_stored"')) throw new ResultNotStoredError()
+      if (row.status < 200 || row.status > 299) throw new ResultNotStoredError(`this key was resolved with the status ${row.status}, so it has no result`)
       try {
         return { value: JSON.parse(row.body.toString()), replayed: true }
       } catch {
@@ -108,7 +109,7 @@ async function runJob (base, warn, scope, key, args, work, given) {
   if (replacement?.outcome !== 'replay' && declared === 'unknown') throw new InDoubtError()
   if (replacement) return readOutcome(replacement, options.lease)
   if (reply.status === STILL_RUNNING) throw new InProgressError(options.lease)
-  if (!declared && (!reply.body || reply.body.length > options.limit)) throw new ResultNotStoredError(error ? { cause: error } : undefined)
+  if (!declared && (!reply.body || reply.body.length > options.limit)) throw new ResultNotStoredError(undefined, error ? { cause: error } : undefined)
   return { value: reply.body ? JSON.parse(reply.body.toString()) : value, replayed: false }
 }
 

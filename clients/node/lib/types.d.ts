@@ -170,7 +170,7 @@ export class UnavailableError extends RunError {
 export class InDoubtError extends RunError {}
 /** The key was used with other arguments, or under another schema. A retry cannot succeed. */
 export class MismatchError extends RunError {}
-/** The work is done, but its result was too large or was not JSON. Acknowledge the job. */
+/** The work is done, but its result was too large or was not JSON, or an operator resolved the key without one. Acknowledge the job. */
 export class ResultNotStoredError extends RunError {}
 /** Returns true the first time a key is seen. Do the work in the same transaction. It covers only writes to this database; for other work, use `Guard.run`. */
 export function once (tx: Transaction, options: OnceOptions): Promise<boolean>

@@ -73,12 +73,15 @@ test('bad input is refused before anything is claimed', async () => {
 test('a result that JSON would lose, or that cannot be read, is reported as done', async () => {
   for (const result of [NaN, { ids: new Set([1]) }, 1n, never, 'x'.repeat(99)]) {
     const key = createKey()
-    for (const work of [() => result, never]) await assert.rejects(guard.run('jobs', key, null, work, { limit: 100 }), ResultNotStoredError)
+    for (const work of [() => result, never]) await assert.rejects(guard.run('jobs', key, null, work, { limit: 100 }), { name: 'ResultNotStoredError', message: /too large/ })
   }
   const key = createKey()
   await guard.run('jobs', key, null, () => 'x'.repeat(98), { limit: 100 })
-  await admin.query("UPDATE guard.idempotency_keys SET response_body = '{' WHERE key = $1", [key])
-  await assert.rejects(guard.run('jobs', key, null, never), ResultNotStoredError)
+  const resolve = (status, body) => admin.query('UPDATE guard.idempotency_keys SET response_status = $2, response_body = $3 WHERE key = $1', [key, status, body])
+    .then(() => guard.run('jobs', key, null, never))
+  await assert.rejects(resolve(200, '{'), ResultNotStoredError)
+  await assert.rejects(resolve(402, '{}'), { name: 'ResultNotStoredError', message: /status 402/ })
+  assert.deepEqual(await resolve(201, '7'), { value: 7, replayed: true })
 })
 
 test('whatever the function throws reaches the caller, and a release stores nothing', async () => {
@@ -144,6 +147,15 @@ for (const name of ['pg', 'knex', 'drizzle', 'prisma', 'typeorm']) {
     await transact(db, (tx) => assert.rejects(guard.run('jobs', key, null, never, { transaction: tx }), { name: 'TypeError', message: /transaction must be/ }))
   })
 }
+
+test("a job that needs its caller's lock ends the caller, and the log names the cause", async (t) => {
+  const [db, key, count] = [layers.knex.open(2), createKey(), captureLog(t)]
+  t.after(() => db.destroy())
+  const lock = async () => { await db.raw('SELECT pg_advisory_xact_lock(hashtext(?))', [key]) }
+  let inner
+  await assert.rejects(guard.run('outer', key, null, () => lock().then(() => (inner = guard.run('inner', key, null, lock, { transaction: db }))), { transaction: db, lease: 0.5 }), InDoubtError)
+  assert.deepEqual([await inner, count(/waits for itself/) > 0], [{ value: null, replayed: false }, true])
+})
 
 test('the stand-in checks the input, decodes the result and needs no database', async (t) => {
   const tx = {}
