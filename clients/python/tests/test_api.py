@@ -3,13 +3,15 @@
 import functools
 import uuid
 from contextlib import suppress
+from contextvars import ContextVar
 from typing import Any
 from unittest.mock import AsyncMock, patch
 
 import asyncpg
+import fastapi
 import payonce
 import psycopg
-from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, HTTPException
+from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, HTTPException, UploadFile
 from fastapi.responses import JSONResponse
 from payonce._postgres.statements import fetch
 from payonce.testing import stand_in
@@ -27,6 +29,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 from support import URL, AppTest, read_example, with_driver
+
+CLOSES_BEFORE_TASKS = 106 <= int(fastapi.__version__.split(".")[1]) <= 117
 
 
 async def read_request_no(request: Request) -> Any:
@@ -69,6 +73,50 @@ class APITest(AppTest):
             self.route()(charge)
             self.assertEqual([await self.post(self.key + name) for name in "ab"], ["201", "201"])
         self.assertEqual(sum("background tasks of the handler" in line for line in logs.output), 1)
+
+    async def test_task_gets_its_dependency_open(self) -> None:
+        async def open_resource() -> Any:
+            yield events
+            events.append("closed")
+            assert not fails
+
+        def pass_on(tasks: BackgroundTasks, resource: Any = Depends(open_resource)) -> None:
+            tasks.add_task(lambda given: given.append("task"), resource)
+
+        async def capture(tasks: BackgroundTasks, resource: Any = Depends(open_resource)) -> None:
+            tasks.add_task(lambda: resource.append("task"))
+
+        for handler, options in ((pass_on, {}), (capture, {}), (capture, {"transaction": True})):
+            events, fails = [], False
+            self.start()
+            self.route(**options)(handler)
+            await self.expect("201")
+            self.assertEqual(events, ["closed", "task"] if CLOSES_BEFORE_TASKS else ["task", "closed"])
+            await self.expect("201 replay")
+        self.start()
+        self.route()(capture)
+        fails = True  # as a commit after yield may
+        await self.expect("500" if CLOSES_BEFORE_TASKS else "201", "409 outcome_unknown")
+
+    async def test_task_gets_its_upload_and_context(self) -> None:
+        async def choose_tenant() -> Any:
+            token = tenant.set("acme")
+            yield
+            tenant.reset(token)
+
+        def read_later(tasks: BackgroundTasks, file: UploadFile) -> None:
+            tasks.add_task(lambda: seen.append(file.file.closed))
+
+        def name_tenant(tasks: BackgroundTasks, _: None = Depends(choose_tenant)) -> None:
+            tasks.add_task(lambda: seen.append(tenant.get(None)))
+
+        seen, tenant = [], ContextVar("tenant")
+        body = b'--x\r\nContent-Disposition: form-data; name="file"; filename="a"\r\n\r\n1\r\n--x--\r\n'
+        for handler in (read_later, name_tenant):
+            self.start()
+            self.route()(handler)
+            await self.expect("201", "201 replay", body=body, content_type="multipart/form-data; boundary=x")
+        self.assertEqual(seen, [CLOSES_BEFORE_TASKS, "acme"])
 
     async def test_bad_keys_in_the_body_never_run_unguarded(self) -> None:
         self.route(key=read_request_no, optional=True, limit=400)(fail)

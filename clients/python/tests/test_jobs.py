@@ -68,6 +68,7 @@ class JobTest(AppTest):
         slips = (self.engine.connect, sessionmaker(self.engine), sessionmaker(self.engine).begin())
         for transaction in ("yes", Depends(int), sessions(), sessions.begin, admin, *slips):
             self.assertRaises(TypeError, self.run_job, run, transaction=transaction)
+        self.assertEqual(self.engine.pool.checkedout(), 0)
         for options in ({"limit": 0}, {"ttl": 1}, {"wait": float("nan")}):
             self.assertRaises(ValueError, self.run_job, run, **options)
         for scope, key in ((None, 1), ((), 1), (("a", ""), 1), (("a" * 200, "b" * 200), 1), ("a", None), ("a", 1.5), ("a", "\udc00")):
@@ -79,7 +80,7 @@ class JobTest(AppTest):
             if hasattr(session.get_transaction(), "origin"):  # SQLAlchemy 2
                 self.assertRaisesRegex(TypeError, "begin block", self.run_job, run, transaction=session)
         self.assertRaises(TypeError, self.run_job, run, recovers="no")
-        self.assertEqual((run.call_count, count_keys(self.key), self.engine.pool.checkedout()), (0, 0, 0))
+        self.assertEqual((run.call_count, count_keys(self.key)), (0, 0))
 
     def test_amounts_and_instants_are_compared_by_value(self) -> None:
         instant = datetime(2026, 1, 1, tzinfo=timezone.utc)

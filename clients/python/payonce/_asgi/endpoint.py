@@ -26,6 +26,7 @@ from .._transactions.choice import join_session, open_transaction
 from .exchange import Exchange, call_with_request
 from .routes import has_yield
 from .stand_in import DirectCall
+from .tasks import need_open_resources
 
 _mark_as_async = getattr(inspect, "markcoroutinefunction", None)  # Python 3.12
 
@@ -146,20 +147,20 @@ class Endpoint:
             raise
         if attempt:
             attempt.leave_handler(raised=False)
-        # Background tasks start when the response has been stored and sent.
         if isinstance(result, Response) and result.background not in (None, tasks):
             tasks.tasks, result.background = [result.background], None
-        exchange.background, tasks.tasks = list(tasks.tasks), []
-        if exchange.background and not self._has_checked_tasks:
-            self._check_tasks(request)
+        if tasks.tasks:
+            self._schedule(tasks, exchange, getattr(request.scope.get("route"), "dependant", None), kwargs)
         return result
 
-    def _check_tasks(self, request: Request) -> None:
-        """FastAPI would run them before it closes these. The guard cannot: a dependency that commits may still fail the request."""
-        self._has_checked_tasks, dependant = True, getattr(request.scope.get("route"), "dependant", None)
-        if (dependant and has_yield(dependant)) or request.headers.get("content-type", "").startswith("multipart/"):
-            message = "the background tasks of %s run after its uploads and dependencies with yield have closed, so they must not use those"
-            log.warning(message, self._name)
+    def _schedule(self, tasks: BackgroundTasks, exchange: Exchange, dependant: Any, arguments: dict[str, Any]) -> None:
+        if dependant and need_open_resources(tasks.tasks, dependant, arguments):
+            return exchange.leave_tasks(tasks.tasks)
+        exchange.postpone_tasks(list(tasks.tasks))
+        tasks.tasks = []
+        if dependant and not self._has_checked_tasks and has_yield(dependant):
+            self._has_checked_tasks = True
+            log.warning("the background tasks of %s run after its dependencies have closed, because no task was given one", self._name)
 
     def _call(self, args: Sequence[Any], kwargs: dict[str, Any], claim: Claim | None) -> Any:
         call = functools.partial(self._handler, *args, **kwargs, **dict.fromkeys(self._claims, claim))

@@ -1,9 +1,11 @@
 """The ASGI side: records the request body and holds back the response of a claimed request."""
 
 import asyncio
+import contextvars
+import copy
 import inspect
 from collections import deque
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
@@ -30,7 +32,6 @@ class Exchange:
     """Passes everything through until begin claims a key."""
 
     def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int, engine: object = None) -> None:
-        self.background: list[Callable[[], Awaitable[None]]] = []
         self.attempt: Attempt | None = None
         self.responds_early = False
         """The response must be stored before dependencies with yield close, because one of them has the transaction."""
@@ -39,6 +40,9 @@ class Exchange:
         self._has_body = self._disconnected = self._has_given_up = False
         self._unread: deque[Message] = deque()
         self._held: list[Message] = []
+        self._tasks: list[Any] = []
+        self._task_context: contextvars.Context | None = None  # it is set if the guard runs the tasks
+        self._sends_early = self._is_sent = False
         self._answer: http.Response | None = None  # a replay or a refusal
 
     async def begin(
@@ -203,7 +207,23 @@ class Exchange:
                 await self.give_up()
         if self._answer:
             await self._send_answer(self._answer)
-        for task in self.background:
+        if self._task_context and self._tasks:
+            await self._task_context.run(asyncio.create_task, self._run_tasks())
+
+    def postpone_tasks(self, tasks: list[Any]) -> None:
+        """They run in the handler's context, when the response has been stored and sent."""
+        self._tasks, self._task_context = tasks, contextvars.copy_context()
+
+    def leave_tasks(self, tasks: list[Any]) -> None:
+        """The app runs them once it has sent the response, so that leaves before dependencies close.
+
+        Without a transaction of the guard's, one of those may still fail to commit, so the response is stored only afterwards.
+        """
+        self._tasks, self._task_context, self._sends_early = tasks, None, True
+        self.responds_early |= bool(self.attempt and self.attempt.transaction)
+
+    async def _run_tasks(self) -> None:
+        for task in self._tasks:
             await task()
 
     async def _pass_error_on(self) -> bool:
@@ -233,6 +253,10 @@ class Exchange:
         self._held.append(message)
         if respond_at_once and self._has_response():
             await self._respond(send)
+        elif self._sends_early and self._has_response():
+            self._is_sent = True
+            for part in copy.deepcopy(self._held):  # outer middleware changes the headers
+                await send(part)
 
     async def give_up(self) -> None:
         """Ends an attempt that made no complete response."""
@@ -271,8 +295,11 @@ class Exchange:
         start, body = self._held[0], b"".join([part.get("body", b"") for part in self._held])
         start["headers"] = list(start.get("headers", ()))
         headers = _decode_headers(start["headers"])
-        if other := await self._finish(http.Response(int(start["status"]), headers, body)):
-            self.background.clear()
+        other = await self._finish(http.Response(int(start["status"]), headers, body))
+        if self._is_sent:
+            return
+        if other:
+            self._tasks.clear()
             await _to_starlette(other)(self._scope, self._receive, send)
         else:
             await send({"type": "http.response.start", "status": start["status"], "headers": start["headers"]})
