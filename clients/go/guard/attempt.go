@@ -39,18 +39,18 @@ type attempt struct {
 
 // perform calls the application's code with a context that carries the claim.
 func (a *attempt) perform(ctx context.Context, work func(context.Context)) {
-	if a.tx != nil {
-		a.server = findServer(a.tx.conn)
-		defer watchSelfWait(ctx, listHolders(), a.server)()
-	}
 	ctx = context.WithValue(ctx, contextKey{}, &a.claim)
-	goroutine.Mark(a, func() {
-		if around := a.route.around; around != nil {
-			around(&a.claim, func() { work(ctx) })
-		} else {
-			work(ctx)
-		}
-	})
+	call := func() { work(ctx) }
+	if around := a.route.around; around != nil {
+		call = func() { around(&a.claim, func() { work(ctx) }) }
+	}
+	if a.tx == nil {
+		call()
+		return
+	}
+	a.server = findServer(a.tx.conn)
+	defer watchSelfWait(ctx, listHolders(), a.server)()
+	goroutine.Mark(&a.claim, call)
 }
 
 // readDeclared returns the result that the application has declared through its claim, or ByStatus.

@@ -16,7 +16,10 @@ import (
 // checkHealth fails whenever the release of a savepoint would.
 const checkHealth = "SAVEPOINT payonce_check; RELEASE payonce_check"
 
-var rollbackStatement = regexp.MustCompile(`(?i)^\s*(ROLLBACK|ABORT)(\s+(WORK|TRANSACTION))?[\s;]*$`)
+var (
+	rollbackStatement = regexp.MustCompile(`(?i)^\s*(ROLLBACK|ABORT)(\s+(WORK|TRANSACTION))?[\s;]*$`)
+	writeStatement    = regexp.MustCompile(`(?is)\b(INSERT|DELETE|MERGE|CALL|TRUNCATE|UPDATE\b.*\bSET)\b`)
+)
 
 var errOuterTransaction = errors.New("payonce: the function of Run cannot use a transaction that began before it, " +
 	"whose rollback would lose rows that the stored result reports; use the function's own context and claim")
@@ -32,6 +35,10 @@ type level struct {
 	restarts  int
 	// wasSealed means that the seal is older than the savepoint.
 	wasSealed bool
+	// root is the nested transaction at the top level that this one is, or is part of.
+	root *level
+	// hasOtherWrites means that a write which is not its own has run while it was open.
+	hasOtherWrites bool
 }
 
 // use runs one call of the handler, unless the transaction is over. text is its statement, or "" if that is not known.
@@ -53,6 +60,11 @@ func (l *level) use(ctx context.Context, text string, call func() error) error {
 		return err
 	}
 	l.tx.used = true
+	for open := range l.tx.openLevels {
+		if open != l.root && (text == "" || writeStatement.MatchString(text)) {
+			open.hasOtherWrites = true
+		}
+	}
 	if err := l.tx.prepareFor(ctx, text); err != nil {
 		return err
 	}
@@ -126,6 +138,7 @@ func (l *level) addLevel(ctx context.Context, endTurn func()) (inner *level, err
 		return nil, l.refuse(ctx)
 	}
 	inner, t.used = &level{tx: t, errDone: l.errDone, nested: true, restarts: t.restarts, wasSealed: t.isSealed}, true
+	inner.root = cmp.Or(l.root, inner)
 	if err = cmp.Or(ctx.Err(), l.awaitResults(ctx)); err == nil && t.hasWork {
 		t.savepoints++
 		inner.savepoint = fmt.Sprint("payonce_", t.savepoints)
@@ -164,6 +177,10 @@ func (l *level) keepWrites(ctx context.Context) error {
 }
 
 func (l *level) undoWrites(ctx context.Context) error {
+	if l.hasOtherWrites {
+		slog.ErrorContext(ctx, "payonce: the rollback of a nested transaction also discards a write that ran beside it, because both share one connection; "+
+			"move that write after the rollback, or outside the route's transaction")
+	}
 	if l.savepoint != "" {
 		l.tx.isSealed = l.wasSealed
 		return cmp.Or(l.tx.command(ctx, "ROLLBACK TO "+l.savepoint+"; RELEASE "+l.savepoint), l.tx.sealIfExposed(ctx))

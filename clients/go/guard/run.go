@@ -26,8 +26,11 @@ const (
 //
 // The key is a business ID of 1 to 255 characters. arguments are the values that a later call must repeat.
 // The options are Recovers, Lease, TTL (30 days by default), Limit, Wait and those that join a transaction.
-// The first call also returns the value that is decoded from the JSON, so all callers get the same.
+// The first call also returns the value that is decoded from the JSON, so all callers get the same:
+// unexported fields are zero, and a number in an interface is a json.Number. If work calls Claim.Release and returns
+// a value, Run returns that value, stores nothing and rolls its transaction back.
 // Inside a route or a job that has a transaction, work runs outside that transaction, and cannot use it.
+// Its writes then commit on a second connection. Take that from another pool, or a burst of requests can exhaust theirs.
 //
 // An error or a panic of work reaches the caller unchanged, and counts as a route's 500: the key is in doubt,
 // unless work has called Claim.Release or its transaction has rolled back. If ctx has ended by then, it counts as a 504.
@@ -39,8 +42,8 @@ func Run[T any](
 	switch {
 	case err != nil:
 		return value, false, fmt.Errorf("%w: %w", ErrInvalidArgument, err)
-	case work == nil:
-		return value, false, fmt.Errorf("%w: the function is nil", ErrInvalidArgument)
+	case work == nil || ctx == nil:
+		return value, false, fmt.Errorf("%w: the function or the context is nil", ErrInvalidArgument)
 	case ctx.Err() != nil:
 		return value, false, ctx.Err()
 	}
@@ -155,7 +158,12 @@ func encodeResult(value any, limit int64) (body []byte, err error) {
 
 func decodeResult[T any](body []byte) (value T, err error) {
 	defer recoverCodec(&err)
-	err = json.Unmarshal(body, &value)
+	if !json.Valid(body) {
+		return value, errors.New("the stored result is not JSON")
+	}
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.UseNumber() // A float64 would round a long ID.
+	err = decoder.Decode(&value)
 	return value, err
 }
 

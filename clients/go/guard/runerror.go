@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // The kinds of a RunError. Test for them with errors.Is.
@@ -17,8 +19,11 @@ var (
 	ErrInDoubt = errors.New("whether the work was done is not known")
 	// ErrMismatch means that the key was used with other arguments, or under another schema. No retry can succeed.
 	ErrMismatch = errors.New("this key was used with other arguments")
-	// ErrResultNotStored means that the work is done, but its result was too large or did not survive JSON. Acknowledge the job.
+	// ErrResultNotStored means that the work is done, but its result was too large or could not be encoded or decoded. Acknowledge the job.
 	ErrResultNotStored = errors.New("the job has finished, but its result is not available")
+	// ErrCommitFailed means that the function returned, but its transaction could not commit, for example because of a
+	// deferred constraint or an ignored error. Treat it like an error of the function.
+	ErrCommitFailed = errors.New("the transaction was rolled back")
 	// ErrSetup means that the work did not run because of a fault that no retry repairs, such as missing SQL or privileges.
 	ErrSetup = errors.New("the guard's setup is wrong")
 )
@@ -28,7 +33,7 @@ var ErrInvalidArgument = errors.New("payonce: invalid argument")
 
 // RunError says why Run has no value to return.
 type RunError struct {
-	// Kind is ErrInProgress, ErrUnavailable, ErrInDoubt, ErrMismatch, ErrResultNotStored or ErrSetup.
+	// Kind is ErrInProgress, ErrUnavailable, ErrInDoubt, ErrMismatch, ErrResultNotStored, ErrCommitFailed or ErrSetup.
 	Kind error
 	// RetryAfter is how long to wait before a retry. It is zero unless Kind is ErrInProgress or ErrUnavailable.
 	RetryAfter time.Duration
@@ -59,6 +64,10 @@ func (o *outcome) describeError(ctx context.Context, lease time.Duration) error 
 		return &RunError{Kind: ErrMismatch}
 	case "other_schema":
 		return &RunError{Kind: ErrMismatch, cause: setupError(contract.Messages[o.name])}
+	case "failed":
+		if o.cause != nil && (!isTransient(o.cause) || errors.Is(o.cause, pgx.ErrTxCommitRollback)) {
+			return &RunError{Kind: ErrCommitFailed, cause: o.cause}
+		}
 	case "not_stored":
 		return &RunError{Kind: ErrResultNotStored, cause: o.cause}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -31,8 +30,13 @@ func WatchConn(ctx context.Context, conn *sql.Conn) (stop func()) {
 
 // listHolders returns the attempts whose transactions cannot end before the caller returns: those whose
 // handlers are further up on its goroutine. Another goroutine may wait for them, because it may outlive them.
-func listHolders() []*attempt {
-	return slices.DeleteFunc(goroutine.ListMarks[*attempt](), func(a *attempt) bool { return a.server == nil })
+func listHolders() (holders []*attempt) {
+	for _, claim := range goroutine.ListMarks[*Claim]() {
+		if claim.attempt.server != nil {
+			holders = append(holders, claim.attempt)
+		}
+	}
+	return holders
 }
 
 // watchSelfWait cancels each statement on waiter that waits for a holder's transaction, until stop is called.

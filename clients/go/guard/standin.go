@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"database/sql"
@@ -17,6 +18,9 @@ func (a *attempt) standIn(ctx context.Context) *outcome {
 	if claim.Key != "" {
 		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", claim.scope, claim.Key))
 		claim.DownstreamKey = formatUUID(sum[:])
+	}
+	if given := FromContext(ctx); given != nil && given.attempt == nil && a.request.target == contract.RunTarget { // from guardtest.WithClaim
+		claim.Recovered, claim.DownstreamKey = given.Recovered, cmp.Or(given.DownstreamKey, claim.DownstreamKey)
 	}
 	if s.connect == nil || s.ownsPool && s.guard.unusable != nil {
 		return nil

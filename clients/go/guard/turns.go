@@ -15,7 +15,7 @@ import (
 type turns struct{ current atomic.Pointer[turn] }
 
 type turn struct {
-	owner any
+	owner string
 	ended chan struct{}
 	// isStuck means that a goroutine has given up waiting.
 	isStuck atomic.Bool
@@ -23,16 +23,16 @@ type turn struct {
 
 // take waits until no other goroutine has the turn. end may be called more than once.
 func (t *turns) take(ctx context.Context) (end func()) {
-	own := &turn{owner: goroutine.Identify(), ended: make(chan struct{})}
+	own := &turn{owner: goroutine.ReadID(), ended: make(chan struct{})}
 	for !t.current.CompareAndSwap(nil, own) {
-		if other := t.current.Load(); other != nil && (goroutine.IsCurrent(other.owner) || other.isStuck.Load() || !other.await(ctx)) {
+		if other := t.current.Load(); other != nil && (other.owner == own.owner || other.isStuck.Load() || !other.await(ctx)) {
 			return func() {}
 		}
 	}
 	return t.newEnd(own)
 }
 
-// takeLast is take for a caller that will not take another turn, which saves identifying it.
+// takeLast is take for a caller that will not take another turn, which saves reading its ID.
 func (t *turns) takeLast(ctx context.Context) (end func()) {
 	if own := (&turn{ended: make(chan struct{})}); t.current.CompareAndSwap(nil, own) {
 		return t.newEnd(own)

@@ -20,22 +20,30 @@ type handler struct {
 }
 
 var (
+	// handlers maps the *guard.Claim of each running handler to its *handler.
+	handlers sync.Map
 	// reported holds the callers that have been logged.
 	reported sync.Map
 
 	libraryFunction = regexp.MustCompile(`^(gorm\.io/|github\.com/payonce/payonce/clients/go/guardgorm\.)`)
 )
 
+func watchHandler(claim *guard.Claim, joinsAll bool, run func()) {
+	handlers.Store(claim, &handler{tx: claim.SQL, joinsAll: joinsAll})
+	defer handlers.Delete(claim)
+	run()
+}
+
 // findHandler returns the handler that is running on this goroutine with a transaction of db, if there is one.
+// The function of guard.Run does not see the handlers around it.
 func findHandler(db *sql.DB) *handler {
 	for _, mark := range goroutine.ListMarks[any]() {
-		switch running := mark.(type) {
-		case *goroutine.Job:
-			return nil
-		case *handler:
-			if running.tx != nil && running.tx.DB() == db {
-				return running
-			}
+		if _, isJob := mark.(*goroutine.Job); isJob {
+			break
+		}
+		value, _ := handlers.Load(mark)
+		if running, ok := value.(*handler); ok && running.tx != nil && running.tx.DB() == db {
+			return running
 		}
 	}
 	return nil

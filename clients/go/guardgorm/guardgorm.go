@@ -55,7 +55,7 @@ func join(db *gorm.DB, joinsAll bool) guard.Option {
 	}
 	return func(route *guard.Route) {
 		guard.JoinDB(base)(route)
-		route.Surround(func(claim *guard.Claim, run func()) { goroutine.Mark(&handler{tx: claim.SQL, joinsAll: joinsAll}, run) })
+		route.Surround(func(claim *guard.Claim, run func()) { watchHandler(claim, joinsAll, run) })
 	}
 }
 
@@ -173,7 +173,7 @@ func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) 
 	if tx := r.findJoined(ctx); tx != nil {
 		return tx, func() {}
 	}
-	if goroutine.ListMarks[*handler]() == nil || !r.isViewOfPool(r.ConnPool) {
+	if goroutine.ListMarks[*guard.Claim]() == nil || !r.isViewOfPool(r.ConnPool) {
 		return r.ConnPool, func() {}
 	}
 	// The call could wait for its own request, so it gets a connection that the guard can watch.

@@ -53,6 +53,7 @@ func standIn(report func(string)) (end func()) {
 }
 
 // WithClaim returns a context in which a handler that is called directly finds this claim.
+// Under StandIn, the function of guard.Run gets its Recovered and DownstreamKey.
 func WithClaim(ctx context.Context, claim *guard.Claim) context.Context {
 	return context.WithValue(ctx, guard.ClaimKey, claim) //nolint:staticcheck // Gin's contexts need a string as the key
 }

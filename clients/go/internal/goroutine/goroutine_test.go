@@ -22,13 +22,13 @@ func TestEachGoroutineFindsItsOwnMarks(t *testing.T) {
 	for depth := range count {
 		go func() {
 			defer ended.Done()
-			outer, inner, unmarked := new(int), new(int), Identify()
+			outer, inner := new(int), new(int)
 			check := func() {
 				marked.Done()
 				marked.Wait()
-				own, isShared := Identify(), make(chan bool)
-				go func() { isShared <- IsCurrent(own) || IsCurrent(unmarked) || ListMarks[any]() != nil }()
-				if <-isShared || !IsCurrent(own) || !IsCurrent(unmarked) || !slices.Equal(ListMarks[*int](), []*int{inner, outer}) {
+				isShared := make(chan bool)
+				go func() { isShared <- ListMarks[any]() != nil }()
+				if <-isShared || !slices.Equal(ListMarks[*int](), []*int{inner, outer}) {
 					t.Errorf("the goroutine with %d more frames was not recognized", depth)
 				}
 			}
@@ -36,7 +36,7 @@ func TestEachGoroutineFindsItsOwnMarks(t *testing.T) {
 		}()
 	}
 	ended.Wait()
-	if len(free) != len(values)-1 {
-		t.Errorf("%d of %d numbers are free", len(free), len(values)-1)
+	for id := range marks.Range {
+		t.Errorf("goroutine %s is still marked", id)
 	}
 }

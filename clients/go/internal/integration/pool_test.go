@@ -74,6 +74,26 @@ func TestUnendedTransactionIsLogged(t *testing.T) {
 	f.expectLog(log, 1, "neither committed nor rolled back")
 }
 
+func TestWriteThatAnotherRollbackDiscardsIsLogged(t *testing.T) {
+	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
+		db, log := open(1), f.captureLog()
+		f.expect(f.serve(func(ctx context.Context) error {
+			for _, beside := range []func() error{
+				func() error { return db.run(ctx)("SELECT FROM orders WHERE false FOR UPDATE") },
+				func() error { return db.run(ctx)(f.writeOrder()) },
+				func() error { return db.transact(ctx, func(run runner) error { return run(f.writeOrder()) }) },
+			} {
+				f.expectError(db.transact(ctx, func(run runner) error {
+					f.check(errors.Join(run(f.writeOrder()), beside()))
+					return errDeclined
+				}), errDeclined.Error())
+			}
+			return nil
+		}, db.join), 0, "201")
+		f.expectLog(log, 2, "also discards a write")
+	})
+}
+
 func TestHandlerThatWaitsForItselfEnds(t *testing.T) {
 	for name, size := range map[string]string{"for a connection": "1", "for its lock": "2"} {
 		run(t, name, func(f *fixture) {

@@ -62,6 +62,7 @@ func TestJobResults(t *testing.T) {
 		_, _, err := guard.Run(f.t.Context(), f.guard, "jobs", f.key, nil, give(1))
 		f.expectError(err, "status 402")
 	})
+	run(t, "long number", func(f *fixture) { expectJob(f, "9007199254740993 false", give[any](int64(9007199254740993))) })
 	run(t, "at the limit", func(f *fixture) { expectJob(f, "<> false", give("<>"), guard.Limit(4)) })
 	run(t, "released", func(f *fixture) {
 		expectJob(f, "1 false", func(_ context.Context, claim *guard.Claim) (int, error) { claim.Release(); return 1, nil })
@@ -123,7 +124,8 @@ func TestJobJoinsEachLayer(t *testing.T) {
 			}
 		}
 		expectJob(f, errDeclined, write(errDeclined, "SELECT 1"), db.join)
-		expectJob(f, guard.ErrUnavailable, write(nil, "SELECT 1 / 0"), db.join)
+		expectJob(f, guard.ErrCommitFailed, write(nil, "SELECT 1 / 0"), db.join)
+		expectJob(f, guard.ErrCommitFailed, write(nil, "ROLLBACK"), db.join)
 		f.expect(nil, 0)
 		expectJob(f, "1 false", write(nil, "SELECT 1"), db.join)
 		expectJob(f, "1 true", write(nil, "SELECT 1"), db.join)
@@ -199,6 +201,11 @@ func TestStandInRunsEveryJob(t *testing.T) {
 	expectJob(f, "1 false", give(1), guard.Transaction())
 	expectJob(f, "map[A:2] false", give[any](struct{ A int }{2}))
 	expectJob(f, guard.ErrResultNotStored, give(func() {}))
+	recovered, _, err := guard.Run(guardtest.WithClaim(t.Context(), &guard.Claim{Recovered: true}), f.guard, "jobs", f.key, nil,
+		func(_ context.Context, claim *guard.Claim) (bool, error) { return claim.Recovered, nil })
+	if !recovered {
+		t.Errorf("the job did not get the test's claim: %v", err)
+	}
 }
 
 func TestResetFreesAJob(t *testing.T) {
