@@ -172,6 +172,15 @@ class Patterns {
 
     private void addEntities(EntityManager entities) {
         add("changed-entity", order -> services.run(() -> entities.find(Wallet.class, order).balance -= 10));
+        patterns.put("entity-then-sql", order -> {
+            services.run(() -> entities.find(Wallet.class, order).balance -= 10);
+            debit(order, 1);
+            return jdbc.queryForObject("SELECT balance FROM twin_wallets WHERE order_id = ?", String.class, order);
+        });
+        add("cleared-entity", order -> {
+            services.run(() -> entities.find(Wallet.class, order).balance -= 10);
+            entities.clear();
+        });
         patterns.put("masked-entity", order -> {
             AtomicReference<Wallet> wallet = new AtomicReference<>();
             services.read(() -> wallet.set(entities.find(Wallet.class, order)));

@@ -7,8 +7,10 @@ import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.MethodMatcher;
+import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.AopUtils;
+import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.StaticMethodMatcherPointcutAdvisor;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.transaction.TransactionDefinition;
@@ -16,7 +18,7 @@ import org.springframework.transaction.interceptor.BeanFactoryTransactionAttribu
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
 import org.springframework.transaction.interceptor.TransactionInterceptor;
 
-/** Tells a route's or a job's transaction of each Transactional method that wants an isolation level or a transaction of its own. */
+/** Tells a route's or a job's transaction of each Transactional method. */
 record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInterceptor {
     /** Adds this advice inside the proxy's own. A guarded method's Transactional moves inside the guard, where it joins the route's transaction. */
     static void adapt(Advised proxy) {
@@ -30,11 +32,13 @@ record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInt
                     proxy.replaceAdvisor(own, advise(interceptor, (method, target) -> isTransactional.matches(method, target) && !isGuarded(method, target)));
                     proxy.addAdvisor(inside);
                 }
-                ServiceAdvice advice = new ServiceAdvice(interceptor.getTransactionAttributeSource());
-                Advisor watching = advise(advice, advice::isOfInterest);
-                if (AopUtils.canApply(watching, type)) {
-                    proxy.addAdvisor(watching);
-                }
+            }
+        }
+        Advisor[] advisors = proxy.getAdvisors();
+        for (int i = advisors.length - 1; i >= 0; i--) { // A repository of Spring Data has its own interceptor.
+            if (advisors[i] instanceof PointcutAdvisor own && own.getAdvice() instanceof TransactionInterceptor interceptor
+                    && interceptor.getTransactionAttributeSource() != null) {
+                proxy.addAdvisor(i + 1, new DefaultPointcutAdvisor(own.getPointcut(), new ServiceAdvice(interceptor.getTransactionAttributeSource())));
             }
         }
     }
@@ -46,18 +50,7 @@ record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInt
             return invocation.proceed();
         }
         TransactionDefinition wanted = attributes.getTransactionAttribute(invocation.getMethod(), AopUtils.getTargetClass(invocation.getThis()));
-        Runnable stop = transaction.enterService(invocation.getMethod(), wanted.getIsolationLevel());
-        try {
-            return invocation.proceed();
-        } finally {
-            stop.run();
-        }
-    }
-
-    private boolean isOfInterest(Method method, Class<?> type) {
-        TransactionDefinition wanted = attributes.getTransactionAttribute(method, type);
-        return wanted != null && (wanted.getIsolationLevel() != TransactionDefinition.ISOLATION_DEFAULT
-            || wanted.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW);
+        return wanted == null ? invocation.proceed() : transaction.runService(invocation, wanted);
     }
 
     private static boolean isGuarded(Method method, Class<?> type) {

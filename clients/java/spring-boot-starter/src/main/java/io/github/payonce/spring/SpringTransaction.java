@@ -4,13 +4,13 @@ import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.Guard;
 import io.github.payonce.guard.Job;
 import io.github.payonce.guard.Transaction;
-import java.lang.reflect.Method;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.Map;
 import javax.sql.DataSource;
+import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.core.Ordered;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -49,6 +49,7 @@ class SpringTransaction implements Transaction {
     private ConnectionHolder lent;
     private boolean hadSession;
     private boolean flushed;
+    private boolean inService;
     private boolean ending;
     private boolean committing;
     private boolean hasCommitted;
@@ -160,17 +161,42 @@ class SpringTransaction implements Transaction {
         }
     }
 
-    /** Prepares for a Transactional method that has joined this transaction or suspended it. Run the result after the method. */
-    Runnable enterService(Method service, int isolation) throws SQLException {
+    /** Runs a Transactional method that has joined this transaction or suspended it. */
+    Object runService(MethodInvocation service, TransactionDefinition wanted) throws Throwable {
         if (ending || claim == null) {
-            return () -> { };
+            return service.proceed();
         }
-        if (!suspended && LEVELS.containsKey(isolation) && !Guard.raiseIsolation(claim, LEVELS.get(isolation))) {
-            warn(service + " asks for the isolation level " + LEVELS.get(isolation)
+        if (suspended) {
+            return runSeparateService(service);
+        }
+        String level = LEVELS.get(wanted.getIsolationLevel());
+        if (level != null && !Guard.raiseIsolation(claim, level)) {
+            warn(service.getMethod() + " asks for the isolation level " + level
                 + ", but joins a weaker transaction that has begun; set the route's option isolation");
         }
-        return suspended && TransactionSynchronizationManager.getResource(dataSource) instanceof ConnectionHolder separate && separate != lent
-            && separate.getConnectionHandle() != null ? Guard.watchForSelfWait(claim, separate.getConnection(), connection) : () -> { };
+        if (inService || wanted.getPropagationBehavior() == TransactionDefinition.PROPAGATION_SUPPORTS) {
+            return service.proceed();
+        }
+        inService = true;
+        try {
+            Object result = service.proceed();
+            if (!wanted.isReadOnly() && !isRollbackOnly()) {
+                status.flush(); // Without the guard, this method would commit now, and later SQL would see its entities.
+            }
+            return result;
+        } finally {
+            inService = false;
+        }
+    }
+
+    private Object runSeparateService(MethodInvocation service) throws Throwable {
+        Runnable stop = TransactionSynchronizationManager.getResource(dataSource) instanceof ConnectionHolder separate
+            && separate != lent && separate.getConnectionHandle() != null ? Guard.watchForSelfWait(claim, separate.getConnection(), connection) : () -> { };
+        try {
+            return service.proceed();
+        } finally {
+            stop.run();
+        }
     }
 
     /** Runs a job in this transaction. outerConnection is that of the transaction which this one has suspended, or null. */
