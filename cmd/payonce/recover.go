@@ -194,6 +194,9 @@ func (c *recoverCall) endWindow(cmd *cobra.Command, desk *operator.Desk) error {
 	if proof != "" && !c.force {
 		return refuseToEnd(proof)
 	}
+	if report.Window.IsBusy() {
+		cmd.PrintErrln("Orders or lists have not been checked yet, so payonce may not know of a loss. Go on only if the failover was synchronous.")
+	}
 	question := cmp.Or(proof, "This declares that nothing was lost. If commits were lost, a charge or refund can then be paid twice.")
 	if err := c.confirm(cmd, question); err != nil {
 		return err

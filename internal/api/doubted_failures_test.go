@@ -136,6 +136,24 @@ func TestEventsOfAFailureWaitWhileItsRetryMayBeLost(t *testing.T) {
 	}
 }
 
+func TestLostRetryWithdrawsAHarmlessVerdict(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement)
+	p.complete()
+	p.failWithoutClient()
+	p.expect(p.refund("retry", "r1"), http.StatusCreated)
+	p.exec("DELETE FROM payments.movements WHERE retry_of = 'r1'")
+	p.exec("DELETE FROM payments.outbox WHERE kind = 'refund_notice'")
+	p.exec("UPDATE payments.movements SET superseded = false")
+	p.exec("SELECT payments.open_recovery(now())")
+	p.exec("SELECT payments.judge_loss(false)")
+	const harmless = "SELECT count(*) FROM payments.list_recoveries() WHERE verdict = 'harmless'"
+	before := p.sum(harmless)
+	p.deliver(p.takeWebhooks())
+	p.expect(p.get("/v1/refunds/r1"), http.StatusOK, "status", "succeeded")
+	require.Equal(t, before-1, p.sum(harmless))
+}
+
 func TestEventOfAFailureIsWithdrawnWhenItsLostRetryIsFound(t *testing.T) {
 	t.Parallel()
 	for status, methods := range map[string][]payMethod{"succeeded": buyerMethods, "pending": delayedRefundMethods} {

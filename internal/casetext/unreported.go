@@ -25,6 +25,7 @@ var UnreportedChanges = []UnreportedChange{
 	{What: "case resolutions, keys resolved or released by hand, and charges ended by hand"},
 	{What: "order cancellations"},
 	{What: "refunds that you have not repaid in another way, with the same amount and key or refund_id (at Stripe and 2C2P they can get 503 for 10 minutes)"},
+	{What: "the import of WeChat Pay's statements for that time. Its lost refunds show nowhere else, so until then check its platform before any other refund"},
 	{What: "POST /v1/orders, which restores the items and metadata of a recovered order"},
 	{What: "erasures of personal data, because erased data is back"},
 	{What: "stock changes"},

@@ -25,6 +25,8 @@ BEGIN
         UPDATE payments.movements AS m
            SET retry_of = coalesce(p_failed.retry_of, p_failed.movement_id), attempt = p_failed.attempt + v_later
          WHERE m.merchant = v_retry.merchant AND m.movement_id = v_retry.movement_id;
+        -- This retry disproves an operator's verdict that a later failover lost nothing.
+        UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > p_failed.created_at AND r.verdict = 'harmless';
     END LOOP;
 END;
 $function$;

@@ -1,5 +1,5 @@
 -- An operator declares that nothing was lost. The window ends in any case, and is marked as harmless unless the database
--- knows better. check_in and adopt_charge withdraw that verdict if proof of a loss arrives later.
+-- knows better. check_in, adopt_charge and link_lost_retries withdraw that verdict if proof of a loss arrives later.
 --
 -- Locks: the continuity row, then the windows.
 CREATE OR REPLACE FUNCTION payments.judge_loss(p_adopted boolean DEFAULT NULL)

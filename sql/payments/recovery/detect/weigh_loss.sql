@@ -27,7 +27,9 @@ BEGIN
       INTO ask_first, lost_at
       FROM payments.recoveries AS r
      WHERE r.detected_at > '-infinity';
-    in_flight_until := CASE WHEN p_charge.created_at < lost_at THEN lost_at + c_wait END;
+    -- An unmarked payment may be older than its charge, if that took over the reference of a lost one.
+    in_flight_until := CASE WHEN p_charge.created_at < lost_at OR p_charge.unmarked AND p_charge.created_at < lost_at + c_wait
+                            THEN lost_at + c_wait END;
     needs_client := (p_refund.origin = 'client' AND p_refund.created_at < lost_at) IS TRUE;
 END;
 $function$;
