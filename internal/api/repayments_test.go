@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/operator"
 )
 
 // completeHangingRefund is the counterpart of failHangingRefund.
@@ -72,6 +74,78 @@ func TestRepaymentBesideAPendingRefund(t *testing.T) {
 	}
 }
 
+func (p *purchase) reverseRepayment(reference string) {
+	p.t.Helper()
+	result, err := p.desk().ReverseRepayment(p.t.Context(), p.readOrder(), operator.Repayment{Reference: reference, Actor: "Ann", Reason: "it came back"})
+	require.NoError(p.t, err)
+	require.Equal(p.t, "recorded", result.Outcome)
+}
+
+func TestRefundThatRepaymentsHaveReplacedIsNotRetried(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		whilePending, afterwards []int64
+		retried                  int
+	}{
+		"while it was pending": {[]int64{300}, nil, http.StatusConflict},
+		"in two parts":         {[]int64{100}, []int64{200}, http.StatusConflict},
+		"another debt":         {nil, []int64{400}, http.StatusCreated},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			forEachMethod(t, delayedRefundMethods, func(_ *testing.T, p *purchase) {
+				record := func(amounts []int64) {
+					for _, amount := range amounts {
+						p.recordRepayment(fmt.Sprint("transfer-", amount), amount)
+					}
+				}
+				p.complete()
+				p.startHangingRefund(300)
+				record(test.whilePending)
+				p.failHangingRefund()
+				record(test.afterwards)
+				if retry := p.expect(p.refund("retry", "r1"), test.retried); retry.status == http.StatusConflict {
+					p.expect(retry, http.StatusConflict, "code", "refund_exists")
+					p.reverseRepayment(fmt.Sprint("transfer-", test.whilePending[0]))
+					p.expect(p.refund("retry", "r1"), http.StatusCreated)
+				}
+			})
+		})
+	}
+}
+
+func TestRetryOfAReversedRepaymentDoesNotRepeatTheRefundBesideIt(t *testing.T) {
+	t.Parallel()
+	for _, repaid := range []int{300, 290} {
+		for _, endsFirst := range []bool{true, false} {
+			t.Run(fmt.Sprint(repaid, " refund ends first ", endsFirst), func(t *testing.T) {
+				t.Parallel()
+				forEachMethod(t, []payMethod{stripeElement, wechatQR}, func(t *testing.T, p *purchase) {
+					p.complete()
+					p.startHangingRefund(300)
+					id := p.recordRepayment("transfer-1", int64(repaid)).RefundID
+					p.reverseRepayment("transfer-1")
+					require.Contains(t, p.expectActions("refund_failed compare_refunds"), "(r1)")
+					if p.age(2 * time.Minute); endsFirst {
+						p.completeHangingRefund()
+					}
+					retry := p.refundAmount("retry", id, repaid)
+					if repaid == 300 {
+						p.expect(retry, http.StatusConflict, "code", "refund_exists")
+						return
+					}
+					p.expect(retry, http.StatusCreated)
+					if p.deliver(p.takeWebhooks()); !endsFirst {
+						p.completeHangingRefund()
+					}
+					p.advance(2 * time.Minute)
+					p.expectCases("refunded_twice")
+				})
+			})
+		}
+	}
+}
+
 func TestRefundAndRepaymentOfOneAmountOpenACaseInEitherOrder(t *testing.T) {
 	t.Parallel()
 	refund := func(p *purchase) {
@@ -104,6 +178,19 @@ func TestRefundAndRepaymentOfOneAmountOpenACaseInEitherOrder(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRepaymentOfARefundThatWasRepeatedUnderAnotherIDOpensACase(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
+		p.complete()
+		p.failWithoutClient()
+		p.expect(p.refund("again", "r2"), http.StatusCreated)
+		p.deliver(p.takeWebhooks())
+		p.advance(2 * time.Minute)
+		require.Equal(t, "r1", p.recordRepayment("transfer-1", 300).RefundID)
+		p.expectCases("refunded_twice")
+	})
 }
 
 func TestAdviceAfterALossAsksForTheTransferFirst(t *testing.T) {
@@ -163,6 +250,8 @@ func TestRefundToAClosedCardIsRepaidInAnotherWay(t *testing.T) {
 	require.Contains(t, p.expectActions("refund_failed repay_outside"), "Do not retry this refund")
 	p.recordRepayment("transfer-1", 300)
 	p.expectActions()
+	p.reverseRepayment("transfer-1")
+	p.expectActions("refund_failed repay_outside")
 }
 
 func TestInquiryHasItsOwnAdviceUntilStripeEndsIt(t *testing.T) {

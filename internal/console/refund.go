@@ -161,10 +161,19 @@ func (c *Console) refund(v *visit) error {
 	if err := c.desk.NoteRefund(ctx, order, form.ID, v.person, form.Reason); err != nil {
 		return err
 	}
+	refundID := chooseRefundID(order, form.ID, amount.Amount)
+	if chosen, _ := refundOf(order, refundID); chosen.Status == "failed" {
+		// The shop can no longer retry a refund that was replaced. An operator who refunds despite the case owes the buyer both.
+		if isReplaced, err := c.desk.IsRefundReplaced(ctx, order, refundID); err != nil {
+			return err
+		} else if isReplaced {
+			refundID = form.ID
+		}
+	}
 	hash := sha256.Sum256(body)
 	result, err := c.Refund(ctx, payments.RefundRequest{
 		Guard:   guard.Request{Scope: order.Merchant, Key: keyPrefix + form.ID, Path: refundPath, Hash: hash[:]},
-		OrderID: order.ID, RefundID: chooseRefundID(order, form.ID, amount.Amount), Amount: amount.Amount, Reason: form.Reason,
+		OrderID: order.ID, RefundID: refundID, Amount: amount.Amount, Reason: form.Reason,
 	}, v.Respond)
 	if err != nil {
 		return err

@@ -95,6 +95,24 @@ func TestTwoOperatorsDoNotMakeTheSameRefund(t *testing.T) {
 	require.Equal(t, "2 400", h.refunds(), "the operator has now seen the first refund")
 }
 
+func TestRefundForAReplacedOneHasItsOwnID(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	h.paidOrder(ann, "order-1")
+	h.declineRefund()
+	for _, reference := range []string{"T1", "T2"} {
+		h.one(`SELECT payments.operator_record_repayment('shop', 'order-1', '` + reference + `', 100, 'Ann', 'card closed')::text`)
+	}
+	require.Equal(t, http.StatusConflict, h.post("/v1/refunds", "shops-own-retry", refundOfTheShop))
+
+	confirm := ann.fill(ann.get("/console/order?id=order-1"), "2")
+	for range 2 {
+		require.Contains(t, ann.submit(confirm, "/console/refund", nil).text(), "¥2.00 was refunded.")
+	}
+	require.Equal(t, "400", h.one(`SELECT refunded::text FROM payments.orders`))
+}
+
 func TestRefundForAFailedOneIsItsRetry(t *testing.T) {
 	t.Parallel()
 	for name, fail := range map[string]func(*harness){"with a case": (*harness).failRefund, "declined with 402": (*harness).declineRefund} {

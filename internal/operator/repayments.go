@@ -40,6 +40,13 @@ func (d *Desk) RecordRepayment(ctx context.Context, order Order, r Repayment) (r
 	return result, wrapError("record the repayment", err)
 }
 
+// IsRefundReplaced reports whether other money has taken the place of a failed refund, so that it can no longer be retried.
+func (d *Desk) IsRefundReplaced(ctx context.Context, order Order, refundID string) (isReplaced bool, err error) {
+	err = d.db.QueryRow(ctx, `SELECT payments.is_refund_replaced(p_merchant => $1::text, p_order_id => $2::text, p_refund_id => $3::text)`,
+		order.Merchant, order.ID, refundID).Scan(&isReplaced)
+	return isReplaced, wrapError("read the refund", err)
+}
+
 // ReverseRepayment records that a repayment did not reach the buyer. It does not use r.Amount.
 func (d *Desk) ReverseRepayment(ctx context.Context, order Order, r Repayment) (result RepaymentResult, err error) {
 	err = d.db.QueryRow(ctx, `

@@ -67,11 +67,13 @@ BEGIN
            bool_or(m.status <> 'failed' OR m.movement_id = v_id AND (m.spent OR m.failure_kind = 'returned' OR m.origin <> 'automatic')),
            bool_or(r.id = v_refund_id AND m.status IN ('processing', 'in_doubt')), bool_and(m.origin = 'manual') FILTER (WHERE r.id = v_refund_id),
            coalesce(sum(m.amount) FILTER (WHERE r.is_later), 0)::bigint, array_agg(r.id ORDER BY m.created_at) FILTER (WHERE r.is_later),
-           min(m.failure_code) FILTER (WHERE r.id = v_refund_id AND NOT m.superseded)
+           (array_agg(m.failure_code ORDER BY m.superseded, m.attempt DESC) FILTER (WHERE r.id = v_refund_id AND m.origin <> 'manual'))[1]
       INTO v_underway, v_barred, v_retrying, v_manual, v_later, v_later_ids, v_code
       FROM payments.movements AS m,
            LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed'
-                           AND (m.created_at >= v_since OR coalesce(m.retry_of, m.movement_id) = ANY (v_resent))
+                           AND (m.created_at >= v_since OR coalesce(m.retry_of, m.movement_id) = ANY (v_resent)
+                                -- A reversed repayment may have stood in for a refund that was under way when it was recorded.
+                                OR v_failed.origin = 'manual' AND (m.status <> 'succeeded' OR m.updated_at >= v_since))
                            AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
      WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id;
 
@@ -102,4 +104,4 @@ COMMENT ON FUNCTION payments.describe_case_state(text, bigint) IS
 "submitted": it awaits its money. "extra" is null unless the order did not take that payment. Then it is refundable, underway (its refund),
 or at_provider if payonce cannot refund it safely. "retrying" is true while a retry of the case''s failed refund has no result. "later" is
 the amount of the "later_refunds", which may have replaced that refund. "manual": only an operator''s record, now reversed,
-says that it was owed. "failure_code" is that of its latest attempt. "action" is the result of decide_case_action.';
+says that it was owed. "failure_code" is that of its latest attempt at the provider. "action" is the result of decide_case_action.';

@@ -100,7 +100,9 @@ BEGIN
     ELSIF v_row.idempotency_key = p_key AND v_row.failure_kind IS DISTINCT FROM 'unsent' THEN
         PERFORM payments.mark_claim(p_request => v_request);
         RETURN payments.resume_request(p_order => v_order, p_attempt => v_row, p_fence => v_claim.fence, p_lease => p_lease);
-    ELSIF v_row.status IN ('pending', 'succeeded') THEN
+    ELSIF v_row.status IN ('pending', 'succeeded') OR v_row.status = 'failed' AND payments.is_refund_replaced(
+        p_merchant => p_merchant, p_order_id => p_order_id, p_refund_id => coalesce(v_row.retry_of, v_row.movement_id))
+    THEN
         v_outcome := 'refund_exists';
     ELSIF v_charge.movement_id IS NULL THEN
         v_outcome := 'order_not_paid';
@@ -166,7 +168,7 @@ COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, t
   order_not_paid          nothing was captured.
   refund_exceeds_capture  the refunds would exceed the payment.
   refund_mismatch         the refund ID belongs to another payment or amount.
-  refund_exists           the refund was made under another key, see movement.
+  refund_exists           the refund was made under another key, see movement; or it has failed and is_refund_replaced.
   refund_in_progress      another refund of the order has no result yet; retry after retry_after_ms.
   charge_disputed         the payment is disputed.
 After all but claimed, the key is free again. p_accounts: {account: {"prefix": text}}. p_token: random,

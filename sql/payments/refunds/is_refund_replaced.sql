@@ -1,0 +1,27 @@
+-- Reports whether other money has taken the place of a failed refund, so that its retry would repay the buyer twice.
+-- A repayment becomes an attempt of the refund that it replaces only if that had failed before and has its amount. This covers the rest:
+--   - the repayments that were recorded on their own since the refund was first requested add up to its amount;
+--   - it is itself a repayment that was reversed, and a refund of its amount stands.
+CREATE OR REPLACE FUNCTION payments.is_refund_replaced(p_merchant text, p_order_id text, p_refund_id text)
+RETURNS boolean
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_first payments.movements;
+BEGIN
+    SELECT * INTO v_first
+      FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.movement_id = p_refund_id AND m.kind = 'refund';
+    RETURN (SELECT CASE WHEN v_first.origin = 'manual' THEN bool_or(m.amount = v_first.amount AND m.origin <> 'manual')
+                        ELSE sum(m.amount) FILTER (WHERE m.origin = 'manual' AND m.retry_of IS NULL AND m.created_at >= v_first.created_at)
+                             = v_first.amount END IS TRUE
+              FROM payments.movements AS m
+             WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_first.of_id
+               AND (m.kind = 'refund' AND m.status <> 'failed' AND coalesce(m.retry_of, m.movement_id) <> p_refund_id) IS TRUE);
+END;
+$function$;
+
+COMMENT ON FUNCTION payments.is_refund_replaced(text, text, text) IS
+'Internal: whether a retry of this failed refund must get refund_exists. A buyer who is owed both needs a refund with another ID.';
