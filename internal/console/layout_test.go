@@ -114,6 +114,8 @@ func layout(t *testing.T, program string) {
 	b.do(chromedp.EmulateViewport(1280, 800))
 	assert.LessOrEqual(t, b.measure("tbody tr:nth-child(10)", "bottom"), 800.0, "a laptop shows ten payments")
 	assert.Regexp(t, `tea-1001 .* mei@example.com .* US\$25.00 refunded`, b.text("tbody tr:nth-child(9)"))
+	assert.True(t, eval[bool](b, `document.querySelector("td.provider code").textContent = "cs_test_" + "a".repeat(58);
+		document.documentElement.scrollWidth <= innerWidth`), "the ID of a Checkout Session does not widen the page")
 	const showsFilters = `document.querySelector("select[name=state]").checkVisibility()`
 	require.True(t, eval[bool](b, showsFilters), "a desktop has room for the filters")
 	b.do(chromedp.EmulateViewport(390, height))
