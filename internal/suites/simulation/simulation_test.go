@@ -64,11 +64,10 @@ func (l *lab) runIsolated(h history) result {
 	return got
 }
 
-// These seeds have themes. All but the last once moved money twice, or would have, although shop and staff did as they were
-// told. In the last, a server dies before it can withdraw a claim.
+// These seeds have themes. Most once moved money twice, or would have, although shop and staff did as they were told.
 func TestRegressionSeedsOfAdvice(t *testing.T) {
 	l := newLab(t)
-	for _, seed := range []uint64{68245421, 68268994, 68287342, 70000792, 70000882, 70001204, 70008334, 70007322} {
+	for _, seed := range []uint64{68245421, 68268994, 68287342, 70000792, 70000882, 70001204, 70008334, 70007322, 70010678, 70014851} {
 		h := newHistory(seed)
 		got := l.run(h)
 		for signature := range got.violations {

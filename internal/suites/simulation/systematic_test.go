@@ -91,7 +91,7 @@ func (f findings) report(t *testing.T, title string) {
 	}
 	fmt.Fprintf(&summary, "%d kinds of exemption used\n", len(f.exempted))
 	for _, name := range slices.Sorted(maps.Keys(f.exempted)) {
-		fmt.Fprintf(&summary, "%8d  exempt after %s, such as in %s\n", len(f.exempted[name]), name, f.exempted[name][0])
+		fmt.Fprintf(&summary, "%8d  exempt after %s, such as in %s\n", len(f.exempted[name]), name, examples(f.exempted[name]))
 	}
 	fmt.Fprintf(&summary, "%d of %d histories fail\n", f.coverage[failedHistories], f.coverage["histories"])
 	t.Logf("%s:\n%s", title, &summary)
