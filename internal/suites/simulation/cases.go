@@ -85,6 +85,7 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		}
 		// A transfer and a dashboard refund seem to exceed the payment while the failure of another refund is unreported.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
+			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
 			some(func(t *trade) bool { return t.repaidEarly || t.transferred > 0 && t.staffRefunded && t.Bounced })
 	case "oversold":
 		return len(paid) > 0 && w.stock < int64(len(w.plans))

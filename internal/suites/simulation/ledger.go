@@ -65,6 +65,8 @@ type trade struct {
 	// repaidEarly means that a transfer was recorded while payonce could not link it to a refund: that was pending, or
 	// commits were lost.
 	repaidEarly bool
+	// seemRepeated has the amount of each transfer that replaced a payout whose failure had not been reported yet.
+	seemRepeated []int64
 	// reportedAt is when payonce last got a new webhook about it.
 	reportedAt time.Time
 	// repayments has the amount of every transfer and successful refund, also of those that failed later.

@@ -78,11 +78,15 @@ func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, v_sums.refunded)", "harmful_advice/no_refund_to_prove", 135,
 		},
 		{"a pending dashboard refund counts", "apply_refund_event", "v_match.outcome <> 'unknown_refund'", "true", "harmful_advice/repaid_already", 159},
-		{"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 43},
 		{"a voucher is not stuck", "decide_attempt", "evidence.submitted IS TRUE", "false", "harmful_advice/payment_can_arrive", 12},
 	} {
 		l.requireFound(t, m, hasStripeBackOffice)
 	}
+	// The refusal of a replaced refund would also stop the retry, so it is left out.
+	defer l.mutate(t, "is_refund_replaced", "BEGIN", "BEGIN RETURN false;")()
+	l.requireFound(t, mutation{
+		"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 43,
+	}, hasStripeBackOffice)
 }
 
 func TestBrokenRulesOfFailoversAreFound(t *testing.T) {

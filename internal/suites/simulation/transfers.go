@@ -63,6 +63,9 @@ func (w *world) transfer(t *trade, amount int64, i *intent) {
 	}
 	w.notef("LEDGER: bank transfer %d for %s", amount, t.name)
 	w.transfers = append(w.transfers, made)
+	if t.Bounced && !w.isReported(t) && slices.Contains(t.repayments, amount) {
+		t.seemRepeated = append(t.seemRepeated, amount)
+	}
 	t.transferred += amount
 	t.repayments = append(t.repayments, amount)
 	if i != nil {
