@@ -1,9 +1,10 @@
 """Options, startup checks and error handling of the FastAPI and Starlette guard."""
 
+import asyncio
 import functools
 import uuid
 from contextlib import suppress
-from contextvars import ContextVar
+from contextvars import Context, ContextVar
 from typing import Any
 from unittest.mock import AsyncMock, patch
 
@@ -73,6 +74,16 @@ class APITest(AppTest):
             self.route()(charge)
             self.assertEqual([await self.post(self.key + name) for name in "ab"], ["201", "201"])
         self.assertEqual(sum("background tasks of the handler" in line for line in logs.output), 1)
+
+    async def test_task_runs_in_a_context_without_variables(self) -> None:
+        async def charge(tasks: BackgroundTasks) -> None:
+            tasks.add_task(mails.append, "sent")
+
+        mails = []
+        self.start(with_driver("asyncpg"))
+        self.route()(charge)
+        await Context().run(asyncio.create_task, self.expect("201", "201 replay"))
+        self.assertEqual(mails, ["sent"])
 
     async def test_task_gets_its_dependency_open(self) -> None:
         async def open_resource() -> Any:

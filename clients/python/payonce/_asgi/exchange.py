@@ -207,7 +207,7 @@ class Exchange:
                 await self.give_up()
         if self._answer:
             await self._send_answer(self._answer)
-        if self._task_context and self._tasks:
+        if self._task_context is not None and self._tasks:  # a context without variables is false
             await self._task_context.run(asyncio.create_task, self._run_tasks())
 
     def postpone_tasks(self, tasks: list[Any]) -> None:
