@@ -55,6 +55,14 @@ func runCommand(t *testing.T, db *pgtest.DB, program string, args ...string) str
 	return string(output)
 }
 
+// skipLostRefundWait must precede the server's start. A restored dump counts as a loss of commits, after which the webhook
+// of a failed refund waits for ten minutes, and then until its order has been looked up.
+func skipLostRefundWait(t *testing.T, conn *pgx.Conn) {
+	t.Helper()
+	_, err := conn.Exec(t.Context(), "ALTER DATABASE "+conn.Config().Database+" SET payonce.test_lost_refund_wait = '0'")
+	require.NoError(t, err)
+}
+
 var startServer = servertest.Start
 
 func queryStrings(t *testing.T, conn *pgx.Conn, sql string) []string {

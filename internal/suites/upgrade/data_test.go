@@ -196,6 +196,7 @@ func requireAlterableTables(t *testing.T, conn *pgx.Conn) {
 func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 	conn := db.Conn(t)
 	require.NoError(t, release.Restore(t.Context(), conn))
+	skipLostRefundWait(t, conn)
 	requireEveryState(t, release, conn)
 	contents, waiting := readContents(t, release, conn), queryStrings(t, conn, waitingWebhooksSQL)
 	openCases := queryStrings(t, conn, "SELECT kind FROM payments.cases WHERE resolved_at IS NULL")

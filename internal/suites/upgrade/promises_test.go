@@ -86,6 +86,7 @@ func promises(t *testing.T, release Release, program string) []string {
 	db := pgtest.Empty(t)
 	conn := db.Conn(t)
 	require.NoError(t, release.Restore(t.Context(), conn))
+	skipLostRefundWait(t, conn)
 	waiting := queryStrings(t, conn, waitingWebhooksSQL)
 	runCommand(t, db, program, "migrate")
 	f.functions(t, conn)
