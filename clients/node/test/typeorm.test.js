@@ -10,7 +10,7 @@ const { Guard, once } = require('..')
 const { Idempotent } = require('../lib/nestjs')
 const { openTypeOrm } = require('./layers')
 const { defineController, startNest } = require('./nest')
-const { connectionString: url, countKeys, countRows, createKey, guard, serve, setEnvironment } = require('./support')
+const { connectionString: url, countKeys, countRows, createKey, guard, serve, setEnvironment, waitUntil } = require('./support')
 
 const route = (t, transaction, handler) => serve(t, guard.express({ scope: 'shop', transaction }), async (req, res) => res.sendStatus(await handler(req.claim) ?? 201))
 
@@ -41,7 +41,7 @@ function testVersion (typeorm) {
       })
       assert.deepEqual([await send(orderId), await send(orderId), await countRows(orderId)], [`${status}`, `${status} replay`, rows])
     }
-    assert.equal(db.driver.connectedQueryRunners.length, 0)
+    await waitUntil(() => db.driver.connectedQueryRunners.length === 0) // a replay is sent before its connection has returned to the pool
   })
 
   test("with replication, the handler reads the request's own rows", async (t) => {
