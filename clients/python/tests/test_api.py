@@ -9,7 +9,6 @@ from typing import Any
 from unittest.mock import AsyncMock, patch
 
 import asyncpg
-import fastapi
 import payonce
 import psycopg
 from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, HTTPException, UploadFile
@@ -30,8 +29,6 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 from support import URL, AppTest, read_example, with_driver
-
-CLOSES_BEFORE_TASKS = 106 <= int(fastapi.__version__.split(".")[1]) <= 117
 
 
 async def read_request_no(request: Request) -> Any:
@@ -85,29 +82,30 @@ class APITest(AppTest):
         await Context().run(asyncio.create_task, self.expect("201", "201 replay"))
         self.assertEqual(mails, ["sent"])
 
-    async def test_task_gets_its_dependency_open(self) -> None:
+    async def test_task_starts_when_the_response_is_stored(self) -> None:
         async def open_resource() -> Any:
             yield events
-            events.append("closed")
             assert not fails
+            events.append("committed")
 
-        def pass_on(tasks: BackgroundTasks, resource: Any = Depends(open_resource)) -> None:
-            tasks.add_task(lambda given: given.append("task"), resource)
+        async def retry_and_fail(resource: list[str]) -> None:
+            resource.append(await self.post())
+            fail()
 
-        async def capture(tasks: BackgroundTasks, resource: Any = Depends(open_resource)) -> None:
-            tasks.add_task(lambda: resource.append("task"))
+        async def charge(tasks: BackgroundTasks, resource: Any = Depends(open_resource)) -> None:
+            tasks.add_task(retry_and_fail, resource)
 
-        for handler, options in ((pass_on, {}), (capture, {}), (capture, {"transaction": True})):
+        for options in ({}, {"recovers": True}, {"transaction": True}):
             events, fails = [], False
             self.start()
-            self.route(**options)(handler)
-            await self.expect("201")
-            self.assertEqual(events, ["closed", "task"] if CLOSES_BEFORE_TASKS else ["task", "closed"])
-            await self.expect("201 replay")
+            self.route(**options)(charge)
+            await self.expect("201", "201 replay")
+            self.assertEqual(events[:3], ["committed", "committed", "201 replay"])  # the task's retry also opens the dependency
+        events, fails = [], True  # as a commit after yield may
         self.start()
-        self.route()(capture)
-        fails = True  # as a commit after yield may
-        await self.expect("500" if CLOSES_BEFORE_TASKS else "201", "409 outcome_unknown")
+        self.route()(charge)
+        await self.expect("500", "409 outcome_unknown")
+        self.assertEqual(events, [])
 
     async def test_task_gets_its_upload_and_context(self) -> None:
         async def choose_tenant() -> Any:
@@ -116,18 +114,19 @@ class APITest(AppTest):
             tenant.reset(token)
 
         def read_later(tasks: BackgroundTasks, file: UploadFile) -> None:
-            tasks.add_task(lambda: seen.append(file.file.closed))
+            uploads.append(file)
+            tasks.add_task(lambda: seen.append(file.file.read()))
 
         def name_tenant(tasks: BackgroundTasks, _: None = Depends(choose_tenant)) -> None:
             tasks.add_task(lambda: seen.append(tenant.get(None)))
 
-        seen, tenant = [], ContextVar("tenant")
+        seen, uploads, tenant = [], [], ContextVar("tenant")
         body = b'--x\r\nContent-Disposition: form-data; name="file"; filename="a"\r\n\r\n1\r\n--x--\r\n'
         for handler in (read_later, name_tenant):
             self.start()
             self.route()(handler)
             await self.expect("201", "201 replay", body=body, content_type="multipart/form-data; boundary=x")
-        self.assertEqual(seen, [CLOSES_BEFORE_TASKS, "acme"])
+        self.assertEqual((seen, uploads[0].file.closed), ([b"1", "acme"], True))
 
     async def test_bad_keys_in_the_body_never_run_unguarded(self) -> None:
         self.route(key=read_request_no, optional=True, limit=400)(fail)

@@ -20,13 +20,13 @@ from .._core.decorators import Handler, check_handler, name_handler, read_signat
 from .._core.errors import log
 from .._core.http import SAFE_METHODS
 from .._core.scope import check_scope, report_option_errors
-from .._core.threads import drive, run_in_thread
+from .._core.threads import drive, run_in_loop, run_in_thread
 from .._transactions.base import Transaction
 from .._transactions.choice import join_session, open_transaction
 from .exchange import Exchange, call_with_request
 from .routes import has_yield
 from .stand_in import DirectCall
-from .tasks import need_open_resources
+from .tasks import PostponedTasks, list_uploads
 
 _mark_as_async = getattr(inspect, "markcoroutinefunction", None)  # Python 3.12
 
@@ -150,17 +150,16 @@ class Endpoint:
         if isinstance(result, Response) and result.background not in (None, tasks):
             tasks.tasks, result.background = [result.background], None
         if tasks.tasks:
-            self._schedule(tasks, exchange, getattr(request.scope.get("route"), "dependant", None), kwargs)
+            exchange.tasks = PostponedTasks(tasks.tasks, await run_in_loop(list_uploads(request)))
+            tasks.tasks = []
+            self._warn_about_tasks(getattr(request.scope.get("route"), "dependant", None))
         return result
 
-    def _schedule(self, tasks: BackgroundTasks, exchange: Exchange, dependant: Any, arguments: dict[str, Any]) -> None:
-        if dependant and need_open_resources(tasks.tasks, dependant, arguments):
-            return exchange.leave_tasks(tasks.tasks)
-        exchange.postpone_tasks(list(tasks.tasks))
-        tasks.tasks = []
+    def _warn_about_tasks(self, dependant: Any) -> None:
         if dependant and not self._has_checked_tasks and has_yield(dependant):
             self._has_checked_tasks = True
-            log.warning("the background tasks of %s run after its dependencies have closed, because no task was given one", self._name)
+            message = "the background tasks of %s run after its dependencies with yield have closed, so a task needs its own session"
+            log.warning(message, self._name)
 
     def _call(self, args: Sequence[Any], kwargs: dict[str, Any], claim: Claim | None) -> Any:
         call = functools.partial(self._handler, *args, **kwargs, **dict.fromkeys(self._claims, claim))

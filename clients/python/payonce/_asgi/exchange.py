@@ -1,8 +1,6 @@
 """The ASGI side: records the request body and holds back the response of a claimed request."""
 
 import asyncio
-import contextvars
-import copy
 import inspect
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
@@ -26,6 +24,7 @@ from .._core.threads import Work, drive, is_in_loop, run_in_loop, shield
 from .._core.wait import count_pool_share, count_share
 from .._transactions.base import Transaction
 from .routes import count_threads, has_yield
+from .tasks import PostponedTasks
 
 
 class Exchange:
@@ -33,6 +32,7 @@ class Exchange:
 
     def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int, engine: object = None) -> None:
         self.attempt: Attempt | None = None
+        self.tasks: PostponedTasks | None = None
         self.responds_early = False
         """The response must be stored before dependencies with yield close, because one of them has the transaction."""
         self._scope, self._receive, self._send, self._limit, self._engine = scope, receive, send, limit, engine
@@ -40,9 +40,6 @@ class Exchange:
         self._has_body = self._disconnected = self._has_given_up = False
         self._unread: deque[Message] = deque()
         self._held: list[Message] = []
-        self._tasks: list[Any] = []
-        self._task_context: contextvars.Context | None = None  # it is set if the guard runs the tasks
-        self._sends_early = self._is_sent = False
         self._answer: http.Response | None = None  # a replay or a refusal
 
     async def begin(
@@ -180,7 +177,17 @@ class Exchange:
             self._unread.append(await run_in_loop(self._record()))
 
     async def run(self, app: ASGIApp, can_respond_early: Callable[[], bool] = bool, gate: asyncio.Semaphore | None = None) -> None:
-        """Runs the app. The response normally leaves when it returns, after its sessions have committed."""
+        """Runs the app, and then the handler's background tasks."""
+        try:
+            await self._serve(app, can_respond_early, gate)
+            if self.tasks:
+                await self.tasks.run()
+        finally:
+            if self.tasks:
+                self.tasks.close_uploads()
+
+    async def _serve(self, app: ASGIApp, can_respond_early: Callable[[], bool], gate: asyncio.Semaphore | None) -> None:
+        """The response is normally stored and sent when the app returns, after its sessions have committed."""
 
         async def send(message: Message) -> None:
             if self._answer:
@@ -207,24 +214,6 @@ class Exchange:
                 await self.give_up()
         if self._answer:
             await self._send_answer(self._answer)
-        if self._task_context is not None and self._tasks:  # a context without variables is false
-            await self._task_context.run(asyncio.create_task, self._run_tasks())
-
-    def postpone_tasks(self, tasks: list[Any]) -> None:
-        """They run in the handler's context, when the response has been stored and sent."""
-        self._tasks, self._task_context = tasks, contextvars.copy_context()
-
-    def leave_tasks(self, tasks: list[Any]) -> None:
-        """The app runs them once it has sent the response, so that leaves before dependencies close.
-
-        Without a transaction of the guard's, one of those may still fail to commit, so the response is stored only afterwards.
-        """
-        self._tasks, self._task_context, self._sends_early = tasks, None, True
-        self.responds_early |= bool(self.attempt and self.attempt.transaction)
-
-    async def _run_tasks(self) -> None:
-        for task in self._tasks:
-            await task()
 
     async def _pass_error_on(self) -> bool:
         """Rolls back, and leaves the key to the ErrorWatch if there is one."""
@@ -253,10 +242,6 @@ class Exchange:
         self._held.append(message)
         if respond_at_once and self._has_response():
             await self._respond(send)
-        elif self._sends_early and self._has_response():
-            self._is_sent = True
-            for part in copy.deepcopy(self._held):  # outer middleware changes the headers
-                await send(part)
 
     async def give_up(self) -> None:
         """Ends an attempt that made no complete response."""
@@ -295,11 +280,9 @@ class Exchange:
         start, body = self._held[0], b"".join([part.get("body", b"") for part in self._held])
         start["headers"] = list(start.get("headers", ()))
         headers = _decode_headers(start["headers"])
-        other = await self._finish(http.Response(int(start["status"]), headers, body))
-        if self._is_sent:
-            return
-        if other:
-            self._tasks.clear()
+        if other := await self._finish(http.Response(int(start["status"]), headers, body)):
+            if self.tasks:
+                self.tasks.discard()
             await _to_starlette(other)(self._scope, self._receive, send)
         else:
             await send({"type": "http.response.start", "status": start["status"], "headers": start["headers"]})

@@ -1,49 +1,51 @@
-"""Tells when a request's background tasks may run.
+"""Runs a handler's background tasks after its response has been stored and sent.
 
-FastAPI runs them before its dependencies with yield close. The guard normally runs them afterwards, because such a dependency may commit,
-and neither the response nor a task may report work that then fails to commit. A task that needs a dependency or an upload cannot wait.
+FastAPI would run them before its dependencies with yield close. Such a dependency may commit the handler's rows, so the response can be
+stored only afterwards. In FastAPI's order, a task that fails, or a crash during a task, would therefore lose the response.
 """
 
-from collections.abc import Mapping, Sequence
+import asyncio
+import contextvars
+from collections.abc import Sequence
 from contextlib import suppress
-from functools import partial
-from types import CellType, FunctionType, MethodType
-from typing import Any
-from uuid import UUID
 
 from starlette.background import BackgroundTask
 from starlette.datastructures import UploadFile
-
-from .routes import has_yield
-
-_HOLDERS = (BackgroundTask, partial, MethodType, FunctionType)
-_PARTS = ("tasks", "func", "args", "kwargs", "keywords", "__self__", "__closure__", "__defaults__")
+from starlette.requests import Request
 
 
-def _collect_references(tasks: Sequence[Any]) -> set[int]:
-    """Returns the ID of everything that the tasks hold, through partials, methods, closures and plain containers."""
-    found: set[int] = set()
-    pending = list(tasks)
-    while pending:
-        if (value := pending.pop()) is None or id(value) in found:
-            continue
-        found.add(id(value))
-        if isinstance(value, (list, tuple, dict)):
-            pending += value.values() if isinstance(value, dict) else value
-        elif isinstance(value, _HOLDERS):
-            pending += [getattr(value, name, None) for name in _PARTS]
-        elif isinstance(value, CellType):
-            with suppress(ValueError):  # it is empty
-                pending.append(value.cell_contents)
-    return found
+class PostponedTasks:
+    """The tasks keep the handler's context variables, and find the request's uploads still open."""
+
+    def __init__(self, tasks: Sequence[BackgroundTask], uploads: Sequence[UploadFile]) -> None:
+        self._tasks, self._uploads, self._context = list(tasks), uploads, contextvars.copy_context()
+        for upload in uploads:
+            vars(upload)["close"] = _stay_open  # FastAPI calls close when the request ends
+
+    async def run(self) -> None:
+        async def run_each() -> None:
+            for task in self._tasks:
+                await task()
+
+        await self._context.run(asyncio.create_task, run_each())
+
+    def discard(self) -> None:
+        """Call this when the client gets another response than the handler's, because the handler's work may not have committed."""
+        self._tasks = []
+
+    def close_uploads(self) -> None:
+        for upload in self._uploads:
+            upload.file.close()
 
 
-def need_open_resources(tasks: Sequence[Any], dependant: Any, arguments: Mapping[str, Any]) -> bool:
-    """Reports whether a task was given an upload, or the value of a dependency that closes. arguments are the handler's."""
-    values = [arguments.get(inner.name) for inner in dependant.dependencies if has_yield(inner)]
-    resources = {id(value) for value in values if not isinstance(value, (int, UUID, type(None)))}  # an ID outlives the session that read it
-    for argument in arguments.values():
-        for upload in argument if isinstance(argument, list) else [argument]:
-            if isinstance(upload, UploadFile):
-                resources |= {id(upload), id(upload.file)}
-    return bool(resources and resources & _collect_references(tasks))
+async def _stay_open() -> None:
+    pass
+
+
+async def list_uploads(request: Request) -> list[UploadFile]:
+    """Returns the files that FastAPI has parsed for the route's parameters."""
+    has_parameters = getattr(request.scope.get("route"), "body_field", None) is not None
+    if has_parameters and request.headers.get("content-type", "").lower().startswith("multipart/form-data"):
+        with suppress(Exception):  # the parameter takes raw bytes, and they are not a valid form
+            return [value for _, value in (await request.form()).multi_items() if isinstance(value, UploadFile)]
+    return []
