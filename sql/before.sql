@@ -1,16 +1,19 @@
--- Runs before tables and functions are made, in their transaction: refuses what is
--- somebody else's, and notes what there is already for install.sql.
+-- Runs before the tables and functions are created, in the same transaction. It refuses to
+-- install into a schema that is not payonce's, and records which objects already exist, for
+-- install.sql.
 DO $do$
 DECLARE
     v_schema    record;
     v_installed int;
 BEGIN
-    -- One install at a time: the lock that tern takes.
+    -- Only one install may run at a time. This is the advisory lock that the migration tool tern
+    -- takes.
     PERFORM pg_catalog.pg_advisory_xact_lock(9628173550095224);
     IF pg_catalog.to_regclass('pg_catalog.pg_dist_object') IS NOT NULL THEN
         SET LOCAL citus.enable_unsafe_triggers = on;
-        -- Until something is distributed, the workers need nothing. Citus would copy older roles
-        -- to them in this transaction, which only a superuser may.
+        -- Citus workers need none of this DDL until an object of ours is distributed. With
+        -- propagation on, Citus would copy existing roles to the workers in this transaction,
+        -- which only a superuser may do.
         IF NOT EXISTS (SELECT FROM pg_catalog.pg_dist_object AS d JOIN pg_catalog.pg_namespace AS n ON n.oid = d.objid
                         WHERE d.classid = n.tableoid AND n.nspname = ANY (ARRAY[{{schemas}}])) THEN
             SET LOCAL citus.enable_ddl_propagation = off;

@@ -1,10 +1,11 @@
--- Runs after the functions of this version, in their transaction, for each schema
--- that has some of them: all that were just installed have its number.
+-- Runs after this version's functions are created, in the same transaction, for each schema that received
+-- some. The functions that were just installed are recognized by their xmin, which is this transaction's
+-- ID.
 DO $do$
 DECLARE
     c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
     c_gone   CONSTANT text := 'Gone since version {{version}}.';
-    -- An owner who may not create roles installs the guard without this one.
+    -- The role payonce_app is missing if the guard was installed by an owner who may not create roles.
     c_app    CONSTANT pg_catalog.oid := (SELECT r.oid FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app');
     v_schema text;
     v_old    record;
@@ -50,7 +51,7 @@ BEGIN
             END IF;
         END LOOP;
 
-        -- A table of before goes with the last function that knows its rows.
+        -- Drop a retired table once no function uses its row type any more.
         FOR v_old IN
             SELECT pg_catalog.format('%I.%I', v_schema, c.relname) AS name
               FROM pg_catalog.pg_class AS c
@@ -62,8 +63,8 @@ BEGIN
             EXECUTE 'DROP TABLE ' || v_old.name || ' CASCADE';
         END LOOP;
 
-        -- A new function starts with EXECUTE for PUBLIC, and a restored dump may have
-        -- other rights than these: grants.sql gives the server what it needs.
+        -- Reset the privileges: a new function starts with EXECUTE for PUBLIC, and a restored dump may
+        -- have other grants. grants.sql then grants what the server needs.
         EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM PUBLIC', v_schema);
         EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM PUBLIC', v_schema);
         -- The functions run as the owner, who must keep all rights even if it is also the service's role.
@@ -71,8 +72,8 @@ BEGIN
             EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM payonce_app', v_schema);
             EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM payonce_app', v_schema);
         END IF;
-        -- Default privileges open what is new to others, too. What they were given of
-        -- something older stays theirs.
+        -- Default privileges (ALTER DEFAULT PRIVILEGES) may have granted the new objects to other roles,
+        -- so revoke those grants. Grants on objects that existed before this install are kept.
         FOR v_old IN
             SELECT o.name, pg_catalog.pg_get_userbyid(a.grantee) AS grantee
               FROM (SELECT p.oid, p.proowner, p.proacl, 'ROUTINE ' || p.oid::pg_catalog.regprocedure
@@ -115,7 +116,8 @@ BEGIN
 END;
 $do$;
 
--- A new continuity row learns which server it is on, so that even a backup taken right now is recognized.
+-- Record the current server's identity in a new continuity row, so that a restore is detected even from a
+-- backup taken right after the install.
 DO $do$
 BEGIN
     IF EXISTS (SELECT FROM guard.continuity AS c WHERE c.xmin = c.stamp AND c.started_at IS NULL) THEN
@@ -124,8 +126,8 @@ BEGIN
 END;
 $do$;
 
--- Where the table is large or in use, an index would keep claims waiting: that is
--- for `payonce migrate`, which makes it afterwards, or for a person.
+-- Build the missing indexes now only if the table is small and idle, because the build blocks claims.
+-- Otherwise `payonce migrate` or an operator builds them afterwards.
 DO $do$
 DECLARE
     v_statement text;

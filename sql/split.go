@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// token matches a semicolon, an opening dollar quote, or something that may hide either.
+// token matches a semicolon, an opening dollar quote, or a literal, identifier or comment that may
+// contain either.
 var token = regexp.MustCompile(`(?s)[eE]'(?:[^'\\]|\\.|'')*'|\w[\w$]*|'[^']*'|"[^"]*"|--[^\n]*|/\*.*?\*/|\$(?:[A-Za-z_]\w*)?\$|;`)
 
 // Split cuts one of our own scripts into statements. Citus needs them one by one, because it sends

@@ -24,20 +24,20 @@ const GuardVersion = 15
 //go:embed before.sql install.sql guard payments
 var Files embed.FS
 
-// Before renders what runs before the tables of the given schemas are made, in the
-// same transaction as they and Install.
+// Before returns the SQL that runs before the tables of the given schemas are created. It must run in the same
+// transaction as their creation and as the SQL of Install.
 func Before(guardVersion int, schemas ...string) string {
 	body, err := Files.ReadFile("before.sql")
 	if err != nil {
-		panic(err) // it is in the program
+		panic(err) // the file is embedded, so this cannot fail
 	}
 	return strings.NewReplacer("{{schemas}}", "'"+strings.Join(schemas, "', '")+"'", "{{guard_version}}", strconv.Itoa(guardVersion)).Replace(string(body))
 }
 
-// Install renders what installs all functions of the given schemas, to run in
-// one transaction. A function that version retires is dropped by the next version.
+// Install returns the SQL that installs all functions of the given schemas, to run in one transaction. A function that
+// this version retires is dropped by the next version.
 func Install(files fs.FS, version int32, guardVersion int, schemas ...string) (string, error) {
-	// Functions may call each other, so that their order means nothing.
+	// Skip the check of function bodies, so that the functions can be created in any order.
 	parts := []string{"SET LOCAL check_function_bodies = off;"}
 	var last []string
 	for _, schema := range schemas {

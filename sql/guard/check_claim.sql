@@ -1,4 +1,5 @@
--- Callers first test the usual arguments with one expression, and call this only if that test fails.
+-- Callers first check for typical, valid arguments in one cheap expression, and call this function
+-- only if that check fails.
 CREATE OR REPLACE FUNCTION guard.check_claim(
     p_scope        text,
     p_key          text,
@@ -29,7 +30,8 @@ BEGIN
     IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
         RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
     END IF;
-    -- PostgreSQL counts a month as 30 days in a comparison, but adds a calendar month.
+    -- PostgreSQL counts a month as 30 days when it compares intervals, but as a calendar month
+    -- when it adds one to a timestamp. The limit is therefore checked in both ways.
     IF p_ttl IS NULL OR p_ttl < p_lease OR p_ttl > interval '3650 days'
         OR timestamp 'epoch' + p_ttl > timestamp 'epoch' + interval '10 years'
     THEN

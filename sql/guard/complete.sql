@@ -15,7 +15,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    c_utc     CONSTANT interval := interval '0'; -- faster than by its name
+    c_utc     CONSTANT interval := interval '0'; -- an offset is faster than a zone name
     v_row     guard.idempotency_keys;
     v_now     timestamptz := clock_timestamp();
     v_address tid;
@@ -28,8 +28,9 @@ BEGIN
         RAISE EXCEPTION 'p_headers must be a JSON object or null' USING ERRCODE = 'IK009';
     END IF;
 
-    -- The TTL starts again, so that even work that outlasted it is replayed. The sum is computed in
-    -- UTC, because Citus rejects arithmetic on a column that depends on the session's time zone.
+    -- The TTL restarts at completion, so that the response is replayed even if the work took longer
+    -- than the TTL. The sum is computed in UTC, because Citus rejects arithmetic on a column that
+    -- depends on the session's time zone.
     IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
         PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);

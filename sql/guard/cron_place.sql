@@ -19,7 +19,8 @@ BEGIN
         (SELECT s.setting FROM pg_settings AS s WHERE s.name = 'cron.database_name'),
         (SELECT a.datname FROM pg_stat_activity AS a
           WHERE a.application_name = 'pg_cron scheduler' AND a.usesysid = 10 LIMIT 1));
-    -- While that process starts, a permission error shows that pg_cron is loaded.
+    -- While pg_cron's process is still starting, neither source above finds it. A permission error on
+    -- reading its setting then shows that pg_cron is loaded.
     IF database IS NULL THEN
         BEGIN
             PERFORM current_setting('cron.database_name', true);

@@ -1,5 +1,5 @@
 -- Aurora and Neon replace PostgreSQL's storage with their own, which makes a commit durable whatever fsync says.
--- Aurora has two signs, because some of its versions hide its functions from the catalog.
+-- Aurora is detected in two ways, because some of its versions hide its functions from the catalog.
 CREATE OR REPLACE FUNCTION guard.detect_platform()
 RETURNS text
 LANGUAGE plpgsql

@@ -46,9 +46,10 @@ BEGIN
            AND ('p_key' = ANY (p.proargnames) OR p.provolatile = 'i')
            -- The operators' functions stay on the coordinator, where their log is.
            AND p.proname NOT LIKE 'operator\_%'
-           -- This one reads the continuity row, which is on the coordinator too.
+           -- open_request reads the continuity row, which is on the coordinator too.
            AND p.proname <> 'open_request'
-           -- These need the locks and the standby of the node that runs the application's transaction.
+           -- These functions need the locks and the standby of the node that runs the application's
+           -- transaction.
            AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim', 'pin_claim')
          ORDER BY p.proname <> 'claim', p.proname -- its result type must reach the workers first
     LOOP
@@ -58,7 +59,8 @@ BEGIN
             EXECUTE format('SELECT create_distributed_function(%L)', v_function.signature);
         END IF;
     END LOOP;
-    -- Citus creates a function on a worker with the default right for PUBLIC.
+    -- Citus creates the functions on the workers with the default EXECUTE privilege for PUBLIC, so revoke it
+    -- again.
     REVOKE ALL ON ALL ROUTINES IN SCHEMA guard FROM PUBLIC;
 END;
 $function$;

@@ -13,7 +13,8 @@ DECLARE
 BEGIN
     BEGIN
         SELECT s.system_identifier::text INTO v_system FROM pg_control_system() AS s;
-        -- The control file has a new timeline only after the next checkpoint.
+        -- Read the timeline from the WAL file name, because the control file shows a new timeline only after the next
+        -- checkpoint.
         v_timeline := left(pg_walfile_name(pg_current_wal_lsn()), 8);
     EXCEPTION WHEN OTHERS THEN
         v_timeline := 'unknown';

@@ -1,5 +1,5 @@
--- Citus runs a call on the key's worker only if it is a transaction of its own, so callers
--- must know when not to combine calls.
+-- Citus runs a call on the key's worker only if the call is a transaction of its own. Callers therefore check this
+-- function before they combine several calls in one transaction.
 CREATE OR REPLACE FUNCTION guard.is_distributed()
 RETURNS boolean
 LANGUAGE plpgsql

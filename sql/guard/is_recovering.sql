@@ -1,4 +1,5 @@
--- Separate from claim: callers opt in, and on Citus the row is on the coordinator.
+-- This check is not part of claim, because only some callers want it, and because
+-- on Citus the continuity row that it reads is on the coordinator.
 CREATE OR REPLACE FUNCTION guard.is_recovering(p_ttl interval DEFAULT '24 hours')
 RETURNS boolean
 LANGUAGE plpgsql

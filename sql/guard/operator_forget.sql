@@ -16,14 +16,16 @@ SET enable_seqscan = off
 SET plan_cache_mode = force_custom_plan
 AS $function$
 BEGIN
-    -- A null key alone must not mean every key, because a script's unset variable looks the same.
+    -- Deleting every key of a scope needs p_whole_scope. A null p_key is not enough, because an
+    -- unset variable in a script also arrives as null.
     IF p_whole_scope AND p_key IS NOT NULL THEN
         RAISE EXCEPTION 'p_key must be null if p_whole_scope is set' USING ERRCODE = 'IK014';
     END IF;
     PERFORM guard.check_holder(p_scope => p_scope, p_key => CASE WHEN p_whole_scope THEN '*' ELSE p_key END, p_fence => 0);
     PERFORM guard.check_operator(p_actor, p_reason);
 
-    -- The log may have the row's own fencing token already, from the operator who resolved it.
+    -- The entry is logged under the next fencing token. If an operator resolved this key
+    -- earlier, the log already has an entry under the current token.
     WITH deleted AS (
         DELETE FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL

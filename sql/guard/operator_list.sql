@@ -1,4 +1,4 @@
--- This relies on the indexes of missing_indexes. See stats for enable_bitmapscan.
+-- This relies on the indexes of missing_indexes. The header of stats explains why enable_bitmapscan is off.
 CREATE OR REPLACE FUNCTION guard.operator_list(
     p_scope      text DEFAULT NULL,
     p_prefix     text DEFAULT NULL,

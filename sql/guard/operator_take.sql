@@ -50,7 +50,7 @@ BEGIN
         RETURN;
     END IF;
 
-    -- Keep the TTL that the claim asked for.
+    -- Keep the TTL that the original claim requested.
     UPDATE guard.idempotency_keys AS k
        SET fence = k.fence + 1,
            claim_token = NULL,

@@ -10,7 +10,8 @@ LANGUAGE plpgsql
 SECURITY INVOKER
 AS $procedure$
 DECLARE
-    -- If catching up with pauses would take longer than this, it works without pauses, in batches of this size.
+    -- The purge counts as behind if clearing the backlog with pauses would take longer than c_behind. It then works
+    -- without pauses, in batches of c_large keys.
     c_behind CONSTANT pg_catalog.interval := '1 minute'::pg_catalog.interval;
     c_large  CONSTANT pg_catalog.int4 := 5000;
     c_share  CONSTANT pg_catalog.float8 := 0.05::pg_catalog.float8;
@@ -20,7 +21,7 @@ DECLARE
     v_from   pg_catalog.timestamptz := '-infinity'::pg_catalog.timestamptz;
     v_batch  record;
     v_began  pg_catalog.timestamptz := pg_catalog.clock_timestamp();
-    -- An earlier position and its time, to measure progress.
+    -- An earlier position of the purge and the time when it was reached. They measure how fast the purge advances.
     v_mark   pg_catalog.timestamptz;
     v_marked pg_catalog.timestamptz;
     -- Stop before the caller's statement_timeout would raise an error.
@@ -78,7 +79,7 @@ BEGIN
             v_mark := v_from;
             v_marked := v_began;
         ELSIF p_share IS NULL AND v_began OPERATOR(pg_catalog.>) (v_marked OPERATOR(pg_catalog.+) '0.5 s'::pg_catalog.interval) THEN
-            -- Compare the backlog with a minute of progress at this rate.
+            -- The purge is behind if, at its current rate, it cannot clear the backlog within c_behind.
             v_behind := (v_began OPERATOR(pg_catalog.-) v_from) OPERATOR(pg_catalog.>) (
                 c_behind OPERATOR(pg_catalog.*) (
                     pg_catalog.date_part('epoch', v_from OPERATOR(pg_catalog.-) v_mark) OPERATOR(pg_catalog./)

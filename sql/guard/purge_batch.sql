@@ -1,6 +1,6 @@
 -- Each batch continues where the last one ended, because the deleted rows are still in the index.
--- See stats for enable_bitmapscan.
--- Locks: the deleted rows, until the caller commits. It skips locked rows.
+-- The header of stats explains why enable_bitmapscan is off. Locks: the deleted rows, until the
+-- caller commits. It skips locked rows.
 CREATE OR REPLACE FUNCTION guard.purge_batch(
     p_batch          int,
     p_from           timestamptz,
@@ -56,7 +56,8 @@ BEGIN
     )
     SELECT coalesce(array_agg(due.address), '{}'), max(due.expires_at) INTO v_rows, last
       FROM due;
-    -- Keys in doubt are evidence, so they get a grace period. There are few of them.
+    -- A key in doubt shows that work may have happened, so it is kept for a grace period after it
+    -- expires. There are few such keys.
     IF cardinality(v_rows) < p_batch THEN
         v_rows := v_rows || ARRAY(
             SELECT k.ctid

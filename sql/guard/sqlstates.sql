@@ -1,4 +1,5 @@
--- Business outcomes are returned as data and never appear here.
+-- This lists only errors. Business outcomes are returned as data, so they have
+-- no SQLSTATE.
 CREATE OR REPLACE FUNCTION guard.sqlstates()
 RETURNS TABLE (sqlstate text, name text, meaning text)
 LANGUAGE plpgsql

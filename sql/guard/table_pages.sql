@@ -1,4 +1,5 @@
--- The caller of purge may not read the table itself.
+-- This function exists because purge runs with its caller's privileges, and
+-- that caller may have no access to the table.
 CREATE OR REPLACE FUNCTION guard.table_pages()
 RETURNS bigint
 LANGUAGE plpgsql

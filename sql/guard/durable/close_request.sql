@@ -32,7 +32,8 @@ DECLARE
     v_headers jsonb := p_headers::jsonb;
     v_result  guard.result;
 BEGIN
-    -- A shortcut for the lease holder's success. It writes the row that end_request would write.
+    -- A fast path for the usual case, in which the lease holder reports a success. It writes the
+    -- same row as end_request.
     IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 306 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
         AND p_transaction IN ('committing', 'none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
         AND current_setting('transaction_isolation') = 'read committed'

@@ -1,4 +1,4 @@
--- Locks: as extend.
+-- Locks: the same as extend.
 CREATE OR REPLACE FUNCTION guard.extend_request(p_scope text, p_key text, p_fence text, p_lease_seconds double precision, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE

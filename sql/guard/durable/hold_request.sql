@@ -1,4 +1,4 @@
--- Locks: as hold.
+-- Locks: the same as hold.
 CREATE OR REPLACE FUNCTION guard.hold_request(p_scope text, p_key text, p_fence text, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE

@@ -1,4 +1,4 @@
--- Locks: with p_transactional, those of lock_key, and then as claim. The short lock_timeout keeps a blocked call
+-- Locks: with p_transactional, those of lock_key, and then those of claim. The short lock_timeout keeps a blocked call
 -- from claiming the key long after its caller gave up.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
@@ -63,7 +63,8 @@ BEGIN
                 check_first := false;
                 RETURN;
             END IF;
-        -- This is the presence lock of lock_key. If it is free, nobody runs the request under enter_request.
+        -- This is the presence lock of lock_key. If it is free, no session is running this request through
+        -- enter_request.
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
@@ -95,7 +96,9 @@ BEGIN
     END IF;
 
     v_path := guard.request_path(p_target);
-    -- Another server may run this route with enter_request, whose claim has no row. A row that is held refuses by itself.
+    -- Another server may be running this request through enter_request, which claims the key with advisory locks and
+    -- writes no row, so check those locks. That is unnecessary if the key has a row with an active lease, because
+    -- claim_request then refuses the request.
     IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
              THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
     THEN

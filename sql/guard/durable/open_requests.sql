@@ -52,7 +52,8 @@ BEGIN
         SELECT m.scope, m.key, m.target, m.hash, v_fence,
                v_now, v_now + make_interval(secs => m.lease), v_now, v_now + make_interval(secs => m.ttl), m.token
           FROM valid AS m
-         -- The insert alone would wait for a transaction that is changing an existing key. OFFSET 0 keeps this one lookup per key.
+         -- The insert alone would wait for a transaction that is changing an existing key. OFFSET 0 makes the planner
+         -- do one index lookup per key instead of a join.
          WHERE NOT EXISTS (SELECT 1 FROM guard.idempotency_keys AS o WHERE o.scope = m.scope AND o.key = m.key OFFSET 0)
          ORDER BY m.scope COLLATE "C", m.key COLLATE "C", m.position
         ON CONFLICT (scope, key) DO NOTHING
@@ -84,7 +85,7 @@ BEGIN
         body := NULL;
         v_name := ARRAY[p_scopes[member], p_keys[member]]::text;
         IF v_name = ANY (v_inserted) THEN
-            -- Only the first member with this key has claimed it.
+            -- If several requests in the batch have the same key, only the first one has claimed it.
             v_inserted := array_remove(v_inserted, v_name);
             outcome := 'claimed';
             fence := v_fence::text;
@@ -98,7 +99,8 @@ BEGIN
             SELECT * INTO v_row
               FROM guard.idempotency_keys AS k
              WHERE k.scope = p_scopes[member] AND k.key = p_keys[member];
-            -- A takeover would have to wait for the row's lock.
+            -- Skip a key whose lease or TTL has expired. Taking it over could mean waiting for the row's lock, which
+            -- would delay the whole batch.
             CONTINUE WHEN (CASE WHEN v_row.completed_at IS NULL THEN v_row.lease_until ELSE v_row.expires_at END > v_now) IS NOT TRUE;
             fence := '0';
             check_first := false;

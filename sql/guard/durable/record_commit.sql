@@ -1,4 +1,5 @@
--- Locks: the key's row until the transaction ends, so a takeover either comes first or sees the mark.
+-- Locks: the key's row until the transaction ends, so a takeover either happens before this call or
+-- sees that has_effects is set.
 CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE

@@ -1,5 +1,4 @@
--- Earlier releases of the packages call this.
--- Locks: as open_request.
+-- Earlier releases of the packages call this. Locks: the same as open_request.
 CREATE OR REPLACE FUNCTION guard.begin_request(
     p_scope              text,
     p_key                text,

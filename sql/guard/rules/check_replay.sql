@@ -1,5 +1,5 @@
--- A safety net for applications with one schema per tenant, whose scope does not name the tenant.
--- Locks: none.
+-- Refuses to replay a response that was stored under another application schema. This protects applications
+-- with one schema per tenant whose scope does not name the tenant. Locks: none.
 CREATE OR REPLACE FUNCTION guard.check_replay(
     p_scope  text,
     p_key    text,

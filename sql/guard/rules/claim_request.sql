@@ -1,5 +1,5 @@
--- Decides whether a request may run. The functions that begin a request call this for everything but a new key and a replay.
--- Locks: as claim.
+-- Decides whether a request may run. The functions that begin a request call this for everything but a new key and a
+-- replay. Locks: the same as claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
     p_scope         text,
     p_key           text,
@@ -43,8 +43,9 @@ BEGIN
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
         IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
-            -- Nobody will use the new fencing token, so a holder that only stalled gets its own back.
-            -- That is not safe after the TTL, when the row may describe a different request.
+            -- This request will not run, so restore the previous fencing token: an earlier holder that has only
+            -- stalled can then still finish. After the TTL the token is not restored, because the row may by then
+            -- describe a different request.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -54,7 +55,8 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- After the TTL the row looks like a first claim, and cancel_request would delete the doubt with it.
+        -- After a takeover of an expired key, the row looks like a first claim. Store no claim token then, or
+        -- cancel_request would delete the row although the earlier attempt is still in doubt.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;

@@ -1,6 +1,5 @@
--- Gives an attempt that began with enter_request the row that a durable claim would have. The row gets the ticket's
--- claim token, by which later calls of the same attempt find it.
--- Locks: the key's row.
+-- Writes the key's row for an attempt that began with enter_request and so has no row yet. The row stores the ticket's
+-- claim token, by which later calls of the same attempt find it. Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.claim_ticket(
     p_scope         text,
     p_key           text,
@@ -44,13 +43,15 @@ BEGIN
         RETURN v_claim;
     END IF;
 
-    -- An attempt that finished while this one ran has won, even if its TTL has passed since.
+    -- If another attempt completed the key after this one began, that attempt's result stands, even if its TTL has
+    -- passed since.
     PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key AND k.completed_at >= v_entered;
     IF FOUND THEN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- Only a claim that succeeds is made for real, because an in_doubt outcome would erase the token of the row's holder.
+    -- The claim is repeated for real only if the preview succeeded, because an in_doubt outcome would erase the claim
+    -- token of the row's current holder.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,

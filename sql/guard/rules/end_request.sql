@@ -42,7 +42,8 @@ BEGIN
         RETURN v_result;
     END IF;
 
-    -- A success is never stored apart from the rows that it reports.
+    -- A successful response is not stored if the handler's transaction has already ended, because it must commit
+    -- together with the rows that it reports.
     IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
         IF p_body IS NULL THEN
             p_status := 409;
@@ -55,7 +56,8 @@ BEGIN
         END IF;
         v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
                                    p_status => p_status, p_headers => p_headers, p_body => p_body);
-        -- A late result is still the result: keep it unless another attempt is running.
+        -- This attempt lost its claim, but its work is done. Claim the key again and store the response, unless another
+        -- attempt is running or has finished.
         IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
             v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
                                     p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
@@ -94,7 +96,8 @@ BEGIN
         v_result.outcome := CASE WHEN v_held THEN 'failed' ELSE 'conflict' END;
     END IF;
 
-    -- Another attempt may have won, or a commit that seemed lost went through.
+    -- Return the stored response if there is one: another attempt may have completed the key, or a commit of this
+    -- attempt that seemed to fail may have succeeded.
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
      WHERE k.scope = p_scope AND k.key = p_key;

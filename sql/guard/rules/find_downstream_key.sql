@@ -1,5 +1,5 @@
--- A retry that takes a key over under its previous hash must send the provider the key of the earlier attempt.
--- Locks: none.
+-- If a retry takes over a key that was stored with p_previous_hash, it must send the provider the same
+-- downstream key as the earlier attempt did. Locks: none.
 CREATE OR REPLACE FUNCTION guard.find_downstream_key(
     p_scope         text,
     p_key           text,

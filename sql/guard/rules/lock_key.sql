@@ -40,7 +40,8 @@ DECLARE
 BEGIN
     CASE p_action
     WHEN 'take', 'unpin' THEN
-        -- The deadline comes before the presence, so whoever sees a holder also sees until when it holds.
+        -- The deadline lock is taken before the presence lock, so a session that sees a holder can also see when that
+        -- holder's lease ends.
         v_locked := CASE WHEN NOT pg_try_advisory_xact_lock(v_this) THEN false
                          WHEN NOT pg_try_advisory_xact_lock(v_next) THEN false
                          WHEN NOT pg_try_advisory_xact_lock_shared(v_deadline) THEN false
@@ -51,15 +52,16 @@ BEGIN
     WHEN 'share' THEN
         v_locked := pg_try_advisory_xact_lock_shared(v_this);
         IF v_locked THEN
-            -- This waits only for a new row's commit, as an insert of the key would.
+            -- This waits only while another session commits a new row for the key, just as an INSERT of the key would.
             PERFORM pg_advisory_xact_lock_shared(v_presence);
         END IF;
     ELSE -- compare
         IF NOT pg_try_advisory_xact_lock_shared(v_key, v_request) THEN
             RETURN true;
         END IF;
-        -- A free marker proves nothing, because a holder takes and releases its locks one by one. A false mismatch
-        -- would tell the client to pay under a new key, so another request's marker must be seen.
+        -- Report a mismatch only if another request's marker lock is visible. The absence of this request's marker
+        -- proves nothing, because a holder takes and releases its locks one by one. A false mismatch would tell the
+        -- client to pay under a new key.
         RETURN NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
              WHERE l.locktype = 'advisory' AND l.mode = 'ExclusiveLock' AND l.objsubid = 2
@@ -68,9 +70,11 @@ BEGIN
 
     IF p_action = 'unpin' THEN
         PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
-    -- Usually nobody else is present, which an exclusive lock proves. One expression takes and returns it, so no cancel can leak it.
+    -- Usually no other session holds the presence lock, and getting it exclusively proves that. One expression takes
+    -- and releases it, so a cancelled query cannot leave it locked.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- A session without a deadline is writing the key's row, which a claim without a row could not see yet.
+        -- A session that holds the presence lock but no deadline lock is writing the key's row. It blocks the action
+        -- take, because that claim could not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
@@ -79,7 +83,8 @@ BEGIN
             HAVING bool_or(((l.classid::bigint << 32) | l.objid::bigint) = v_presence)
                AND coalesce(bool_or(((l.objid::bigint - v_now) & c_half) < c_half / 2) FILTER (WHERE l.classid = v_key::oid), p_action = 'take'));
     END IF;
-    -- The holder may go on without its marker. Another body then gets conflict instead of mismatch.
+    -- The holder continues even if it cannot get its marker lock. A request with the same key and another body then
+    -- gets conflict instead of mismatch.
     RETURN CASE WHEN v_locked AND p_action <> 'share' THEN pg_try_advisory_xact_lock(v_key, v_request) IS NOT NULL ELSE v_locked END;
 END;
 $function$;

@@ -1,5 +1,5 @@
--- Asks claim_request and undoes its writes. A row lock that lasted as long as the handler would let a frozen holder block for ever.
--- Locks: as claim, but only during the call.
+-- Calls claim_request and rolls back its writes, which releases the row lock. If that lock lasted as long as the
+-- handler, a frozen holder would block the key for ever. Locks: the same as claim, but only during the call.
 CREATE OR REPLACE FUNCTION guard.preview_claim(
     p_scope         text,
     p_key           text,

@@ -1,5 +1,5 @@
--- Decides the outcome for a key that another transaction has locked. A stored row outranks the lock, whose holder may only be replaying it.
--- Locks: as lock_key.
+-- Decides the outcome for a key that another transaction has locked. If the key has a stored row, the row decides,
+-- because the lock's holder may only be replaying its response. Locks: the same as lock_key.
 CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
     p_scope         text,
     p_key           text,

@@ -1,4 +1,5 @@
--- Fits a request's method, path and query into the key's row.
+-- Returns the value that the key's row stores for a request's method, path and
+-- query. A long value is replaced by its hash.
 CREATE OR REPLACE FUNCTION guard.request_path(p_target text)
 RETURNS text
 LANGUAGE plpgsql
@@ -8,7 +9,8 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
     IF char_length(p_target) > 2048 THEN
-        -- decode is immutable and convert_to is not; chr(92) is the backslash.
+        -- This uses decode because convert_to is not immutable. chr(92) is the
+        -- backslash, which decode needs doubled.
         RETURN 'sha256:' || encode(sha256(decode(replace(p_target, chr(92), repeat(chr(92), 2)), 'escape')), 'hex');
     END IF;
     RETURN p_target;

@@ -7,7 +7,8 @@ CREATE OR REPLACE FUNCTION guard.enter_request(
     p_previous_hash    bytea DEFAULT NULL,
     p_lease_seconds    double precision DEFAULT 60,
     p_ttl_seconds      double precision DEFAULT 86400,
-    -- The caller evaluates a default, so this one sees the application's search_path.
+    -- A parameter's default is evaluated in the caller's context, so current_schema() here sees the
+    -- application's search_path.
     p_schema           text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
     OUT outcome        text,
     OUT status         int,

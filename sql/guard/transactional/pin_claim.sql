@@ -1,4 +1,4 @@
--- Locks: as lock_key.
+-- Locks: the same as lock_key.
 CREATE OR REPLACE FUNCTION guard.pin_claim(
     p_scope         text,
     p_key           text,

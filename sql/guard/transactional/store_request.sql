@@ -33,7 +33,8 @@ DECLARE
     v_token   bytea;
     v_claim   guard.result;
 BEGIN
-    -- A shortcut for the success of a new key. The primary key is the fence: of two attempts, one inserts.
+    -- A fast path for a successful response to a new key. If two attempts get here, the primary key lets only
+    -- one of them insert its row.
     IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
         AND p_transaction IN ('committing', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) >= 32
         AND '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
@@ -59,7 +60,8 @@ BEGIN
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
-        -- A retry is running and may succeed, so this late failure is stored only in a row that it already has.
+        -- A retry holds the key and may still succeed. This attempt's late failure is therefore stored only if
+        -- the attempt already has a row of its own.
         v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k

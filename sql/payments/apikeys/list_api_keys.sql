@@ -1,4 +1,4 @@
--- Lists API keys without revealing anything that could be used as one.
+-- Lists API keys. The result has nothing from which a key could be recovered.
 CREATE OR REPLACE FUNCTION payments.list_api_keys(p_merchant text DEFAULT NULL)
 RETURNS TABLE (
     key_id       text,

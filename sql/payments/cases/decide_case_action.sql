@@ -16,7 +16,8 @@ DECLARE
     v_is_underway boolean := (p_state ->> 'underway')::boolean;
     v_extra       text := p_state ->> 'extra';
 BEGIN
-    -- An open or lost dispute bars every refund of its payment, also of the part that it leaves. No advice may then ask for one.
+    -- An open or lost dispute prevents every refund of its payment, even of the undisputed part. The advice must then
+    -- not ask for a refund.
     IF p_kind = 'refund_failed' THEN
         RETURN CASE
             WHEN (p_state ->> 'retrying')::boolean THEN 'await_retry'

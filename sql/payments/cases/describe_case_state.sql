@@ -45,7 +45,8 @@ BEGIN
         -- Only a refund sent after the failed one can have replaced it. A refund from the provider's dashboard may be older than
         -- its row, so every other refund counts then.
         v_since := CASE WHEN v_failed.origin <> 'external' THEN v_failed.created_at ELSE '-infinity' END;
-        -- A retry can reopen an older row.
+        -- A retry can reopen an older refund's row, so the journal is also searched for refunds that were started since
+        -- then.
         SELECT array_agg(j.detail ->> 'refund_id') INTO v_resent
           FROM payments.journal AS j
          WHERE j.merchant = p_merchant AND j.order_id = v_case.order_id AND j.event = 'refund_started' AND j.at >= v_since;
@@ -56,7 +57,8 @@ BEGIN
     END IF;
     v_own := payments.sum_repayments(p_charge => v_paid);
     v_sums := payments.sum_repayments(p_charge => v_charge);
-    -- So does every other refund if too little is left to repeat the failed one, as after an older refund's late success.
+    -- Every other refund also counts as a replacement if too little of the payment is left to repeat the failed refund,
+    -- for example after an older refund succeeded late.
     IF v_failed.status = 'failed' AND v_sums.refunded + v_failed.amount > v_charge.amount THEN
         v_since := '-infinity';
     END IF;
@@ -72,7 +74,8 @@ BEGIN
       FROM payments.movements AS m,
            LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed'
                            AND (m.created_at >= v_since OR coalesce(m.retry_of, m.movement_id) = ANY (v_resent)
-                                -- A reversed repayment may have stood in for a refund that was under way when it was recorded.
+                                -- If the failed refund is a reversed manual repayment, a refund that was in progress
+                                -- when the repayment was recorded may have paid the same debt.
                                 OR v_failed.origin = 'manual' AND (m.status <> 'succeeded' OR m.updated_at >= v_since))
                            AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
      WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id;

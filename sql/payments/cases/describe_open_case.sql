@@ -1,5 +1,6 @@
--- Adds to describe_case_state whether lost commits may have included what an operator did about the case. No provider can report
--- a bank transfer or a resolution, so the advice would ask for the same money again. Recovery may open the case anew after the loss.
+-- Returns the facts of describe_case_state, plus whether lost commits may hide what an operator already did about the
+-- case. No provider can report a bank transfer or a resolved case, so without this the advice would ask for the same
+-- money to be paid again. Recovery may also have opened the case again after the loss.
 CREATE OR REPLACE FUNCTION payments.describe_open_case(p_merchant text, p_case_id bigint)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -15,7 +16,8 @@ DECLARE
     v_charge   payments.movements;
     v_window   payments.recovery;
 BEGIN
-    -- An operator may read a case before any server has noticed the loss, or while the window is provisional and so not listed.
+    -- Call get_recovery, because an operator may read a case before any server has noticed the loss, or while the
+    -- recovery window is provisional, which list_recoveries omits.
     IF current_setting('transaction_read_only') = 'off' THEN -- The console may read from a replica.
         v_window := payments.get_recovery();
     END IF;

@@ -1,5 +1,6 @@
--- Resolves the cases of a payment whose reason is gone, after one of its refunds or disputes has changed. A refund can still
--- fail and a lost dispute can still be won, so a case whose reason is back opens again, with a webhook of its own.
+-- Reviews a payment's cases after one of its refunds or disputes has changed, and resolves those that no longer apply.
+-- A refund can still fail and a lost dispute can still be won, so a case that applies again is reopened, with a new
+-- webhook.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.review_cases(p_merchant text, p_charge_id text)
@@ -30,13 +31,15 @@ BEGIN
         v_sums := payments.sum_repayments(p_charge => v_charge);
         v_is_gone := v_sums.final >= v_charge.amount;
         IF v_case.kind = 'refund_failed' THEN
-            -- The case stays open unless its refund is stored as failed. Otherwise the sum above may still include that refund.
+            -- Skip the case unless its refund is stored as failed. If it is not, the sum above may still count that
+            -- refund as money returned.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND NOT m.superseded AND m.status = 'failed'
                 AND coalesce(m.retry_of, m.movement_id) = v_case.detail ->> 'refund_id';
             CONTINUE WHEN NOT FOUND;
         ELSIF v_case.kind = 'bank_inquiry' THEN
-            -- The bank knows of no repayment outside the provider, and still expects a response.
+            -- The bank cannot see a repayment made outside the provider and still expects a response, so such
+            -- repayments do not count here.
             SELECT sum(m.amount) >= v_charge.amount INTO v_is_gone
               FROM payments.movements AS m
              WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
@@ -51,7 +54,8 @@ BEGIN
                 AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE;
             v_is_gone := FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' THEN
-            -- The case stays if the shop was told to deliver, or may have been told in commits that are lost.
+            -- The case stays open if the shop was told to deliver the order, or if lost commits may hide that it was
+            -- told.
             PERFORM 1 FROM payments.outbox AS e WHERE e.merchant = p_merchant AND e.order_id = v_charge.order_id AND e.kind = 'order_confirmation';
             CONTINUE WHEN FOUND;
             PERFORM 1 FROM payments.recoveries AS r

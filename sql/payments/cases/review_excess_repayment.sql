@@ -1,5 +1,6 @@
--- Keeps a refunded_twice case open while a lost dispute and the successful refunds together exceed their payment, in whichever
--- order they came. A new case replaces one whose excess has changed. An excess that a person has settled opens no second case.
+-- Keeps a refunded_twice case open while a lost dispute and the successful refunds add up to more than the payment,
+-- whichever came first. If the excess changes, a new case replaces the old one. An excess that a person has settled
+-- opens no second case.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.review_excess_repayment(p_charge payments.movements)

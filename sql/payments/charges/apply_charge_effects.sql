@@ -1,4 +1,4 @@
--- Carries out what a charge's new state means for its order, its stock, cases and events.
+-- Updates the order, its stock, cases and events after a charge's state has changed.
 --
 -- Locks: stock. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.apply_charge_effects(
@@ -36,7 +36,8 @@ BEGIN
             p_evidence.paid_at, CASE WHEN p_before.direct AND payments.blocks_order(p_charge => p_before) THEN p_before.created_at END);
         PERFORM payments.credit_payment(p_charge => p_after, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
     END IF;
-    -- A partial total may include refunds that are pending or lost. Those are recorded when the provider names them.
+    -- Only a full refund is recorded from the provider's refunded total. A partial total may include refunds that are
+    -- pending or whose rows were lost, and those are recorded when the provider reports them individually.
     IF p_evidence.source <> 'webhook' AND p_evidence.refunded_total >= p_after.amount THEN
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = p_after.merchant AND o.order_id = p_after.order_id AND o.paid_charge_id = p_after.movement_id AND o.refunded = 0;

@@ -60,8 +60,9 @@ BEGIN
         RETURN payments.resume_request(p_order => v_order, p_attempt => v_row, p_fence => p_request.fence, p_lease => p_lease);
     END IF;
 
-    -- Choose the charge that paid the order, or else one that blocks it, or else the one that the buyer is asked to pay.
-    -- An order that is over has yet to close every charge, also those that the buyer has left.
+    -- Choose the charge that paid the order, or else one that blocks it, or else the one that the buyer is asked to
+    -- pay. For a cancelled or expired order, every unfinished charge counts, including those that the buyer has
+    -- abandoned.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id
@@ -96,7 +97,8 @@ BEGIN
     ELSIF v_decision.outcome = 'query_first' THEN
         UPDATE payments.movements AS m SET queried_at = v_now WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id;
     ELSIF v_decision.outcome = 'close_first' THEN
-        -- The close commits before the next charge starts, and another buyer must not get the items in between.
+        -- Keep the stock reserved. The old charge's close commits before the next charge starts, and another buyer must
+        -- not get the items in between.
         UPDATE payments.orders AS o SET reserved_until = v_now + c_switch WHERE o.merchant = v_order.merchant AND o.order_id = v_order.order_id;
     END IF;
     RETURN payments.reject_request(p_request => p_request, p_outcome => v_decision.outcome, p_attempt => v_row);

@@ -76,7 +76,8 @@ BEGIN
     ELSIF p_current.status = 'pending' AND p_checked IS NULL THEN
         outcome := 'close_first';
     ELSIF p_page.movement_id IS NOT NULL THEN
-        -- The buyer may have started a bank debit there whose webhook is lost. Only a confirmed close rules that out.
+        -- The buyer may have started a bank debit on that payment page, and its webhook may be lost. Only a confirmed
+        -- close of the page rules that out.
         outcome := CASE WHEN p_page.movement_id = ANY (p_checked) THEN 'charge_in_progress' ELSE 'close_first' END;
         charge := p_page;
     ELSE

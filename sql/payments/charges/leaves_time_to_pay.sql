@@ -15,7 +15,7 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     c_enough CONSTANT interval := interval '1 minute';
-    -- A new charge would extend an order that has no expiry of its own.
+    -- If the order has no explicit expiry, a new charge would extend it, so the new charge's expiry counts.
     v_expiry timestamptz := CASE WHEN p_order.explicit_expiry THEN p_order.expires_at ELSE p_request.payable_until END;
     v_needed interval := CASE WHEN p_charge.direct OR p_charge.debiting THEN interval '0' ELSE least(c_enough, (v_expiry - p_now) / 2) END;
 BEGIN

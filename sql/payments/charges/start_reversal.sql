@@ -39,7 +39,8 @@ BEGIN
     SELECT w.lost_at INTO v_lost_at FROM payments.weigh_loss(p_charge => v_row, p_refund => NULL) AS w WHERE w.lost_at >= v_row.created_at;
     v_now := clock_timestamp();
 
-    -- The lost commits may have included repetitions of the reversal. One that the query has outlasted was never applied.
+    -- Decide whether an earlier reversal can still arrive. Lost commits may hide repeats of it up to the time of the
+    -- loss. If its in-flight window ended before the status query began, it was never applied.
     IF v_row.reversal_sent_at IS NOT NULL AND greatest(v_row.reversal_sent_at, v_lost_at) + p_in_flight_window >= v_now - p_query_age THEN
         earlier_sent_at := greatest(v_row.reversal_sent_at, v_lost_at);
     END IF;
@@ -54,7 +55,8 @@ BEGIN
     v_now := greatest(v_now, earlier_sent_at + interval '1 microsecond');
     sent_at := v_now;
     UPDATE payments.movements AS m SET reversal_sent_at = v_now WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
-    -- The fast path of finish_attempt does not weigh evidence.
+    -- Turn off the fast path of finish_attempt, because it skips weigh_evidence and would credit a payment despite this
+    -- reversal.
     UPDATE payments.orders AS o SET fast_path = false WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.fast_path;
     PERFORM 1 FROM payments.journal AS j
       WHERE j.merchant = p_merchant AND j.order_id = p_order_id AND j.charge_id = p_movement_id AND j.event = 'charge_reversing';

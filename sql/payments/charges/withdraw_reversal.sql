@@ -1,5 +1,5 @@
--- Forgets a reversal that the provider has refused, so that a buyer who was just paying keeps the payment. It changes
--- nothing if another reversal has started since.
+-- Removes the record of a reversal that the provider has refused, so that a buyer who was just paying keeps the
+-- payment. It changes nothing if another reversal has started since.
 --
 -- Locks: the order, the attempt.
 CREATE OR REPLACE FUNCTION payments.withdraw_reversal(

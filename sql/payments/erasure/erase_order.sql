@@ -32,7 +32,8 @@ BEGIN
     IF payments.erase_personal_data(p_merchant => p_merchant, p_order_id => p_order_id,
                                     p_detail => jsonb_strip_nulls(jsonb_build_object('actor', btrim(p_actor), 'reason', btrim(p_reason))))
     THEN
-        -- update_summaries may be adding terms from the metadata as it was a moment ago.
+        -- Reindex the order, because update_summaries may be adding search terms from the metadata that was just
+        -- erased.
         PERFORM payments.note_late_change(p_merchant => p_merchant, p_order_id => p_order_id, p_started_at => v_created_at, p_reindex => true);
     ELSE
         PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> ''; -- see guard.claim

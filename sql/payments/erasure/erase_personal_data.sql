@@ -1,5 +1,6 @@
--- Removes the text that an order's merchant supplied. A payment link goes too, because it can contain the subject.
--- The ID of a saved card identifies its buyer. It becomes empty instead of null, so that a late report does not restore it.
+-- Removes the text that an order's merchant supplied. The payment link is removed too, because it can contain the
+-- subject. So is the ID of a saved card, which identifies the buyer. That ID becomes empty instead of null, so that a
+-- late report does not restore it.
 --
 -- Locks: the order's movements and events. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.erase_personal_data(p_merchant text, p_order_id text, p_detail jsonb)

@@ -8,7 +8,8 @@ SET enable_seqscan = off
 AS $function$
 BEGIN
     SELECT i.policy INTO policy FROM payments.installation AS i WHERE i.only_row;
-    -- A Citus worker that is down must not keep a server from starting.
+    -- On Citus, assume that there are orders. Checking would fail if a worker
+    -- is down, and that must not keep a server from starting.
     has_orders := true;
     IF payments.get_node_role() = 'single' THEN
         has_orders := EXISTS (SELECT 1 FROM payments.orders);

@@ -20,7 +20,7 @@ SET enable_seqscan = off
 SET lock_timeout = '2s'
 AS $function$
 DECLARE
-    c_max     CONSTANT bigint := 9007199254740991; -- the largest integer that every JSON reader keeps
+    c_max     CONSTANT bigint := 9007199254740991; -- the largest integer that is exact in every JSON parser
     v_now     timestamptz := clock_timestamp();
     v_result  guard.result;
     v_stock   payments.inventory;

@@ -1,7 +1,8 @@
 -- Finds the orders that hold units of a SKU. An order holds them while a charge is unresolved or until its
 -- reserved_until, so the reconciler's two queues contain it and no index on the items is needed.
 --
--- p_owner is not the first parameter, because Citus would then run the call on one worker. Shared stock has orders on all.
+-- p_owner is not the first parameter, because Citus would then run the call on one worker. Orders for shared stock are
+-- on all workers.
 CREATE OR REPLACE FUNCTION payments.list_reservations(p_sku text, p_owner text, p_limit int)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -50,12 +50,14 @@ BEGIN
     END IF;
 
     IF v_decision.reschedule THEN
-        -- A successful attempt stays due, because its key may still lack a response. If the key has one, the reconciler only clears due_at.
+        -- An attempt that had already succeeded keeps its due_at, because its key may still lack a response. If the key
+        -- has one, the reconciler only clears due_at.
         v_row.due_at := coalesce(payments.schedule_query(p_attempt => v_row, p_in_flight_window => v_evidence.in_flight_window),
                                  CASE WHEN v_old.status = 'succeeded' AND p_fence IS NULL THEN v_old.due_at END);
     END IF;
     IF v_row.due_at IS NOT NULL THEN
-        -- A failed query is repeated after as long as queries have been failing, even if the schedule has grown to a day.
+        -- While status queries are failing, the next one comes after as long as they have been failing so far (at least
+        -- a minute), even if the regular wait has grown to a day.
         IF v_row.stalled_since IS NOT NULL AND v_evidence.source = 'query' AND v_row.status <> 'in_doubt' THEN
             v_row.due_at := least(v_row.due_at, v_now + greatest(v_now - v_row.stalled_since, interval '1 minute'));
         END IF;

@@ -1,4 +1,5 @@
--- Stores a transition that needs no weighing: a takeover, a resend, or a dispute's result.
+-- Stores a transition that does not go through weigh_evidence: a takeover, a resend, or a
+-- dispute's result.
 --
 -- The caller has locked the order and the attempt.
 CREATE OR REPLACE FUNCTION payments.apply_transition(p_attempt payments.movements, p_evidence payments.evidence)

@@ -90,7 +90,8 @@ BEGIN
     END IF;
     attempt.spent := attempt.spent OR evidence.spent IS TRUE;
 
-    -- An attempt that a webhook decided stays due until its key has a response.
+    -- If a webhook decided the attempt while its request was unresolved, it is not rescheduled: it stays due until its
+    -- key has a stored response.
     reschedule := v_moved AND (v_is_holder OR NOT v_unresolved OR p_attempt.origin IN ('automatic', 'external'))
                   OR attempt.debiting AND NOT p_attempt.debiting;
 

@@ -1,6 +1,6 @@
--- Decides whether a status query or a close has done its job. A check that could not be made has not passed: it uses up
--- no recheck, and it marks the attempt as stalled. So does a close that leaves an expired charge open.
--- This function reads and writes no table.
+-- Updates an attempt after a status query or a close. If the query could not be made, or the close left an expired
+-- charge open, the attempt is marked as stalled and keeps all of its remaining rechecks. This function reads and writes
+-- no table.
 CREATE OR REPLACE FUNCTION payments.decide_check(
     p_attempt   payments.movements,
     p_evidence  payments.evidence,

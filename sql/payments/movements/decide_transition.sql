@@ -15,7 +15,8 @@ BEGIN
     IF v_state = 'returned' AND p_attempt.origin = 'legacy' AND p_attempt.kind = 'refund' AND p_evidence.source = 'query'
         AND p_evidence.result IN ('pending', 'succeeded')
     THEN
-        -- A version before schema 9 may have applied the failure of an earlier try to this row, so a status query may overturn it.
+        -- A version before schema 9 may have applied an earlier try's failure to this row. Treat the row as refused,
+        -- which a status query can overturn.
         v_state := 'refused';
     END IF;
     SELECT t.next_state INTO v_next

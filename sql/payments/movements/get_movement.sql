@@ -13,7 +13,8 @@ DECLARE
 BEGIN
     SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.kind = p_kind;
     IF NOT FOUND AND p_kind = 'refund' AND starts_with(p_movement_id, 'rf_') THEN
-        -- A webhook may have announced a full refund under its charge's digits, before a retry gave it the client's ID.
+        -- If a webhook reported a full refund first, the merchant was given an ID made from the charge's ID. Find the
+        -- refund by that ID even after a retry has renamed it to the client's refund ID.
         SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = 'ch_' || substr(p_movement_id, 4);
         SELECT * INTO v_row
           FROM payments.movements AS m

@@ -1,5 +1,6 @@
--- Notes on a key which request holds it, for withdraw_claim. An attempt that the request itself stores or reopens has
--- the request's token, so only a request that continues another's attempt needs this.
+-- Records in the key's row which request holds the key, so that withdraw_claim can recognize the claim. Only a
+-- request that continues another request's attempt needs this, because an attempt that a request stores or reopens
+-- already has that request's token.
 --
 -- The caller holds the key.
 CREATE OR REPLACE FUNCTION payments.mark_claim(p_request payments.movements)
@@ -10,7 +11,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    -- The mark includes the fencing token, so it matches no later claim. It is computed here because Citus
+    -- The stored value includes the fencing token, so it matches no later claim. It is computed here because Citus
     -- refuses convert_to on a column in an UPDATE.
     v_mark bytea := convert_to(p_request.fence::text || p_request.token, 'UTF8');
 BEGIN

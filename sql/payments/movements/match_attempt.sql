@@ -25,13 +25,15 @@ BEGIN
 
     v_match.outcome := CASE
         WHEN v_charge.movement_id IS NULL THEN 'unknown'
-        -- The last eight digits of a charge ID name its owner. A second payment on one page has no mark of its own.
+        -- The last eight digits of a charge ID name its owner. A second payment on one payment page has no passback
+        -- metadata (mark) of its own.
         WHEN right(p_evidence.mark, 8) <> right(v_charge.movement_id, 8) AND v_charge.origin <> 'external'
             AND (v_charge.number IS NOT NULL OR starts_with(p_evidence.mark, 'ch_')) THEN 'foreign'
         WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' AND right(v_charge.number, char_length(v_charge.order_id)) = v_charge.order_id THEN 'foreign'
         WHEN (p_evidence.amount, p_evidence.currency) <> (v_charge.amount, v_charge.currency)
             AND (p_evidence.other_amount, p_evidence.other_currency) IS DISTINCT FROM (v_charge.amount, v_charge.currency) THEN 'amount_mismatch'
-        -- Without a mark, only the time reveals another system's payment under our reference.
+        -- Without passback metadata (mark), only the payment time can show that a payment under our reference is
+        -- another system's.
         WHEN p_evidence.mark IS NULL AND v_charge.status <> 'succeeded' AND p_evidence.paid_at IS NOT NULL
             AND (p_evidence.paid_at < v_charge.created_at - c_clock_skew OR p_evidence.first_request OR v_charge.failure_code = 'earlier_payment')
             THEN 'earlier_payment'
@@ -44,12 +46,13 @@ BEGIN
         END IF;
         v_match.outcome := CASE
             WHEN v_refund.movement_id IS NULL THEN 'unknown_refund'
-            -- Another provider ID under our reference is another refund. An unfinished legacy row is exempt,
-            -- because it may still hold the ID of an earlier try.
+            -- A report with our reference but a different provider ID is about a different refund. An unfinished legacy
+            -- row is exempt, because it may still hold the ID of an earlier try.
             WHEN v_refund.trade_no <> p_evidence.refund_trade_no AND v_refund.number = p_evidence.refund_number
                 AND v_refund.trade_no IS DISTINCT FROM v_charge.trade_no
                 AND (v_refund.origin <> 'legacy' OR v_refund.status = 'succeeded') THEN 'other_refund'
-            -- A refund that is known only from a total may stand for several, so a smaller statement line is no amount mismatch.
+            -- A refund that was recorded from the provider's refunded total may combine several refunds, so a statement
+            -- line with a smaller amount is not an amount mismatch.
             WHEN p_evidence.source = 'statement' AND v_refund.origin = 'external' AND v_refund.trade_no IS NULL
                 AND v_refund.amount > p_evidence.refund_amount THEN 'unknown_refund'
             WHEN v_refund.amount <> p_evidence.refund_amount THEN 'amount_mismatch'

@@ -17,7 +17,8 @@ BEGIN
     RETURN CASE
         -- Only the end of the in-flight window proved this failure, so the request may still succeed late.
         WHEN p_after.status = 'failed' AND p_after.request_state = 'in_flight' AND p_evidence.in_flight_window > interval '0' THEN true
-        -- The buyer may still pay the page of an attempt that a failover lost.
+        -- The provider says that the reference is in use, perhaps by an attempt that a failover lost. The buyer
+        -- may still pay on that attempt's page.
         WHEN p_after.status = 'failed' AND p_evidence.in_use THEN true
         -- A debit that took this long may have a cancel in flight, which would reverse it.
         WHEN p_after.status = 'succeeded' AND p_after.kind = 'charge' AND p_before.direct

@@ -1,4 +1,5 @@
--- The journal is evidence: nobody changes it, the tables' owner included.
+-- The journal is an audit trail, so nobody may change it, not even the table's
+-- owner.
 CREATE OR REPLACE FUNCTION payments.refuse_journal_change()
 RETURNS trigger
 LANGUAGE plpgsql
@@ -13,7 +14,8 @@ $function$;
 
 COMMENT ON FUNCTION payments.refuse_journal_change() IS 'Trigger: raises IK102 on UPDATE, DELETE and TRUNCATE of the journal.';
 
--- CREATE OR REPLACE would stop all writers of the table at each install.
+-- The trigger is created only if it is missing, because CREATE OR REPLACE would
+-- block all writers of the table at each install.
 DO $do$
 BEGIN
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t

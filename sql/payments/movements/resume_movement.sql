@@ -24,7 +24,8 @@ BEGIN
     IF v_row.status = 'processing' THEN
         v_row.earlier_sent_at := CASE
             WHEN p_attempt.request_state = 'in_flight' THEN p_attempt.sent_at
-            -- A legacy row failed on any error code, without proof, so its request may still be in flight.
+            -- An earlier version marked a legacy row as failed on any error code, without proof, so its request may
+            -- still be in flight.
             WHEN p_attempt.origin = 'legacy' AND p_attempt.failure_kind IS DISTINCT FROM 'refused' THEN p_attempt.updated_at END;
         v_row.sent_at := v_now;
         v_row.request_state := 'in_flight';
@@ -41,7 +42,7 @@ BEGIN
            request_state = v_row.request_state, earlier_sent_at = v_row.earlier_sent_at, sent_at = v_row.sent_at, due_at = v_now + p_lease
      WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id
     RETURNING m.* INTO v_row;
-    -- The fast path of finish_attempt is for a first holder only.
+    -- The fast path of finish_attempt is valid only for an attempt's first holder, so turn it off.
     UPDATE payments.orders AS o SET fast_path = false WHERE o.merchant = v_row.merchant AND o.order_id = v_row.order_id AND o.fast_path AND v_row.kind = 'charge';
     RETURN v_row;
 END;

@@ -1,4 +1,5 @@
--- Hands a client's retry the attempt that its key started earlier and stored no response for.
+-- Lets a client's retry continue the attempt that its key started earlier, if no response was
+-- stored for it.
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.resume_request(

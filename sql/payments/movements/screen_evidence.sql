@@ -1,5 +1,5 @@
--- Checks that a report is about this attempt's money. A report about other money must give the attempt none of
--- its facts, and opens a case if that money has moved.
+-- Checks that a provider's report is about this attempt. If it is about another payment or refund, none of its
+-- facts are applied to the attempt, and a case opens if that money has moved.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.screen_evidence(p_attempt payments.movements, p_evidence payments.evidence)
@@ -39,7 +39,8 @@ BEGIN
         PERFORM payments.open_case(
             p_merchant => p_attempt.merchant, p_kind => v_outcome, p_order_id => p_attempt.order_id,
             p_charge_id => coalesce(p_attempt.of_id, p_attempt.movement_id), p_event_key => v_case_key, p_detail => v_detail);
-        -- The reference is used up. The attempt ends once an operator has dealt with that money.
+        -- The other payment or refund has used up the reference. The attempt fails once an operator has
+        -- resolved the case about it.
         IF EXISTS (SELECT 1 FROM payments.cases AS c
                     WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.kind = v_outcome
                       AND c.event_key = v_case_key AND c.resolved_at IS NOT NULL)

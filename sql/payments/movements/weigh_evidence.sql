@@ -12,14 +12,16 @@ DECLARE
     v_evidence payments.evidence := p_evidence;
 BEGIN
     IF p_evidence.result = 'not_applied' AND p_evidence.source = 'query' AND p_attempt.rejection_holds_at <= p_now THEN
-        -- The request has had its response, so it is not in flight, and the query would show its payment by now.
+        -- The provider has rejected the request, so it is not in flight, and enough time has passed for the query to
+        -- show a payment if there were one.
         v_evidence.result := 'declined';
     ELSIF p_evidence.result IN ('declined', 'not_applied') AND p_evidence.conclusive IS NOT TRUE
         AND p_attempt.request_state = 'in_flight' AND p_attempt.sent_at + p_evidence.in_flight_window > p_now
     THEN
         v_evidence.result := 'unknown';
     ELSIF p_evidence.result = 'not_applied' AND p_attempt.status = 'processing' AND (p_evidence.resending OR p_attempt.origin = 'automatic') THEN
-        -- No client is there to retry this refund, so it stays open for the reconciler, and in the end becomes a case.
+        -- No client is waiting to retry this refund. It stays open while the reconciler may resend it; after that it
+        -- fails, which opens a case.
         v_evidence.result := CASE WHEN p_evidence.resending THEN 'unknown' ELSE 'declined' END;
         v_evidence.conclusive := true;
     ELSIF p_evidence.result = 'returned' AND p_attempt.kind = 'charge' AND p_attempt.status = 'succeeded' THEN

@@ -47,7 +47,7 @@ BEGIN
         UNION ALL
         (SELECT m.movement_id, m.merchant, m.idempotency_key
            FROM payments.movements AS m
-          WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = 'refund' -- as movements_apart has it, or every refund is read and sorted
+          WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = 'refund' -- matches the index movements_apart, to avoid sorting every refund
           ORDER BY m.created_at DESC
           LIMIT c_newest)
     )

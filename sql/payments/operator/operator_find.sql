@@ -57,7 +57,8 @@ BEGIN
                    m.currency, m.created_at, v_others ->> m.movement_id
               FROM payments.movements AS m
              WHERE m.movement_id = ANY (v_ids)
-               -- Another merchant's refund may have the ID of the one that was found.
+               -- Refund IDs are unique only per merchant, so check that this row itself matches a search
+               -- term.
                AND (ARRAY[lower(m.movement_id), lower(m.number), lower(m.trade_no), lower(m.idempotency_key)] && v_all OR v_others ? m.movement_id)
             UNION ALL
             SELECT 3, 'case', t.case_id::text, t.order_id,

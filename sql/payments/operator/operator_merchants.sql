@@ -1,4 +1,5 @@
--- Finds whose order an ID is. Listed merchants may use the same ID.
+-- Finds the merchants that have an order with this ID. There can be several,
+-- because merchants with their own provider accounts may use the same ID.
 CREATE OR REPLACE FUNCTION payments.operator_merchants(p_order_id text)
 RETURNS text[]
 LANGUAGE plpgsql

@@ -18,8 +18,8 @@ BEGIN
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    -- Read the sum before the refunds, so that every refund in the sum is also listed. Otherwise the
-    -- console would take the first click of a double click for somebody else's refund.
+    -- Read the sum before the refunds, so that every refund in the sum is also listed. Otherwise,
+    -- after a double click, the console would report the first click's refund as somebody else's.
     SELECT * INTO v_paid FROM payments.movements AS m WHERE m.merchant = v_order.merchant AND m.movement_id = v_order.paid_charge_id;
     v_sums := payments.sum_repayments(p_charge => v_paid);
     SELECT coalesce(jsonb_object_agg(k.kind || 's', k.list), '{}') INTO v_movements

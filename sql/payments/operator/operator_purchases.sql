@@ -1,5 +1,5 @@
--- Says what was bought, for the rows of one page of a list. The lists themselves do not join this, because totals read
--- thousands of their rows.
+-- Returns what was bought, for the rows on one page of a list. The list functions do not join this data themselves,
+-- because computing totals reads thousands of their rows.
 CREATE OR REPLACE FUNCTION payments.operator_purchases(p_merchants text[], p_order_ids text[])
 RETURNS jsonb
 LANGUAGE plpgsql

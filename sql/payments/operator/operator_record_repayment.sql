@@ -66,7 +66,8 @@ BEGIN
         -- Neither a dispute nor a pending refund blocks the record, because the money has already been paid out. The record
         -- changes the dispute's advice, and opens a case if the refund succeeds.
         WHEN p_amount <= v_charge.amount - v_sums.refunded + v_pending THEN 'recorded'
-        -- Refunds may have used up the payment while the first record of this repayment was lost. The excess opens a case.
+        -- If commits were lost, the first record of this repayment may be among them, and refunds may have used up the
+        -- payment since. Record it anyway; the excess opens a case.
         WHEN p_amount <= v_charge.amount AND (payments.weigh_loss(p_charge => v_charge, p_refund => NULL)).in_flight_until IS NOT NULL THEN 'recorded'
         ELSE 'exceeds_payment' END;
     IF v_outcome <> 'recorded' THEN

@@ -25,7 +25,8 @@ BEGIN
     SELECT t.outcome, t.fence INTO v_outcome, v_fence
       FROM guard.operator_take(p_scope => p_scope, p_key => p_key, p_action => p_action, p_actor => p_actor,
                                p_reason => p_reason, p_force => p_force, p_lease => p_lease) AS t;
-    -- The attempt carries the fence of the key's previous claim.
+    -- Find the attempt by the fencing token of the key's previous claim, which is
+    -- one less than the new token.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE v_outcome = 'taken' AND m.due_at IS NOT NULL AND m.merchant = p_scope AND m.idempotency_key = p_key AND m.fence = v_fence - 1;

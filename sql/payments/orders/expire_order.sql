@@ -1,4 +1,5 @@
--- Closes an expired order, or releases the stock of one whose buyer began to change the payment method and gave up.
+-- Closes an expired order. It also releases the stock of an order whose buyer began to change the payment method but
+-- never started the new charge.
 --
 -- Locks: the order, if it is free; stock.
 CREATE OR REPLACE FUNCTION payments.expire_order(p_merchant text, p_order_id text)

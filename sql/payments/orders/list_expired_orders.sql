@@ -1,4 +1,4 @@
--- Lists expired orders that have no open charge to end them. Takes no lock.
+-- Lists expired orders that no open charge will close when it ends. Takes no lock.
 CREATE OR REPLACE FUNCTION payments.list_expired_orders(p_batch int DEFAULT 100, p_node text DEFAULT '')
 RETURNS TABLE (merchant text, order_id text)
 LANGUAGE plpgsql

@@ -1,8 +1,8 @@
 -- Lists a merchant's charges, refunds or disputes, newest first.
 --
--- No index has movements by merchant, because every charge would pay for it. A small merchant's are
--- found through its orders. Otherwise charges come from the primary key, whose IDs grow with time and
--- which includes the merchant, and the other kinds from movements_apart.
+-- There is no index of movements by merchant, because it would slow every charge. A small merchant's
+-- movements are found through its orders. Otherwise charges come from the primary key, whose IDs grow
+-- with time and which includes the merchant, and the other kinds from movements_apart.
 CREATE OR REPLACE FUNCTION payments.list_movements(
     p_merchant  text,
     p_kind      text,

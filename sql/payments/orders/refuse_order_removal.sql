@@ -17,7 +17,8 @@ $function$;
 
 COMMENT ON FUNCTION payments.refuse_order_removal() IS 'Trigger: raises IK103 on DELETE of an order that has charges.';
 
--- CREATE OR REPLACE would stop all writers of the table at each install.
+-- The trigger is created only if it is missing, because CREATE OR REPLACE would block all writers of the table at each
+-- install.
 DO $do$
 BEGIN
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t

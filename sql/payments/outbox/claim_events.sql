@@ -11,8 +11,9 @@ SET jit = off
 AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
-    -- How long a failing event holds back the later ones. With the polling interval, this stays under a minute.
-    -- After that it still goes first while it is due or in flight, which keeps a backlog in sequence.
+    -- How long a failing event holds back the later events of its order. Together with the polling interval,
+    -- this stays under a minute. After that time, the event still goes first whenever it is due or in flight,
+    -- which keeps a backlog in sequence.
     c_hold  CONSTANT interval := interval '55 seconds';
     v_now    timestamptz := clock_timestamp();
     v_due_at timestamptz;

@@ -33,8 +33,9 @@ BEGIN
 
     IF p_kind IN ('refund_notice', 'refund_failed') THEN
         SELECT * INTO STRICT v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_reference;
-        -- While another attempt stands, this one's failure is stored as withdrawn. Sending it could make the shop refund again.
-        -- If all have failed, it is sent even for an older attempt, whose late success the shop may have booked.
+        -- If another attempt of this refund has not failed, the failure event is stored as withdrawn, because sending
+        -- it could make the shop refund again. If all attempts have failed, the event is sent even for an older
+        -- attempt, whose late success the shop may have recorded.
         IF p_kind = 'refund_failed' AND v_refund.superseded THEN
             SELECT bool_or(m.status <> 'failed') INTO v_outdated
               FROM payments.movements AS m

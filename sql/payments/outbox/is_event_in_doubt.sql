@@ -1,6 +1,6 @@
--- Reports whether an event must be held back because it reports a refund's failure that is not final after lost commits.
--- A shop that received it could refund again under a new ID. Webhooks and the feed both ask when the event is about to leave,
--- because it may be older than the loss.
+-- Reports whether an event must be held back because it reports a refund's failure that is not final after lost
+-- commits. A shop that received it could refund again under a new ID. Webhook delivery and the feed both check this
+-- just before they send the event, because the event may be older than the loss.
 CREATE OR REPLACE FUNCTION payments.is_event_in_doubt(p_event payments.outbox)
 RETURNS boolean
 LANGUAGE plpgsql

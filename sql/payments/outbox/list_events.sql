@@ -40,7 +40,8 @@ BEGIN
 
     SELECT greatest(v_clock, max(e.feed_position)) INTO v_position FROM payments.outbox AS e
      WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant;
-    -- A round is the last one unless it has met an event that is in doubt, which leaves room in the page.
+    -- The loop repeats only if it held back an event that is in doubt, because that leaves room in the page for another
+    -- event.
     LOOP
         FOR v_event IN
             SELECT n.* FROM payments.outbox AS n
@@ -73,7 +74,8 @@ BEGIN
         EXIT WHEN v_is_last;
     END LOOP;
 
-    -- Those events move behind all others, so that they neither block the feed nor stay behind the reader's cursor.
+    -- The held-back events move to the end of the feed, so that they do not block it and the reader's cursor does not
+    -- pass them.
     FOREACH v_event IN ARRAY v_held LOOP
         v_position := v_position + 1;
         UPDATE payments.outbox AS e

@@ -20,13 +20,14 @@ BEGIN
         v_deadline := CASE WHEN p_attempt.request_state = 'in_flight' THEN p_attempt.sent_at + p_in_flight_window + interval '1 second' END;
         RETURN least(v_now + least(interval '2 seconds' * pow(2, v_count), '1 hour'), CASE WHEN v_deadline > v_now THEN v_deadline END);
     ELSIF p_attempt.request_state = 'unsent' THEN
-        RETURN p_attempt.due_at; -- queue_refund has set its turn.
+        RETURN p_attempt.due_at; -- queue_refund has set when it is to be sent.
     ELSIF p_attempt.kind = 'refund' THEN
         RETURN v_now + least(interval '1 minute' * pow(2, v_count), '1 day');
     ELSIF p_attempt.debiting AND p_attempt.payable_until <= v_now + interval '2 minutes'
         AND p_attempt.payable_until >= v_now - (CASE WHEN p_attempt.direct THEN interval '2 minutes' ELSE interval '0' END)
     THEN
-        -- A debit that expires this soon has a buyer waiting for it, as at a point of sale. That buyer also waits for its close.
+        -- A debit that expires this soon has a buyer waiting, as at a point of sale, so query it often. The same holds
+        -- just after it expires, while the buyer waits for it to be closed.
         RETURN v_now + interval '4 seconds';
     END IF;
 

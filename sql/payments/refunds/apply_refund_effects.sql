@@ -1,4 +1,4 @@
--- Carries out what a refund's new state means for its order, cases and events.
+-- Updates the order, its cases and its events after a refund's state has changed.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.apply_refund_effects(p_before payments.movements, p_after payments.movements, p_evidence payments.evidence)
@@ -15,7 +15,8 @@ BEGIN
         IF p_before.status = 'failed' AND p_after.status <> 'failed' AND p_before.origin IN ('client', 'automatic')
             AND p_before.request_state = 'settled'
         THEN
-            -- Nothing was in flight, so after lost commits this is the client's own retry and not a late success.
+            -- The failed refund had no request in flight. If commits were lost since it failed, this result is
+            -- from the client's own lost retry, and is not a late success.
             v_before := CASE WHEN (payments.weigh_loss(p_charge => NULL, p_refund => p_before)).lost_at > p_before.updated_at
                              THEN 'processing' ELSE 'failed' END;
         END IF;

@@ -1,7 +1,7 @@
--- Decides whether a new refund must wait for a refund of the same payment that has no result. It must, because it may be
--- that very refund under another key. The exception is a refund in doubt whose reference is used up, as after a 500 that
--- Stripe has stored: no request can end that doubt, which can last a day. Its amount stays reserved (sum_repayments),
--- and it holds only refunds of the same amount.
+-- Decides whether a new refund must wait for a refund of the same payment that has no result. It usually must, because
+-- the new request may be the same refund under another key. The exception is a refund in doubt whose reference is used
+-- up, as after a 500 that Stripe has stored: no request can end that doubt, which can last a day. Its amount stays
+-- reserved (sum_repayments), and it delays only refunds of the same amount.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.awaits_other_refund(p_charge payments.movements, p_amount bigint)

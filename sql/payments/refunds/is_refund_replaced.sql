@@ -1,7 +1,8 @@
 -- Reports whether other money has taken the place of a failed refund, so that its retry would repay the buyer twice.
--- A repayment becomes an attempt of the refund that it replaces only if that had failed before and has its amount. This covers the rest:
---   - the repayments that were recorded on their own since the refund was first requested add up to its amount;
---   - it is itself a repayment that was reversed, and a refund of its amount stands.
+-- A manual repayment is stored as an attempt of the refund that it replaces only if that refund had already failed and
+-- has the same amount. This function covers the two other situations:
+--   - separate repayments that were recorded since the refund was first requested add up to its amount;
+--   - the failed refund is itself a reversed repayment, and another refund of the same amount has not failed.
 CREATE OR REPLACE FUNCTION payments.is_refund_replaced(p_merchant text, p_order_id text, p_refund_id text)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,8 +1,12 @@
--- Reports whether a refund that has just succeeded and a repayment outside the provider may have paid the same debt.
--- No provider knows of a repayment, so nothing but a case can reveal that. A refund may repeat a repayment that has its amount,
--- or one that was recorded after it was first requested, unless that completed another refund. A repayment that completes no
--- refund may repeat one of its amount, which may have succeeded between the transfer and its record. One that completes a
--- failed refund may repeat a later one of its amount. The retry of a reversed repayment counts as that repayment.
+-- Reports whether a refund that has just succeeded and a repayment outside the provider may have paid the same debt. No
+-- provider knows of such a repayment, so only a case can reveal this.
+--
+-- A refund may duplicate a repayment of the same amount. It may also duplicate a repayment that was recorded after the
+-- refund was first requested, unless that repayment completed another refund.
+--
+-- A repayment that completes no refund may duplicate a refund of the same amount, which may have succeeded between the
+-- transfer and its recording. A repayment that completes a failed refund may duplicate a later refund of the same
+-- amount. The retry of a reversed repayment counts as that repayment.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.may_repeat_repayment(p_refund payments.movements)
@@ -31,7 +35,8 @@ BEGIN
         AND (m.kind = 'refund' AND m.status = 'succeeded' AND CASE
                  WHEN p_refund.origin = 'manual' THEN m.origin <> 'manual' AND m.amount = p_refund.amount
                      AND (p_refund.retry_of IS NULL OR m.created_at >= v_requested_at)
-                 -- One of the two is such a retry, and the other was under way when that repayment was recorded.
+                 -- One of the two refunds is the retry of a reversed repayment, and the other was in progress when that
+                 -- repayment was recorded.
                  WHEN (v_records ->> m.retry_of)::timestamptz BETWEEN v_requested_at AND p_refund.updated_at AND m.retry_of IS DISTINCT FROM p_refund.retry_of
                      OR (v_records ->> p_refund.retry_of)::timestamptz BETWEEN m.created_at AND m.updated_at AND m.origin <> 'manual' THEN true
                  ELSE m.origin = 'manual' AND (m.amount = p_refund.amount OR m.retry_of IS NULL AND m.created_at >= v_requested_at) END) IS TRUE;

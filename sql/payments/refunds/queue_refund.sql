@@ -1,4 +1,5 @@
--- Accepts a refund that its provider would not take yet. It reads pending, and the reconciler sends it at p_turn.
+-- Accepts a refund that its provider would not take yet. Its status is pending, and the reconciler sends it at
+-- p_turn.
 --
 -- The caller has locked the order, and has sent nothing.
 CREATE OR REPLACE FUNCTION payments.queue_refund(p_refund payments.movements, p_turn timestamptz)

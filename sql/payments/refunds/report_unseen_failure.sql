@@ -10,7 +10,8 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    -- A refund whose response is stored has the fence 0. One that was in flight or queried got its case from settle_refund.
+    -- Skip a refund whose response is stored, which has the fencing token 0. Also skip a refund that was in flight or
+    -- was queried, because settle_refund has opened its case.
     IF (p_refund.kind = 'refund' AND p_refund.status = 'failed' AND p_refund.failure_kind <> 'unsent' AND p_refund.fence <> 0
         AND NOT p_refund.superseded AND p_refund.request_state <> 'in_flight' AND p_refund.inquiries = 0) IS NOT TRUE
     THEN

@@ -19,20 +19,21 @@ DECLARE
     v_charge   payments.movements;
     v_repeated boolean;
     v_kind     text;
-    -- Only the client of a refund's first, still running request is sure to see a failure. Any other client was told that the
-    -- refund is accepted or in doubt, and may have left.
+    -- v_unseen is true if the client may never see a failure of this refund. Only a client whose first request is still
+    -- running is sure to see it. Any other client was told that the refund is accepted or in doubt, and may have
+    -- stopped retrying.
     v_unseen   boolean := p_unattended IS TRUE OR p_before <> 'processing' OR p_refund.request_state = 'in_flight' OR p_refund.inquiries > 0
                           OR p_refund.origin IN ('automatic', 'external');
 BEGIN
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_refund.merchant AND o.order_id = p_refund.order_id;
     SELECT least(coalesce(sum(m.amount) FILTER (WHERE m.status = 'succeeded'), 0), v_order.amount)::bigint,
-           -- The buyer may be repaid twice if another attempt of this refund stands, or a refund that was made in
-           -- the belief that this one had failed.
+           -- The buyer may be repaid twice in two situations: another attempt of this refund is pending or has
+           -- succeeded, or another refund was made while this one was believed to have failed.
            bool_or(m.movement_id <> p_refund.movement_id
                    AND (coalesce(m.retry_of, m.movement_id) = v_id AND m.status IN ('pending', 'succeeded')
                         OR p_before = 'failed' AND m.status <> 'failed' AND m.updated_at >= p_refund.created_at))
-           -- The same holds after a repayment outside the provider, which does not know of it and lets its
-           -- dashboard refund that money again.
+           -- The buyer is also repaid twice if a repayment outside the provider and the refunds add up to more than the
+           -- order's amount. The provider does not know of that repayment, so its dashboard allows such a refund.
            OR p_refund.status = 'succeeded' AND bool_or(m.status = 'succeeded' AND m.origin = 'manual')
               AND sum(m.amount) FILTER (WHERE m.status = 'succeeded') > v_order.amount
       INTO v_total, v_repeated
@@ -43,7 +44,7 @@ BEGIN
            status = CASE WHEN v_total = 0 THEN 'paid' WHEN v_total < o.amount THEN 'partially_refunded' ELSE 'refunded' END
      WHERE o.merchant = p_refund.merchant AND o.order_id = p_refund.order_id AND o.paid_charge_id = p_refund.of_id AND o.refunded <> v_total;
 
-    -- The latest attempt that has not failed represents the refund; otherwise the latest one.
+    -- The refund is represented by its latest attempt that has not failed, or by its latest attempt if all have failed.
     SELECT * INTO STRICT v_current
       FROM payments.movements AS m
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND coalesce(m.retry_of, m.movement_id) = v_id
@@ -67,7 +68,8 @@ BEGIN
            SET resolved_at = v_now
          WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.resolved_at IS NULL AND c.detail ->> 'refund_id' = v_id
            AND (c.kind = 'refund_failed' OR c.kind = 'refund_undelivered' AND p_refund.status = 'succeeded');
-        -- After lost commits, the event of that failure may have been held back for this very retry (is_event_in_doubt).
+        -- After lost commits, the earlier failure's event may have been held back in case this retry existed
+        -- (is_event_in_doubt). Withdraw that event now.
         IF p_refund.status = 'pending' AND (payments.weigh_loss(p_charge => NULL, p_refund => NULL)).lost_at IS NOT NULL THEN
             UPDATE payments.outbox AS e
                SET withdrawn_at = v_now

@@ -34,7 +34,8 @@ SET lock_timeout = '250ms'
 AS $function$
 DECLARE
     c_patience  CONSTANT interval := interval '5 seconds';
-    -- A server of version 0.4.0 passes both in p_checked, and has itself decided that its list is complete.
+    -- A server of version 0.4.0 passes p_checked instead of p_listed and p_queried, and has already decided that its
+    -- list of the provider's refunds is complete.
     c_listed    CONSTANT text := coalesce(p_listed, CASE WHEN p_checked IS NOT NULL THEN 'no_list' END);
     c_queried   CONSTANT text := coalesce(p_queried, p_checked);
     v_claim     guard.result;

@@ -28,8 +28,8 @@ BEGIN
       FROM payments.movements AS m
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id;
 
-    -- Some repayments are known only from a statement, as a case. They still count after a person has closed it. A line's
-    -- amount is negative, and its reversal's positive.
+    -- Some repayments are known only from a statement, as a case. They still count after an operator has resolved the
+    -- case. A repayment's line has a negative amount, and a line that reverses it has a positive amount.
     SELECT greatest(-sum(l.amount) FILTER (WHERE c.kind = 'unknown_refund'), 0)::bigint,
            greatest(-sum(l.amount) FILTER (WHERE c.kind = 'disputed' AND NOT v_has_dispute), 0)::bigint
       INTO unrecorded, v_charged

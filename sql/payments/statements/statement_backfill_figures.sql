@@ -1,5 +1,6 @@
--- Gives a sign-off without figures the present ones, so that changes show from now on. figures_at records that they
--- are younger than the signature. Each call does one month, because it reads all the lines of that month.
+-- Stores the current figures on a sign-off that has none, so that later changes become visible. figures_at records
+-- that the figures are newer than the sign-off. Each call handles one month, because it reads all the lines of that
+-- month.
 CREATE OR REPLACE FUNCTION payments.statement_backfill_figures()
 RETURNS boolean
 LANGUAGE plpgsql

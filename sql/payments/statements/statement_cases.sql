@@ -1,5 +1,6 @@
--- Opens a case for each difference and resolves those that are gone. A day with very many of one
--- kind gets a single case. A case that a person has resolved is not opened again.
+-- Opens a case for each discrepancy, and resolves the cases whose discrepancy is gone. A day with
+-- very many discrepancies of one kind gets a single case. A case that an operator has resolved is
+-- not opened again.
 CREATE OR REPLACE FUNCTION payments.statement_cases(p_provider text, p_account text)
 RETURNS void
 LANGUAGE plpgsql

@@ -51,7 +51,8 @@ BEGIN
         THEN
             v_matched := false; -- The day's lines were deleted, so its balances cannot be computed again and must stay.
         ELSE
-            -- Schema version 7 kept no funds lines of trades. Declaring empty days does not mean that funds reports are in use.
+            -- A day is matched only if it has a real funds report. Schema version 7 stored no funds lines for payments,
+            -- and declaring days as empty does not show that the account uses funds reports.
             v_matched := v_lines.incomparable IS NOT TRUE
                 AND EXISTS (SELECT 1 FROM payments.statements AS t
                              WHERE t.provider = p_provider AND t.account = p_account AND t.day = v_day AND NOT t.funds)

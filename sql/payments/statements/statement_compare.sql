@@ -11,7 +11,8 @@ DECLARE
     v_sign int := CASE WHEN p_attempt.kind = 'charge' THEN 1 ELSE -1 END;
 BEGIN
     IF p_line.amount * v_sign < 0 THEN
-        -- A refund that is known only from a total stands after a reversal only if later lines make up its whole amount.
+        -- For a refund that was recorded from the provider's refunded total, a reversal line means failure unless later
+        -- lines add up to the reversed amount.
         IF p_attempt.kind = 'refund' AND p_attempt.status = 'succeeded' AND p_attempt.trade_no IS NULL AND p_line.amount > (
             SELECT -sum(l.amount) FROM payments.statement_lines AS l
              WHERE l.movement_id = p_attempt.movement_id AND l.account = p_attempt.account AND l.in_force AND l.amount < 0 AND l.at > p_line.at)

@@ -1,6 +1,6 @@
--- Chooses the version of each line that counts. The newest active import decides the money.
--- Among the versions that agree with it, the most exact report wins, then the earliest day,
--- so the order of consistent imports does not matter.
+-- Chooses the version of each line that counts. The newest active import decides the
+-- amounts. Among the versions that agree with it, the most exact report wins, then the
+-- earliest day, so the order of consistent imports does not matter.
 CREATE OR REPLACE FUNCTION payments.statement_elect(p_import payments.statement_imports)
 RETURNS date[]
 LANGUAGE plpgsql

@@ -57,14 +57,15 @@ BEGIN
     END IF;
 
     IF v_match.outcome = 'unknown_refund' THEN
-        -- Of a refund made in the portal, the provider may have reported only the amount, or only
-        -- the total of several.
+        -- For a refund made in the provider's portal, the provider may have reported only its amount, or
+        -- only the total of several refunds. Match such a refund by amount.
         FOR v_refund IN
             SELECT * FROM payments.movements AS m
              WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND m.of_id = v_charge.movement_id
                AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual' AND m.amount >= abs(p_line.amount)
                AND (m.amount = -p_line.amount AND (m.idempotency_key = '' OR p_line.refund_no = '')
-                    -- A retry may have adopted the total of a whole payment.
+                    -- A client's retry may have taken over a full refund that was recorded from the
+                    -- refunded total, so its origin is no longer external.
                     OR m.trade_no IS NULL AND (m.origin = 'external' OR m.origin <> 'legacy' AND m.amount = v_charge.amount))
              ORDER BY m.amount, m.created_at
         LOOP
@@ -74,7 +75,8 @@ BEGIN
             IF v_refund.amount + p_line.amount >= (
                 SELECT coalesce(-sum(l.amount), 0) FROM payments.statement_lines AS l
                  WHERE l.movement_id = v_refund.movement_id AND l.account = p_line.account AND l.in_force AND l.line_id <> p_line.line_id
-                   -- A reversal makes room for another line only if the refund is known from a total alone.
+                   -- A reversal line frees its amount for another line only if the refund was recorded from
+                   -- the refunded total.
                    AND (l.amount < 0 OR v_refund.trade_no IS NULL))
             THEN
                 v_evidence.refund_amount := NULL;

@@ -1,7 +1,7 @@
--- Finds a day's opening and closing balance, whatever the order of its file. Each line leaves one
--- balance and reaches another. In an unbroken chain, only the opening balance is left without
--- having been reached, and only the closing balance is reached and never left. Further loose
--- ends are gaps. Times matter only because a balance can recur, as it does after a full payout.
+-- Finds a day's opening and closing balance, whatever the order of its file. Each line leads from one balance to the
+-- next, so the lines form a chain. In an unbroken chain, the opening balance is the only one that no line leads to, and
+-- the closing balance is the only one that no line starts from. Any other unconnected balance marks a gap. Times matter
+-- only because a balance can recur, as it does after a full payout.
 CREATE OR REPLACE FUNCTION payments.statement_follow_balance(p_provider text, p_account text, p_day date, p_currency text, p_complete boolean)
 RETURNS void
 LANGUAGE plpgsql
@@ -43,7 +43,8 @@ BEGIN
         INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
         SELECT p_provider, p_account, p_day, p_currency, b.opening, b.closing FROM bounds AS b
     ), sides AS (
-        -- The nth start of a further chain follows the nth end.
+        -- Each gap lies between the end of one chain of balances and the start of the next, so the nth start is paired
+        -- with the nth end.
         SELECT e.balance, e.ids, e.first_at, n.surplus > 0 AS is_start,
                row_number() OVER (PARTITION BY n.surplus > 0 ORDER BY CASE WHEN n.surplus > 0 THEN e.first_at ELSE e.last_at END, e.balance) AS gap
           FROM loose AS e, bounds AS b,
@@ -63,8 +64,9 @@ BEGIN
     IF NOT EXISTS (SELECT 1 FROM payments.statement_balances AS b
                     WHERE b.day = p_day AND b.provider = p_provider AND b.account = p_account AND b.currency = p_currency)
     THEN
-        -- The chain has no loose end, because its lines led back to the first balance within c_disorder. Start from the previous
-        -- closing balance, or else from the earliest line. A payment precedes its fee, refund and payout.
+        -- No opening balance was found, because the day's lines led back to the first balance within c_disorder. Start
+        -- from the previous closing balance, or else from the earliest line. A payment precedes its fee, refund and
+        -- payout.
         INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
         SELECT p_provider, p_account, p_day, p_currency, l.balance - l.settled, l.balance - l.settled
           FROM payments.statement_lines AS l

@@ -1,6 +1,6 @@
--- Matches the leftovers of different days with each other, in the items of statement_match_funds.
--- An item that adds up was in transit between its days. One that does not is a difference, unless
--- the rest may be in a statement that is not there yet.
+-- Matches the lines that statement_match_funds left over on different days with each other, grouped
+-- into the same items. An item whose lines add up was in transit between its days. Any other item
+-- is a discrepancy, unless its missing part may be in a statement that has not been imported yet.
 CREATE OR REPLACE FUNCTION payments.statement_judge_leftovers(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS date[]
 LANGUAGE plpgsql

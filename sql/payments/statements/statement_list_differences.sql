@@ -1,4 +1,5 @@
--- Adds to each difference how a person resolved its case, or the case of its whole day.
+-- Lists each discrepancy together with how an operator resolved its case, or the case
+-- that covers its whole day.
 CREATE OR REPLACE FUNCTION payments.statement_list_differences(p_first date, p_last date, p_account text)
 RETURNS TABLE (
     line        payments.statement_lines,

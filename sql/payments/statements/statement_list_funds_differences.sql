@@ -1,7 +1,7 @@
--- Presents each item of leftovers that is a difference as a line, for cases and reports. amount is
--- the funds report's, and known the payments report's. Like the case of a whole day, it has the
--- provider in place of an order. Its key includes the amount, so that resolving a case never
--- excuses another amount.
+-- Returns each discrepancy among the leftover funds items as a statement line, for cases and
+-- reports. The column amount is from the funds report, and known is from the payments report. As
+-- in a case about a whole day, the provider's name replaces the order ID. The key includes the
+-- amount, so that a resolved case does not hide a discrepancy of another amount.
 CREATE OR REPLACE FUNCTION payments.statement_list_funds_differences(p_provider text, p_account text, p_first date, p_last date)
 RETURNS SETOF payments.statement_lines
 LANGUAGE plpgsql

@@ -1,4 +1,5 @@
--- Puts the log that was signed beside the present one. Their difference is the adjustments.
+-- Returns each signed-off month's log totals as they were signed and as they are now. The
+-- difference between the two is the adjustments since the sign-off.
 CREATE OR REPLACE FUNCTION payments.statement_list_signed_logs(p_first date, p_last date, p_account text)
 RETURNS TABLE (provider text, account text, signed jsonb, present jsonb)
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Decides what a line means. Only paid_twice advises a refund, and it needs two payments that
--- are evidently ours.
+-- Matches a statement line with its attempt and decides whether it is a discrepancy. Only the discrepancy
+-- paid_twice advises a refund, and it requires two payments that are clearly ours.
 CREATE OR REPLACE FUNCTION payments.statement_match(p_line payments.statement_lines, p_zone text, p_now timestamptz)
 RETURNS payments.statement_lines
 LANGUAGE plpgsql
@@ -35,7 +35,8 @@ BEGIN
                 v_line.difference := 'paid_twice';
             END IF;
         ELSIF NOT v_foreign THEN
-            -- Without metadata or a prefix, a reference that equals an order ID is worth a check.
+            -- If the line has no passback metadata and no reference prefix is configured, a reference that equals
+            -- an order ID may be ours, so it is not treated as foreign.
             v_foreign := (p_line.ours OR p_line.mark IS NULL AND v_prefix = '' AND p_line.number = v_order.order_id) IS NOT TRUE;
         END IF;
     ELSIF v_match.outcome = 'other_payment' THEN
@@ -48,14 +49,15 @@ BEGIN
          WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND m.kind = 'dispute' AND m.of_id = v_charge.movement_id
          ORDER BY m.amount = abs(p_line.amount) DESC, m.created_at
          LIMIT 1;
-        -- A dispute that the merchant won has failed.
+        -- A dispute that the merchant won is stored with the status failed.
         v_line.difference := CASE WHEN NOT FOUND OR p_line.kind = 'dispute_won' AND v_attempt.status <> 'failed' THEN 'disputed' END;
     ELSIF v_match.outcome = 'unknown_refund' AND v_charge.failure_kind = 'returned' THEN
         v_line.difference := NULL; -- our cancel returned the payment
     ELSIF v_match.outcome = 'unknown_refund' AND p_line.difference IN ('unsettled', 'awaited')
         AND p_now < coalesce(p_line.queried_at, p_now) + c_query_time
     THEN
-        -- Its case advises refunding an extra payment in the portal, and a look-up usually records that refund.
+        -- This may be the refund of an extra payment, whose case advises refunding it in the provider's portal.
+        -- Wait for a look-up, which usually records that refund.
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id <> v_charge.movement_id;
         IF FOUND THEN

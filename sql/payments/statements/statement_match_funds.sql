@@ -1,8 +1,9 @@
 -- Matches a day's funds lines with its payments report, and stores the lines that are left over.
--- A payment with its fee is one item, and so are its refunds with their returned fees, because
--- a funds report may list a fee apart, or may not name the refund. One that names only the refund
--- gets the payment's ID from the payments report. Windows are used because a join on lines
--- without statistics can become quadratic.
+-- Lines are compared in groups called items, because a funds report may list a fee separately, or
+-- may not name the refund. A payment and its fee are one item, and its refunds and their returned
+-- fees are another. A funds line that names only the refund gets the payment's ID from the
+-- payments report. Window functions are used because a join on lines without statistics can
+-- become quadratic.
 CREATE OR REPLACE FUNCTION payments.statement_match_funds(p_provider text, p_account text, p_day date)
 RETURNS bigint
 LANGUAGE plpgsql
@@ -13,7 +14,8 @@ SET enable_seqscan = off
 SET jit = off
 AS $function$
 DECLARE
-    -- A cent in the unit of fees. A test checks that every funds report is in such a currency.
+    -- One cent, in the unit in which fees are stored. A test checks that every funds report is in
+    -- a currency with cents.
     c_cent CONSTANT int := 1000;
 BEGIN
     WITH moved AS (

@@ -26,7 +26,7 @@ BEGIN
             UPDATE payments.statement_lines AS l
                SET difference = v_new.difference, known = v_new.known, movement_id = v_new.movement_id, merchant = v_new.merchant,
                    order_id = v_new.order_id, queried_at = v_new.queried_at,
-                   -- All versions of a line share the case of the first.
+                   -- All versions of a line share the case of its first version.
                    case_key = (SELECT v.line_id FROM payments.statement_lines AS v WHERE v.line_key = v_old.line_key ORDER BY v.import_id LIMIT 1)
              WHERE l.day = v_old.day AND l.provider = p_provider AND l.line_id = v_old.line_id;
             IF v_old.day <> ALL (v_days) THEN

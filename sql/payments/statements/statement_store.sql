@@ -67,7 +67,8 @@ BEGIN
         day, line_id, line_key, kind, at, number, trade_no, refund_no, refund_trade_no, order_id, mark, ours, detail, mirrored,
         repeated, overcharged, currency, amount, coupon, fee_in, settled, fee, tax, withheld, balance, agreed_fee)
     SELECT p_import_id, p_provider, p_account,
-           -- statement_elect decides between several versions.
+           -- A line is in force at once only if it has no other version. Otherwise
+           -- statement_elect chooses the version.
            (SELECT true FROM payments.statement_lines AS v WHERE v.line_key = l.line_key LIMIT 1) IS NULL,
            CASE WHEN x.equal THEN c.merchant END, CASE WHEN x.equal THEN c.movement_id END, CASE WHEN x.equal THEN l.amount END,
            CASE WHEN x.equal OR l.mirrored OR l.kind IN ('fee', 'payout', 'other') THEN NULL

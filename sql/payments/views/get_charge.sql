@@ -1,5 +1,5 @@
--- A server of schema version 3 must get a retryable error until it is replaced. Migration 005 renames its function of
--- this name, so the installer cannot turn that one into a stub.
+-- A server of schema version 3 must get a retryable error until it is replaced. Migration 005 renames that version's
+-- get_charge, so install.sql cannot replace it with a stub, and the stub is defined here.
 CREATE OR REPLACE FUNCTION payments.get_charge(p_merchant text, p_charge_id text)
 RETURNS SETOF payments.charges
 LANGUAGE plpgsql

@@ -1,6 +1,7 @@
--- A call of schema version 3 that waited for the upgrade continues with its old text, which reads payments.charges and
--- payments.refunds. It must be retried. The views call this function, which recognizes such a call by two settings that only a
--- server's functions have. Today's functions have them too, but read payments.movements instead of the views.
+-- A call from a server of schema version 3 that was blocked during the upgrade continues with the old function body,
+-- which reads payments.charges and payments.refunds. It must get a retryable error. The views call this function, which
+-- recognizes such a call by two settings that only a server's functions have. Today's functions have them too, but read
+-- payments.movements instead of the views.
 CREATE OR REPLACE FUNCTION payments.readable(p_search_path text, p_seqscan text)
 RETURNS boolean
 LANGUAGE plpgsql

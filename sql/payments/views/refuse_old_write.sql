@@ -1,4 +1,5 @@
--- A call of schema version 3 that waited for the upgrade would write to these views. It must be retried.
+-- A call from a server of schema version 3 that was blocked during the upgrade would then write to these
+-- views. It gets a retryable error instead.
 CREATE OR REPLACE FUNCTION payments.refuse_old_write()
 RETURNS trigger
 LANGUAGE plpgsql

@@ -48,7 +48,8 @@ BEGIN
         IF v_charge.status IN ('pending', 'in_doubt') THEN
             PERFORM payments.request_status_query(p_attempt => v_charge);
         END IF;
-        -- A debit blocks the order at once. If the report is outdated, the query ends that.
+        -- A reported debit blocks new charges on the order at once. If the report is outdated, the status query lifts
+        -- the block.
         UPDATE payments.movements AS m SET debiting = true
          WHERE m.merchant = v_charge.merchant AND m.movement_id = v_charge.movement_id AND m.status = 'pending' AND p_evidence.debiting;
         v_payment.result := 'unknown';

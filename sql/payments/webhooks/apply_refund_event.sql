@@ -25,22 +25,24 @@ BEGIN
     v_evidence.undelivered := p_event = 'refund_undelivered';
     v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => p_charge);
     v_refund := v_match.refund;
-    -- This event only reveals a new refund, or the lost retry of one that the provider had not accepted under
-    -- this reference. What is known about any other refund may be newer.
+    -- A refund_pending event is applied only if it reveals an unknown refund, or the lost retry of a refund that the
+    -- provider had not accepted under this reference. For any other refund, the stored state may be newer than the
+    -- event.
     IF p_event = 'refund_pending' AND v_match.outcome <> 'unknown_refund'
         AND (v_refund.failure_kind IN ('unsent', 'refused') AND NOT v_refund.spent) IS NOT TRUE
     THEN
         RETURN true;
     END IF;
 
-    -- payonce returned this payment for a reason that is lost, such as a cancel of the order. A pending refund counts,
-    -- because the shop must not deliver meanwhile.
+    -- This is payonce's own automatic refund, whose reason, such as a cancel of the order, is among the lost commits. A
+    -- pending refund counts too, because the shop must not deliver meanwhile.
     v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result IN ('pending', 'succeeded')
                   AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge);
     IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0
         AND p_charge.provider = ANY (payments.list_providers(p_trait => 'reports_cancel_refunds'))
     THEN
-        -- The rechecks look for a late cancel at the provider. This event reports one before they do, unless a known refund explains it.
+        -- The charge is being rechecked for a late cancel at the provider. A full refund is taken to be such a cancel,
+        -- unless a known refund explains it.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
             AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual';
@@ -55,13 +57,15 @@ BEGIN
     END IF;
 
     IF v_match.outcome = 'unknown_refund' THEN
-        -- A released version replaced the reference of a returned refund in its row: this event is about that earlier try.
+        -- An earlier release overwrote the reference in the row of a returned refund when it was retried. This event is
+        -- about the try before that, so ignore it.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.movement_id = v_name AND m.of_id = p_charge.movement_id AND m.key_hash IS NULL;
         IF FOUND THEN
             RETURN true;
         END IF;
-        -- A total may have revealed this refund before its own webhook names it.
+        -- This refund may already have been recorded from the provider's refunded total, before its own webhook
+        -- arrived. If so, give that row the refund's provider ID.
         UPDATE payments.movements AS m
            SET trade_no = coalesce(p_evidence.refund_trade_no, v_name)
          WHERE m.merchant = p_charge.merchant AND m.movement_id = (
@@ -71,12 +75,12 @@ BEGIN
                       AND r.kind = 'refund' AND r.status = 'succeeded' AND r.amount = p_evidence.refund_amount
                       AND (r.origin = 'external' AND r.trade_no IS NULL
                            OR r.origin = 'legacy' AND starts_with(coalesce(r.trade_no, r.number), 'webhook:')
-                           -- A retry has adopted it since.
+                           -- A client's retry may have taken over that row since, so its origin is no longer external.
                            OR r.trade_no IS NULL AND r.amount = p_charge.amount AND v_evidence.result = 'succeeded'))
         RETURNING m.* INTO v_refund;
         IF NOT FOUND AND v_evidence.result IN ('pending', 'succeeded') THEN
-            -- A total may also have recorded this refund together with others. It includes every earlier refund, and
-            -- every refund at all if it covers the whole payment.
+            -- A row recorded from a refunded total may also combine this refund with others. Such a row includes every
+            -- earlier refund, and it includes all refunds if the whole payment is refunded.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
                 AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual'
@@ -108,7 +112,8 @@ BEGIN
     ELSIF v_evidence.result <> 'succeeded' AND EXISTS (
         SELECT 1 FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id AND o.paid_charge_id = p_charge.movement_id)
     THEN
-        -- The amount is unknown, so there is nothing to record but the case. An excess payment has its own.
+        -- The refund's amount is unknown, so only a case can be recorded. An excess payment already has a case of its
+        -- own.
         PERFORM payments.open_case(
             p_merchant => p_charge.merchant, p_kind => p_event, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
             p_event_key => v_name, p_detail => jsonb_strip_nulls(jsonb_build_object('refund_id', v_name, 'failure_code', p_evidence.code)));

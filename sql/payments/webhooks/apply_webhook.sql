@@ -30,7 +30,7 @@ DECLARE
     v_effect   text;
     v_is_early boolean;
 BEGIN
-    -- A refund or a dispute also proves its own payment.
+    -- An event about a refund or a dispute also proves that the payment succeeded.
     v_evidence.result := CASE
         WHEN p_event = 'waiting' THEN 'unknown'
         WHEN p_event = 'failed' THEN 'declined'

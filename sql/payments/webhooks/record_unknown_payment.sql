@@ -23,8 +23,8 @@ BEGIN
             RETURN 'foreign';
         END IF;
     END IF;
-    -- If the mark does not show who owns the charge, only a payment whose reference has our prefix may be ours. Anything else is
-    -- ignored.
+    -- If the passback metadata (mark) does not show who owns the charge, only a payment whose reference has our prefix
+    -- may be ours. Anything else is ignored.
     IF coalesce(v_ours, starts_with(p_evidence.number, p_prefix) AND p_event IN ('paid', 'finished', 'waiting', 'failed', 'closed')) IS NOT TRUE THEN
         RETURN 'foreign';
     END IF;

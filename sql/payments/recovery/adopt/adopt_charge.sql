@@ -1,5 +1,6 @@
--- Restores the row of a charge that the provider reports with our mark as paid, or in a query as a debit in progress,
--- and its order if that is lost too. The caller applies the evidence next, by the usual rules.
+-- Restores the lost row of a charge, and of its order if that is lost too. The provider's report must carry our
+-- passback metadata (mark), and show the charge as paid or, in a status query, as a debit in progress. The caller
+-- applies the evidence next, by the usual rules.
 --
 -- Locks: the order.
 CREATE OR REPLACE FUNCTION payments.adopt_charge(p_evidence payments.evidence)

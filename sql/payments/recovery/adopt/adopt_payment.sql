@@ -1,4 +1,4 @@
--- Applies a payment that a look-up found under a reference without an attempt.
+-- Applies a payment that a look-up found under a reference for which no attempt is stored.
 --
 -- Locks: the order, the attempt, stock.
 CREATE OR REPLACE FUNCTION payments.adopt_payment(
@@ -41,8 +41,8 @@ BEGIN
         AND EXISTS (SELECT 1 FROM payments.recoveries AS r
                      WHERE r.detected_at >= v_evidence.paid_at AND r.since - interval '1 minute' <= v_evidence.paid_at AND r.verdict IS DISTINCT FROM 'harmless')
     THEN
-        -- Without a mark or a prefix, reconciliation takes this payment for another system's. But it was made
-        -- in the lost period and may be ours, so it is recorded as unknown.
+        -- Without passback metadata (mark) or our reference prefix, reconciliation takes this payment for
+        -- another system's. But it was made in the lost period and may be ours, so it is recorded as unknown.
         PERFORM 1 FROM payments.cases AS c WHERE c.order_id = v_evidence.number AND c.event_key = v_evidence.trade_no;
         IF NOT FOUND THEN
             PERFORM payments.record_unknown_payment(p_event_key => v_evidence.number, p_event => 'paid', p_evidence => v_evidence, p_prefix => '');

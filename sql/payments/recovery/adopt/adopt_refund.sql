@@ -1,5 +1,5 @@
--- A refund of ours whose row was lost looks like an external one once the provider reports it.
--- The retry of its request takes it over instead of refunding again, whichever attempt it was.
+-- Lets a client's retry take over its own refund after that refund's row was lost, instead of refunding again. Once the
+-- provider has reported such a refund, it is stored as an external one. This works for any attempt of the refund.
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.adopt_refund(
@@ -36,7 +36,8 @@ BEGIN
           FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
            AND m.origin = 'external' AND m.amount = p_request.amount AND m.status <> 'failed'
-           -- Unless a row may have been lost, a client's own ID on an external refund gets refund_exists.
+           -- Unless rows may have been lost, an external refund that has the client's refund ID is not taken over, and
+           -- the request gets refund_exists.
            AND (v_may_be_lost OR m.movement_id IS DISTINCT FROM p_request.movement_id)
            -- A full refund may be known from the payment's state alone, and then has a made-up reference.
            -- If the provider has named another reference, it is not this refund.

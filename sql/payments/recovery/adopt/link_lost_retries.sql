@@ -1,5 +1,7 @@
--- A reference that only this installation derives reveals a lost retry of a failed refund. Unless the two are linked, that
--- refund still reads failed, and its merchant would refund again. The retry and the failure may be reported in either order.
+-- Links a failed refund to its retries whose rows were lost, and which the provider has since reported as external
+-- refunds. They are recognized by their references, which only this installation can derive. Without the link, the
+-- refund would still show as failed, and its merchant would refund again. The retry and the failure may be reported in
+-- either order.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.link_lost_retries(p_failed payments.movements, p_prefix text)

@@ -1,5 +1,5 @@
--- Reports whether both payments of an order may have been made before the loss of an open recovery window, while the order
--- was credited after it. The lost period may then have chosen the other payment as the excess, and refunded it.
+-- Reports whether both payments of an order may have been made before the loss of an open recovery window, while the
+-- order was credited after it. The lost commits may then have treated the other payment as the excess, and refunded it.
 CREATE OR REPLACE FUNCTION payments.may_both_predate_loss(p_charge payments.movements, p_paid_by payments.movements, p_paid_at timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,8 +1,9 @@
--- Records a server's heartbeat, about once a second. After a restart of the database, it also checks
--- that the writes which this server saw confirmed still exist.
+-- Records a server's heartbeat, about once a second. After a restart of the database, it also checks that the writes
+-- which this server saw confirmed still exist.
 --
--- PostgreSQL loses commits only from the end. So a server that finds its last confirmed check-in has everything that was
--- confirmed before it. For the writes that were confirmed later, it keeps receipts.
+-- PostgreSQL can lose only its most recent commits. So if a server's last confirmed check-in still exists, so does
+-- everything that was confirmed before it. For the writes that were confirmed later, the server keeps receipts, which
+-- has_commits checks.
 --
 -- Locks: after a crash or a loss the continuity row, then the windows; the server's row.
 CREATE OR REPLACE FUNCTION payments.check_in(p_server text, p_confirmed_at timestamptz, p_receipts jsonb DEFAULT NULL)
@@ -24,7 +25,8 @@ DECLARE
     v_lost      boolean;
     v_since     timestamptz;
 BEGIN
-    -- A Citus worker's commits cannot be told from another's once shards move, so its crash always opens a window.
+    -- On Citus, shards can move, so a server cannot know which worker had its commits. A worker's crash therefore
+    -- always opens a recovery window, and no check is made here.
     IF payments.get_node_role() <> 'single' THEN
         state := 'clear';
         RETURN NEXT;
@@ -55,7 +57,9 @@ BEGIN
         ELSIF NOT EXISTS (SELECT 1 FROM payments.recoveries AS r
                            WHERE r.detected_at >= coalesce(p_confirmed_at, v_row.beat_at) AND r.verdict IS DISTINCT FROM 'harmless')
         THEN
-            -- The database has not noticed the loss, or an operator took it for harmless. The heartbeat may have advanced since.
+            -- This server has found a loss that the database has not noticed, or that an operator judged harmless. The
+            -- installation's heartbeat may have advanced since the loss, so the window starts at the earliest of these
+            -- times.
             SELECT max(s.beat_at) INTO v_since FROM payments.servers AS s WHERE s.server_id > '' AND s.started_at <> v_started;
             SELECT least(i.heartbeat_at, coalesce(v_row.beat_at, v_since), p_confirmed_at, v_now) INTO v_since
               FROM payments.installation AS i WHERE i.only_row;

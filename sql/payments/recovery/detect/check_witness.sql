@@ -1,5 +1,6 @@
--- A server proves a crash harmless by its own commits, so it cannot miss an operator's. PostgreSQL loses commits only from the
--- end, however: once a server has checked in after such a commit, a loss of that commit takes the check-in with it.
+-- Reports whether a server has checked in since an operator's commit. After a crash, servers check only their own
+-- commits, so they would not notice that the operator's was lost. But PostgreSQL can lose only its most recent commits:
+-- if the operator's commit is lost, so is every later check-in, and the server notices that.
 CREATE OR REPLACE FUNCTION payments.check_witness(p_since timestamptz, OUT since timestamptz, OUT is_witnessed boolean)
 LANGUAGE plpgsql
 VOLATILE

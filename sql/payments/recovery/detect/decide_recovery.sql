@@ -1,6 +1,7 @@
--- Decides what a possible loss leads to. A crash and a restored disk snapshot look alike from inside the database, so only
--- the servers can tell them apart. While they may still prove that nothing was lost, the window is provisional: it protects
--- money like any other, but is not announced, and check_in removes it. Whenever a part of the proof is missing, it is final.
+-- Decides whether a possible loss of commits opens a recovery window. A crash and a restored disk snapshot look alike
+-- from inside the database, so only the servers can tell them apart. While they may still prove that nothing was lost,
+-- the window is provisional: it prevents duplicate payments like any other window, but it is not announced, and
+-- check_in removes it once the proof is complete. If a part of the proof is missing, the window is final.
 --
 -- Locks: the continuity row, then the windows.
 CREATE OR REPLACE FUNCTION payments.decide_recovery(p_overdue timestamptz)
@@ -12,7 +13,8 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 AS $function$
 DECLARE
-    -- A server that had been silent for this long is not awaited. It cannot have moved money, because it must check in first.
+    -- A server that had been silent for this long before the crash does not have to check in. It cannot have moved
+    -- money, because a server checks in before it does so.
     c_silence    CONSTANT interval := interval '30 seconds';
     -- After a longer outage, servers unknown to this database may have run, so the known ones cannot prove that nothing was lost.
     c_max_outage CONSTANT interval := interval '15 minutes';

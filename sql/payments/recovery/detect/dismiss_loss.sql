@@ -1,4 +1,5 @@
--- Forgets a possible loss. A window that was open before it goes on.
+-- Discards a possible loss of commits. A recovery window that was already open
+-- before that loss stays open.
 --
 -- The caller has locked the continuity row.
 CREATE OR REPLACE FUNCTION payments.dismiss_loss()

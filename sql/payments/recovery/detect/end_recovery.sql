@@ -1,5 +1,6 @@
--- Ends a window without a verdict, so refunds keep allowing for a loss; judge_loss gives one.
--- Look-ups that are still queued go on, but new requests no longer wait for one.
+-- Ends a recovery window without a verdict, so refunds still assume that commits may have
+-- been lost; judge_loss ends it with a verdict. Queued look-ups continue, but new requests no
+-- longer wait for them.
 CREATE OR REPLACE FUNCTION payments.end_recovery()
 RETURNS boolean
 LANGUAGE plpgsql

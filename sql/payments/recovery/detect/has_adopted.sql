@@ -1,5 +1,5 @@
--- Looks for a payment or refund that only its provider knew. A refund from a provider's dashboard counts too, because it
--- cannot be told from a lost one.
+-- Reports whether a payment or refund that only its provider knew has been stored since p_since. A refund from a
+-- provider's dashboard counts too, because it looks the same as a refund whose row was lost.
 CREATE OR REPLACE FUNCTION payments.has_adopted(p_since timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -9,7 +9,7 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 AS $function$
 DECLARE
-    -- An adopted charge has the time in its ID, which a server's clock may have set early.
+    -- An adopted charge's created_at comes from its ID, and may be too early if the server's clock was behind.
     c_earliest CONSTANT timestamptz := p_since - interval '1 hour';
 BEGIN
     PERFORM 1 FROM payments.movements AS m
@@ -19,7 +19,8 @@ BEGIN
     IF FOUND THEN
         RETURN true;
     END IF;
-    -- A client's retry may have taken the refund over since, but only a refund that payonce started is journaled as started.
+    -- An adopted refund has the origin client once a client's retry has taken it over. It is still recognizable,
+    -- because only a refund that payonce started has a refund_started journal entry.
     PERFORM 1 FROM payments.movements AS m
       WHERE m.created_at >= p_since AND m.kind = 'refund' AND m.origin IN ('external', 'client')
         AND NOT EXISTS (SELECT 1 FROM payments.journal AS j

@@ -19,7 +19,8 @@ BEGIN
         IF v_receipt.movement_id IS NOT NULL THEN
             SELECT m.fence, m.idempotency_key INTO v_fence, v_key
               FROM payments.movements AS m WHERE m.merchant = v_receipt.merchant AND m.movement_id = v_receipt.movement_id;
-            -- A refund gives up its fence when its response is stored, but its key keeps it.
+            -- A refund's fencing token is reset to 0 when its response is stored, so check the
+            -- token on its key's row instead.
             IF v_fence < v_receipt.fence THEN
                 PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = v_receipt.merchant AND k.key = v_key AND k.fence >= v_receipt.fence;
             END IF;

@@ -1,5 +1,6 @@
--- An operator declares that nothing was lost. The window ends in any case, and is marked as harmless unless the database
--- knows better. check_in, adopt_charge and link_lost_retries withdraw that verdict if proof of a loss arrives later.
+-- An operator declares that nothing was lost. The recovery window always ends, and is marked as harmless unless the
+-- database has evidence of a loss. check_in, adopt_charge and link_lost_retries withdraw that verdict if proof of a
+-- loss arrives later.
 --
 -- Locks: the continuity row, then the windows.
 CREATE OR REPLACE FUNCTION payments.judge_loss(p_adopted boolean DEFAULT NULL)
@@ -35,7 +36,8 @@ BEGIN
                ELSE 'harmless' END
      WHERE r.ended_at IS NULL
     RETURNING r.verdict INTO v_verdict;
-    -- Each Citus worker judges its own window. A reason against harmless from any of them is the result.
+    -- Each Citus worker judges its own window. If any worker finds a reason why the loss is not harmless, that
+    -- reason is the result.
     SELECT v.verdict INTO v_verdict
       FROM (SELECT v_verdict
             UNION ALL

@@ -1,4 +1,5 @@
--- Decides whether a cancel that the database has lost may return a payment.
+-- Reports whether a cancel request whose record is among the lost commits may
+-- still reverse this payment at the provider.
 CREATE OR REPLACE FUNCTION payments.may_meet_lost_cancel(p_charge payments.movements, p_lost_before timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,6 +1,6 @@
--- Does one step of a server's recovery work. Outside a window it writes the heartbeat. Inside, it queues
--- the next orders that may have a lost payment, or ends the window once all is done. If its time is over but
--- some accounts or orders cannot be checked, it is narrowed to those.
+-- Does one step of a server's recovery work. Outside a recovery window, it writes the heartbeat. Inside one, it queues
+-- the next orders that may have a lost payment, or ends the window once all are checked. If the window's time is over
+-- but some accounts or orders cannot be checked, the window is narrowed to those.
 CREATE OR REPLACE FUNCTION payments.track_recovery(
     p_length   interval,
     p_lists    text[],

@@ -1,4 +1,5 @@
--- Tells refunds and reversals what lost commits mean for one payment and its refund. They read the recovery windows in no other way.
+-- Reports what lost commits mean for one payment and its refund. The functions for refunds and reversals read the
+-- recovery windows only through this function.
 CREATE OR REPLACE FUNCTION payments.weigh_loss(
     p_charge            payments.movements,
     p_refund            payments.movements,
@@ -20,14 +21,16 @@ DECLARE
                                          p_waits ->> p_charge.provider, '10 minutes')::interval;
 BEGIN
     PERFORM payments.get_recovery();
-    -- A charge from inside a window counts too, because it may be a lost one that was stored again. So does a harmless window:
-    -- asking costs one call, and protects against a wrong verdict.
+    -- A charge created during a recovery window also needs a provider query first, because it may be a lost charge that
+    -- was stored again. A window that was judged harmless counts too: the query costs one call, and protects against a
+    -- wrong verdict.
     SELECT bool_or(p_charge.created_at < coalesce(r.ended_at, 'infinity')) IS TRUE,
            max(r.detected_at) FILTER (WHERE r.verdict IS DISTINCT FROM 'harmless')
       INTO ask_first, lost_at
       FROM payments.recoveries AS r
      WHERE r.detected_at > '-infinity';
-    -- An unmarked payment may be older than its charge, if that took over the reference of a lost one.
+    -- A payment without passback metadata (unmarked) may be older than its charge's row, if that charge reused the
+    -- reference of a lost charge.
     in_flight_until := CASE WHEN p_charge.created_at < lost_at OR p_charge.unmarked AND p_charge.created_at < lost_at + c_wait
                             THEN lost_at + c_wait END;
     needs_client := (p_refund.origin = 'client' AND p_refund.created_at < lost_at) IS TRUE;

@@ -1,4 +1,5 @@
--- Claims one queued order by putting off its next try.
+-- Claims one order from the look-up queue by postponing its next try, so that other servers skip
+-- it.
 CREATE OR REPLACE FUNCTION payments.claim_order_lookup(p_node text DEFAULT '')
 RETURNS TABLE (merchant text, order_id text)
 LANGUAGE plpgsql

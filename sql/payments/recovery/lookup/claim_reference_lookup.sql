@@ -1,4 +1,5 @@
--- Claims one queued reference by putting off its next try. After twelve tries it is left to its case.
+-- Claims one reference from the look-up queue by postponing its next try. After twelve tries the
+-- look-ups stop, and an operator handles the reference's case.
 CREATE OR REPLACE FUNCTION payments.claim_reference_lookup(p_done jsonb DEFAULT NULL)
 RETURNS jsonb
 LANGUAGE plpgsql

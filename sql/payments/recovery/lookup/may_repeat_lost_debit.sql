@@ -1,6 +1,6 @@
--- Reports whether a direct debit could repeat a lost one. In a recovery window, a payment without proof of ownership may be
--- the lost first try of this very debit. Its reference would make the provider refuse the debit, but only the order's
--- first attempt at that provider gets that reference.
+-- Reports whether a direct debit could repeat a lost one. In a recovery window, a payment that is not provably ours may
+-- be the lost first try of this same debit. The provider would refuse a second debit under that payment's reference,
+-- but only the order's first attempt at that provider uses that reference.
 CREATE OR REPLACE FUNCTION payments.may_repeat_lost_debit(p_request payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql

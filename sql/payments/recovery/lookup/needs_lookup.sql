@@ -1,4 +1,4 @@
--- Reports whether an order must be looked up at the providers first. In a recovery window each order is,
+-- Reports whether an order must be looked up at the providers first. In a recovery window, each order is looked up
 -- once, because the database may have lost its payment and would then allow a second one.
 CREATE OR REPLACE FUNCTION payments.needs_lookup(p_merchant text, p_order_id text, p_provider text DEFAULT NULL)
 RETURNS boolean
@@ -23,7 +23,8 @@ BEGIN
     END IF;
     SELECT * INTO v_row FROM payments.order_lookups AS l WHERE l.merchant = p_merchant AND l.order_id = p_order_id;
 
-    -- A narrowed window holds only unchecked orders, and the accounts whose list is unread. The shared account's name sorts first.
+    -- A narrowed window delays only the orders that are still unchecked, and the accounts whose event list is unread.
+    -- The shared account's name is empty, so max() prefers the merchant's own account.
     IF v_window.narrowed_at IS NOT NULL AND v_row.due_at IS NULL THEN
         SELECT max(l.account) INTO v_account FROM payments.recovery_lists AS l WHERE l.detected_at = v_window.detected_at AND l.account IN ('', p_merchant);
         PERFORM 1 FROM payments.recovery_lists AS l
@@ -34,7 +35,7 @@ BEGIN
     END IF;
 
     IF v_row.detected_at IS DISTINCT FROM v_window.detected_at THEN
-        IF v_window.awaited IS NULL THEN -- a crash that proves harmless must leave no work behind
+        IF v_window.awaited IS NULL THEN -- a provisional window queues nothing, as it may prove harmless
             v_due_at := payments.rank_lookup(p_reason => 'named');
             INSERT INTO payments.order_lookups AS l (order_id, merchant, detected_at, due_at) VALUES (p_order_id, p_merchant, v_window.detected_at, v_due_at)
             ON CONFLICT (order_id, merchant) DO UPDATE SET detected_at = excluded.detected_at, unchecked = NULL, tries = 0, due_at = excluded.due_at
@@ -42,7 +43,8 @@ BEGIN
         END IF;
         RETURN true;
     ELSIF v_row.unchecked IS NULL OR p_provider = ANY (v_row.unchecked) OR p_provider = '*' AND v_row.unchecked <> '{}' THEN
-        -- A request's own look-up may never fit its time limit. The order moves ahead in the queue, but keeps its backoff.
+        -- The look-up that a request makes itself may time out every time, so move the order ahead in the background
+        -- queue. An order that is backing off keeps its wait.
         v_due_at := payments.rank_lookup(p_reason => CASE WHEN p_provider IS NULL THEN 'named' ELSE 'waiting' END);
         UPDATE payments.order_lookups AS l SET due_at = v_due_at
          WHERE l.merchant = p_merchant AND l.order_id = p_order_id AND l.due_at > v_due_at AND l.due_at <= v_now;

@@ -1,4 +1,5 @@
--- A provider that cannot list a payment's refunds is asked about the references that a refund's lost retries would have used.
+-- Returns the references that a refund's lost retries would have used. A provider that cannot list a payment's refunds
+-- is queried for each of them.
 CREATE OR REPLACE FUNCTION payments.plan_retry_lookup(p_merchant text, p_order_id text, p_refund_id text, p_prefix text)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,5 +1,6 @@
--- The queue of look-ups is ordered by due_at alone, so a first try gets a time long past. First come the orders that a request
--- waits for, then those that somebody has named, then the sweep's by how recently they were in use. Retries come last.
+-- Returns the due_at of an order's first look-up. The queue is ordered by due_at alone, so the priority is encoded as a
+-- time far in the past. Orders that a request is waiting for come first, then orders that a request has named, then
+-- orders that the sweep found, most recently used first. Retries come last.
 CREATE OR REPLACE FUNCTION payments.rank_lookup(p_reason text, p_idle interval DEFAULT '0')
 RETURNS timestamptz
 LANGUAGE plpgsql

@@ -1,4 +1,5 @@
--- Records the final reading of an account's event list, which ends the wait of its debits and refunds.
+-- Records that an account's event list has been read for the last time, so that the account's debits
+-- and refunds no longer wait for it.
 CREATE OR REPLACE FUNCTION payments.record_list(p_detected_at timestamptz, p_list text, p_node text DEFAULT '')
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,4 +1,5 @@
--- Records which providers have not responded. The sweep asks those again.
+-- Records the result of an order's look-up, including the providers that did not respond. The background sweep queries
+-- those again.
 CREATE OR REPLACE FUNCTION payments.record_lookup(
     p_merchant    text,
     p_order_id    text,
@@ -17,7 +18,7 @@ AS $function$
 DECLARE
     v_due_at timestamptz := CASE WHEN p_unchecked <> '{}' THEN payments.rank_lookup(p_reason => 'named') END;
 BEGIN
-    -- A look-up that began before a further loss proves nothing about it.
+    -- Ignore a look-up that began before another loss of commits, because it proves nothing about the newer loss.
     IF (payments.get_recovery()).detected_at IS DISTINCT FROM p_detected_at THEN
         RETURN false;
     END IF;

@@ -1,5 +1,6 @@
--- Extends or ends the lease of a list's reader. The list counts as read only after a reading that began when the provider's
--- lag after the loss had passed. Until then, the debits and refunds that need the list wait, and so does recover --wait.
+-- Extends or ends the lease of a list's reader. A provider's list lags behind its payments, so the list counts as read
+-- only if the reading began at least that lag after the loss. Until then, the debits and refunds that need the list
+-- wait, and so does recover --wait.
 --
 -- Locks: the window, then the list, as track_recovery does.
 CREATE OR REPLACE FUNCTION payments.report_list(
