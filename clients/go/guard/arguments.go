@@ -18,8 +18,9 @@ var (
 	errInvalidText = errors.New("a text is not valid Unicode; pass binary data as []byte")
 )
 
-// encodeArguments returns the RFC 8785 form of the arguments of Run, except that a long number keeps all its digits.
-// It fails where encoding/json would drop or change a value, because two jobs could then share one form.
+// encodeArguments returns the RFC 8785 form of the arguments of Run, except that a long number keeps all its digits. It
+// fails where encoding/json would drop or change a value, because two jobs with different arguments could then look
+// identical.
 func encodeArguments(arguments any) (form []byte, err error) {
 	defer recoverCodec(&err)
 	encoded, err := json.Marshal(arguments)
@@ -32,14 +33,15 @@ func encodeArguments(arguments any) (form []byte, err error) {
 	if form, _ = normalize(encoded); form == nil {
 		return nil, fmt.Errorf("an object repeats a name, or more than %d levels are nested", maxDepth)
 	}
-	// The output of a MarshalJSON method may have invalid text, which the decoder has replaced.
+	// A MarshalJSON method may write invalid text, which normalize replaces with U+FFFD. Detect that by counting U+FFFD
+	// before and after.
 	if replaced := []byte("\uFFFD"); bytes.Count(form, replaced) > bytes.Count(encoded, replaced)+bytes.Count(bytes.ToLower(encoded), []byte(`\ufffd`)) {
 		return nil, errInvalidText
 	}
 	return form, nil
 }
 
-// checkKept visits what encoding/json does, and fails for a part that it drops or changes.
+// checkKept walks a value as encoding/json does, and fails if encoding/json would drop or change any part of it.
 func checkKept(value reflect.Value) (err error) {
 	switch kind := value.Kind(); {
 	case kind == reflect.Invalid:
@@ -70,7 +72,8 @@ func encodesItself(value reflect.Value) bool {
 	return value.Type().Implements(jsonMarshaler) || value.Type().Implements(textMarshaler)
 }
 
-// checkNotPromoted fails for a struct that may be encoded by the method of one embedded field, without its other fields.
+// checkNotPromoted fails for a struct that embeds a field with its own marshaling method. Go may promote that method to
+// the struct, and the other fields would then be left out of the JSON.
 func checkNotPromoted(value reflect.Value) error {
 	if value.Kind() != reflect.Struct || value.NumField() == 1 {
 		return nil
@@ -83,7 +86,8 @@ func checkNotPromoted(value reflect.Value) error {
 	return nil
 }
 
-// checkFields collects the names of a struct and of those that it embeds, because only one field of each name is encoded.
+// checkFields checks the fields of a struct and of the structs that it embeds. It collects their JSON names to find
+// duplicates, because encoding/json encodes only one field of each name.
 func checkFields(value reflect.Value, names map[string]bool) (err error) {
 	for i := 0; i < value.NumField() && err == nil; i++ {
 		field, inner := value.Type().Field(i), reflect.Indirect(value.Field(i))

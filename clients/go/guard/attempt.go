@@ -20,17 +20,19 @@ type attempt struct {
 	request request
 	claim   Claim
 	tx      *transaction
-	// server is the connection of tx, if that belongs to pgx.
+	// server is the pgx connection that tx runs on. It is nil with another driver.
 	server *pgconn.PgConn
 	// label names the route or the job in the log.
 	label slog.Attr
 
 	fence    string
 	tookOver bool
-	// tenant is the result of TenantSchema. schema is what the claim remembers, or nil without a transaction.
+	// tenant is the schema name that the TenantSchema function returned. schema is the schema name that is stored with
+	// the claim, or nil on a route without a transaction.
 	tenant string
 	schema any
-	// usesGuardPool means that the route's connection may not make the guard's calls, or cannot confirm them.
+	// usesGuardPool means that the guard's SQL calls run on the guard's own pool, because the route's connection lacks
+	// the privileges or cannot confirm that a standby has the commit.
 	usesGuardPool bool
 
 	extending sync.Mutex
@@ -64,7 +66,8 @@ func (a *attempt) readDeclared() Result {
 	return ByStatus
 }
 
-// isSuccess says whether a commit is worth trying. For a request with a key, the database has the last word.
+// isSuccess reports whether the response counts as a success, so that a commit should be tried. For a request with a
+// key, the guard's SQL still makes the final decision.
 func isSuccess(result Result, status int) bool {
 	return result == Success ||
 		result == ByStatus && status < http.StatusBadRequest && status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect

@@ -21,8 +21,8 @@ const (
 	leastNormal = 0x1p-1022
 )
 
-// canonicalize returns the RFC 8785 form of a body. It returns nil unless the body is JSON that
-// all parsers read alike (RFC 7493), because otherwise two amounts could share one form.
+// canonicalize returns the RFC 8785 form of a body. It returns nil unless the body is JSON that all parsers read alike
+// (RFC 7493), because otherwise two different amounts could get the same canonical form.
 func canonicalize(body []byte) []byte {
 	if form, isExact := normalize(body); isExact {
 		return form
@@ -30,7 +30,8 @@ func canonicalize(body []byte) []byte {
 	return nil
 }
 
-// normalize is canonicalize, but keeps the spelling of a number that parsers may round, and reports that in isExact.
+// normalize works like canonicalize, but accepts a number that parsers may round. It keeps such a number as written,
+// and sets isExact to false.
 func normalize(body []byte) (form []byte, isExact bool) {
 	if !json.Valid(body) {
 		return nil, false
@@ -143,7 +144,7 @@ func compareUTF16(a, b string) int {
 	return len(a) - len(b)
 }
 
-// appendString escapes only what RFC 8785 does, and keeps every other byte.
+// appendString appends a JSON string. It escapes only the characters that RFC 8785 escapes, and keeps every other byte.
 func appendString(text []byte, value string) []byte {
 	text = append(text, '"')
 	for _, character := range []byte(value) {

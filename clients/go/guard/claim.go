@@ -66,7 +66,8 @@ func (c *Claim) Release() { atomic.StoreUint32(&c.released, 1) }
 // Abandon declares that the result is unknown, so the key is in doubt. It overrides Release.
 func (c *Claim) Abandon() { atomic.StoreUint32(&c.abandoned, 1) }
 
-// Hold fences a transaction of your own: it returns ErrLeaseLost, or blocks takeovers until tx ends.
+// Hold protects a transaction that you opened yourself against a takeover of the key. It returns ErrLeaseLost if
+// another attempt has the key; otherwise no attempt can take the key over until tx ends.
 func (c *Claim) Hold(ctx context.Context, tx pgx.Tx) error { return c.hold(ctx, queryPgx(tx)) }
 
 // HoldSQL is Hold for database/sql.

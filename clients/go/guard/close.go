@@ -37,7 +37,7 @@ func (a *attempt) close(ctx context.Context, response record, result Result) *ou
 		}
 		return nil
 	}
-	if !isClosed { // This call also finds and confirms a commit that seemed lost.
+	if !isClosed { // If the commit's result was lost, this call also finds out whether it succeeded.
 		if err := a.call(ctx, finishTimeout, a.describe(response, result, state, &got)); err != nil {
 			slog.ErrorContext(ctx, "payonce: could not record a response; its idempotency key may be in doubt", "error", err)
 			return &outcome{name: "unconfirmed", cause: err}
@@ -49,8 +49,9 @@ func (a *attempt) close(ctx context.Context, response record, result Result) *ou
 	return &got
 }
 
-// closeTransaction commits a success with the handler's rows, and anything else without them.
-// It returns the connection, and reports whether nothing is left to record or to confirm.
+// closeTransaction records the response in the database. For a success it also commits the handler's writes, and
+// otherwise it rolls them back. It releases the connection, and returns true if nothing is left to record or to
+// confirm.
 func (a *attempt) closeTransaction(ctx context.Context, response record, result Result, state string, got *outcome) bool {
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
@@ -62,7 +63,8 @@ func (a *attempt) closeTransaction(ctx context.Context, response record, result 
 			last = append(last, a.describe(response, result, "committing", got))
 		}
 		err := a.tx.commit(ctx, last...)
-		if err == nil || errors.Is(err, errUnconfirmed) && !hasKey && !a.route.ownsPool { // Without a key, the pool's own rules apply.
+		// Without a key, a commit that no standby confirmed is accepted, as it would be without the guard.
+		if err == nil || errors.Is(err, errUnconfirmed) && !hasKey && !a.route.ownsPool {
 			return !a.usesGuardPool || a.server != nil
 		}
 		if !errors.Is(err, errUnconfirmed) && !hasState(err, claimLost) {

@@ -23,13 +23,13 @@ type connection interface {
 	query(ctx context.Context, text string, args ...any) row
 	// withPgx calls use with the driver's own connection. For another driver, and in a test's transaction, it returns errOtherDriver.
 	withPgx(use func(*pgx.Conn) error) error
-	// lend gives the handler its view of a transaction on this connection.
+	// lend makes a transaction on this connection available to the handler, through the claim.
 	lend(*transaction, *Claim)
 	// release returns the connection to its pool. If it is not idle, the pool discards it.
 	release(isIdle bool)
 }
 
-// findServer returns nil unless the connection belongs to pgx.
+// findServer returns the underlying pgx connection, or nil if the connection uses another driver.
 func findServer(conn connection) (server *pgconn.PgConn) {
 	_ = conn.withPgx(func(conn *pgx.Conn) error {
 		server = conn.PgConn()
@@ -100,7 +100,8 @@ type sqlQuerier interface {
 	PrepareContext(ctx context.Context, query string) (*sql.Stmt, error)
 }
 
-// sqlConnection lets the guard run BEGIN and COMMIT itself. A *sql.Tx would spend a round trip on each.
+// sqlConnection lets the guard run BEGIN and COMMIT itself. With a *sql.Tx, BEGIN and COMMIT would each cost an extra
+// round trip.
 type sqlConnection struct {
 	sqlQuerier
 	// db and pooled are nil in a test's transaction.
@@ -151,7 +152,7 @@ func (c *sqlConnection) release(isIdle bool) {
 	case c.pooled == nil:
 	case isIdle:
 		_ = c.pooled.Close()
-	default: // Discarding a connection waits for its open results.
+	default: // Discard the connection in the background, because that blocks until its open results are closed.
 		go func() { _ = c.pooled.Raw(func(any) error { return driver.ErrBadConn }) }()
 	}
 }

@@ -33,7 +33,7 @@ type sharedContract struct {
 
 var contract = func() (parsed sharedContract) {
 	if err := json.Unmarshal(contractJSON, &parsed); err != nil {
-		panic(err) // it is embedded
+		panic(err) // The contract is embedded, so this is a build mistake.
 	}
 	return parsed
 }()

@@ -35,7 +35,8 @@ func hasState(err error, codes ...string) bool {
 	return errors.As(err, &state) && slices.Contains(codes, state.SQLState())
 }
 
-// isKeyLocked tells a lock timeout on a row, whose context has a tuple ID, from one on the table.
+// isKeyLocked reports whether err is a lock timeout on the key's row, and not on the whole table. Only the error for a
+// row has a tuple ID in its context.
 func isKeyLocked(err error) bool {
 	var state *pgconn.PgError
 	return errors.As(err, &state) && state.Code == "55P03" && tupleID.MatchString(state.Where)
@@ -61,8 +62,8 @@ type row interface{ Scan(into ...any) error }
 
 type queryFunc func(ctx context.Context, statement string, args ...any) row
 
-// queryPgx prepares statements on a direct connection. Elsewhere it sends them unnamed in
-// one round trip, which is safe behind any PgBouncer.
+// queryPgx returns a function that runs a query in db. On a direct connection it uses prepared statements. Behind a
+// pooler it sends unnamed statements in one round trip, which is safe with any PgBouncer.
 func queryPgx(db pgx.Tx) queryFunc {
 	return func(ctx context.Context, statement string, args ...any) row {
 		mode := pgx.QueryExecModeExec
@@ -73,7 +74,8 @@ func queryPgx(db pgx.Tx) queryFunc {
 	}
 }
 
-// mayPrepare asks once per connection. A pooler makes up the process ID that it announces.
+// mayPrepare reports whether prepared statements are safe on conn, and caches the result for each connection. It
+// detects a pooler by the process ID that the pooler announces, which differs from pg_backend_pid().
 func mayPrepare(ctx context.Context, conn *pgx.Conn) bool {
 	if conn == nil {
 		return false
@@ -82,7 +84,7 @@ func mayPrepare(ctx context.Context, conn *pgx.Conn) bool {
 	if !known {
 		var backend int64
 		if conn.QueryRow(ctx, "SELECT pg_catalog.pg_backend_pid()", pgx.QueryExecModeExec).Scan(&backend) != nil {
-			return false // the statement itself fails too
+			return false // The connection is broken, so the caller's statement will report the error.
 		}
 		config := conn.Config()
 		direct = backend == int64(conn.PgConn().PID()) &&
@@ -92,7 +94,7 @@ func mayPrepare(ctx context.Context, conn *pgx.Conn) bool {
 	return direct
 }
 
-// call runs and commits one statement, and returns how often it was sent.
+// call runs and commits one statement, and returns how many times the statement was sent.
 func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement) (sent int, err error) {
 	if g.unusable != nil {
 		return 0, g.unusable
@@ -100,7 +102,7 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 	err = retry(ctx, timeout, func(ctx context.Context) error {
 		conn, err := acquire(ctx, g.claims)
 		if sent > 0 && errors.Is(err, errPoolFull) {
-			return ctx.Err() // The database used up the time, not the wait for a connection.
+			return ctx.Err() // An earlier try used up the time, so report a timeout and not a full pool.
 		}
 		if err != nil {
 			return err
@@ -108,7 +110,8 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 		defer conn.Release()
 		sent++
 		err = sendPipeline(ctx, conn.Conn(), []statement{query})
-		// The guard's own pool does not ping. When one connection is lost, the idle ones probably are too.
+		// The guard's own pool does not ping idle connections. If this connection was lost, the idle ones probably were
+		// too, so close them all.
 		if g.transactions != nil && conn.Conn().IsClosed() && ctx.Err() == nil {
 			g.claims.Reset()
 		}
@@ -117,7 +120,7 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 	return sent, err
 }
 
-// call is Guard.call on the pool that has the attempt's claim.
+// call works like Guard.call, but uses the pool on which this attempt claimed its key.
 func (a *attempt) call(ctx context.Context, timeout time.Duration, query statement) error {
 	s := a.route
 	if s.connect == nil || a.usesGuardPool {
@@ -135,7 +138,7 @@ func (a *attempt) call(ctx context.Context, timeout time.Duration, query stateme
 	})
 }
 
-// describeKey returns a call that takes the scope, the key and more arguments.
+// describeKey builds a call of the named guard function, with the attempt's scope and key as its first arguments.
 func (a *attempt) describeKey(name string, ok *bool, more ...any) statement {
 	return statement{text: a.route.guard.statements[name], args: append([]any{a.claim.scope, a.request.key}, more...), into: []any{ok}}
 }

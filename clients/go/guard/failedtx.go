@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// pgxTarget is what a pool, a connection and a transaction have in common.
+// pgxTarget lists the methods that a pgx pool, connection and transaction have in common.
 type pgxTarget interface {
 	CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, source pgx.CopyFromSource) (int64, error)
 	SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults

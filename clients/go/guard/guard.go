@@ -24,14 +24,14 @@ import (
 
 // Guard owns the connections for routes without a transaction of the application. It is safe for concurrent use.
 type Guard struct {
-	// Two pools, so that long transactions cannot starve claims and replays.
+	// Claims and transactions use separate pools, so that long transactions cannot starve claims and replays.
 	claims, transactions *pgxpool.Pool
-	// unusable is why the guard has no pools, if it has none.
+	// unusable is the setup error that kept the guard from opening its pools, or nil.
 	unusable     error
 	claimTimeout atomic.Int64
 	schema       string
 	statements   map[string]string
-	// openHere is open_here with mustBeginLate as its last column.
+	// openHere is the statement open_here, with the expression mustBeginLate added as its last column.
 	openHere string
 	// joined is the configuration of an application's pool whose BeforeConnect also applies to the guard.
 	joined  atomic.Pointer[pgxpool.Config]
@@ -49,7 +49,7 @@ func New(ctx context.Context, databaseURL string) (*Guard, error) {
 		if err != nil && !testmode.IsStandingIn() {
 			return nil, describeOtherDatabase(other)
 		}
-		// pgx reads some of these URLs as settings for its default server.
+		// Do not open a pool: pgx would read some of these URLs as settings, and connect to its default server.
 		logSetupError(describeOtherDatabase(other))
 		return newUnusableGuard(describeOtherDatabase(other))
 	}
@@ -114,15 +114,16 @@ func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (
 	return g, nil
 }
 
-// turnOffPings saves a round trip after every idle second. It uses reflection because pgx has the setting only since 5.7.6.
+// turnOffPings stops pgx from pinging a connection that was idle for a second, which saves a round trip. It uses reflection
+// because pgx has the setting only since 5.7.6.
 func turnOffPings(config *pgxpool.Config) {
 	if field := reflect.ValueOf(config).Elem().FieldByName("ShouldPing"); field.IsValid() && field.IsNil() {
 		field.Set(reflect.MakeFunc(field.Type(), func([]reflect.Value) []reflect.Value { return []reflect.Value{reflect.ValueOf(false)} }))
 	}
 }
 
-// SetClaimTimeout sets how long a request may take to connect and claim its key before it gets 503.
-// The default is 2 seconds, which is too short for a database that sleeps. A length below a millisecond panics.
+// SetClaimTimeout sets how long a request may take to connect and claim its key before it gets 503. The default is 2
+// seconds, which is too short for a database that is suspended when idle. A length below a millisecond panics.
 func (g *Guard) SetClaimTimeout(length time.Duration) {
 	if length < time.Millisecond {
 		panic("payonce: the claim timeout must be at least a millisecond")
@@ -134,7 +135,8 @@ func (g *Guard) limitClaim() time.Duration {
 	return cmp.Or(time.Duration(g.claimTimeout.Load()), defaultClaimTimeout)
 }
 
-// followPool lets the guard log in as an application's pool does, if both are for the same database and user.
+// followPool makes the guard log in the same way as the application's pool (with its BeforeConnect hook), if both use
+// the same database and user.
 func (g *Guard) followPool(pool *pgxpool.Pool) {
 	if g.unusable != nil {
 		return

@@ -7,8 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// bytesMark starts a stored header value that has one character for each byte. Any other stored value is
-// UTF-8, as in the keys of earlier versions. The mark is a noncharacter, which no ordinary text contains.
+// bytesMark is the prefix of a stored header value in which each character stands for one byte. A value without the
+// prefix is UTF-8, as earlier versions stored it. The prefix is a Unicode noncharacter, which no ordinary text
+// contains.
 const bytesMark = "\uFDD0"
 
 // encodeHeaderValue converts a header's bytes to text that PostgreSQL can store in JSON.
@@ -39,12 +40,14 @@ func decodeHeaderValue(stored string) string {
 	return string(value)
 }
 
-// firstCookie matches a cookie and the name of the next. It skips a quoted value, in which net/http allows ", ".
+// firstCookie matches the first cookie in a joined Set-Cookie value, and the name of the cookie after it. It skips over
+// a quoted cookie value, because net/http allows ", " inside quotes.
 var firstCookie = regexp.MustCompile(`(?s)^((?:[^=;]*="[^";]*")?.*?)(?:, [^ ;,=]+=|$)`)
 
 func isCookie(header string) bool { return strings.EqualFold(header, "Set-Cookie") }
 
-// splitCookies separates values of Set-Cookie that were joined with ", ", which also occurs in dates.
+// splitCookies separates Set-Cookie values that were joined with ", ". It does not split at the ", " inside an Expires
+// date.
 func splitCookies(joined string) (cookies []string) {
 	for joined != "" {
 		cookie := firstCookie.FindStringSubmatch(joined)[1]

@@ -23,8 +23,8 @@ type source struct {
 	unusable error
 }
 
-// Join is JoinPool, JoinDB, JoinTestTx or JoinTestSQL, by the type of db. It suits an application
-// that is built with a pool in production, and with a transaction in tests. Other types panic.
+// Join calls JoinPool, JoinDB, JoinTestTx or JoinTestSQL, depending on the type of db. It suits an application that is
+// built with a pool in production, and with a transaction in tests. Other types panic.
 func Join(db any) Option {
 	switch db := db.(type) {
 	case nil:
@@ -41,10 +41,10 @@ func Join(db any) Option {
 	panic(fmt.Sprintf("payonce: cannot join a %T; pass a *pgxpool.Pool, a *sql.DB, a pgx.Tx or a *sql.Tx, or use guardgorm", db))
 }
 
-// JoinPool runs the handler in a transaction of the application's pool, Claim.Tx, whose writes
-// commit together with the response. The key is claimed first, on the same connection. After a failure
-// the handler runs again, so other writes repeat, and calls to other services need Claim.DownstreamKey.
-// A store that holds the pool joins through WrapPool.
+// JoinPool runs the handler in a transaction of the application's pool, Claim.Tx, whose writes commit together with the
+// response. The key is claimed first, on the same connection. After a failure the handler runs again, so other writes
+// repeat, and calls to other services need Claim.DownstreamKey. To make code that holds the pool use this transaction,
+// give it WrapPool(pool).
 func JoinPool(pool *pgxpool.Pool) Option {
 	if pool == nil {
 		return joinNothing()
@@ -67,7 +67,8 @@ func JoinDB(db *sql.DB) Option {
 	return func(r *Route) { r.source, r.strict = from, true }
 }
 
-// joinNothing serves tests whose handlers have mocks instead of a database.
+// joinNothing is the option for a nil database. It is valid only under guardtest.StandIn, for tests whose handlers use
+// mocks.
 func joinNothing() Option {
 	return func(r *Route) {
 		if !testmode.IsStandingIn() {

@@ -13,7 +13,7 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// checkHealth fails whenever the release of a savepoint would.
+// checkHealth tests whether the transaction can go on: it fails whenever releasing a real savepoint would fail.
 const checkHealth = "SAVEPOINT payonce_check; RELEASE payonce_check"
 
 var (
@@ -24,30 +24,33 @@ var (
 var errOuterTransaction = errors.New("payonce: the function of Run cannot use a transaction that began before it, " +
 	"whose rollback would lose rows that the stored result reports; use the function's own context and claim")
 
-// level is the handler's side of a transaction, or of a transaction that is nested in it.
+// level is the transaction object behind what the handler uses: either the route's transaction, or a transaction nested
+// in it.
 type level struct {
 	tx *transaction
 	// errDone is the data layer's error for a transaction that has ended.
 	errDone       error
 	nested, ended bool
-	// savepoint is empty if the level shares the top level, which had this many restarts then.
+	// savepoint is empty for a nested transaction that began before the handler's first statement, and so needs no
+	// savepoint. restarts is the value that tx.restarts had when this level began.
 	savepoint string
 	restarts  int
-	// wasSealed means that the seal is older than the savepoint.
+	// wasSealed means that the transaction was sealed before the savepoint was set, so a rollback to it keeps the seal.
 	wasSealed bool
-	// root is the nested transaction at the top level that this one is, or is part of.
+	// root is the outermost nested transaction that contains this level. It may be this level itself.
 	root *level
-	// hasOtherWrites means that a write which is not its own has run while it was open.
+	// hasOtherWrites means that code outside this nested transaction has written while it was open.
 	hasOtherWrites bool
 }
 
-// use runs one call of the handler, unless the transaction is over. text is its statement, or "" if that is not known.
+// use runs one database call of the handler, unless the transaction has ended. text is the call's SQL, or "" if that is
+// not known.
 func (l *level) use(ctx context.Context, text string, call func() error) error {
 	if goroutine.IsInJobSince(l.tx.began) {
 		return errOuterTransaction
 	}
 	l.tx.mu.Lock()
-	if !l.nested && len(l.tx.openLevels) > 0 { // The statement must not land in another goroutine's savepoint.
+	if !l.nested && len(l.tx.openLevels) > 0 { // Wait, so that this statement does not run inside another goroutine's savepoint.
 		l.tx.mu.Unlock()
 		defer l.tx.turns.take(ctx)()
 		l.tx.mu.Lock()
@@ -78,8 +81,8 @@ func (l *level) refuse(ctx context.Context) error {
 	return l.errDone
 }
 
-// awaitResults lets another goroutine finish reading its rows. On a busy connection,
-// database/sql would wait for the same, but for ever if the rows are the caller's own.
+// awaitResults waits, for a limited time, until another goroutine has finished reading its rows from the connection.
+// database/sql would wait too, but without a limit, so it would hang if the open rows were the caller's own.
 func (l *level) awaitResults(ctx context.Context) error {
 	if !l.tx.mayBeBusy {
 		return nil
@@ -99,7 +102,8 @@ func (l *level) isOver() bool {
 	return l.tx.isOver() || l.nested && (l.ended || l.savepoint == "" && l.restarts != l.tx.restarts)
 }
 
-// interceptRollback replaces a ROLLBACK statement, after which each write would commit by itself.
+// interceptRollback replaces a ROLLBACK statement that the handler sends. A real ROLLBACK would end the transaction,
+// and each later write would then commit by itself.
 func (l *level) interceptRollback(text string) string {
 	if !rollbackStatement.MatchString(text) {
 		return text
@@ -108,8 +112,8 @@ func (l *level) interceptRollback(text string) string {
 	return l.tx.commands.undo
 }
 
-// nest begins a nested transaction. One that begins at the top level keeps other goroutines out until it ends.
-// PostgreSQL accepts another isolation level only before the request's first query.
+// nest begins a nested transaction. While an outermost nested transaction is open, other goroutines must wait for it to
+// end. PostgreSQL allows a change of the isolation level only before the request's first query.
 func (l *level) nest(ctx context.Context, isolation string) (*level, error) {
 	endTurn := func() {}
 	if !l.nested {
@@ -129,7 +133,8 @@ func (l *level) nest(ctx context.Context, isolation string) (*level, error) {
 	return inner, nil
 }
 
-// addLevel needs no savepoint before the handler's first statement, which is usual in GORM.
+// addLevel creates a nested level. It skips the savepoint if the handler has not run a statement yet, which is the
+// usual case with GORM.
 func (l *level) addLevel(ctx context.Context, endTurn func()) (inner *level, err error) {
 	t := l.tx
 	t.mu.Lock()
@@ -150,7 +155,7 @@ func (l *level) addLevel(ctx context.Context, endTurn func()) (inner *level, err
 	return inner, err
 }
 
-// end runs the level's first commit or rollback.
+// end commits or rolls back the level by running call. Only the first commit or rollback has an effect.
 func (l *level) end(ctx context.Context, call func(context.Context) error) error {
 	l.tx.mu.Lock()
 	defer l.tx.mu.Unlock()
@@ -165,7 +170,7 @@ func (l *level) end(ctx context.Context, call func(context.Context) error) error
 	return call(ctx)
 }
 
-// keepWrites leaves the level's writes to the guard's commit.
+// keepWrites handles the handler's Commit: the level's writes stay in the transaction, which the guard commits later.
 func (l *level) keepWrites(ctx context.Context) error {
 	switch {
 	case l.savepoint != "":

@@ -70,7 +70,8 @@ func (s *Route) wrap(scope func(*http.Request) string) func(http.Handler) http.H
 	}
 }
 
-// rendersErrorsLater recognizes Gin and Echo, whose handlers write nothing when they fail.
+// rendersErrorsLater reports whether w belongs to Gin or Echo. In those frameworks a failed handler writes nothing, and
+// the error response is rendered later.
 func rendersErrorsLater(w http.ResponseWriter) bool {
 	for w != nil {
 		kind := reflect.TypeOf(w)

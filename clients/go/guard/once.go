@@ -61,7 +61,7 @@ func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, 
 	}
 	tx.detach(ctx)
 	if err == nil {
-		err = tx.commit(ctx) // a duplicate commits too, to wait for the standby
+		err = tx.commit(ctx) // A duplicate also commits, so that it waits until the standby has the key.
 	}
 	return first && err == nil, err
 }

@@ -10,11 +10,13 @@ import (
 	"time"
 )
 
-// mustBeginLate is true where an open transaction would time out, or fix its snapshot, while the handler does other work.
+// mustBeginLate is an SQL expression that is true if the transaction should not begin before the handler's first
+// statement. That is so if an idle transaction would time out, or would take its snapshot too early.
 const mustBeginLate = `pg_catalog.current_setting('idle_in_transaction_session_timeout') <> '0'
 	OR pg_catalog.current_setting('default_transaction_isolation') <> 'read committed' AND pg_catalog.current_setting('idle_session_timeout') = '0'`
 
-// inspectRole returns the connection's schema, and whether it can set a role that may use the guard's schema.
+// inspectRole returns the connection's current schema, and whether its user can switch to a role that may use the
+// guard's schema.
 const inspectRole = `SELECT coalesce(pg_catalog.current_schema()::text, ''), EXISTS (SELECT FROM pg_catalog.pg_roles AS r
 	WHERE pg_catalog.pg_has_role(session_user, r.oid, 'MEMBER') AND pg_catalog.has_schema_privilege(r.oid, $1::text, 'USAGE'))`
 
@@ -60,7 +62,7 @@ func (a *attempt) claimKey(ctx context.Context) *outcome {
 		got = *a.reportFailure(ctx, err)
 	}
 	switch {
-	case got.name == "claimed" && a.tx != nil: // The lease is not extended: above READ COMMITTED, that would make the commit fail.
+	case got.name == "claimed" && a.tx != nil: // Do not extend the lease: above READ COMMITTED, updating the key's row would make the handler's commit fail.
 		a.tx.conn.lend(a.tx, claim)
 		return nil
 	case got.name == "claimed":
@@ -69,7 +71,7 @@ func (a *attempt) claimKey(ctx context.Context) *outcome {
 	case got.name != "unavailable" && got.name != "busy":
 		sent--
 	}
-	if sent > 0 && !s.inTest { // A call got no response. Cancel twice, because its claim may still be running.
+	if sent > 0 && !s.inTest { // A claim was sent but its result was lost. Cancel it twice, since it may still be running the first time.
 		cancel := func() { a.tryCall(ctx, time.Minute, "cancel", token) }
 		time.AfterFunc(500*time.Millisecond, cancel)
 		time.AfterFunc(5*time.Second, cancel)
@@ -106,7 +108,8 @@ func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome)
 	return sent, err
 }
 
-// openForRole serves a connection that may call the guard only after the handler has set a role.
+// openForRole handles a connection that is allowed to call the guard only after the handler has run SET ROLE. It claims
+// the key on the guard's own pool instead.
 func (a *attempt) openForRole(ctx context.Context, tx *transaction, query statement, denied error) error {
 	var schema string
 	var hasRole bool
@@ -118,7 +121,8 @@ func (a *attempt) openForRole(ctx context.Context, tx *transaction, query statem
 	return a.call(ctx, a.route.guard.limitClaim(), query)
 }
 
-// confirm waits for the synchronous standby on the guard's pool, because only pgx shows the warning about a cancelled wait.
+// confirm makes sure that the synchronous standby has the claim or the stored response. It uses the guard's own pool,
+// because only pgx exposes PostgreSQL's warning that the wait for the standby was cancelled.
 func (a *attempt) confirm(ctx context.Context, got *outcome) (err error) {
 	s, r := a.route, &a.request
 	var again outcome
@@ -126,7 +130,7 @@ func (a *attempt) confirm(ctx context.Context, got *outcome) (err error) {
 	switch got.name {
 	case "claimed":
 		err = a.call(ctx, s.guard.limitClaim(), a.describeKey("extend_request", &isHeld, a.fence, s.lease.Seconds()))
-	case "replay": // If the key has just expired, the claim of this call ends with its statement.
+	case "replay": // If the key has just expired, this call claims it, but only until the statement ends.
 		err = a.call(ctx, s.guard.limitClaim(), statement{
 			text: s.guard.statements["enter_in_schema"],
 			args: []any{a.claim.scope, r.key, r.target, r.hash[:], r.rawHash[:], s.lease.Seconds(), s.ttl.Seconds(), a.schema},
@@ -157,7 +161,8 @@ func (a *attempt) reportFailure(ctx context.Context, err error) *outcome {
 	return &outcome{name: "failed", cause: err}
 }
 
-// keepLease extends the lease for ten times its length, so a hung handler cannot keep its key forever.
+// keepLease keeps extending the lease while the handler runs. It stops after ten lease lengths, so that a hung handler
+// cannot keep its key forever.
 func (a *attempt) keepLease(ctx context.Context) {
 	if a.request.key == "" {
 		return

@@ -14,25 +14,26 @@ func DurableClaim() Option { return func(*Route) {} }
 // Recovers declares that the handler checks Claim.Recovered, so it may run again for a key in doubt.
 func Recovers() Option { return func(r *Route) { r.recovers = true } }
 
-// Lease sets how long a claim outlives its process. On a route with a transaction, a retry
-// may also take over from a handler that runs for longer. The default is a minute.
+// Lease sets how long a key stays claimed after the process that claimed it has died. On a route with a transaction, a
+// retry may also take over from a handler that runs for longer. The default is a minute.
 func Lease(length time.Duration) Option { return func(r *Route) { r.lease = length } }
 
 // TTL sets how long a response is replayed. The default is a day, and 30 days for Run.
 func TTL(length time.Duration) Option { return func(r *Route) { r.ttl = length } }
 
 // Wait lets a duplicate wait this long for the first attempt's response. By default it gets 409, or ErrInProgress, at once.
-// A waiter holds no connection between its claims, and stops when its context ends. See Guard.SetMaxWaiters.
+// A waiting duplicate polls the key, holds no connection between polls, and stops when its context ends. See
+// Guard.SetMaxWaiters.
 func Wait(length time.Duration) Option { return func(r *Route) { r.wait = length } }
 
-// Limit sets the bytes of the largest request body and stored response. The default is 1 MiB.
+// Limit sets the maximum size, in bytes, of a request body and of a stored response. The default is 1 MiB.
 func Limit(size int64) Option { return func(r *Route) { r.limit = size } }
 
-// Store names more response headers to replay.
+// Store names additional response headers to store and replay.
 func Store(headers ...string) Option { return func(r *Route) { r.store = append(r.store, headers...) } }
 
-// Key takes the key from a function instead of the Idempotency-Key header. It returns "" if
-// the request has none. The function gets the body, and must not change it.
+// Key takes the key from a function instead of the Idempotency-Key header. The function returns "" if the request has
+// no key. It gets the body, and must not change it.
 func Key(find func(r *http.Request, body []byte) string) Option {
 	return func(r *Route) { r.findKey = find }
 }
@@ -62,9 +63,9 @@ type Result string
 const (
 	// ByStatus leaves the decision to the HTTP status.
 	ByStatus Result = "by_status"
-	// Success is stored, and its rows commit.
+	// Success means that the response is stored and the handler's writes commit.
 	Success Result = "success"
-	// Failure is final, such as a decline: it is stored, and its rows roll back.
+	// Failure is a final failure, such as a decline: the response is stored and the handler's writes roll back.
 	Failure Result = "failure"
 	// NoEffect frees the key, like Claim.Release.
 	NoEffect Result = "no_effect"

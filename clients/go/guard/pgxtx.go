@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// pgxTx is the pgx.Tx of a handler. Its Commit is deferred to the guard's.
+// pgxTx is the pgx.Tx that a handler gets. Its Commit does not commit: the guard does that when it stores the response.
 type pgxTx struct {
 	level *level
 	conn  *pgx.Conn
@@ -22,7 +22,7 @@ func (t *pgxTx) use(ctx context.Context, text string) pgxTarget {
 	return t.conn
 }
 
-// Conn returns nil after the request, when the connection may belong to another one.
+// Conn returns nil once the request has ended, because another request may be using the connection by then.
 func (t *pgxTx) Conn() *pgx.Conn {
 	tx := t.level.tx
 	tx.mu.Lock()
@@ -31,7 +31,7 @@ func (t *pgxTx) Conn() *pgx.Conn {
 		return nil
 	}
 	tx.used, tx.isExposed = true, true
-	_ = tx.prepareFor(context.Background(), "") // After an error, the connection's statements fail too.
+	_ = tx.prepareFor(context.Background(), "") // The error can be ignored, because the caller's next statement on the connection will fail too.
 	return t.conn
 }
 
@@ -63,7 +63,7 @@ func (t *pgxTx) Commit(ctx context.Context) error {
 
 func (t *pgxTx) Rollback(ctx context.Context) error { return t.level.end(ctx, t.level.undoWrites) }
 
-// LargeObjects sets a private field, because pgx has no constructor for another package's transaction.
+// LargeObjects sets a private field by reflection, because pgx offers no way to build LargeObjects for a custom pgx.Tx.
 func (t *pgxTx) LargeObjects() (objects pgx.LargeObjects) {
 	field := reflect.ValueOf(&objects).Elem().FieldByName("tx")
 	reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(t))

@@ -15,17 +15,18 @@ import (
 
 var errUnconfirmed = errors.New("the wait for a synchronous standby was cancelled, so a failover may lose the commit")
 
-// OnNotice does nothing. The guard reads the warning about a synchronous standby itself, on every pool.
+// OnNotice does nothing, and an application need not install it. On every pool, the guard itself reads the warning that
+// a wait for a synchronous standby was cancelled.
 func OnNotice(*pgconn.PgConn, *pgconn.Notice) {}
 
-// sendPipeline runs statements in one round trip. A pgx.Batch would hide the warning about a standby,
-// show the stored response to tracers, and name its statements behind a pooler.
+// sendPipeline runs statements in one round trip. It avoids pgx.Batch, which would hide the warning about an
+// unconfirmed standby, show the stored response to tracers, and use named statements, which are unsafe behind a pooler.
 func sendPipeline(ctx context.Context, conn *pgx.Conn, batch []statement) error {
 	server, names := conn.PgConn(), make([]string, len(batch))
 	if err := ctx.Err(); err != nil || server.IsBusy() || server.IsClosed() {
 		return cmp.Or(err, errors.New("the connection is closed, or has a result that was not read"))
 	}
-	// A failed transaction cannot prepare anything before it has rolled back.
+	// Skip preparing in a failed transaction, where PostgreSQL rejects it until the rollback.
 	if server.TxStatus() != 'E' && mayPrepare(ctx, conn) {
 		for i, s := range batch {
 			prepared, err := conn.Prepare(ctx, s.text, s.text)
@@ -55,7 +56,8 @@ func sendPipeline(ctx context.Context, conn *pgx.Conn, batch []statement) error 
 	if stop() && isReady {
 		return err
 	}
-	// After a failed write, pgx cancels the running statement and drops the connection, in the background.
+	// Force a write to fail (the Ping). pgx then cancels the running statement and drops the connection in the
+	// background.
 	interrupt()
 	_, _ = server.Ping(context.WithoutCancel(ctx)), server.Close(ctx)
 	return cmp.Or(ctx.Err(), err)
@@ -99,7 +101,7 @@ func exchange(server *pgconn.PgConn, batch []statement) (isReady bool, err error
 		case *pgproto3.ErrorResponse:
 			err, isStale = pgconn.ErrorResponseToPgError(message), message.Code == unknownStatement
 		case *pgproto3.ReadyForQuery:
-			if isStale { // After DISCARD ALL, pgx still lists the statements. A new connection has no such list.
+			if isStale { // After DISCARD ALL, pgx still believes that its statements are prepared, so replace the connection.
 				return false, errors.New("the guard's prepared statements were discarded")
 			}
 			return true, err

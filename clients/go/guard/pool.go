@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Pool replaces the *pgxpool.Pool of a store, such as sqlc's. A call with the context of a request whose route
-// has JoinPool with the same pool is part of that route's transaction. Any other call goes to the pool.
+// Pool replaces the *pgxpool.Pool in data access code, such as sqlc's. If a call's context belongs to a request whose
+// route uses JoinPool with the same pool, the call runs in that route's transaction. Any other call goes to the pool.
 type Pool struct{ pool *pgxpool.Pool }
 
-// WrapPool returns the Pool for a store.
+// WrapPool returns a Pool that data access code can use in place of pool.
 func WrapPool(pool *pgxpool.Pool) *Pool { return &Pool{pool} }
 
 type outsideKey struct{}
@@ -28,7 +28,8 @@ type outsideTarget interface {
 	BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error)
 }
 
-// findJoined returns the transaction of a request that is still running.
+// findJoined returns the route's transaction if ctx belongs to a running request that has joined this pool, and
+// otherwise nil.
 func (p *Pool) findJoined(ctx context.Context) *pgxTx {
 	claim := FromContext(ctx)
 	if claim == nil || claim.attempt == nil || ctx.Value(outsideKey{}) != nil {
@@ -41,7 +42,8 @@ func (p *Pool) findJoined(ctx context.Context) *pgxTx {
 	return tx
 }
 
-// choose returns where a call runs. The caller calls end when it has read the result.
+// choose returns the transaction, connection or pool on which a call should run. The caller calls end after reading the
+// result.
 func (p *Pool) choose(ctx context.Context) (target pgxTarget, end func()) {
 	if tx := p.findJoined(ctx); tx != nil {
 		if end = tx.level.tx.turns.take(ctx); p.findJoined(ctx) != nil { // The request may have ended meanwhile.
@@ -52,7 +54,9 @@ func (p *Pool) choose(ctx context.Context) (target pgxTarget, end func()) {
 	return p.borrow(ctx)
 }
 
-// borrow returns the pool. Where a call could wait for its own request, it returns a connection that is watched until end.
+// borrow returns the target for a call outside the route's transaction, which is usually the pool. Inside a handler, the
+// call could block on a lock of the handler's own transaction, so it gets a connection that is watched for that deadlock
+// until end is called.
 func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
 	holders := listHolders()
 	if len(holders) == 0 {
@@ -69,7 +73,7 @@ func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
 	})
 }
 
-// Begin begins a transaction, which in a joined request is a nested one.
+// Begin begins a transaction. In a request that has joined this pool, it is nested in the route's transaction.
 func (p *Pool) Begin(ctx context.Context) (pgx.Tx, error) { return p.BeginTx(ctx, pgx.TxOptions{}) }
 
 // BeginTx is Begin with options. In a joined request only the isolation level applies,
@@ -125,7 +129,8 @@ func (p *Pool) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
 	return endingBatch{target.SendBatch(ctx, batch), end}
 }
 
-// endingRows, endingRow, endingBatch and endingTx end a turn, or return a connection, when they are finished.
+// endingRows, endingRow, endingBatch and endingTx call the end function from Pool.choose when they are finished. That
+// lets the next goroutine use the transaction, or releases the borrowed connection.
 type endingRows struct {
 	pgx.Rows
 	end func()

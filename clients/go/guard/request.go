@@ -23,16 +23,17 @@ var (
 	keyEscape     = regexp.MustCompile(`\\(.)`)
 )
 
-// request is what a retry has to repeat.
+// request holds the parts of a request that a retry must repeat exactly.
 type request struct {
 	key, target string
 	body        []byte
-	// hash leaves out what may change on a retry, such as a multipart boundary. rawHash
-	// matches a key that was stored before the route compared requests in that way.
+	// hash ignores the parts of the body that may change on a retry, such as a multipart boundary. rawHash covers the
+	// raw bytes, so that it matches a key that was stored before the route began to ignore those parts.
 	hash, rawHash [sha256.Size]byte
 }
 
-// readRequest returns the request or a problem. A request without a key has no body unless Key needed it.
+// readRequest returns the request, or the problem to send instead. For a request without a key, it reads the body only
+// if the Key function needs it.
 func (s *Route) readRequest(w http.ResponseWriter, r *http.Request, optional bool) (read request, instead *outcome) {
 	if s.findKey == nil {
 		read.key, instead = readKeyHeader(r)
@@ -52,14 +53,15 @@ func (s *Route) readRequest(w http.ResponseWriter, r *http.Request, optional boo
 	case read.key != "":
 		return s.fingerprint(r, read.key, read.body)
 	case s.findKey != nil && isConsumed(r, read.body):
-		return request{}, reportConsumed(r) // the key may have been in it
+		return request{}, reportConsumed(r) // The key may have been in the body, which is gone.
 	case optional:
 		return read, nil
 	}
 	return request{}, &outcome{name: "key_missing"}
 }
 
-// callWithBody gives an application's function a copy of the request, so that it may parse a form.
+// callWithBody calls an application's function with a copy of the request, so that the function can parse a form
+// without consuming the body.
 func callWithBody(call func(*http.Request, []byte) string, r *http.Request, body []byte) string {
 	lent := r.WithContext(r.Context())
 	lent.Body = io.NopCloser(bytes.NewReader(body))
@@ -123,11 +125,11 @@ func (s *Route) fingerprint(r *http.Request, key string, body []byte) (request, 
 	if err == nil && strings.HasPrefix(kind, "multipart/") {
 		read.hash = sha256.Sum256(bytes.ReplaceAll(body, []byte("--"+parameters["boundary"]), []byte("--")))
 	}
-	if isParsed(r) { // by earlier middleware
+	if isParsed(r) { // Earlier middleware has parsed the form.
 		if read.hash, err = hashForm(r); err != nil {
 			return request{}, &outcome{name: "body_malformed"}
 		}
-		if !s.legacy && len(body) == 0 { // only Legacy has stored such keys with the hash of nothing
+		if !s.legacy && len(body) == 0 { // Only Legacy has ever stored a parsed form under the hash of an empty body.
 			read.rawHash = read.hash
 		}
 	} else if isConsumed(r, body) && !s.legacy {

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// Response is what a handler has written. Its Status is 0 if that is nothing.
+// Response is what a handler has written. Status is 0 if the handler has written nothing.
 type Response struct {
 	Status int
 	Header http.Header
@@ -50,7 +50,7 @@ func (c *recorder) Write(part []byte) (int, error) {
 	return len(part), nil
 }
 
-// Flush sends nothing yet.
+// Flush sends nothing, because the response is held back until it is stored.
 func (c *recorder) Flush() { c.WriteHeader(http.StatusOK) }
 
 func (c *recorder) SetWriteDeadline(deadline time.Time) error {
@@ -61,7 +61,7 @@ func (c *recorder) SetReadDeadline(deadline time.Time) error {
 	return http.NewResponseController(c.w).SetReadDeadline(deadline)
 }
 
-// isComplete reports whether the response is whole although its handler did not return.
+// isComplete reports whether the handler has written its whole response, even if it failed afterwards.
 func (c *recorder) isComplete() bool {
 	if length := c.header.Get("Content-Length"); length != "" {
 		return c.status != 0 && length == strconv.Itoa(len(c.body))
@@ -80,7 +80,7 @@ func (c *recorder) encodeHeaders(extra []string) string {
 			stored[name] = encodeHeaderValue(strings.Join(values, ", "))
 		}
 	}
-	if c.w.Header().Get("Content-Encoding") != "" { // an outer middleware is yet to compress
+	if c.w.Header().Get("Content-Encoding") != "" { // An outer middleware has set the header, but will compress the body only later.
 		delete(stored, "Content-Encoding")
 	}
 	encoded, _ := json.Marshal(stored) // strings always encode
@@ -115,7 +115,7 @@ func (p problem) send(w http.ResponseWriter) {
 	_ = json.NewEncoder(w).Encode(p)
 }
 
-// outcome is a replay or the name of a problem.
+// outcome is what the guard sends instead of the handler's response: a replay, or a problem identified by its name.
 type outcome struct {
 	name          string
 	status        int

@@ -24,25 +24,26 @@ type Route struct {
 	classify              func(Response) Result
 
 	recovers, optional, allowEmpty, legacy bool
-	// strict withdraws the implicit 200 of net/http.
+	// strict means that a handler which writes no response has failed. In plain net/http, it would send 200.
 	strict           bool
 	lease, ttl, wait time.Duration
 	limit            int64
 	store            []string
-	// invalid is why an option cannot apply.
+	// invalid is the error of an option that cannot be applied, or nil.
 	invalid error
 }
 
-// memory is what a route learns from its requests. All calls of Run on one guard share one.
+// memory is the state that a route keeps between requests. All calls of Run on one guard share the same memory.
 type memory struct {
 	warned, warnedUnused, warnedScope sync.Once
-	// beginsLate is the last result of mustBeginLate. It only saves a BEGIN that would be rolled back.
+	// beginsLate caches the last result of mustBeginLate. It is only an optimization, which avoids a BEGIN that would
+	// be rolled back.
 	beginsLate atomic.Bool
 }
 
 const day = 24 * time.Hour
 
-// Route applies options. Invalid options panic.
+// Route returns a Route with the given options. Invalid options panic.
 func (g *Guard) Route(options ...Option) *Route {
 	s, err := g.newRoute(day, new(memory), options)
 	if err != nil {
@@ -77,8 +78,8 @@ func (g *Guard) newRoute(defaultTTL time.Duration, learned *memory, options []Op
 // Surround lets a data layer's adapter run code around the handler, on the handler's goroutine.
 func (s *Route) Surround(around func(claim *Claim, handler func())) { s.around = around }
 
-// Begin claims the key of a request. The caller must End the attempt. Without an attempt, proceed
-// says whether the handler runs unguarded; otherwise Begin has sent a replay or a problem.
+// Begin claims the key of a request. The caller must End the attempt. If attempt is nil and proceed is true, the
+// handler runs unguarded. If proceed is false, Begin has already sent a replay or a problem.
 func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() string) (attempt *Attempt, proceed bool) {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
@@ -139,9 +140,10 @@ func (s *Route) begin(ctx context.Context, tenant string) (*transaction, error) 
 	})
 }
 
-// borrow passes a connection to use, and retries transient errors. It returns the connection if use keeps it.
+// borrow takes a connection, calls use with it, and retries after transient errors. If use returns keep, borrow returns
+// the connection instead of releasing it.
 func (s *Route) borrow(ctx context.Context, use func(context.Context, *transaction) (keep bool, err error)) (kept *transaction, err error) {
-	// A full pool is worth a longer wait than a database that fails.
+	// The wait for a free connection gets a longer timeout than a call to a failing database does.
 	waiting, cancel := context.WithTimeout(ctx, s.limitPoolWait())
 	defer cancel()
 	err = retry(ctx, s.guard.limitClaim(), func(ctx context.Context) error {

@@ -101,19 +101,19 @@ func isStorable(text string) bool {
 	return text != "" && utf8.RuneCountInString(text) <= maxKeyLength && utf8.ValidString(text) && !strings.Contains(text, "\x00")
 }
 
-// performJob calls work and closes its attempt. Without an outcome, the value and the error are those of Run.
+// performJob calls work and closes its attempt. If instead is nil, Run returns value and err as they are.
 func performJob[T any](ctx context.Context, a *attempt, work func(context.Context, *Claim) (T, error)) (value T, instead *outcome, err error) {
 	closing, hasSucceeded := context.WithoutCancel(ctx), false
 	defer func() { // This also runs after a panic.
 		if !hasSucceeded {
 			failure := record{status: http.StatusInternalServerError, headers: "{}"}
-			if ctx.Err() != nil { // What work has started may still be running.
+			if ctx.Err() != nil { // After a cancellation, something that work started may still be running.
 				failure.status = http.StatusGatewayTimeout
 			}
 			a.close(closing, failure, a.readDeclared())
 		}
 	}()
-	if err = ctx.Err(); err != nil { // It has ended during the claim.
+	if err = ctx.Err(); err != nil { // The context ended while the key was being claimed.
 		a.claim.Release()
 		return value, nil, err
 	}
@@ -167,7 +167,7 @@ func decodeResult[T any](body []byte) (value T, err error) {
 	return value, err
 }
 
-// recoverCodec keeps a panic in a type's JSON methods from putting finished work in doubt.
+// recoverCodec turns a panic in a type's JSON methods into an error, so that finished work is not left in doubt.
 func recoverCodec(err *error) {
 	if reason := recover(); reason != nil {
 		*err = fmt.Errorf("a JSON method panicked: %v", reason)

@@ -15,7 +15,8 @@ var (
 	ErrInProgress = errors.New("another attempt has this key")
 	// ErrUnavailable means that the database did not answer, or did not confirm the result or the commit. Retry later.
 	ErrUnavailable = errors.New("the database did not confirm the claim or the result")
-	// ErrInDoubt means that an attempt did not finish, and may have done the work. Park the job and alert someone.
+	// ErrInDoubt means that an attempt did not finish, and may have done the work. Stop retrying the job, and alert an
+	// operator.
 	ErrInDoubt = errors.New("whether the work was done is not known")
 	// ErrMismatch means that the key was used with other arguments, or under another schema. No retry can succeed.
 	ErrMismatch = errors.New("this key was used with other arguments")

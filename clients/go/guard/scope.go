@@ -30,7 +30,8 @@ func Scope(parts ...any) string {
 
 func hasSeveralParts(scope string) bool { return strings.HasPrefix(scope, `["`) }
 
-// formatPart prefers a value to its String method, which may give several IDs one label.
+// formatPart formats one part of a scope. It prefers the underlying value to the String method, because String may
+// return the same text for different IDs.
 func formatPart(part reflect.Value) string {
 	isPointer := part.Kind() == reflect.Pointer
 	if !part.IsValid() || isPointer && part.IsNil() {

@@ -12,7 +12,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// selfWaitInterval is PostgreSQL's default deadlock_timeout. The server cannot see this kind of deadlock.
+// selfWaitInterval is how often the guard checks whether a handler is blocked by its own transaction. PostgreSQL cannot
+// detect that kind of deadlock. The value equals PostgreSQL's default deadlock_timeout.
 const selfWaitInterval = time.Second
 
 // isBlockedBy tells whether one backend waits for another, directly or through others.
@@ -21,15 +22,16 @@ const isBlockedBy = `WITH RECURSIVE blockers (pid) AS (
 	UNION SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) FROM blockers
 ) SELECT EXISTS (SELECT FROM blockers WHERE pid = $2::int)`
 
-// WatchConn cancels a statement on another connection if it waits for a lock of the route's transaction,
-// which would never end. Call it on the handler's goroutine; it needs pgx's driver. Call stop when you release conn.
+// WatchConn cancels a statement on another connection if it waits for a lock of the route's transaction, because that
+// wait would never end. Call it on the handler's goroutine; it needs pgx's driver. Call stop when you release conn.
 // Package guardgorm and Pool do this for their calls outside the transaction.
 func WatchConn(ctx context.Context, conn *sql.Conn) (stop func()) {
 	return watchSelfWait(ctx, listHolders(), findServer(&sqlConnection{pooled: conn}))
 }
 
-// listHolders returns the attempts whose transactions cannot end before the caller returns: those whose
-// handlers are further up on its goroutine. Another goroutine may wait for them, because it may outlive them.
+// listHolders returns the attempts whose handlers are on the calling goroutine's stack. Their transactions cannot end
+// before the caller returns, so waiting for their locks is a deadlock. Another goroutine may safely wait for those
+// locks, because the handlers can finish without it.
 func listHolders() (holders []*attempt) {
 	for _, claim := range goroutine.ListMarks[*Claim]() {
 		if claim.attempt.server != nil {
@@ -39,8 +41,8 @@ func listHolders() (holders []*attempt) {
 	return holders
 }
 
-// watchSelfWait cancels each statement on waiter that waits for a holder's transaction, until stop is called.
-// A pooler makes up process IDs, so behind one it finds nothing.
+// watchSelfWait cancels each statement on waiter that waits for a holder's transaction, until stop is called. It
+// detects nothing behind a pooler, because a pooler announces fake process IDs.
 func watchSelfWait(ctx context.Context, holders []*attempt, waiter *pgconn.PgConn) (stop func()) {
 	if len(holders) == 0 || waiter == nil {
 		return func() {}

@@ -22,10 +22,11 @@ type Attempt struct {
 	recorder
 	attempt
 	incoming *http.Request
-	// ctx is that of the request, but does not end with it.
+	// ctx has the values of the request's context, but is not cancelled with it.
 	ctx context.Context
 
-	// failed means that the handler returned an error or panicked; responded, that it had written by then.
+	// failed means that the handler returned an error or panicked. responded means that it had written a response by
+	// then.
 	failed, responded bool
 	// wasCancelled means that limitOrphan has interrupted the handler.
 	wasCancelled bool
@@ -65,7 +66,7 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 	})
 	returned, a.responded = true, a.status != 0
 	a.failed = err != nil && (a.tx != nil || !a.isComplete())
-	if err == nil && errors.Is(work.Err(), context.DeadlineExceeded) { // silence after a timeout is not a success
+	if err == nil && errors.Is(work.Err(), context.DeadlineExceeded) { // A handler that timed out without a response gets 504, not the default 200.
 		a.WriteHeader(http.StatusGatewayTimeout)
 	}
 	return err
@@ -102,7 +103,7 @@ func (a *Attempt) End() {
 	}
 	response, result := a.Response(), a.classify()
 	var instead *outcome
-	// Neither silence nor an error is a success, whatever status the client gets.
+	// A handler that wrote nothing, or that failed, must not count as a success, whatever the status is.
 	if response.Status == 0 || a.failed && isSuccess(result, response.Status) {
 		if !a.failed || a.responded {
 			slog.ErrorContext(a.ctx, "payonce: a handler wrote no response, or failed after a successful one; "+
@@ -114,7 +115,7 @@ func (a *Attempt) End() {
 			result = ByStatus
 		}
 	}
-	if a.wasCancelled && !isSuccess(result, response.Status) { // It may have been in a call to a provider.
+	if a.wasCancelled && !isSuccess(result, response.Status) { // The cancellation may have interrupted a call to a provider.
 		result = Unknown
 	}
 	stored := record{status: response.Status, headers: a.encodeHeaders(a.route.store)}
@@ -128,7 +129,7 @@ func (a *Attempt) End() {
 	case a.failed && a.status == 0:
 	case instead == nil:
 		a.send()
-	case isGin && bypassed.Written(): // the handler wrote past the guard, so keep that response from arriving
+	case isGin && bypassed.Written(): // The handler bypassed the guard's writer, so make the write fail before it reaches the client.
 		_ = a.SetWriteDeadline(time.Unix(1, 0))
 	default:
 		instead.send(a.w, a.incoming)

@@ -57,7 +57,7 @@ func describeOtherDatabase(name string) error {
 	return setupError(strings.ReplaceAll(contract.Messages["not_postgresql"], "{database}", name) + " (guardtest.StandIn)")
 }
 
-// logSetupError lets the application start, because its other routes work.
+// logSetupError only logs the error, so that the application can start and serve its unguarded routes.
 func logSetupError(err error) {
 	if err != nil && !testmode.IsStandingIn() {
 		slog.Error("payonce: guarded routes cannot work", "error", err)

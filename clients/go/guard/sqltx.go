@@ -6,7 +6,8 @@ import (
 	"database/sql/driver"
 )
 
-// SQLTransaction is a transaction of database/sql, such as *sql.Tx, *sqlx.Tx or *SQLTx. A pool is not one.
+// SQLTransaction is a transaction of database/sql, such as *sql.Tx, *sqlx.Tx or *SQLTx. A pool, such as *sql.DB, does
+// not implement it.
 type SQLTransaction interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 	Commit() error
@@ -62,7 +63,8 @@ func (t *SQLTx) QueryRowContext(ctx context.Context, query string, args ...any) 
 	return found
 }
 
-// newFailedRow asks a pool that cannot connect, because only database/sql can make a Row.
+// newFailedRow returns a Row that reports err. Only database/sql can create a Row, so it queries a pool whose connector
+// always fails.
 func newFailedRow(ctx context.Context, err error) *sql.Row {
 	db := sql.OpenDB(failingConnector{err})
 	defer func() { _ = db.Close() }()
@@ -103,7 +105,7 @@ func (t *SQLTx) BeginTx(ctx context.Context, options *sql.TxOptions) (*SQLTx, er
 func (t *SQLTx) Commit() error {
 	return t.level.end(context.Background(), func(ctx context.Context) error {
 		err := t.level.keepWrites(ctx)
-		if err != nil { // like a failed commit, this undoes the nested transaction alone
+		if err != nil { // As after a failed commit, roll back the nested transaction, but not the outer one.
 			_ = t.level.undoWrites(ctx)
 		}
 		return err

@@ -10,8 +10,8 @@ import (
 	"sync"
 )
 
-// standIn prepares the handler's claim and transaction for guardtest.StandIn. From then on,
-// the request is treated like one without a key, which needs none of the guard's SQL.
+// standIn prepares the handler's claim and transaction when guardtest.StandIn is on. The request is then treated like a
+// request without a key, so it needs none of the guard's SQL.
 func (a *attempt) standIn(ctx context.Context) *outcome {
 	s, claim := a.route, &a.claim
 	claim.DownstreamKey, a.request.key = formatUUID(newToken()), ""
@@ -81,7 +81,8 @@ func (c *standInConnection) exec(ctx context.Context, text string) (err error) {
 	return nil
 }
 
-// lazyTx begins with its first statement, so a handler that does not use the database needs none.
+// lazyTx is a transaction that begins only with its first statement, so a handler that runs no statement needs no
+// database.
 type lazyTx struct {
 	db *sql.DB
 	mu sync.Mutex

@@ -12,7 +12,8 @@ import (
 
 var schemaName = regexp.MustCompile(`"([^"]|"")*"|[^",\s][^,\s]*`)
 
-// prependSchema fails for a schema that does not exist, which search_path would skip.
+// prependSchema puts a schema first in search_path. The cast to regnamespace makes it fail if the schema does not
+// exist, which search_path alone would silently ignore.
 const prependSchema = `SELECT pg_catalog.set_config('search_path',
 	pg_catalog.quote_ident($1::text)::regnamespace::text || ', ' || pg_catalog.current_setting('search_path'), true)`
 
@@ -23,7 +24,8 @@ func TenantSchema(find func(*http.Request) string) Option {
 	return func(r *Route) { r.findSchema = find }
 }
 
-// findTenant reports whether the request has a tenant or needs none.
+// findTenant looks up the request's tenant schema. It returns false if the route needs a schema and the request has
+// none.
 func (a *Attempt) findTenant(ctx context.Context) bool {
 	s := a.route
 	if s.findSchema == nil {
@@ -49,7 +51,8 @@ func (t *transaction) selectTenant(tenant string) []statement {
 	return []statement{{text: prependSchema, args: []any{tenant}, into: []any{&t.searchPath}}}
 }
 
-// listSearchPath returns the commands that repeat selectTenant without taking a snapshot.
+// listSearchPath returns SET commands with the same effect as selectTenant. Unlike its query, they do not take the
+// transaction's snapshot.
 func (t *transaction) listSearchPath() []string {
 	var names []string
 	for _, name := range schemaName.FindAllString(t.searchPath, -1) {

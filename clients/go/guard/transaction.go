@@ -13,22 +13,23 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// boundaries are the commands that begin and end the guard's transactions. beginCall begins one for
-// a call of the guard alone. undo discards the handler's writes, and keeps later ones from committing.
+// boundaries are the commands that begin and end the guard's transactions. beginCall begins a transaction that contains
+// only a call of the guard's SQL. undo discards the handler's writes, and keeps its later writes from committing.
 type boundaries struct{ begin, beginCall, commit, undo, rollback string }
 
 var (
 	ownTransaction = boundaries{
 		begin: "BEGIN", beginCall: "BEGIN ISOLATION LEVEL READ COMMITTED", commit: "COMMIT", undo: "ROLLBACK AND CHAIN", rollback: "ROLLBACK",
 	}
-	// inTestTransaction never ends the outer transaction.
+	// inTestTransaction uses savepoints, so that it never ends the test's outer transaction.
 	inTestTransaction = boundaries{
 		begin: "SAVEPOINT payonce_test", beginCall: "SAVEPOINT payonce_test", commit: "RELEASE payonce_test",
 		undo: "ROLLBACK TO payonce_test", rollback: "ROLLBACK TO payonce_test; RELEASE payonce_test",
 	}
 
-	// The seal makes a COMMIT statement of the handler's own fail. Undoing the handler's writes
-	// removes it, so unseal then fails and keeps the request from succeeding.
+	// Sealing a transaction makes any COMMIT statement that the handler sends fail. The guard unseals it before its own
+	// commit. A rollback of the handler's writes also removes the seal; unseal then fails, so the request cannot
+	// succeed.
 	seal   = statement{text: contract.Statements["seal"]}
 	unseal = statement{text: contract.Statements["unseal"]}
 
@@ -36,28 +37,32 @@ var (
 	mayEndTransaction = regexp.MustCompile(`(?i)\b(COMMIT|END|ROLLBACK|ABORT|PREPARE)\b`)
 )
 
-// transaction is the guard's side of a connection whose transaction it lends to a handler.
+// transaction holds the guard's state for a connection whose transaction a handler uses.
 type transaction struct {
 	conn     connection
 	commands boundaries
 	began    goroutine.Moment
-	// searchPath is the tenant's, if the route has TenantSchema.
+	// searchPath is the tenant's search_path, if the route has TenantSchema.
 	searchPath string
 	turns      turns
 
-	mu sync.Mutex // guards the rest, which the handler's goroutines reach through a level
-	// isOpen and isSealed describe the server's transaction, and hasWork means that the handler has a statement in it.
+	mu sync.Mutex // protects the fields below, which the handler's goroutines access through a level
+	// isOpen and isSealed describe the transaction on the server. hasWork means that the handler has run a statement in
+	// it.
 	isOpen, isSealed, hasWork bool
 	// isExposed means that the handler can run statements that the guard does not see.
 	isExposed bool
 	// mayBeBusy means that the rows of a query of database/sql may still be open.
 	mayBeBusy bool
-	// isUndone means that the handler has run a ROLLBACK statement; rolledBack, that it has called Rollback.
+	// isUndone means that the handler has run a ROLLBACK statement. rolledBack means that it has called the Rollback
+	// method.
 	used, isUndone, rolledBack, detached bool
 	savepoints, restarts                 int
-	// openLevels ends the turn of each transaction that the handler has begun at the top level, and not ended.
+	// openLevels holds the outermost nested transactions that the handler has left open. Each maps to the function that
+	// lets other goroutines use the connection again.
 	openLevels map[*level]func()
-	// closers end the handler's results and statements, which would keep the connection.
+	// closers close the handler's open rows and prepared statements, which would otherwise block the release of the
+	// connection.
 	closers []func() error
 }
 
@@ -69,14 +74,15 @@ func newTransaction(conn connection, inTest bool) *transaction {
 	return t
 }
 
-// send runs a batch, after which the connection has a sealed transaction or none.
+// send runs a batch of statements. Afterwards the connection is in a sealed transaction if staysOpen is true, and
+// otherwise in no transaction.
 func (t *transaction) send(ctx context.Context, staysOpen bool, batch ...statement) error {
 	err := sendBatch(ctx, t.conn, batch...)
 	t.isOpen, t.isSealed = staysOpen || err != nil, staysOpen
 	return err
 }
 
-// command runs commands that the end of the handler's context must not interrupt.
+// command runs SQL commands that must finish even if the handler's context is cancelled.
 func (t *transaction) command(ctx context.Context, text string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()
@@ -88,7 +94,8 @@ func (t *transaction) listBegin(tenant string) []statement {
 	return slices.Concat([]statement{{text: t.commands.begin}}, t.selectTenant(tenant), []statement{seal})
 }
 
-// listCall returns the statements that roll back what is open, and commit queries in a transaction of their own.
+// listCall returns statements that roll back any open transaction, and then run and commit queries in a new
+// transaction.
 func (t *transaction) listCall(queries ...statement) (batch []statement) {
 	if t.isOpen {
 		batch = []statement{{text: t.commands.rollback}}
@@ -96,8 +103,9 @@ func (t *transaction) listCall(queries ...statement) (batch []statement) {
 	return slices.Concat(batch, []statement{{text: t.commands.beginCall}}, queries, []statement{{text: t.commands.commit}})
 }
 
-// prepareFor opens the transaction for a statement of the handler. The seal takes the snapshot, so it waits
-// for the first statement that does so anyway. Until then, the handler may lock tables and set the isolation level.
+// prepareFor opens and seals the transaction before a statement of the handler. Sealing takes the transaction's
+// snapshot, so it is postponed until the first statement that would take the snapshot anyway. Until then, the handler
+// may lock tables and set the isolation level.
 func (t *transaction) prepareFor(ctx context.Context, text string) error {
 	if t.isSealed && t.hasWork {
 		return nil
@@ -145,8 +153,8 @@ func (t *transaction) sealIfExposed(ctx context.Context) error {
 	return nil
 }
 
-// detach takes the transaction back from the handler, and reports whether the handler used it.
-// It waits for another goroutine's nested transaction, half of which must not commit.
+// detach takes the transaction back from the handler, and reports whether the handler used it. It first waits for any
+// nested transaction that another goroutine has open, so that a half-finished one is not committed.
 func (t *transaction) detach(ctx context.Context) (used bool) {
 	defer t.turns.takeLast(ctx)()
 	t.mu.Lock()
@@ -176,7 +184,7 @@ func (t *transaction) closeResults() {
 	t.closers = nil
 }
 
-// commit runs the last statements and commits, unless one fails.
+// commit runs the statements in last and then commits. If a statement fails, nothing is committed.
 func (t *transaction) commit(ctx context.Context, last ...statement) error {
 	if t.rolledBack || t.isUndone {
 		return pgx.ErrTxCommitRollback

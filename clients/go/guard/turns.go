@@ -10,14 +10,14 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// turns lets a handler's goroutines use its transaction one after another.
-// On one connection, the locks of parallel transactions would exclude nothing.
+// turns makes a handler's goroutines use its transaction one after another. Their nested transactions share one
+// connection, so database locks would not isolate them from each other.
 type turns struct{ current atomic.Pointer[turn] }
 
 type turn struct {
 	owner string
 	ended chan struct{}
-	// isStuck means that a goroutine has given up waiting.
+	// isStuck means that another goroutine has timed out waiting for this turn to end.
 	isStuck atomic.Bool
 }
 
@@ -32,7 +32,8 @@ func (t *turns) take(ctx context.Context) (end func()) {
 	return t.newEnd(own)
 }
 
-// takeLast is take for a caller that will not take another turn, which saves reading its ID.
+// takeLast works like take, for a caller that will not ask for the turn again. That usually avoids the slow lookup of
+// the goroutine's ID.
 func (t *turns) takeLast(ctx context.Context) (end func()) {
 	if own := (&turn{ended: make(chan struct{})}); t.current.CompareAndSwap(nil, own) {
 		return t.newEnd(own)
@@ -47,7 +48,8 @@ func (t *turns) newEnd(own *turn) func() {
 	})
 }
 
-// await gives up in time for the caller to go on, because the owner may be waiting for the caller.
+// await waits for the turn to end. It gives up early enough for the caller to finish its work, because the goroutine
+// that has the turn may itself be waiting for the caller.
 func (t *turn) await(ctx context.Context) (hasEnded bool) {
 	limit := finishTimeout
 	if deadline, ok := ctx.Deadline(); ok {

@@ -10,19 +10,21 @@ import (
 
 const (
 	defaultMaxWaiters = 256
-	// A waiter's pause between two claims grows by half, from firstPause to longestPause.
+	// A waiting duplicate pauses between its tries to claim the key. The pause starts at firstPause, and grows by 50%
+	// each time up to longestPause.
 	firstPause   = 20 * time.Millisecond
 	longestPause = 500 * time.Millisecond
 )
 
-// waiters are the duplicates that wait in one guard.
+// waiters tracks the duplicate requests of one guard that are waiting for the first attempt to finish.
 type waiters struct {
 	mu           sync.Mutex
 	count, limit int
 	queues       map[[2]string]*queue
 }
 
-// queue lets the waiters for one key claim in turn, so that together they use one connection.
+// queue makes the duplicates that wait for the same key poll it one at a time, so that together they use only one
+// connection.
 type queue struct {
 	turn   chan struct{}
 	length int
@@ -39,7 +41,7 @@ func (g *Guard) SetMaxWaiters(count int) {
 	g.waiters.limit = count
 }
 
-// admit returns nil if there are too many waiters.
+// admit adds a waiting duplicate to the queue for its key. It returns nil if too many duplicates are waiting already.
 func (w *waiters) admit(scope, key string) (joined *queue, leave func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -63,7 +65,7 @@ func (w *waiters) admit(scope, key string) (joined *queue, leave func()) {
 	}
 }
 
-// takeTurn pauses, and then waits for the other waiters' claims. It gives up when ctx ends.
+// takeTurn pauses, and then waits until no other duplicate is polling the key. It returns false if ctx ends first.
 func (q *queue) takeTurn(ctx context.Context, pause time.Duration) bool {
 	select {
 	case <-ctx.Done():
@@ -78,8 +80,9 @@ func (q *queue) takeTurn(ctx context.Context, pause time.Duration) bool {
 	}
 }
 
-// open claims the key, or returns what to report instead of doing the work. While another attempt has the key,
-// it repeats the claim for the route's Wait. The end of caller stops the waiting, but never a claim.
+// open claims the key, or returns what to report instead of doing the work. While another attempt has the key, it
+// retries for as long as the route's Wait option allows. Cancelling the context caller stops the waiting, but never
+// interrupts a claim in progress.
 func (a *attempt) open(caller context.Context) *outcome {
 	s, ctx := a.route, context.WithoutCancel(caller)
 	if testmode.IsStandingIn() {

@@ -17,7 +17,7 @@ import (
 
 const recordingKey = "payonce.recording"
 
-// recording is what Record leaves for a guard further down the chain.
+// recording is the state that Record stores in the Gin context for the guard's middleware later in the chain.
 type recording struct {
 	writer gin.ResponseWriter
 	end    func()
@@ -53,7 +53,7 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 		if !proceed {
 			c.Abort()
 		}
-		if !proceed && recorded { // A stored response already has what the middleware up to Record writes.
+		if !proceed && recorded { // A replay already contains what the error middleware wrote, so discard anything that it writes now.
 			c.Writer.WriteHeaderNow()
 			c.Writer, pending.end = finishedWriter{c.Writer}, func() { c.Writer = pending.writer }
 		}
@@ -64,7 +64,7 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 		end := func() {
 			w.flushStatus()
 			c.Writer = w.ResponseWriter
-			if !w.Written() { // Gin would send 200 if no error middleware writes either
+			if !w.Written() { // Without this, Gin would send 200 if no error middleware writes a response either.
 				c.Status(http.StatusInternalServerError)
 			}
 			attempt.End()

@@ -13,7 +13,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
-// handler is a guarded handler that is running. A statement without its context finds it by its goroutine.
+// handler describes a running guarded handler. A statement that lacks the request's context finds its handler through
+// the goroutine that it runs on.
 type handler struct {
 	tx       *guard.SQLTx
 	joinsAll bool
@@ -22,7 +23,7 @@ type handler struct {
 var (
 	// handlers maps the *guard.Claim of each running handler to its *handler.
 	handlers sync.Map
-	// reported holds the callers that have been logged.
+	// reported holds the call sites that have already been logged, so that each is logged once.
 	reported sync.Map
 
 	libraryFunction = regexp.MustCompile(`^(gorm\.io/|github\.com/payonce/payonce/clients/go/guardgorm\.)`)
@@ -34,8 +35,8 @@ func watchHandler(claim *guard.Claim, joinsAll bool, run func()) {
 	run()
 }
 
-// findHandler returns the handler that is running on this goroutine with a transaction of db, if there is one.
-// The function of guard.Run does not see the handlers around it.
+// findHandler returns the handler that is running on this goroutine with a transaction of db, if there is one. Inside a
+// function that guard.Run calls, it ignores the handlers that called guard.Run.
 func findHandler(db *sql.DB) *handler {
 	for _, mark := range goroutine.ListMarks[any]() {
 		if _, isJob := mark.(*goroutine.Job); isJob {
@@ -49,7 +50,7 @@ func findHandler(db *sql.DB) *handler {
 	return nil
 }
 
-// reportStatement names the application's line that runs a statement outside its request's transaction.
+// reportStatement logs the line of the application that runs a statement outside its request's transaction.
 func reportStatement(cause, remedy string) {
 	message := "payonce: a GORM statement " + cause + " runs outside the route's transaction, " +
 		"so it cannot see the request's rows and a retry repeats it; " + remedy

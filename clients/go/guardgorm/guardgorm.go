@@ -90,8 +90,9 @@ func findTransaction(tx *gorm.DB) (guard.SQLTransaction, error) {
 	return nil, errors.Join(tx.Error, errors.New("this call needs a transaction: use it inside db.Transaction"))
 }
 
-// findPool returns the router instead of a session's own view of the pool, in a joined request. A session has
-// such a view if it is older than Join, or if it has PrepareStmt, whose cached statements belong to the pool.
+// findPool returns the pool on which a statement should run. In a joined request that is the router, even if the GORM
+// session has its own wrapper of the pool. A session has such a wrapper if it was created before Join, or if it uses
+// PrepareStmt, whose cached statements belong to the pool.
 func findPool(db *gorm.DB) gorm.ConnPool {
 	pool := db.Statement.ConnPool
 	r, ok := db.Plugins[pluginName].(*router)
@@ -168,7 +169,8 @@ func (r *router) findJoined(ctx context.Context) *guard.SQLTx {
 	return nil
 }
 
-// choose returns where a call runs. The caller calls end at once, also if it has rows or a transaction open.
+// choose returns the transaction, connection or pool on which a call should run. The caller calls end right after the
+// call, even if rows or a transaction are still open.
 func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) {
 	if tx := r.findJoined(ctx); tx != nil {
 		return tx, func() {}
@@ -176,16 +178,17 @@ func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) 
 	if goroutine.ListMarks[*guard.Claim]() == nil || !r.isViewOfPool(r.ConnPool) {
 		return r.ConnPool, func() {}
 	}
-	// The call could wait for its own request, so it gets a connection that the guard can watch.
+	// The call could block on a lock of its own request's transaction, so it gets a connection that the guard watches
+	// for that deadlock.
 	conn, err := r.base.Conn(ctx)
 	if err != nil {
-		return r.ConnPool, func() {} // The call reports its own error.
+		return r.ConnPool, func() {} // Let the call try the pool and report the error itself.
 	}
 	stop := guard.WatchConn(ctx, conn)
 	return conn, func() {
 		go func() {
 			defer stop()
-			_ = conn.Close() // This waits for the rows or the transaction.
+			_ = conn.Close() // Close blocks until the call's rows are closed or its transaction ends.
 		}()
 	}
 }
@@ -226,13 +229,15 @@ func (r *router) BeginTx(ctx context.Context, options *sql.TxOptions) (gorm.Conn
 	return r.base.BeginTx(ctx, options)
 }
 
-// savepoint hides BeginTx, so that GORM treats it like a *sql.Tx and does not nest each write again.
+// savepoint hides the BeginTx method, so that GORM treats it like a *sql.Tx and does not wrap each write in another
+// transaction.
 type savepoint struct {
 	gorm.ConnPool
 	gorm.TxCommitter
 }
 
-// StmtContext makes a savepoint acceptable to a session with PrepareStmt. findPool keeps GORM from calling it.
+// StmtContext exists only because a GORM session with PrepareStmt requires the method. findPool keeps GORM from calling
+// it.
 func (*savepoint) StmtContext(context.Context, *sql.Stmt) *sql.Stmt {
 	panic("payonce: a statement that was prepared on the pool cannot join the request's transaction")
 }

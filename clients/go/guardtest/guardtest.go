@@ -24,8 +24,8 @@ const resetTimeout = 30 * time.Second
 // StandIn replaces every guard of the process until the test ends. Call it before building the routes.
 //
 // Handlers run with a stand-in claim, with or without a key and a scope, and nothing is de-duplicated.
-// A route's transaction still commits or rolls back, in any database. A GORM statement that
-// misses that transaction fails the test. Tests of the real guard must not run in parallel with this one.
+// A route's transaction still commits or rolls back, in any database. A GORM statement that runs outside that
+// transaction fails the test. Tests of the real guard must not run in parallel with this one.
 func StandIn(t testing.TB) {
 	t.Cleanup(standIn(func(message string) { t.Error(message) }))
 }
@@ -52,8 +52,8 @@ func standIn(report func(string)) (end func()) {
 	return testmode.StandIn(report)
 }
 
-// WithClaim returns a context in which a handler that is called directly finds this claim.
-// Under StandIn, the function of guard.Run gets its Recovered and DownstreamKey.
+// WithClaim returns a context in which a handler that is called directly finds this claim. Under StandIn, a function
+// that guard.Run calls with this context gets the claim's Recovered and DownstreamKey.
 func WithClaim(ctx context.Context, claim *guard.Claim) context.Context {
 	return context.WithValue(ctx, guard.ClaimKey, claim) //nolint:staticcheck // Gin's contexts need a string as the key
 }

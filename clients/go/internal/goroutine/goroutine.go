@@ -1,4 +1,4 @@
-// Package goroutine tells which handlers a goroutine is running, and tells a handler's goroutines apart.
+// Package goroutine records which handlers are running on a goroutine, and identifies goroutines by their IDs.
 package goroutine
 
 import (
@@ -16,14 +16,14 @@ var (
 	markCount atomic.Int64
 )
 
-// ReadID reads the header of a stack trace, "goroutine 7 [running]:". IDs are never reused.
-// It is slow, because the runtime formats the whole trace.
+// ReadID returns the current goroutine's ID, from the header of a stack trace, "goroutine 7 [running]:". IDs are never
+// reused. It is slow, because the runtime formats the whole trace.
 func ReadID() string {
 	trace := make([]byte, 64)
 	return string(bytes.Fields(trace[:runtime.Stack(trace, false)])[1])
 }
 
-// Mark calls a handler. Until that returns, ListMarks on the same goroutine includes value.
+// Mark calls handler. While handler runs, ListMarks on the same goroutine includes value.
 //
 //go:noinline
 func Mark(value any, handler func()) {
@@ -41,7 +41,7 @@ func Mark(value any, handler func()) {
 
 // ListMarks returns the marks of this goroutine that have the type T, innermost first.
 func ListMarks[T any]() (found []T) {
-	// The statements of other requests stop at these two tests, which are cheaper than the ID.
+	// Most goroutines have no marks. These two checks find that out faster than ReadID could.
 	if markCount.Load() == 0 || !mayBeMarked() {
 		return nil
 	}
@@ -55,7 +55,7 @@ func ListMarks[T any]() (found []T) {
 	return found
 }
 
-// mayBeMarked is false if the stack has no frame of Mark.
+// mayBeMarked returns false if Mark is certainly not on the calling goroutine's stack.
 func mayBeMarked() bool {
 	var callers [128]uintptr
 	count, entry := runtime.Callers(2, callers[:]), reflect.ValueOf(Mark).Pointer()

@@ -2,13 +2,14 @@ package goroutine
 
 import "sync/atomic"
 
-// Job marks the function of guard.Run. Its result commits by itself, so it must stay out of the transactions around it.
+// Job marks a goroutine that is running the function passed to guard.Run. A job's result commits independently, so the
+// job must not use the transaction of a handler that called it.
 type Job struct{ began Moment }
 
-// Moment orders the beginnings of jobs and transactions.
+// Moment is a counter value that tells in which order jobs and transactions began.
 type Moment int64
 
-// latestJob is no earlier than the beginning of any running job.
+// latestJob is the Moment at which the most recent job began.
 var moments, latestJob atomic.Int64
 
 // Now returns a Moment that is later than all others.

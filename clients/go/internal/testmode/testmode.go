@@ -18,7 +18,7 @@ var (
 	reporters = map[*func(string)]bool{}
 )
 
-// StandIn turns the stand-in on until end is called. Meanwhile, report gets the messages of Report.
+// StandIn turns the stand-in on until end is called. Until then, every message passed to Report is forwarded to report.
 func StandIn(report func(message string)) (end func()) {
 	mu.Lock()
 	defer mu.Unlock()

@@ -18,8 +18,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Hashes a job's arguments as JSON. Stored keys are compared by that hash, so it must never change. The application's library
- * writes only classes that this one does not know, because its settings may change, and may drop the values that tell two jobs apart.
+ * Hashes a job's arguments as JSON. Stored keys are compared by that hash, so it must never change. The application's JSON library is used only for
+ * types that this class cannot write itself, because the library's settings may change, and it may omit values that distinguish two jobs.
  */
 record Arguments(Json library) {
     byte[] hash(Object arguments) {
@@ -48,7 +48,7 @@ record Arguments(Json library) {
         return isText(value) ? writeName(value) : writeWithLibrary(value);
     }
 
-    /** Only a value that comes back equal has lost nothing. */
+    /** Encodes a value with the application's library, and throws unless decoding gives an equal value, which proves that nothing was lost. */
     private String writeWithLibrary(Object value) {
         String refusal = "JSON cannot hold an argument of " + value.getClass() + " exactly; pass a record or a Map";
         try {
@@ -72,7 +72,7 @@ record Arguments(Json library) {
         return CanonicalJson.quote(name instanceof Enum<?> constant ? constant.name() : name.toString());
     }
 
-    /** A binary fraction gets the fewest digits that identify it. Its toString has more in some versions of Java. */
+    /** Writes a float or a double with the fewest digits that identify it. Its toString is not used, because some Java versions print more digits. */
     private static String writeNumber(Number number) {
         if (!(number instanceof Double || number instanceof Float)) {
             return number.toString();

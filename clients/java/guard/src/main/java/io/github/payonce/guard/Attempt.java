@@ -20,7 +20,10 @@ abstract class Attempt {
     volatile Connection connection;
     private boolean unused;
 
-    /** previousHash is that of the body's bytes if the route has another fingerprint, so that older keys still replay. */
+    /**
+     * Identifies a request. If the route has a custom fingerprint, previousHash is the hash of the raw body, so that keys stored before the
+     * fingerprint was set still replay.
+     */
     record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
 
     /** A response as it is stored. A null body is too large to store, and a null result lets the status decide. */
@@ -67,7 +70,7 @@ abstract class Attempt {
     /** Ends the transaction and records the response. PostgreSQL decides what it means for the key. */
     abstract Row store(Ending ending) throws SQLException;
 
-    /** Returns the connection as the handler sees it, or null. */
+    /** Returns the connection to give to the handler, or null if there is no transaction. */
     Connection lendConnection() {
         return connection;
     }
@@ -84,7 +87,8 @@ abstract class Attempt {
 
     /** Ends the attempt, and returns what to send. */
     final Row close(Ending ending) {
-        boolean wasInterrupted = Thread.interrupted(); // A pool gives an interrupted thread no connection.
+        // Clear the flag for now, because a pool refuses connections to an interrupted thread.
+        boolean wasInterrupted = Thread.interrupted();
         try {
             Row row = store(ending);
             if (unused && row.outcome().equals("abandoned")) {
@@ -103,7 +107,7 @@ abstract class Attempt {
 
     /** Begins the transaction with its first statement. If it throws, no transaction is open. */
     final Row beginTransaction(Guard.Call first) throws SQLException {
-        // After a database restart, a pool may hand out each of its dead connections once.
+        // Retry, because after a database restart the pool may hand out each of its dead connections once.
         for (Backoff backoff = new Backoff();;) {
             try {
                 connection = transaction.begin(claim);
@@ -116,13 +120,13 @@ abstract class Attempt {
                 endTransaction();
                 backoff.pauseOrThrow(e, guard.claimTimeoutMs);
             } catch (RuntimeException e) {
-                endTransaction(); // A transaction that stays bound to this thread would swallow a later request's writes.
+                endTransaction(); // Otherwise the transaction stays bound to this thread, and a later request's writes would be lost in it.
                 throw new SQLException(e.toString(), "XX000", e);
             }
         }
     }
 
-    /** Returns the schema in which the transaction will work, or null if there is no transaction. It leaves none open. */
+    /** Returns the schema in which the transaction will work, or null if there is no transaction. It leaves no transaction open. */
     final String findSchema() throws SQLException {
         for (Backoff backoff = new Backoff(); transaction != null;) {
             try {
@@ -137,7 +141,7 @@ abstract class Attempt {
         return null;
     }
 
-    /** Commits and ends the transaction if the outcome of its last statement is completed. */
+    /** Runs the last statement, and commits and ends the transaction if that statement returns the outcome "completed". */
     final boolean commitTransaction(Guard.Call last) {
         try {
             transaction.flush();
@@ -160,7 +164,10 @@ abstract class Attempt {
         endTransaction();
     }
 
-    /** Remembers whether the handler has used the transaction, which a rollback would hide. A stand-in has no key that depends on it. */
+    /**
+     * Records whether the handler has used the transaction, because that cannot be seen after a rollback. The stand-in stores no key, so it skips
+     * this.
+     */
     final void noteUse() {
         if (connection != null && route != null) {
             unused = !transaction.isUsed();

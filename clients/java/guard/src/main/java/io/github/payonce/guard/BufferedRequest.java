@@ -12,7 +12,7 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStreamReader;
 
-/** The request with its body still to be read. */
+/** Wraps a request whose body the guard has consumed, so that the handler can read the body from the start. */
 final class BufferedRequest extends HttpServletRequestWrapper {
     private final ByteArrayInputStream body;
 

@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 
-/** A response whose body stays here until it is recorded. No method may commit the wrapped response. */
+/** A response that buffers its body until the guard has stored it. No method may commit the wrapped response. */
 final class BufferedResponse extends HttpServletResponseWrapper {
     private static final String LENGTH = "Content-Length";
     private static final String TYPE = "Content-Type";
@@ -30,7 +30,10 @@ final class BufferedResponse extends HttpServletResponseWrapper {
         super(response);
     }
 
-    /** Returns whether the declared length was written. Closing proves nothing: try-with-resources does that after an exception too. */
+    /**
+     * Returns whether the body has reached the declared Content-Length. A closed stream is no sign of a complete body, because try-with-resources
+     * also closes it after an exception.
+     */
     boolean isComplete() {
         return length == body().length;
     }
@@ -91,7 +94,7 @@ final class BufferedResponse extends HttpServletResponseWrapper {
         length = bytes;
     }
 
-    // The container calculates the length. A declared one may be that of a body that an error has replaced.
+    // Content-Length is not passed on, so the container calculates it. The handler's value would be wrong if an error response replaced the body.
     @Override
     public void setHeader(String name, String value) {
         if (!LENGTH.equalsIgnoreCase(name)) {
@@ -118,7 +121,7 @@ final class BufferedResponse extends HttpServletResponseWrapper {
 
     @Override
     public void setStatus(int status) {
-        if (error == null) { // A container ignores it after sendError.
+        if (error == null) { // A container also ignores setStatus after sendError.
             super.setStatus(status);
         }
     }
@@ -147,7 +150,7 @@ final class BufferedResponse extends HttpServletResponseWrapper {
     @Override
     public PrintWriter getWriter() throws IOException {
         if (writer == null) {
-            setCharacterEncoding(getCharacterEncoding()); // This names it in Content-Type, as the container's own writer does.
+            setCharacterEncoding(getCharacterEncoding()); // This adds the charset to Content-Type, as the container's own writer does.
             writer = new PrintWriter(new OutputStreamWriter(body, getCharacterEncoding()));
         }
         return writer;

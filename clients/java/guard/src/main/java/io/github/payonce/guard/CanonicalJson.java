@@ -22,7 +22,7 @@ final class CanonicalJson {
 
     private final String text;
     private final Matcher number;
-    /** The text comes from a program and not from a client, so its long numbers and its U+FFFD are meant. */
+    /** True if the text comes from the application and not from a client. Long numbers and U+FFFD are then accepted as intended. */
     private final boolean isTrusted;
     private int at;
 
@@ -33,14 +33,14 @@ final class CanonicalJson {
     }
 
     /**
-     * Returns null unless every parser reads the same value from the body. Otherwise two amounts could share a form,
-     * because parsers drop duplicate names, round long numbers and replace invalid text.
+     * Returns the canonical form of the body, or null unless every parser reads the same value from it. Otherwise two different amounts could get the
+     * same form, because parsers drop duplicate names, round long numbers and replace invalid text.
      */
     static String format(byte[] body) {
         return new CanonicalJson(new String(body, StandardCharsets.UTF_8), false).copyAll(); // Invalid bytes become U+FFFD.
     }
 
-    /** Returns the same form for a job's arguments, but keeps every digit of a long number. */
+    /** Returns the canonical form of a job's arguments. Unlike format, it keeps every digit of a long number. */
     static String sort(String json) {
         String sorted = new CanonicalJson(json, true).copyAll();
         Values.require(sorted != null, "JSON cannot hold the arguments: two keys of a Map have the same text, or a string or a number is invalid");

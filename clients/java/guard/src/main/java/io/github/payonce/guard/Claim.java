@@ -29,7 +29,9 @@ public class Claim {
         this.downstreamKey = key == null ? UUID.randomUUID().toString() : downstreamKey;
     }
 
-    /** Without the starter's argument resolver, as under MockMvc's standaloneSetup, Spring MVC creates a parameter through this constructor. */
+    /**
+     * Spring MVC calls this constructor for a Claim parameter when the starter's argument resolver is missing, as under MockMvc's standaloneSetup.
+     */
     private Claim() {
         this(new StandInAttempt(null, null, null), null, false);
         if (!GuardTesting.isStandInActive()) {
@@ -69,7 +71,10 @@ public class Claim {
         return Objects.requireNonNull(attempt.lendConnection(), "tx() needs the option transaction, and ends with the handler");
     }
 
-    /** Fences a transaction of your own: throws, or blocks takeovers until it ends. */
+    /**
+     * Protects a transaction that you opened yourself: throws if another attempt has the key, and otherwise blocks takeovers until the transaction
+     * ends.
+     */
     public void hold(Connection own) throws SQLException {
         if (key != null) {
             requireHeld(attempt.hold(own));

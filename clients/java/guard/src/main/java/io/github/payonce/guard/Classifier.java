@@ -2,7 +2,7 @@ package io.github.payonce.guard;
 
 import java.util.Map;
 
-/** Reads the result from a response, for APIs whose status does not show it. */
+/** Decides what a response means for its key, for APIs whose HTTP status does not show success or failure. */
 @FunctionalInterface
 public interface Classifier {
     /**

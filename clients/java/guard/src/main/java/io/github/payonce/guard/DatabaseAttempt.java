@@ -18,27 +18,31 @@ import java.util.concurrent.locks.ReentrantLock;
  * The claim uses the connection of the route's transaction if that has no statements yet, and otherwise the guard's pool.
  */
 final class DatabaseAttempt extends Attempt {
-    /** The claim, with the columns of READ_SETTINGS as the next transaction will have them. */
+    /** Claims the key, and also returns the settings of READ_SETTINGS that the next transaction on this connection will have. */
     private static final String CLAIM_HERE = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
         + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
         + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
     private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
-    /** Cancels the first backend if it waits for the second, also behind others. */
+    /** Cancels the first backend's statement if it waits for a lock of the second backend, directly or through other backends. */
     private static final String END_SELF_WAIT = "WITH RECURSIVE waits (waiter, pid) AS (SELECT p, p FROM (SELECT ?::int) AS first (p)"
         + " UNION SELECT waiter, pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) FROM waits)"
         + " SELECT pg_catalog.pg_cancel_backend(waiter) AS ok FROM waits WHERE pid = ? AND pid <> waiter";
     private static final List<String> LEVELS = List.of("read committed", "repeatable read", "serializable");
     private static final long CANCEL_TIMEOUT_MS = 60_000;
-    /** Ten leases: a hung handler must not keep its key forever. */
+    /** Stops extending the lease after ten lease lengths, so that a hung handler cannot keep its key forever. */
     private static final int MAX_EXTENSIONS = 30;
     private static final SecureRandom RANDOM = new SecureRandom();
     private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
-    /** Whether the last request's seal waited for its handler. A wrong guess from this costs only a round trip. */
+    /**
+     * Whether the previous request had to postpone sealing its transaction. It predicts the same for the next request; a wrong prediction costs only
+     * a round trip.
+     */
     private static volatile boolean sealedLate;
 
     static {
         TIMERS.setRemoveOnCancelPolicy(true);
-        // The executor wakes a thread whenever a new task is the next one due. This task is due before the usual extension.
+        // The executor wakes a thread whenever a new task becomes the earliest one. This empty task is always due before a typical lease extension,
+        // so scheduling an extension wakes no thread.
         TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
     }
 
@@ -53,7 +57,7 @@ final class DatabaseAttempt extends Attempt {
     private boolean sealedEarly;
     private String isolation;
     private HandlerConnection lent;
-    /** Null unless a lock replaces the row. */
+    /** Set only if the key is claimed with a lock instead of a committed row. */
     private KeyLock lock;
 
     DatabaseAttempt(Guard guard, Route route, Transaction transaction, Identity id) {
@@ -69,7 +73,7 @@ final class DatabaseAttempt extends Attempt {
         }
         claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"));
         if (transaction != null) {
-            // The lease is not extended, because above READ COMMITTED that would fail the commit.
+            // The lease is not extended, because above READ COMMITTED, updating the key's row would make the handler's commit fail.
             try {
                 sealTransaction();
             } catch (SQLException e) {
@@ -116,7 +120,9 @@ final class DatabaseAttempt extends Attempt {
         return guard.call(Guard.CLOSE_TIMEOUT_MS, chooseRecordStatement(), listRecordArguments()).is("ok");
     }
 
-    /** Records in a transaction that its commit gives the request effects. It throws if another attempt has the key. */
+    /**
+     * Records, inside the given transaction, that the request has had effects once that transaction commits. Throws if another attempt has the key.
+     */
     void recordCommit(Connection db) throws SQLException {
         if (id.key() != null) {
             claim.requireHeld(guard.check(db, chooseRecordStatement(), listRecordArguments()));
@@ -157,7 +163,8 @@ final class DatabaseAttempt extends Attempt {
             responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
         }
         if (!row.outcome().equals("claimed") && sent.get() > responses) {
-            for (int delay : List.of(500, 5000)) { // Twice, because the lost claim may still be running.
+            // Cancel twice, because the claim whose result was lost may still be running the first time.
+            for (int delay : List.of(500, 5000)) {
                 CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS, Pools.WORKERS)
                     .execute(() -> guard.tryCall(CANCEL_TIMEOUT_MS, Contract.CANCEL, id.scope(), id.key(), token));
             }
@@ -174,7 +181,8 @@ final class DatabaseAttempt extends Attempt {
             if (claimedHere) {
                 return settings;
             }
-            if (!HandlerConnection.isReadCommitted(settings)) { // The transaction has its snapshot, which lacks the claim.
+            // The transaction already has its snapshot, so it would never see a claim committed now.
+            if (!HandlerConnection.isReadCommitted(settings)) {
                 if (!transaction.canBeginAgain()) {
                     lock = KeyLock.take(this, schema);
                     return lock.row();
@@ -187,7 +195,10 @@ final class DatabaseAttempt extends Attempt {
         return guard.call(guard.claimTimeoutMs, sent, Contract.OPEN_REQUEST, withSchema);
     }
 
-    /** Returns the transaction's settings with the claim, or with only the schema if a commit would include earlier statements. */
+    /**
+     * Claims the key on the transaction's connection if no statement has run there, since the claim's commit would also commit earlier statements.
+     * Returns the transaction's settings, together with the claim's result or, without a claim, the schema.
+     */
     private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
         claimedHere = !transaction.hasEarlierWork(connection);
         sealedEarly = claimedHere && !sealedLate;
@@ -227,7 +238,7 @@ final class DatabaseAttempt extends Attempt {
             : guard.query(connection, unseal + chooseStoreStatement(), listStoreArguments(ending, "open"));
     }
 
-    /** Records a response without the handler's rows. It prefers the pool or the connection that made the claim. */
+    /** Records a response without committing the handler's writes. If possible, it uses the pool or the connection that made the claim. */
     private Row storeAlone(Ending ending) throws SQLException {
         noteUse();
         Object[] arguments = listStoreArguments(ending, claim.lost || transaction != null && !isUnused() ? "ended" : "none");

@@ -57,7 +57,7 @@ public final class Exchange {
         return content != null || reject("body_too_large");
     }
 
-    /** Returns the request with its whole body still to be read. */
+    /** Returns a copy of the request from which the handler can read the whole body. */
     public HttpServletRequest request() {
         return new BufferedRequest(request, content.body());
     }
@@ -169,7 +169,7 @@ public final class Exchange {
         }
     }
 
-    /** Throws if the body was gone before {@link #readBody}. */
+    /** Throws if other code had consumed the body before {@link #readBody} ran. */
     public void requireBody() {
         if (content.consumed()) {
             throw new IllegalStateException("an earlier filter has consumed the body, so retries cannot be compared");
@@ -213,7 +213,10 @@ public final class Exchange {
         return false;
     }
 
-    /** Spring Security's filter responds to these exceptions with 403 and 401. Any other ends as a server error. */
+    /**
+     * Predicts the status that the client will get for an exception. Spring Security's filter turns its own exceptions into 403 and 401, and any
+     * other exception becomes a server error.
+     */
     private static int predictStatus(Throwable error) {
         for (Throwable cause = error; cause != null; cause = cause.getCause()) {
             for (Class<?> type = cause.getClass(); type != null; type = type.getSuperclass()) {
@@ -232,7 +235,7 @@ public final class Exchange {
         return key == null || key.isEmpty() ? List.of() : List.of(key);
     }
 
-    /** A key in quotes (RFC 9651) equals the same key without them or its parameters. A malformed one gives "". */
+    /** Removes the quotes and parameters from a quoted key (RFC 9651), so that it equals the bare key. Returns "" for a malformed key. */
     private static String unquote(String value) {
         if (!value.startsWith("\"")) {
             return value;

@@ -6,9 +6,12 @@ import java.io.IOException;
 /** Selects what a retry must repeat, besides the method, the path and the query. */
 @FunctionalInterface
 public interface Fingerprint {
-    /** The bytes of the body. */
+    /** Compares the raw bytes of the body. */
     Fingerprint RAW = request -> null;
-    /** The meaning of a JSON body (RFC 8785). A body that parsers may read differently is compared by its bytes. */
+    /**
+     * Compares a JSON body in canonical form (RFC 8785), ignoring white space and the order of names. A body that parsers may read differently is
+     * compared by its bytes.
+     */
     Fingerprint JSON = request -> CanonicalJson.format(request.getInputStream().readAllBytes());
 
     /** Returns bytes, a string, a number, a UUID, a list of strings, numbers, UUIDs and nulls, or null for {@link #RAW}. It may read the body. */

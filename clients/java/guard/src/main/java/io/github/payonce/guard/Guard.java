@@ -19,24 +19,29 @@ public final class Guard {
     /** The default limit for connecting and claiming a key. */
     public static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(2);
     static final long CLOSE_TIMEOUT_MS = 10_000;
-    /** It has the filter's name. A worker without the servlet API could not load that class. */
+    /**
+     * The logger is named after the class IdempotencyGuard. The name is built as text, because a worker without the servlet API cannot load that
+     * class.
+     */
     static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
     private static final long BUSY_TIMEOUT_MS = 10_000;
-    /** Statements in progress. Without any, a pool that gives no connection is not full: it cannot connect. */
+    /** The number of statements in progress. If it is zero and the pool gives no connection, the pool is not full but unable to connect. */
     private static final AtomicInteger RUNNING = new AtomicInteger();
 
     final long claimTimeoutMs;
     private final DataSource pool;
     private final String schema;
-    /** Null for the default schema, whose statements need no change. */
+    /** The qualifier to put in the statements for a custom schema. It is null for the default schema, whose statements need no change. */
     private final String qualifier;
 
-    /** The pool must be reserved for the guard: a request that holds one of its connections could wait for a second. */
+    /**
+     * The pool must be reserved for the guard. In a shared pool, requests that each hold one connection could deadlock while waiting for a second.
+     */
     public Guard(DataSource pool, String schema) {
         this(pool, schema, CLAIM_TIMEOUT);
     }
 
-    /** Makes a guard with another limit for connecting and claiming, for a database that sleeps. */
+    /** Creates a guard with a custom timeout for connecting and claiming, such as for a database that is suspended when idle. */
     public Guard(DataSource pool, String schema, Duration claimTimeout) {
         claimTimeoutMs = claimTimeout.toMillis();
         if (claimTimeoutMs <= 0 || claimTimeoutMs > Integer.MAX_VALUE) {
@@ -52,7 +57,7 @@ public final class Guard {
         return GuardTesting.isStandInActive() || check(tx, Contract.ONCE, scope, key, toSeconds(keep));
     }
 
-    /** Throws the warning of a cancelled wait for a synchronous standby: a failover may lose that commit. */
+    /** Throws if the warnings say that the wait for a synchronous standby was cancelled, because a failover may then lose the commit. */
     public static void requireConfirmed(SQLWarning first) throws SQLWarning {
         for (SQLWarning warning = first; warning != null; warning = warning.getNextWarning()) {
             if (Contract.STANDBY_WARNINGS.contains(PgDriver.readServerField(warning, "Routine"))) {
@@ -61,19 +66,27 @@ public final class Guard {
         }
     }
 
-    /** Throws if the transaction has failed or ended. The driver would report its commit as a success. */
+    /**
+     * Throws if the transaction has failed or ended. Without this check, the driver would report its commit as a success although nothing commits.
+     */
     public static void requireCommittable(Connection tx) throws SQLException {
         if (PgDriver.isPostgres(tx) && !PgDriver.readTransactionState(tx).equals("OPEN")) {
             throw new SQLException("the transaction failed or ended before its commit", "25P02");
         }
     }
 
-    /** For adapters: gives a claim's transaction at least a level, "repeatable read" or "serializable". Returns false if it is too late for that. */
+    /**
+     * For adapters: raises the isolation level of a claim's transaction to at least "repeatable read" or "serializable". Returns false if it is too
+     * late to change the level.
+     */
     public static boolean raiseIsolation(Claim claim, String level) throws SQLException {
         return claim.attempt.raiseIsolation(level);
     }
 
-    /** For adapters: until the result is run, cancels a statement on one connection of a claim's thread that waits for a lock of another. */
+    /**
+     * For adapters: cancels any statement on waiter that blocks on a lock of holder, where the claim's thread uses both connections. Run the returned
+     * Runnable to stop watching.
+     */
     public static Runnable watchForSelfWait(Claim claim, Connection waiter, Connection holder) throws SQLException {
         return claim.attempt.watchForSelfWait(waiter, holder);
     }
@@ -82,7 +95,7 @@ public final class Guard {
         return call(timeoutMs, new AtomicInteger(), sql, arguments);
     }
 
-    /** Runs and commits one statement, retrying transient errors. It counts in sent how often the server may have got it. */
+    /** Runs and commits one statement, retrying transient errors. It increments sent for each try that may have reached the server. */
     Row call(long timeoutMs, AtomicInteger sent, String sql, Object... arguments) throws SQLException {
         for (Backoff backoff = new Backoff();;) {
             try (Connection db = borrow(timeoutMs)) {
@@ -153,8 +166,8 @@ public final class Guard {
     }
 
     /**
-     * Begins a transaction at READ COMMITTED on an idle connection, with statements that may commit it and begin another.
-     * Auto-commit is on meanwhile, so that the driver adds neither its own BEGIN nor the savepoint of autosave.
+     * Begins a READ COMMITTED transaction on an idle connection and runs the given SQL, which may commit it and begin another. Auto-commit is on
+     * meanwhile, so that the driver adds neither its own BEGIN nor the savepoint of autosave.
      */
     Row beginReadCommitted(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
         db.setAutoCommit(true);
@@ -225,7 +238,10 @@ public final class Guard {
         return e instanceof SQLWarning || Contract.TRANSIENT.matcher(e.getSQLState()).find();
     }
 
-    /** Distinguishes a lock timeout on a row, whose context has a tuple ID, from one on the table. */
+    /**
+     * Returns whether the error is a lock timeout on the key's row, and not on the whole table. Only the error for a row has a tuple ID in its
+     * context.
+     */
     private static boolean isKeyLocked(SQLException e) {
         return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
     }

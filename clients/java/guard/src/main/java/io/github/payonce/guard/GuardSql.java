@@ -31,7 +31,9 @@ public final class GuardSql {
         }
     }
 
-    /** Installs the SQL and commits, unless it is new enough. An older instance can therefore still start after an upgrade. */
+    /**
+     * Installs the SQL and commits, unless the installed version is already new enough. An older instance can therefore still start after an upgrade.
+     */
     public static void installIfOutdated(DataSource database, String schema) throws SQLException {
         try {
             checkVersion(database, schema);
@@ -79,8 +81,8 @@ public final class GuardSql {
     }
 
     /**
-     * Logs what {@link #checkVersion} throws, because an application may start before its database or its migration.
-     * Returns the error if the database is not PostgreSQL, which no migration cures.
+     * Runs {@link #checkVersion} but only logs its error, because an application may start before its database is up or migrated. Returns the error
+     * if the database is not PostgreSQL, which no migration can fix.
      */
     public static Optional<SQLException> checkAtStartup(DataSource database, String schema) {
         try {

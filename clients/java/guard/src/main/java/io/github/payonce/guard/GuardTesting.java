@@ -28,7 +28,7 @@ public final class GuardTesting {
         return !ACTIVE.isEmpty();
     }
 
-    /** For adapters, under the stand-in: logs the error of a scope that would fail in production, and returns "". */
+    /** For adapters, under the stand-in: evaluates the scope, logs the error if it would fail in production, and returns "". */
     public static String checkScope(Supplier<String> scope) {
         try {
             scope.get();
@@ -43,14 +43,14 @@ public final class GuardTesting {
         return newClaim(key, false, null);
     }
 
-    /** Returns such a claim with values for its field recovered and its method tx. */
+    /** Returns a claim for a handler that a test calls directly, with the given values for {@code recovered} and {@code tx()}. */
     public static Claim newClaim(String key, boolean recovered, Connection tx) {
         StandInAttempt attempt = new StandInAttempt(null, null, key);
         attempt.connection = tx;
         return attempt.newClaim(recovered);
     }
 
-    /** Returns NO_EFFECT after the claim's release, UNKNOWN after its abandon, and otherwise null. */
+    /** Returns NO_EFFECT if the handler called release on the claim, UNKNOWN if it called abandon, and otherwise null. */
     public static Result readDeclaredResult(Claim claim) {
         return claim.declared;
     }
@@ -62,7 +62,7 @@ public final class GuardTesting {
         }
     }
 
-    /** One use of the stand-in. */
+    /** An active stand-in. Close it to turn the stand-in off. */
     public static final class StandIn implements AutoCloseable {
         private StandIn() {
         }

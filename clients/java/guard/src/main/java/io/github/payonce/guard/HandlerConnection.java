@@ -13,18 +13,19 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The connection that a handler gets, which it cannot commit. The seal refuses the statement COMMIT, but it also begins the
- * transaction and takes its snapshot. Where that matters, the seal waits for the first statement that would take the snapshot.
+ * Wraps the connection that a handler gets, so that the handler cannot commit. The guard "seals" the transaction with a statement that makes a later
+ * COMMIT fail. Sealing also begins the transaction and takes its snapshot, so where that matters, it is postponed until the handler's first statement
+ * that would take the snapshot anyway.
  */
 final class HandlerConnection {
-    /** These statements take no snapshot. */
+    /** Reads the transaction's settings with SHOW, which does not take a snapshot. */
     static final String READ_SETTINGS = "SHOW transaction_isolation; SHOW idle_in_transaction_session_timeout";
     private static final Pattern PRELUDE = Pattern.compile(
         "(?is)(?:\\s|/\\*.*?\\*/|--[^\\n]*)*+(?:lock|set|show)\\b(?!.*\\b(?:commit|end|rollback|abort|savepoint)\\b)");
     private static final Pattern SET_ISOLATION = Pattern.compile("(?is)\\s*set\\s+transaction\\s.*\\bisolation\\b");
-    /** After these calls, the seal could be bypassed or rolled back. */
+    /** The transaction must be sealed before these methods run, because afterwards the handler could bypass the seal or roll it back. */
     private static final Set<String> NEED_SEAL = Set.of("unwrap", "getConnection", "setAutoCommit", "setSavepoint");
-    /** A handler may cast a connection or a statement to an interface of its driver. */
+    /** The interfaces that a proxy must implement, because a handler may cast a connection or a statement to an interface of its driver. */
     private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
         @Override
         protected Class<?>[] computeValue(Class<?> type) {
@@ -37,7 +38,7 @@ final class HandlerConnection {
     private final Connection target;
     private final DatabaseAttempt attempt;
     private boolean awaitsSeal;
-    /** The transaction holds only the seal, so it can begin again. */
+    /** True if nothing but the seal has run in the transaction, so that it can safely be restarted. */
     private boolean isFresh;
     private boolean rolledBack;
 
@@ -51,7 +52,7 @@ final class HandlerConnection {
         return settings.text("transaction_isolation").startsWith("read ");
     }
 
-    /** Seals now or leaves that for later, and returns true if later. wasIdle means that only the guard has used the transaction. */
+    /** Seals the transaction now, or postpones that and returns true. wasIdle means that only the guard has used the transaction so far. */
     boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
         boolean isWatched = attempt.transaction.lend(proxy);
         awaitsSeal = isWatched && !(isReadCommitted(settings) && settings.text("idle_in_transaction_session_timeout").equals("0"));
@@ -64,7 +65,7 @@ final class HandlerConnection {
         return awaitsSeal;
     }
 
-    /** Sets the isolation level, and returns true, unless the handler may have taken its snapshot. */
+    /** Sets the isolation level and returns true. Returns false instead if the handler may already have taken the snapshot. */
     boolean trySetIsolation(String level) throws SQLException {
         if (!awaitsSeal && !isFresh) {
             return false;
@@ -82,7 +83,7 @@ final class HandlerConnection {
         return sql;
     }
 
-    /** prepared is the text of a prepared statement, or null. */
+    /** Wraps a JDBC object in a proxy. For a prepared statement, prepared is its SQL; otherwise it is null. */
     private Object wrap(Object inner, String prepared) {
         InvocationHandler handler = (self, method, arguments) -> {
             if (method.getName().equals("equals")) {

@@ -28,23 +28,26 @@ import javax.sql.DataSource;
  * Reserve the pool for the guard. Manual: https://github.com/payonce/payonce/blob/main/clients/java/README.md
  */
 public class IdempotencyGuard implements Filter {
-    /** The servlet checks Claim.recovered, so it may run again for a key in doubt. */
+    /** Set this if the servlet checks Claim.recovered. The servlet may then run again for a key in doubt. */
     public boolean recovers;
     /** If set, Claim.tx() comes from this pool and commits together with the response. After a failure the servlet runs again. */
     public DataSource transaction;
-    /** With transaction, the claim commits on the guard's pool before the transaction begins. It is slower, and rarely needed. */
+    /** If transaction is set, this commits the claim on the guard's pool before the transaction begins. It is slower, and rarely needed. */
     public boolean durableClaim;
     /** How long a stalled or crashed attempt may keep its key. */
     public Duration lease = Duration.ofMinutes(1);
     /** How long a response is replayed. */
     public Duration ttl = Duration.ofDays(1);
-    /** Bytes of the largest request body and stored response. */
+    /** The maximum size, in bytes, of a request body and of a stored response. */
     public int limit = 1 << 20;
-    /** More response headers to replay. */
+    /** Additional response headers to store and replay. */
     public List<String> store = List.of();
     /** Where the guard's SQL is installed. */
     public String schema = "guard";
-    /** If set, returns the key, or null for none, instead of the Idempotency-Key header. It may read the body. */
+    /**
+     * If set, this function supplies the key instead of the Idempotency-Key header. It returns null for a request without a key, and may read the
+     * body.
+     */
     public Function<HttpServletRequest, String> key;
     /** A request without a key runs unguarded instead of being rejected. */
     public boolean optional;
@@ -52,11 +55,11 @@ public class IdempotencyGuard implements Filter {
     public Classifier classify;
     /** What a retry must repeat, besides the method, the path and the query. */
     public Fingerprint fingerprint = Fingerprint.RAW;
-    /** The limit for connecting and claiming a key. Raise it for a database that sleeps. */
+    /** The timeout for connecting and claiming a key. Raise it for a database that is suspended when idle. */
     public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
     /** How long a duplicate waits for the request that is running, before it gets 409. */
     public Duration waitFor = Duration.ZERO;
-    /** The most duplicates that wait at one time. Each holds a thread of the server, so keep it far below their number. */
+    /** The maximum number of duplicates that wait at once. Each blocks a server thread, so keep this far below the number of threads. */
     public int maxWaiters = Waiting.MAX_HOLDING_WAITERS;
 
     private final DataSource pool;
@@ -87,7 +90,7 @@ public class IdempotencyGuard implements Filter {
         return new Guard(pool, schema).once(tx, owner, id, keep);
     }
 
-    /** With transaction, logs an error if the guard's SQL is missing or too old. The guard's own pool stays closed until it is needed. */
+    /** If transaction is set, logs an error if the guard's SQL is missing or too old. The guard's own pool stays closed until it is needed. */
     @Override
     public void init(FilterConfig config) throws ServletException {
         if (transaction != null && !GuardTesting.isStandInActive()) {

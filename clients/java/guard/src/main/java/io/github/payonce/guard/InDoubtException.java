@@ -1,6 +1,6 @@
 package io.github.payonce.guard;
 
-/** An attempt did not finish or called Claim.abandon, so the work may have been done. Park the message, and alert someone. */
+/** An attempt did not finish or called Claim.abandon, so the work may have been done. Stop retrying the message, and alert an operator. */
 public final class InDoubtException extends RunException {
     private static final long serialVersionUID = 1;
 

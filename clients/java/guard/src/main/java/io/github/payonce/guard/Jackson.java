@@ -3,7 +3,7 @@ package io.github.payonce.guard;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 
-/** An ObjectMapper of Jackson 2 or 3. They share no type, and reflection keeps both off the compile class path. */
+/** Wraps an ObjectMapper of Jackson 2 or 3. The two versions have no common type, and reflection avoids a compile-time dependency on either. */
 record Jackson(Object mapper, Method write, Method read) implements Json {
     /** A mapper with the default settings and the modules of the class path, or null without Jackson. */
     static final Json DEFAULT = findDefault();

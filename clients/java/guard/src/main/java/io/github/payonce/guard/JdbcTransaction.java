@@ -13,7 +13,7 @@ final class JdbcTransaction implements Transaction {
     private Claim owner;
     private boolean hadAutoCommit;
 
-    /** warned belongs to the route, or to all jobs. */
+    /** The flag warned is shared by all requests of a route, or by all jobs, so that the warning is logged only once. */
     JdbcTransaction(DataSource pool, AtomicBoolean warned) {
         this.warned = warned;
         this.pool = pool;
@@ -51,10 +51,13 @@ final class JdbcTransaction implements Transaction {
 
     @Override
     public boolean lend(Connection view) {
-        return true; // The claim gives the handler that view.
+        return true; // The handler gets the view from Claim.tx(), so there is nothing to replace.
     }
 
-    /** A connection without auto-commit may belong to a test, whose DataSource intercepts the method commit. */
+    /**
+     * Returns false for a connection that came without auto-commit: it may belong to a test whose DataSource intercepts commit(), and a COMMIT
+     * statement would bypass that.
+     */
     @Override
     public boolean allowsCommitStatement() {
         return hadAutoCommit;

@@ -50,7 +50,7 @@ final class JobCall<T> {
         return attempt.claim.declared == null ? store(attempt, value) : discard(attempt, value);
     }
 
-    /** The result is decoded before it is stored, so that the first caller gets what every later one will. */
+    /** Stores the job's result. It returns the value decoded from the JSON, so that the first caller gets the same value as every replay. */
     private RunResult<T> store(Attempt attempt, T value) {
         byte[] body = null;
         T decoded = null;
@@ -60,7 +60,8 @@ final class JobCall<T> {
             Values.require(encoded.length <= route.limit(), "the result has " + encoded.length + " bytes, which is over the limit");
             decoded = decode(encoded);
             body = encoded;
-        } catch (Throwable e) { // Also a stack overflow on a cycle. The work is done, so the key must be completed.
+        // This includes a StackOverflowError from a cyclic value. The work is done, so the key must still be completed.
+        } catch (Throwable e) {
             failure = e;
         }
         Row closed = attempt.close(new Attempt.Ending(200, HEADERS, body, null));
@@ -102,7 +103,7 @@ final class JobCall<T> {
         };
     }
 
-    /** PostgreSQL stores the problem answer_not_stored in place of a result that it did not get. */
+    /** Returns the stored result. If the result could not be stored, the row holds the problem answer_not_stored instead. */
     private RunResult<T> replay(Row row) {
         int status = (Integer) row.columns().get("status");
         byte[] body = row.columns().get("body") instanceof byte[] stored && stored.length > 0 ? stored : NULL;

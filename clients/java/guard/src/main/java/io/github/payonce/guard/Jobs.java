@@ -16,11 +16,11 @@ public class Jobs {
     public DataSource transactionPool;
     /** Where the guard's SQL is installed. */
     public String schema = "guard";
-    /** The limit for connecting and claiming a key. Raise it for a database that sleeps. */
+    /** The timeout for connecting and claiming a key. Raise it for a database that is suspended when idle. */
     public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
     /** Encodes and decodes results. By default, Jackson does that if the application has it. */
     public Json json;
-    /** The most calls that wait at one time. Any further duplicate throws {@link InProgressException} at once. */
+    /** The maximum number of calls that wait at once. Any further duplicate throws {@link InProgressException} at once. */
     public int maxWaiters = Waiting.MAX_FREE_WAITERS;
 
     private final DataSource pool;
@@ -63,6 +63,9 @@ public class Jobs {
         return new Setup(new Guard(pool, schema, claimTimeout), transaction, false, new Waiting(options.waitTime(), waiters, maxWaiters));
     }
 
-    /** What one call uses, for adapters. The transaction may be null, and durableClaim turns that option on. */
+    /**
+     * For adapters: the guard, transaction and options that one call uses. The transaction may be null. If durableClaim is true, it turns on the
+     * option of that name.
+     */
     public record Setup(Guard guard, Transaction transaction, boolean durableClaim, Waiting waiting) { }
 }

@@ -4,8 +4,8 @@ import java.sql.Connection;
 import java.sql.SQLException;
 
 /**
- * A claim that is a lock on one of the guard's connections. It serves a transaction above READ COMMITTED that is already open
- * and cannot begin again, because that transaction would never see a row that is committed now.
+ * Claims a key by holding a lock on one of the guard's connections, instead of committing a row. This is used when the handler's transaction is above
+ * READ COMMITTED, is already open and cannot be restarted, because it would never see a row that is committed now.
  */
 record KeyLock(Attempt attempt, Connection holder, Row row) {
     /** Claims the key. The connection stays open only if the row's outcome is claimed. */
@@ -18,7 +18,8 @@ record KeyLock(Attempt attempt, Connection holder, Row row) {
             Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, Contract.ENTER_IN_SCHEMA, id.scope(), id.key(), id.target(), id.hash(),
                 id.previousHash(), Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl()), schema);
             if (!row.outcome().equals("claimed")) {
-                guard.queryWithTimeout(holder, guard.claimTimeoutMs, "COMMIT"); // A standby must confirm a replay.
+                // The commit waits until the standby has the response that will be replayed.
+                guard.queryWithTimeout(holder, guard.claimTimeoutMs, "COMMIT");
                 holder.close();
             }
             return new KeyLock(attempt, holder, row);

@@ -30,8 +30,8 @@ final class PgDriver {
     }
 
     /**
-     * Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend.
-     * mayQuery allows a query to find that out, which would take a transaction's snapshot.
+     * Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. Detecting a pooler needs a query,
+     * which takes the transaction's snapshot, so it is done only if mayQuery is true.
      */
     static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
         requireDriver();
@@ -45,7 +45,7 @@ final class PgDriver {
         return invoke(GET_STATE, db.unwrap(GET_STATE.getDeclaringClass())).toString();
     }
 
-    /** Returns the process ID that the server announced, without a round trip. A pooler's matches no backend. */
+    /** Returns the process ID that the server announced, without a round trip. A pooler announces a fake ID, which matches no backend. */
     static Object readBackend(Connection db) throws SQLException {
         requireDriver();
         return invoke(GET_PID, db.unwrap(GET_PID.getDeclaringClass()));
@@ -67,7 +67,7 @@ final class PgDriver {
         }
     }
 
-    /** A pooler makes up the process ID that it announces. */
+    /** Returns whether the connection goes straight to PostgreSQL. A pooler is detected by the fake process ID that it announces. */
     private static boolean isDirect(Connection db, boolean mayQuery) throws SQLException {
         Object physical = db.unwrap(GET_PID.getDeclaringClass());
         Boolean direct = DIRECT.get(physical);

@@ -53,7 +53,7 @@ final class Pools {
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
             }
-            // If the connection arrived just now, it must be returned, or nobody would close it.
+            // If the connection arrived right at the deadline, hand it to the caller, because nobody else would close it.
             if (result.cancel(false) || result.isCompletedExceptionally()) {
                 worker.cancel(true);
                 throw new SQLException("got no database connection in time", e);
@@ -62,7 +62,7 @@ final class Pools {
         return result.join();
     }
 
-    /** Returns whether a pool failed by itself. An error of the driver or the server has an SQLSTATE. */
+    /** Returns whether the error comes from the pool itself, which means that it is full. Errors of the driver or the server have an SQLSTATE. */
     static boolean isExhausted(Throwable error) {
         for (Throwable cause = error; cause != null; cause = cause.getCause()) {
             if (cause instanceof SQLException sql && sql.getSQLState() != null) {
@@ -78,7 +78,10 @@ final class Pools {
         return thread;
     }
 
-    /** HikariCP enforces its own timeout, even while it connects. That saves a switch to another thread. */
+    /**
+     * Returns whether the pool is a HikariCP pool whose own timeout is at most timeoutMs. HikariCP enforces that timeout even while it connects, so
+     * the guard needs no second thread to enforce it.
+     */
     private static boolean endsWithin(DataSource pool, long timeoutMs) {
         Method getTimeout = GET_TIMEOUT.get(pool.getClass());
         try {

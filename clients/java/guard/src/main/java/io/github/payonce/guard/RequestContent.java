@@ -53,7 +53,7 @@ record RequestContent(byte[] body, byte[] hash, boolean consumed) {
                 }
             }
             if (request.getAttribute("org.apache.catalina.parameter_parse_failed") != null) {
-                throw new IOException("the form is incomplete or malformed"); // Tomcat 10 only drops its fields.
+                throw new IOException("the form is incomplete or malformed"); // Tomcat 10 does not throw here; it only drops the fields.
             }
         }
         return size <= limit;

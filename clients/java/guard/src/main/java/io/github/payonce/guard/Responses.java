@@ -22,7 +22,7 @@ final class Responses {
      * has returned, so a replay calls sendError again.
      */
     static final String ERROR_PAGE = "Payonce-Error-Page";
-    /** Stored cookies are joined with commas. The comma of an Expires date is not followed by a name and an equals sign. */
+    /** Matches the comma between two stored cookies. It skips the comma in an Expires date, which is not followed by a name and an equals sign. */
     private static final Pattern NEXT_COOKIE = Pattern.compile(", (?=[^ ;,=]++=)");
     private static final Pattern JSON_VALUE = Pattern.compile("\"((?:[^\"\\\\]++|\\\\.)*+)\"(\\s*:)?|[\\w.+-]+");
     private static final Pattern JSON_ESCAPE = Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|(.))");
@@ -84,7 +84,7 @@ final class Responses {
         return json.toString();
     }
 
-    /** Reads an object that PostgreSQL printed, and so is valid. The values of an array are joined. */
+    /** Parses the stored headers. PostgreSQL printed the JSON, so it needs no validation. The values in an array are joined into one. */
     private static Map<String, String> decodeHeaders(String json) {
         Map<String, String> headers = new LinkedHashMap<>();
         String name = null;

@@ -16,7 +16,7 @@ public record Route(boolean recovers, boolean optional, Duration lease, Duration
         return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
     }
 
-    /** Returns whether the claim commits on the guard's pool before the transaction begins, so that a lock never replaces it. */
+    /** Returns whether the claim must be committed as a row on the guard's pool before the transaction begins, and never held as a mere lock. */
     public boolean needsDurableClaim() {
         return recovers || durableClaim;
     }

@@ -13,7 +13,7 @@ record Row(Map<String, Object> columns) {
         return new Row(Map.of("outcome", outcome, "error", error));
     }
 
-    /** Returns the cause of an outcome that the database did not decide, or null. */
+    /** Returns the exception behind this outcome if the call to the database failed, or null. */
     SQLException error() {
         return (SQLException) columns.get("error");
     }

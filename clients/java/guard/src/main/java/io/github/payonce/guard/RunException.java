@@ -1,6 +1,9 @@
 package io.github.payonce.guard;
 
-/** {@link Jobs#run} has no result. A subclass tells a worker what to do, and this class itself reports a lasting fault, such as missing SQL. */
+/**
+ * Thrown when {@link Jobs#run} cannot return a result. Each subclass tells a worker what to do next. An instance of this class itself reports a
+ * permanent fault, such as missing SQL.
+ */
 public class RunException extends RuntimeException {
     private static final long serialVersionUID = 1;
 

@@ -21,7 +21,7 @@ public final class RunOptions {
         return new RunOptions();
     }
 
-    /** The job checks Claim.recovered, so it may run again for a key in doubt. */
+    /** Declares that the job checks Claim.recovered, so it may run again for a key in doubt. */
     public RunOptions recovers(boolean value) {
         return change(copy -> copy.recovers = value);
     }
@@ -31,7 +31,7 @@ public final class RunOptions {
         return change(copy -> copy.transaction = value);
     }
 
-    /** With transaction, the claim commits on the guard's pool before the transaction begins, so it is never only a lock. */
+    /** For a job with a transaction: commits the claim on the guard's pool before the transaction begins, and never holds it as a mere lock. */
     public RunOptions durableClaim(boolean value) {
         return change(copy -> copy.durableClaim = value);
     }
@@ -42,13 +42,13 @@ public final class RunOptions {
         return change(copy -> copy.lease = value);
     }
 
-    /** How long a result is replayed. It must be longer than the queue may deliver a message again. */
+    /** How long a result is replayed. It must exceed the time during which the queue may redeliver a message. */
     public RunOptions ttl(Duration value) {
         Values.require(isPositiveUpTo(value, Duration.ofDays(3650)), "the ttl must be between 1 millisecond and 3650 days");
         return change(copy -> copy.ttl = value);
     }
 
-    /** Bytes of the largest stored result. */
+    /** The maximum size of a stored result, in bytes. */
     public RunOptions limit(int value) {
         Values.require(value > 0, "the limit must be positive");
         return change(copy -> copy.limit = value);
@@ -60,12 +60,12 @@ public final class RunOptions {
         return change(copy -> copy.waitFor = value);
     }
 
-    /** For adapters. */
+    /** For adapters: returns whether the job runs in a transaction. */
     public boolean hasTransaction() {
         return transaction;
     }
 
-    /** For adapters. */
+    /** For adapters: returns how long a duplicate waits. */
     public Duration waitTime() {
         return waitFor;
     }

@@ -6,8 +6,8 @@ import java.sql.SQLException;
 /** The application's transaction, in which the guard stores the response. Adapters implement it for one request. */
 public interface Transaction {
     /**
-     * Begins the transaction and returns its connection. If it throws, nothing is left to roll back. It may be called again
-     * after {@link #close}. The claim is null if it has not been made yet, and then arrives through {@link #attach}.
+     * Begins the transaction and returns its connection. If it throws, nothing is left to roll back. It may be called again after {@link #close}. If
+     * the key has not been claimed yet, claim is null, and {@link #attach} supplies it later.
      */
     Connection begin(Claim claim) throws SQLException;
 
@@ -37,12 +37,18 @@ public interface Transaction {
         return true;
     }
 
-    /** Sends the handler's statements through a view of the connection, so that the handler takes the snapshot. Returns false if it cannot. */
+    /**
+     * Routes the handler's statements through the given wrapper of the connection, so that the guard can leave taking the snapshot to the handler's
+     * first statement. Returns false if that is not possible.
+     */
     default boolean lend(Connection view) {
         return false;
     }
 
-    /** Returns whether the guard may send COMMIT with its last statement, because {@link #commit} has nothing to do first. */
+    /**
+     * Returns whether the guard may send COMMIT together with its last statement. That is safe only if {@link #commit} has nothing to do before
+     * committing.
+     */
     default boolean allowsCommitStatement() {
         return false;
     }

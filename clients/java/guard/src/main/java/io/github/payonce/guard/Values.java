@@ -16,7 +16,10 @@ public final class Values {
     private Values() {
     }
 
-    /** Returns null for null. The text of any other object may differ between retries, or be the same for all callers. */
+    /**
+     * Returns a string, a number or a UUID as text, and null for null. Other types are rejected, because their text may differ between retries, or be
+     * the same for all callers.
+     */
     public static String formatText(Object value) {
         if (value == null || value instanceof CharSequence || value instanceof Number || value instanceof UUID) {
             return value == null ? null : value.toString();
@@ -57,7 +60,8 @@ public final class Values {
 
     static byte[] sha256(byte[] bytes) {
         try {
-            return ((MessageDigest) SHA_256.clone()).digest(bytes); // A look-up among the providers takes longer than the hash.
+            // Cloning avoids MessageDigest.getInstance, which takes longer than the hash itself.
+            return ((MessageDigest) SHA_256.clone()).digest(bytes);
         } catch (CloneNotSupportedException e) {
             return findSha256().digest(bytes);
         }

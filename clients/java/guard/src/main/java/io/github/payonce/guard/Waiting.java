@@ -13,15 +13,17 @@ import java.util.function.Supplier;
  * @param maxWaiters the count at which this duplicate does not wait
  */
 public record Waiting(Duration time, AtomicInteger waiters, int maxWaiters) {
-    /** The default limit for waiters that hold nothing but their caller's own thread. */
+    /** The default limit for waiting duplicates that block only their caller's own thread. */
     public static final int MAX_FREE_WAITERS = 256;
-    /** The default limit for waiters that hold a part of a pool whose size is unknown. */
+    /** The default limit for waiting duplicates that each hold a thread or a connection from a pool of unknown size. */
     public static final int MAX_HOLDING_WAITERS = 2;
     static final Waiting NEVER = new Waiting(Duration.ZERO, null, 0);
     private static final long FIRST_PAUSE_MS = 20;
     private static final long LONGEST_PAUSE_MS = 500;
 
-    /** Opens new attempts while another one has the key, and returns the last. Between two of them, nothing of the guard is held. */
+    /**
+     * Retries the claim while another attempt has the key, and returns the last attempt. Between tries, it holds no connection or lock of the guard.
+     */
     Attempt open(Supplier<Attempt> attempts) {
         Attempt attempt = attempts.get();
         if (!isConflict(attempt) || time.isZero() || waiters.getAndUpdate(count -> count < maxWaiters ? count + 1 : count) >= maxWaiters) {

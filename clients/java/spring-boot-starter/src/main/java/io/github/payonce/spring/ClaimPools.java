@@ -17,8 +17,9 @@ import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.util.Assert;
 
 /**
- * The guard's own pools. A claim outside the route's transaction needs one: with open-in-view, a request may already hold one of the application's connections.
- * They are not beans, because a second DataSource bean turns off Spring Boot's own. Each starts at its first use.
+ * The guard's own connection pools. A claim outside the route's transaction needs a separate pool, because with open-in-view, a request may already
+ * hold one of the application's connections. The pools are not beans, because a second DataSource bean turns off Spring Boot's auto-configured one.
+ * Each pool starts at its first use.
  */
 final class ClaimPools {
     static final String NO_DATA_SOURCE = "the application has no DataSource; in a test, use @WithStandInClaim";
@@ -26,10 +27,13 @@ final class ClaimPools {
     private final DataSource application;
     private final PayonceProperties properties;
     private final AbstractRoutingDataSource routing;
-    /** By the application's pool that each one copies. A routing DataSource has several. */
+    /** Maps each of the application's pools to the guard's copy of it. A routing DataSource has several pools. */
     private final Map<DataSource, HikariDataSource> copies = new ConcurrentHashMap<>();
     private final HikariDataSource configured;
-    /** Replaces the copy if the application's database cannot hold keys, so that the guard connects nowhere. */
+    /**
+     * A DataSource that always fails. It is used instead of a copy if the application's database cannot hold keys, so that the guard never connects
+     * there.
+     */
     private DataSource refusal;
     private volatile boolean closed;
 
@@ -111,7 +115,8 @@ final class ClaimPools {
     private DataSource findCopy(DataSource source) {
         HikariDataSource copy = copies.get(source);
         if (copy == null) {
-            copies.forEach((original, stale) -> { // The application may close the pool of a tenant that has left.
+            // Close the copies of pools that the application has closed, such as that of a former tenant.
+            copies.forEach((original, stale) -> {
                 if (original instanceof HikariDataSource pool && pool.isClosed() && copies.remove(original, stale)) {
                     stale.close();
                 }
@@ -166,7 +171,7 @@ final class ClaimPools {
         }
     }
 
-    /** A routing DataSource unwraps its current target. */
+    /** Returns the HikariCP pool behind a DataSource, or null. For a routing DataSource, that is the pool of its current target. */
     static HikariDataSource findHikari(DataSource source) {
         try {
             return source.isWrapperFor(HikariDataSource.class) ? source.unwrap(HikariDataSource.class) : null;

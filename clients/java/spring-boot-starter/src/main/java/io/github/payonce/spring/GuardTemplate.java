@@ -26,13 +26,13 @@ import org.springframework.util.function.SingletonSupplier;
 public class GuardTemplate implements DisposableBean {
     private static final Duration DEFAULT_TTL = Duration.ofDays(30);
 
-    /** Null in an application without one, where only the stand-in works. */
+    /** Null if the application has no DataSource. Only the stand-in works then. */
     private final DataSource dataSource;
     private final PayonceProperties properties;
     private final ClaimPools pools;
     private final ApplicationContext context;
     private final Waiters waiters;
-    /** These two look for beans, which may not exist yet when this one is made. */
+    /** These two are suppliers, because they look up beans that may not exist yet when the template is created. */
     private final Supplier<Tenants> tenants;
     private final Supplier<Jobs> jobs;
 
@@ -71,7 +71,10 @@ public class GuardTemplate implements DisposableBean {
         return runInTransaction(connection -> newGuard(dataSource).once(connection, scope, key, ttl));
     }
 
-    /** Fences the current transaction: throws if another attempt has the key, or blocks takeovers until it ends. */
+    /**
+     * Protects the current transaction against a takeover: throws if another attempt has the key, and otherwise blocks takeovers until the
+     * transaction ends.
+     */
     public void hold(Claim claim) {
         runInTransaction(connection -> {
             claim.hold(connection);
@@ -93,7 +96,9 @@ public class GuardTemplate implements DisposableBean {
         pools.close();
     }
 
-    /** A test may replace the DataSource and leave payonce.url at the real database, whose keys must stay. */
+    /**
+     * Deletes all keys for a test. It must not touch the real database, to which payonce.url may still point when a test has replaced the DataSource.
+     */
     void resetKeys() throws SQLException {
         DataSource keys = pools.find(false);
         if (pools.hasOwnAddress() && dataSource != null) {

@@ -24,7 +24,7 @@ final class GuardedCall {
         this.exchange = exchange;
     }
 
-    /** Returns null unless the handler adapter is running on this thread. */
+    /** Returns the guarded call of the current request, or null unless the handler adapter is running on this thread. */
     static GuardedCall findCurrent() {
         RequestAttributes request = RequestContextHolder.getRequestAttributes();
         return request != null && request.getAttribute(ATTRIBUTE, RequestAttributes.SCOPE_REQUEST) instanceof GuardedCall call ? call : null;
@@ -44,7 +44,7 @@ final class GuardedCall {
             return invocation.proceed(); // One guarded method calls another, under the same claim.
         }
         if (isSkipped()) {
-            throw new SkippedCallException(); // An aspect retries the call.
+            throw new SkippedCallException(); // An aspect is retrying a call that the guard has already skipped.
         }
         if (reached) {
             throw new IllegalStateException("an @Idempotent method cannot run twice in one request");
@@ -70,11 +70,11 @@ final class GuardedCall {
         try {
             Object result = invocation.proceed();
             if (transaction != null) {
-                transaction.flushEntities(); // A violated constraint must reach the application's exception handlers.
+                transaction.flushEntities(); // Flush now, so that a constraint violation reaches the application's exception handlers.
             }
             return result;
         } catch (Throwable e) {
-            exchange.fail(); // Here, because an aspect may turn the exception into a return value.
+            exchange.fail(); // Record the failure here, because an outer aspect may turn the exception into a return value.
             throw e;
         } finally {
             inside = false;

@@ -66,7 +66,7 @@ final class GuardedRoute {
         waitFor = parseDuration(annotation.waitFor());
         setup = new WorkSetup(template, name, annotation.transaction(), annotation.isolation());
         if (annotation.scope().equals("remoteUser")) {
-            warnOfSharedScope(); // Any other expression shows its parts in the first request.
+            warnOfSharedScope(); // Any other expression is checked on the first request, when its parts are known.
         }
     }
 
@@ -132,7 +132,7 @@ final class GuardedRoute {
         return expression;
     }
 
-    /** An unknown variable is null, which would leave a route with an optional key unguarded. */
+    /** Rejects unknown variables in an expression. SpEL evaluates them to null, so a typo would leave a route with an optional key unguarded. */
     private void checkVariables(SpelNode node) {
         if (node instanceof VariableReference) {
             String variable = node.toStringAST().substring(1);

@@ -39,10 +39,10 @@ public @interface Idempotent {
     /** The isolation level of that transaction. A service that joins it cannot choose another. */
     Isolation isolation() default Isolation.DEFAULT;
 
-    /** With transaction, the claim commits on the guard's pool before the transaction begins, so it is never only a lock. */
+    /** For a method with a transaction: commits the claim on the guard's pool before the transaction begins, and never holds it as a mere lock. */
     boolean durableClaim() default false;
 
-    /** The method checks Claim.recovered, so it may run again for a key in doubt. */
+    /** Set this if the method checks Claim.recovered. The method may then run again for a key in doubt. */
     boolean recovers() default false;
 
     /** Decides what a response means for its key. The bean of this type is used, or else a new instance. */
@@ -57,9 +57,9 @@ public @interface Idempotent {
     /** How long a duplicate waits for the request that is running, before it gets 409. Property placeholders are resolved. */
     String waitFor() default "0s";
 
-    /** Bytes of the largest request body and stored response. */
+    /** The maximum size, in bytes, of a request body and of a stored response. */
     int limit() default 1 << 20;
 
-    /** More response headers to replay. */
+    /** Additional response headers to store and replay. */
     String[] store() default {};
 }

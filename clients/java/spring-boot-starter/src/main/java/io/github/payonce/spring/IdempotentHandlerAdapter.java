@@ -90,7 +90,7 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
         }
     }
 
-    /** Returns the view of an exception handler, which is rendered too late to be stored, or else null. */
+    /** Runs the handler. Returns null, or the view that an exception handler chose, which Spring renders too late for the guard to store. */
     private ModelAndView runHandler(GuardedRoute route, Exchange exchange, Object handler) throws Exception {
         exchange.requireBody();
         HttpServletRequest request = exchange.request();

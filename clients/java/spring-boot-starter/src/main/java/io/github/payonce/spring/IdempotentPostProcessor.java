@@ -30,13 +30,13 @@ final class IdempotentPostProcessor extends AbstractBeanFactoryAwareAdvisingPost
         return result;
     }
 
-    /** The handler adapter, as a type that an application without Spring MVC can load. */
+    /** The part of the handler adapter that this class needs. It is an interface so that an application without Spring MVC can load this class. */
     interface Routes {
         /** Returns null for a method without a route. */
         GuardedRoute findRoute(Method method);
     }
 
-    /** isSlice marks a test of Spring MVC alone, which has no guard. */
+    /** isSlice is true in a {@code @WebMvcTest}, which loads Spring MVC alone and has no guard. */
     record Advice(Routes routes, boolean isSlice) implements MethodInterceptor {
         @Override
         public Object invoke(MethodInvocation invocation) throws Throwable {

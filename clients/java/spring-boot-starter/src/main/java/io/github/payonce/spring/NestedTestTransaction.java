@@ -16,7 +16,10 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
-/** A request inside a transactional test: a savepoint, so that it sees the test's rows and rolls back with them. JPA has no NESTED propagation. */
+/**
+ * Runs a request of a transactional test in a savepoint, so that it sees the test's rows and rolls back with them. The savepoint is set directly,
+ * because JPA does not support NESTED propagation.
+ */
 final class NestedTestTransaction extends SpringTransaction {
     private static final String TEST_TRANSACTION = "org.springframework.test.context.transaction.TestTransaction";
     private static final Method IS_ACTIVE = ClassUtils.isPresent(TEST_TRANSACTION, null)
@@ -25,7 +28,7 @@ final class NestedTestTransaction extends SpringTransaction {
     private Connection connection;
     private Savepoint savepoint;
     private boolean committed;
-    /** An earlier request of the test has failed, and JPA cannot take that mark back. */
+    /** True if an earlier request of the test marked the transaction as rollback-only, which JPA cannot undo. */
     private boolean wasRollbackOnly;
 
     NestedTestTransaction(PlatformTransactionManager manager, DataSource dataSource) {
@@ -71,7 +74,7 @@ final class NestedTestTransaction extends SpringTransaction {
     void rollBack() throws SQLException {
         if (savepoint != null) {
             connection.rollback(savepoint);
-            savepoint = null; // HSQLDB cannot release it any more.
+            savepoint = null; // HSQLDB cannot release a savepoint after a rollback to it.
         }
         if (!committed) {
             for (Object holder : TransactionSynchronizationManager.getResourceMap().values()) {
@@ -81,7 +84,7 @@ final class NestedTestTransaction extends SpringTransaction {
         }
     }
 
-    /** Reflection keeps JPA and MyBatis off the class path. */
+    /** Clears the cache of a JPA or MyBatis session. It uses reflection so that neither library is a dependency. */
     private static void clearSession(Object holder, String getterName, String clearName) {
         Method getter = ReflectionUtils.findMethod(holder.getClass(), getterName);
         if (getter != null) {

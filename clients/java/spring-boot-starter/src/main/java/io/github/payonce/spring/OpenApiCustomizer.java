@@ -30,7 +30,7 @@ import org.springframework.web.method.HandlerMethod;
 final class OpenApiCustomizer implements GlobalOperationCustomizer, GlobalOpenApiCustomizer {
     private static final String KEY = "Idempotency-Key";
     private static final String PROBLEM_TYPE = "application/problem+json";
-    /** Marks an operation until the document has its components, to which a response may refer. */
+    /** A temporary mark on guarded operations. Their responses are added later, once the document has the components that a response may refer to. */
     private static final String MARK = "x-payonce-guarded";
 
     OpenApiCustomizer() {
@@ -74,7 +74,7 @@ final class OpenApiCustomizer implements GlobalOperationCustomizer, GlobalOpenAp
         });
     }
 
-    /** Operations share the responses of exception handlers and of the components. */
+    /** Copies a response before it is changed, because responses from exception handlers and from the components are shared between operations. */
     private static ApiResponse copy(OpenAPI document, ApiResponse response) {
         ApiResponse own = response;
         if (own.get$ref() != null) {

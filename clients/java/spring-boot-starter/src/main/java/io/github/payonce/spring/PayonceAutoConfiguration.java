@@ -21,7 +21,7 @@ import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
 @AutoConfiguration
 @EnableConfigurationProperties(PayonceProperties.class)
 public class PayonceAutoConfiguration {
-    /** Unconditional, so that an annotated method fails, and does not run unguarded, where Spring MVC is absent. */
+    /** This bean has no condition, so that without Spring MVC an annotated method fails instead of running unguarded. */
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static IdempotentPostProcessor payoncePostProcessor(ObjectProvider<IdempotentPostProcessor.Routes> routes) {
@@ -34,7 +34,7 @@ public class PayonceAutoConfiguration {
         return new GuardTemplate(context, dataSource.getIfAvailable(), properties);
     }
 
-    /** For applications that use spring.sql.init, whose parser changes the guard's script. */
+    /** Installs the SQL at startup. It is for applications that use spring.sql.init, whose parser would corrupt the guard's script. */
     @Bean
     @Lazy(false)
     @ConditionalOnProperty(name = "payonce.initialize-schema", havingValue = "true")

@@ -17,13 +17,16 @@ import org.springframework.util.Assert;
  * @param url the JDBC URL of the application's database; needed only if the application's pool is not HikariCP
  * @param username the account for that URL
  * @param password the password for that URL
- * @param claimTimeout the limit for connecting and claiming a key; raise it for a database that sleeps
+ * @param claimTimeout the timeout for connecting and claiming a key; raise it for a database that is suspended when idle
  * @param maxWaiters the most duplicates that wait at one time; by default, a quarter of the threads or connections that they hold
  */
 @ConfigurationProperties("payonce")
 public record PayonceProperties(@DefaultValue("guard") String schema, @DefaultValue("10") int poolSize,
         String url, String username, String password, @DurationUnit(ChronoUnit.SECONDS) Duration claimTimeout, Integer maxWaiters) {
-    /** Applies the default claim timeout. HikariCP accepts no shorter one, because half of it is for validating a connection. */
+    /**
+     * Applies the default claim timeout and checks its range. The minimum is 500 ms, because half of the timeout becomes HikariCP's validation
+     * timeout, which must be at least 250 ms.
+     */
     @ConstructorBinding
     public PayonceProperties {
         claimTimeout = claimTimeout == null ? Guard.CLAIM_TIMEOUT : claimTimeout;

@@ -38,7 +38,7 @@ import org.springframework.web.servlet.mvc.method.annotation.StreamingResponseBo
 /** Stops the application at startup if an annotated method cannot be guarded. */
 final class RouteChecks {
     private static final Set<RequestMethod> GUARDED_METHODS = Set.of(RequestMethod.POST, RequestMethod.PUT, RequestMethod.PATCH, RequestMethod.DELETE);
-    /** Spring writes these after the handler adapter has returned. */
+    /** Return types that cannot be guarded, because Spring writes their response after the handler adapter has returned. */
     private static final List<Class<?>> LATE_RESULTS = List.of(Callable.class, Future.class, CompletionStage.class, DeferredResult.class,
         WebAsyncTask.class, ResponseBodyEmitter.class, StreamingResponseBody.class, ModelAndView.class, View.class);
     private static final List<String> TRANSACTIONAL = List.of("org.springframework.transaction.annotation.Transactional", "jakarta.transaction.Transactional");
@@ -97,7 +97,10 @@ final class RouteChecks {
         });
     }
 
-    /** The method's annotation replaces its controller's. More rules for a rollback change nothing, because every exception rolls back. */
+    /**
+     * Rejects a Transactional annotation that the guard would not honor. The method's annotation takes precedence over the controller's. Its
+     * rollbackFor settings are allowed, because the guard rolls back on every exception anyway.
+     */
     private static void checkTransactional(HandlerMethod handler) {
         Stream.of(handler.getMethod(), handler.getBeanType())
             .flatMap(element -> TRANSACTIONAL.stream().map(MergedAnnotations.from(element, MergedAnnotations.SearchStrategy.TYPE_HIERARCHY)::get))

@@ -18,9 +18,12 @@ import org.springframework.transaction.interceptor.BeanFactoryTransactionAttribu
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
 import org.springframework.transaction.interceptor.TransactionInterceptor;
 
-/** Tells a route's or a job's transaction of each Transactional method. */
+/** Notifies the transaction of the current route or job whenever a Transactional method is called. */
 record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInterceptor {
-    /** Adds this advice inside the proxy's own. A guarded method's Transactional moves inside the guard, where it joins the route's transaction. */
+    /**
+     * Adds this advice inside the proxy's transaction advice. For a guarded method, it also moves the transaction advice inside the guard, where it
+     * joins the route's transaction.
+     */
     static void adapt(Advised proxy) {
         Class<?> type = AopUtils.getTargetClass(proxy);
         for (Advisor advisor : proxy.getAdvisors()) {

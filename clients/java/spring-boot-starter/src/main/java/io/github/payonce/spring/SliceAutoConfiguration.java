@@ -8,7 +8,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Role;
 import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
 
-/** The starter's part in a {@code @WebMvcTest}, which has no database. Only Spring Boot's test support imports it. */
+/** Configures the starter for a {@code @WebMvcTest}, which has no database. Only Spring Boot's test support imports it. */
 @AutoConfiguration(after = PayonceAutoConfiguration.class)
 @ConditionalOnMissingBean(IdempotentPostProcessor.class)
 class SliceAutoConfiguration {
@@ -23,7 +23,7 @@ class SliceAutoConfiguration {
         return new ClaimParameter();
     }
 
-    /** For controllers that call once or hold. A test's own mock takes its place. */
+    /** A template for controllers that call {@code once} or {@code hold}. If the test declares its own mock, that is used instead. */
     @Bean
     @ConditionalOnMissingBean
     GuardTemplate payonceSliceGuardTemplate(ApplicationContext context) {

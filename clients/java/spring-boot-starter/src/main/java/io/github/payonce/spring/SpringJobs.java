@@ -22,7 +22,7 @@ import org.springframework.util.ClassUtils;
 /** Runs jobs with the application's transaction manager and JSON mapper. */
 final class SpringJobs extends Jobs {
     private final GuardTemplate template;
-    /** By the option transaction. */
+    /** One setup for jobs with a transaction (true), and one for jobs without (false). */
     private final Map<Boolean, WorkSetup> setups = new ConcurrentHashMap<>();
 
     SpringJobs(GuardTemplate template) {

@@ -27,7 +27,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 /** The outermost Spring transaction of a request or a job. Transactional services, JdbcTemplate, MyBatis and JPA join it. */
 class SpringTransaction implements Transaction {
-    /** A transaction keeps a lock on every table that it has read or written. The catalog does not count. */
+    /** Finds out whether the transaction has read or written any table outside the system catalog, from the locks that it keeps on such tables. */
     private static final String HAS_USED_TABLES = "SELECT EXISTS (SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_class AS c ON c.oid = relation"
         + " WHERE pid = pg_catalog.pg_backend_pid() AND relation >= 16384 AND relnamespace <> 'pg_catalog'::regnamespace)";
     private static final String HAS_LATE_LOCK = "SELECT pg_catalog.current_setting('transaction_isolation') <> 'read committed' AND EXISTS (SELECT"
@@ -45,7 +45,7 @@ class SpringTransaction implements Transaction {
     private Claim claim;
     private TransactionStatus status;
     private Connection connection;
-    /** Replaces the manager's own holder of the connection, or is null. */
+    /** The ConnectionHolder that the guard has bound in place of the transaction manager's, or null. */
     private ConnectionHolder lent;
     private boolean hadSession;
     private boolean flushed;
@@ -63,7 +63,7 @@ class SpringTransaction implements Transaction {
         this.dataSource = dataSource;
     }
 
-    /** Returns the innermost one that is open on this thread, or null. */
+    /** Returns the innermost SpringTransaction that is open on this thread, or null. */
     static SpringTransaction findCurrent() {
         return CURRENT.get();
     }
@@ -99,8 +99,9 @@ class SpringTransaction implements Transaction {
     }
 
     /**
-     * Only the transaction manager reaches the connection of Hibernate's tenant. With open-in-view, a rollback would detach the request's
-     * entities and a commit would flush them, unless the transaction is read-only. Otherwise it is not, because that may choose a replica.
+     * Runs the query in a short Spring transaction, because only the transaction manager can get the connection of Hibernate's current tenant. With
+     * open-in-view, that transaction is read-only, since a rollback would detach the request's entities and a normal commit would flush them. Without
+     * open-in-view it is not read-only, because that might select a replica.
      */
     @Override
     public String inspect(Inspection query) throws SQLException {
@@ -126,13 +127,15 @@ class SpringTransaction implements Transaction {
         claim = owner;
     }
 
-    /** With open-in-view, a rollback would detach the request's entities, and the session would keep its connection. */
+    /** Returns false under open-in-view with JPA, where a rollback would detach the request's entities, and the session would keep its connection. */
     @Override
     public boolean canBeginAgain() {
         return !hadSession || manager instanceof DataSourceTransactionManager;
     }
 
-    /** JdbcTemplate and MyBatis ask Spring for the connection. A JPA provider has it already. */
+    /**
+     * Works for JdbcTemplate and MyBatis, which ask Spring for the connection. Returns false for JPA, whose provider already holds the connection.
+     */
     @Override
     public boolean lend(Connection view) {
         if (!(manager instanceof DataSourceTransactionManager) || !status.isNewTransaction()) {
@@ -157,7 +160,7 @@ class SpringTransaction implements Transaction {
             status.flush(); // JPA may not have sent its first statement yet.
             return ask(HAS_USED_TABLES);
         } catch (SQLException | RuntimeException e) {
-            return true; // One of its statements has failed, or its connection is lost, as in a crash.
+            return true; // Assume that it was used: one of its statements has failed, or its connection is lost.
         }
     }
 
@@ -210,18 +213,18 @@ class SpringTransaction implements Transaction {
         }
         try {
             T result = job.run(claim);
-            flushEntities(); // A violated constraint is the job's own exception.
+            flushEntities(); // Flush now, so that a constraint violation is thrown as an exception of the job.
             return result;
         } finally {
             stop.run();
         }
     }
 
-    /** Reports a difference that the transaction makes to the application's code. */
+    /** Warns that the application's code behaves differently inside the guard's transaction than it would without it. */
     void warn(String message) {
     }
 
-    /** Returns whether the handler has locked a table after the guard took its snapshot, so that the lock did not make its reads current. */
+    /** Returns whether the handler locked a table after the guard had taken the snapshot. The handler's reads may then be stale despite the lock. */
     boolean hasLockedAfterSnapshot() throws SQLException {
         return lent == null && ask(HAS_LATE_LOCK);
     }
@@ -243,7 +246,7 @@ class SpringTransaction implements Transaction {
             if (isRollbackOnly()) {
                 throw new SQLException("the handler reported a success, but its transaction is marked as rollback-only", "25000");
             }
-            if (!flushed) { // Each flush compares every entity, and the commit sends any later change.
+            if (!flushed) { // Flush only once: a flush compares every entity, and the commit sends later changes anyway.
                 status.flush();
             }
         } catch (RuntimeException e) {
@@ -306,7 +309,7 @@ class SpringTransaction implements Transaction {
     }
 
     private final class Listener implements TransactionSynchronization {
-        /** First, so that suspend can refuse before another synchronization has given up its resources. */
+        /** This synchronization runs first, so that suspend can throw before another synchronization has released its resources. */
         @Override
         public int getOrder() {
             return Ordered.HIGHEST_PRECEDENCE;
@@ -331,7 +334,7 @@ class SpringTransaction implements Transaction {
             suspended = false;
         }
 
-        /** A BEFORE_COMMIT listener may have caught an SQL error, which turns the commit into a silent rollback. */
+        /** Checks that the transaction can still commit. If a BEFORE_COMMIT listener has caught an SQL error, the commit would silently roll back. */
         @Override
         public void beforeCompletion() {
             try {
@@ -343,7 +346,7 @@ class SpringTransaction implements Transaction {
             }
         }
 
-        /** This is the last moment at which the connection, and so the commit's warnings, belong to this request. */
+        /** Reads the commit's warnings here, because afterwards the connection no longer belongs to this request. */
         @Override
         public void afterCommit() {
             hasCommitted = true;

@@ -15,7 +15,7 @@ final class StandInCall {
     private StandInCall() {
     }
 
-    /** The route is null in a slice, which has no transactions. */
+    /** The route is null in a {@code @WebMvcTest}, which has no transactions. */
     static Object invoke(MethodInvocation invocation, GuardedRoute route) throws Throwable {
         if (RUNNING.get() != null) {
             return invocation.proceed(); // One guarded method calls another, under the same claim.
@@ -49,7 +49,10 @@ final class StandInCall {
         }
     }
 
-    /** Returns the claim that the method gets. One that the test has passed stays, but not the keyless one that Spring MVC creates. */
+    /**
+     * Returns the claim that the method gets. A claim that the test passed is kept, but the empty claim that Spring MVC creates is replaced with the
+     * stand-in.
+     */
     private static Claim passClaim(MethodInvocation invocation, Claim standIn, boolean isDirect) {
         Claim claim = standIn;
         Object[] arguments = invocation.getArguments();

@@ -15,14 +15,14 @@ import org.springframework.beans.BeanWrapperImpl;
 import org.springframework.context.ApplicationContext;
 import org.springframework.util.ClassUtils;
 
-/** What the starter can see of an application's tenants. Reflection keeps JPA and Hibernate off the class path. */
+/** Detects whether an application has tenants, and checks their databases. It uses reflection so that JPA and Hibernate are not dependencies. */
 final class Tenants {
     private static final List<String> HIBERNATE_SETTINGS = List.of("hibernate.multi_tenant_connection_provider", "hibernate.tenant_identifier_resolver");
     private static final List<String> HIBERNATE_BEANS = List.of(
         "org.hibernate.engine.jdbc.connections.spi.MultiTenantConnectionProvider", "org.hibernate.context.spi.CurrentTenantIdentifierResolver");
     private static final String IDENTIFY_DATABASE = "SELECT system_identifier || ' ' || pg_catalog.current_database() FROM pg_catalog.pg_control_system()";
 
-    /** The sign that the application has tenants, or null. */
+    /** Names the setting or bean which shows that the application has tenants, or is null. */
     private final String sign;
     private final Set<List<String>> matched = ConcurrentHashMap.newKeySet();
 
@@ -35,8 +35,8 @@ final class Tenants {
     }
 
     /**
-     * Throws if a tenant's transaction is in another database than the guard's pool, where a claim would protect nothing.
-     * It asks once for each address that differs from the pool's.
+     * Throws if a tenant's transaction is in another database than the guard's pool, where a claim would protect nothing. It runs the check once for
+     * each database address that differs from the pool's.
      */
     void requireSameDatabase(Transaction transaction, Connection tx, DataSource claims) throws SQLException {
         if (sign == null) {
@@ -53,7 +53,7 @@ final class Tenants {
                 }
             }
             if (wasIdle) {
-                tx.rollback(); // This request must begin like every later one.
+                tx.rollback(); // End the transaction that the check opened, so that this request starts in the same state as later ones.
             }
             matched.add(pair);
         }

@@ -41,7 +41,7 @@ final class UnpooledDataSource extends AbstractDataSource {
 
     @Override
     public void setLoginTimeout(int seconds) {
-        // The application's pool has set it, and for a JDBC URL it applies to the whole process.
+        // Ignored: the application's pool has already set the timeout, and for a JDBC URL it applies to the whole process.
     }
 
     private static DataSource findSource(HikariDataSource pool, String username, String password) {

@@ -39,7 +39,10 @@ final class Waiters {
         return allow(time, Waiting.MAX_FREE_WAITERS);
     }
 
-    /** An outer transaction keeps its connection while its thread waits, and so does open-in-view's EntityManager. */
+    /**
+     * Lowers the limit if a waiting duplicate would hold one of the application's connections, as it does inside an outer transaction or with
+     * open-in-view.
+     */
     private Waiting allow(Duration time, int maxWithoutConnection) {
         int limit = maxWithoutConnection;
         if (!time.isZero() && SpringTransaction.hasSession()) {
@@ -49,7 +52,7 @@ final class Waiters {
         return new Waiting(time, count, configured == null ? limit : configured);
     }
 
-    /** A waiter never gets the only one. */
+    /** Returns a quarter of a pool's size, and at least 1. A pool of size 1 gives 0, so that a waiting duplicate never blocks it entirely. */
     private static int takeQuarter(int size) {
         return size <= 1 ? 0 : Math.max(1, size / 4);
     }

@@ -19,7 +19,7 @@ import org.springframework.util.Assert;
 final class WorkSetup {
     private final GuardTemplate template;
     private final DataSource dataSource;
-    /** Null without the option transaction. */
+    /** Null if the route or job has no transaction. */
     private final PlatformTransactionManager manager;
     private final DefaultTransactionDefinition definition = new DefaultTransactionDefinition();
     private final AtomicBoolean hasSucceeded = new AtomicBoolean();
@@ -32,7 +32,7 @@ final class WorkSetup {
         manager = transaction && dataSource != null ? findManager() : null;
         definition.setName(name);
         definition.setIsolationLevel(isolation.value());
-        // Joining an outer transaction would report a commit that has not happened.
+        // Always begin a new transaction. If it joined an outer one, the guard would report a commit that has not happened yet.
         definition.setPropagationBehavior(DefaultTransactionDefinition.PROPAGATION_REQUIRES_NEW);
     }
 
@@ -41,8 +41,9 @@ final class WorkSetup {
     }
 
     /**
-     * In a transactional test, the claim comes before the call's savepoint, so that it outlives a failure. With open-in-view, the rollback
-     * after a refused claim would detach the request's entities. That matters if the caller goes on, as a waiter or a job's caller does.
+     * Returns whether the claim must be made before the transaction begins. In a transactional test, it must precede the call's savepoint to survive
+     * a failure. With open-in-view, rolling back after a refused claim would detach the request's entities, which matters if the caller continues
+     * afterwards (goesOn), as a waiting duplicate or a job's caller does.
      */
     boolean needsDurableClaim(boolean goesOn) {
         return isInTest() || hasTransaction() && goesOn && SpringTransaction.hasSession();
@@ -58,7 +59,7 @@ final class WorkSetup {
         return template.newGuard(isInTest() ? NestedTestTransaction.lendConnection(dataSource) : pool);
     }
 
-    /** The pool is null for the stand-in. */
+    /** Creates the transaction for one call. Under the stand-in, pool is null. */
     SpringTransaction newTransaction(DataSource pool) {
         if (manager == null) {
             return null;
@@ -79,7 +80,7 @@ final class WorkSetup {
                 warnOnce(message);
             }
 
-            /** Only the first success is checked, because that costs a query. */
+            /** Also warns if the handler has misused its transaction. Only the first successful call is checked, because the check costs a query. */
             @Override
             public void flush() throws SQLException {
                 super.flush();
@@ -107,7 +108,8 @@ final class WorkSetup {
 
     private PlatformTransactionManager findManager() {
         PlatformTransactionManager found = template.context().getBean(PlatformTransactionManager.class);
-        BeanWrapper properties = new BeanWrapperImpl(found); // The JDBC and JPA managers share no interface for this.
+        // The JDBC and JPA transaction managers have no common interface for reading this property.
+        BeanWrapper properties = new BeanWrapperImpl(found);
         Assert.state(properties.isReadableProperty("dataSource") && properties.getPropertyValue("dataSource") == dataSource,
             "the primary transaction manager does not manage the primary DataSource");
         return found;
